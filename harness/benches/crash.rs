@@ -97,12 +97,12 @@ fn main() {
 }
 
 fn crash_test(case: &Case) -> Results {
-    let place = tempfile::tempdir().expect("there is room for temporary files");
+    let scratch = tempfile::tempdir().expect("there is room for temporary files");
     let output = Command::new(env!("CARGO_BIN_EXE_tribunal"))
         .args(["crash", "--json", "--jobs", "1", "--seed", "1", "--budget", BUDGET])
         .args(["--setup", case.setup, "--workload", case.workload, "--check", case.check])
         .env("BENCH", std::env::current_exe().expect("this program exists"))
-        .current_dir(place.path())
+        .current_dir(scratch.path())
         .stderr(Stdio::inherit())
         .output()
         .expect("the program can be started");

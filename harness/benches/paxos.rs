@@ -155,7 +155,7 @@ fn processor_s(process: u32) -> io::Result<f64> {
     // The name stands in parentheses and may contain any character.
     let after_name = stat.rsplit(')').next().unwrap_or_default();
     let fields: Vec<&str> = after_name.split_whitespace().collect();
-    let ticks = |place: usize| fields.get(place).and_then(|field| field.parse::<f64>().ok());
+    let ticks = |index: usize| fields.get(index).and_then(|field| field.parse::<f64>().ok());
     let ticks = ticks(11).zip(ticks(12)).map(|(user, system)| user + system);
     Ok(ticks.unwrap_or_default() / TICKS_PER_SECOND)
 }

@@ -65,7 +65,7 @@ impl Group {
         let home = self.home.path().join(node.as_str());
         let data = home.join("data");
         fs::create_dir_all(&data).unwrap();
-        let place = NodeConfig {
+        let config = NodeConfig {
             addresses: self.addresses.clone(),
             reserve: Vec::new(),
             data,
@@ -74,7 +74,7 @@ impl Group {
             seed: 1,
             options: NodeOptions { batching: batching.map(str::to_owned), ..NodeOptions::default() },
         };
-        let args = self.system.as_processes().unwrap().node_program(node, &place).unwrap().args;
+        let args = self.system.as_processes().unwrap().node_program(node, &config).unwrap().args;
         let command = NodeCommand {
             program: env!("CARGO_BIN_EXE_tribunal").into(),
             args,

@@ -39,8 +39,8 @@ impl FlawStats {
     /// The flaws that `plan` searches for, in its order, with the `findings` so far. These are numbered like the searches of the plan.
     pub(crate) fn all(plan: &Plan, findings: &BTreeMap<usize, Finding>) -> Vec<Self> {
         let mut flaws: Vec<Self> = Vec::new();
-        for (place, Canary { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
-            let Some(finding) = findings.get(&place) else { continue };
+        for (index, Canary { system, flaw, .. }) in plan.goals.canaries.iter().enumerate() {
+            let Some(finding) = findings.get(&index) else { continue };
             let known = flaws.iter().position(|stats| stats.system == *system && stats.flaw == *flaw);
             let at = known.unwrap_or_else(|| {
                 let counted_as = plan.goals.variants.get(flaw).cloned();

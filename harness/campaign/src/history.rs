@@ -72,8 +72,8 @@ mod tests {
         history.write_all(b"{\"folder\":\"\xc3").unwrap();
         append(parent.path(), &entry("second")).unwrap();
         let page = std::fs::read_to_string(parent.path().join("index.html")).unwrap();
-        let place = |name: &str| page.find(&format!("{name}/summary.md")).expect(&page);
-        assert!(place("second") < place("first"), "{page}");
+        let position = |name: &str| page.find(&format!("{name}/summary.md")).expect(&page);
+        assert!(position("second") < position("first"), "{page}");
         assert!(page.contains("&lt;kv&gt;/stale-read (4)"), "{page}");
         assert!(page.contains("2 of 3<td class=\"number\">17"), "{page}");
     }

@@ -79,8 +79,8 @@ pub(crate) fn run<S: Scheduler>(
         if tasks.is_empty() {
             return Ok(End::Done);
         }
-        for place in worker::ready(tasks.iter().map(|task| &task.worker), TICK)?.into_iter().rev() {
-            let (purpose, answer) = tasks.remove(place).finish(&mut idle);
+        for index in worker::ready(tasks.iter().map(|task| &task.worker), TICK)?.into_iter().rev() {
+            let (purpose, answer) = tasks.remove(index).finish(&mut idle);
             scheduler.done(purpose, answer)?;
         }
         if interrupted.load(Ordering::Relaxed) {

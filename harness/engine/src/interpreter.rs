@@ -268,25 +268,28 @@ impl<'run> Interpreter<'run> {
     /// would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
     fn awaits_failover(&mut self, process: Process) -> bool {
         let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
-        self.processes.place(process) % 4 == 1
+        self.processes.client_index(process) % 4 == 1
             && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
     }
 
     fn returns_to_its_node(&mut self, process: Process) -> bool {
-        let place = self.processes.place(process);
+        let client_index = self.processes.client_index(process);
         let now = self.now();
         let active_faults = self.faults.active_count();
         !self.lock_holders.contains(&process)
-            && self.displaced.as_mut().is_some_and(|displaced| displaced.returns(place, now, active_faults))
+            && self
+                .displaced
+                .as_mut()
+                .is_some_and(|displaced| displaced.returns(client_index, now, active_faults))
     }
 
     /// After a change of primary: the first read of the client that replaces `process`.
     fn read_by_new_client(&mut self, process: Process) -> Option<Invocation> {
-        let place = self.processes.place(process);
-        if !self.primaries.as_mut()?.replaces(place) {
+        let client_index = self.processes.client_index(process);
+        if !self.primaries.as_mut()?.replaces(client_index) {
             return None;
         }
-        let key = self.last_written.as_ref().or_else(|| self.touched.recent(place))?.clone();
+        let key = self.last_written.as_ref().or_else(|| self.touched.recent(client_index))?.clone();
         self.context.world.retire(process);
         let op = Op { f: Function::Read, key, value: Value::Null };
         Some(op.by(self.processes.replace(process)))
@@ -359,9 +362,9 @@ impl<'run> Interpreter<'run> {
     }
 
     fn note_move(&mut self, process: Process) {
-        let place = self.processes.place(process);
+        let client_index = self.processes.client_index(process);
         let now = self.now();
-        self.displaced.iter_mut().for_each(|displaced| displaced.note_move(place, now));
+        self.displaced.iter_mut().for_each(|displaced| displaced.note_move(client_index, now));
     }
 
     fn check_open_operations(&self) -> io::Result<()> {

@@ -236,7 +236,7 @@ fn in_order(anomalies: impl Iterator<Item = Anomaly>) -> Vec<Anomaly> {
             placed.push((alike.len(), anomaly));
         }
     }
-    placed.sort_by_key(|(place, _)| *place);
+    placed.sort_by_key(|(position, _)| *position);
     placed.into_iter().map(|(_, anomaly)| anomaly).collect()
 }
 

@@ -117,8 +117,8 @@ pub(crate) fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> N
     // In workloads, every third process only reads. Writers are assigned to nodes from the first one on, readers from the last one on.
     // So a node with fewer writers has a reader. That reader stays when the node is cut off, and its reads show which writes the node
     // has missed.
-    let place = if thread % 3 == 2 { count - 1 - thread / 3 % count } else { thread - (thread + 1) / 3 };
-    let index = (place + life) % count;
+    let position = if thread % 3 == 2 { count - 1 - thread / 3 % count } else { thread - (thread + 1) / 3 };
+    let index = (position + life) % count;
     nodes[usize::try_from(index).expect("it is less than the number of nodes")]
 }
 

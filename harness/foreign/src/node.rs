@@ -69,15 +69,15 @@ const PROTOCOL_ERROR: u8 = 76;
 ///
 /// # Errors
 /// When the manifest or a file cannot be read, or the command cannot be started.
-pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> {
+pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8> {
     let package = Package::load(manifest).map_err(io::Error::other)?;
     let manifest = &package.manifest;
-    let data = &place.data;
+    let data = &config.data;
     let home = data.parent().unwrap_or(data);
     // The servers can only read it.
     let records = private_mount()?.unwrap_or_else(|| home.to_owned());
     let named = without_quotes(home)?;
-    let template = Template::new(manifest, node, &place.addresses)
+    let template = Template::new(manifest, node, &config.addresses)
         .with_paths(&named, &named.join(data.file_name().unwrap_or_default()));
     let user = manifest.user.as_deref().map(find_user).transpose()?.flatten();
     set_up(&package, &template, data)?;
@@ -92,7 +92,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     }
     let is_stopping = Arc::<AtomicBool>::default();
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_stopping))?;
-    let events = records.join(place.events.file_name().unwrap_or_default());
+    let events = records.join(config.events.file_name().unwrap_or_default());
     catch_up(manifest, node, &events)?;
     let mut log = EventLog::open(&events, node)?;
     let output = Output::open(manifest, home, &records, &log)?;
@@ -108,7 +108,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
     #[cfg(feature = "maelstrom")]
     let relay = manifest
         .protocol
-        .map(|Protocol::Maelstrom| Relay::start(&mut server, node, place, &manifest.maelstrom, &records));
+        .map(|Protocol::Maelstrom| Relay::start(&mut server, node, config, &manifest.maelstrom, &records));
     let probe = |text: Option<&String>, name: &str, pace| {
         text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
     };
@@ -116,7 +116,7 @@ pub fn run(manifest: &Path, node: NodeId, place: &NodeConfig) -> io::Result<u8> 
         Query::new(number, values, command(&values.command, manifest, &template, data), &records)
     });
     // The first node sets the cluster up.
-    let is_first = place.addresses.0.keys().next() == Some(&node);
+    let is_first = config.addresses.0.keys().next() == Some(&node);
     let needs_setup = is_first && !home.join(SETUP_DONE).exists();
     let setup = if needs_setup { manifest.setup.as_ref() } else { None };
     let watch = Watch {

@@ -106,13 +106,13 @@ impl Package {
     /// Every file outside the directory that the commands name, with its size and the time of its last change.
     fn programs(&self) -> impl Iterator<Item = (PathBuf, u64, Option<SystemTime>)> {
         let folder = self.folder.clone().unwrap_or_default();
-        let places: Vec<PathBuf> = [folder].into_iter().chain(program_folders()).collect();
+        let search_path: Vec<PathBuf> = [folder].into_iter().chain(program_folders()).collect();
         let commands = [&self.manifest.run, &self.manifest.client];
         let words = commands.into_iter().flat_map(|command| command.split(SEPARATORS));
         // Its own files are identified by their contents, so that a copy has the same digest.
         let is_own = |word: &str| inside(Path::new(word)).is_some_and(|path| self.files.contains_key(&path));
         words.filter(move |word| !word.is_empty() && !is_own(word)).filter_map(move |word| {
-            places.iter().map(|place| place.join(word)).find_map(|path| {
+            search_path.iter().map(|candidate| candidate.join(word)).find_map(|path| {
                 let file = fs::metadata(&path).ok().filter(fs::Metadata::is_file)?;
                 Some((path, file.len(), file.modified().ok()))
             })

@@ -253,9 +253,9 @@ fn a_mistake_is_told_in_a_sentence_and_nothing_is_begun() {
     ];
     home.write("lists.toml", "run = 'server'\nclient = 'client'\noffers = ['read', 'append']\n");
     home.write("v2/lists.toml", &home.read("lists.toml"));
-    for (text, place) in files {
+    for (text, location) in files {
         home.write("bad.toml", text);
-        home.run("campaign bad.toml").expect_sentence(254, &[place]);
+        home.run("campaign bad.toml").expect_sentence(254, &[location]);
         assert!(!home.path().join(LATEST).exists(), "{text} was begun");
     }
     home.run("campaign work nowhere --shard 0").complains(254, &[]);

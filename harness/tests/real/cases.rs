@@ -1,39 +1,39 @@
 //! From a failing run of real processes to a small case: `replay` and `shrink`.
 
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::results::results;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("shrink_finds_the_one_fault_that_matters_and_moves_it_to_the_start", shrunk),
     ("shrink_says_that_it_removed_nothing_if_the_failure_is_gone", || {
-        let place = failed("echo PANIC;", "");
+        let workdir = failed("echo PANIC;", "");
         // The copy in the run is what `shrink` starts.
-        place.write("store/latest/system/two.toml", manifest(""));
-        place.call("shrink latest --runs 1 --repetitions 1").exits(2).says(&["Nothing was removed"]);
-        place.call("shrink latest --anomaly hole").exits(254).says(&["no such anomaly; it has alarm"]);
+        workdir.write("store/latest/system/two.toml", manifest(""));
+        workdir.call("shrink latest --runs 1 --repetitions 1").exits(2).says(&["Nothing was removed"]);
+        workdir.call("shrink latest --anomaly hole").exits(254).says(&["no such anomaly; it has alarm"]);
     }),
     ("replay_counts_each_anomaly_and_waits_for_all", || {
         let crash = "[ {name} = n2 ] && test -e started && exit 3; touch started;";
-        let place = failed(&format!("echo PANIC; {crash}"), &fault("kill", "n2", 500));
+        let workdir = failed(&format!("echo PANIC; {crash}"), &fault("kill", "n2", 500));
         let both = ["reproduced  1 of 1", "1 of 1: alarm", "1 of 1: departed"];
-        place.start("replay", "latest").end().exits(1).says(&both);
-        assert!(results(&place.latest())["stopped_early_ns"].is_u64());
-        place.write("two.toml", manifest(crash));
-        place.start("replay", "latest").end().exits(1).says(&["reproduced  1 of 1", "0 of 1: alarm"]);
+        workdir.start("replay", "latest").end().exits(1).says(&both);
+        assert!(results(&workdir.latest())["stopped_early_ns"].is_u64());
+        workdir.write("two.toml", manifest(crash));
+        workdir.start("replay", "latest").end().exits(1).says(&["reproduced  1 of 1", "0 of 1: alarm"]);
     }),
 ];
 
 fn shrunk() {
     let pauses = [100, 400, 700, 1_000, 1_300, 3_300].map(|from_ms| fault("pause", "n1", from_ms)).concat();
-    let place =
+    let workdir =
         failed("test -e started && echo PANIC; touch started;", &(pauses + &fault("kill", "n2", 2_700)));
-    let ended = place.call("shrink latest --runs 2 --repetitions 1").exits(1);
-    let schedule = place.read("store/latest/schedule.toml");
+    let ended = workdir.call("shrink latest --runs 2 --repetitions 1").exits(1);
+    let schedule = workdir.read("store/latest/schedule.toml");
     assert!(schedule.matches("[[fault]]").count() == 1 && schedule.contains("\"kill\""), "{}", ended.said);
-    let stopped_ns = results(&place.latest())["stopped_early_ns"].as_u64();
+    let stopped_ns = results(&workdir.latest())["stopped_early_ns"].as_u64();
     assert!(stopped_ns.is_some() && !schedule.contains("2.7s") && !schedule.contains("2700ms"), "{schedule}");
-    assert_eq!(place.runs().len(), 2, "only the original and the smallest run stay");
+    assert_eq!(workdir.runs().len(), 2, "only the original and the smallest run stay");
 }
 
 /// A place with an invalid run of two nodes that execute `prelude` at every start.

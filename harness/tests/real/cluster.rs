@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Map, Value};
 
 use crate::marks::{Process, processes};
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::wait::await_some;
 
 /// A test, and whether what it needs is installed.
@@ -42,34 +42,34 @@ time-limit = "3s"
 runs = 48
 "#;
 
-/// A place with a campaign that was run on one machine, and daemons that end with this.
+/// A working directory with a campaign that was run on one machine, and daemons that end with this.
 struct Site {
-    place: Place,
+    workdir: Workdir,
     daemons: Vec<Child>,
 }
 
 impl Site {
     fn new() -> Self {
-        let mut place = Place::new();
+        let mut workdir = Workdir::new();
         // HyperQueue leaves sockets in the directory for temporary files.
-        place.variables.push(("TMPDIR", place.path("").display().to_string()));
-        place.write("ci.toml", FLAWED);
-        place.call("campaign ci.toml --seed 3").exits(1);
-        Self { place, daemons: Vec::new() }
+        workdir.variables.push(("TMPDIR", workdir.path("").display().to_string()));
+        workdir.write("ci.toml", FLAWED);
+        workdir.call("campaign ci.toml --seed 3").exits(1);
+        Self { workdir, daemons: Vec::new() }
     }
 
     /// Starts a daemon and returns its id.
     fn daemon(&mut self, program: &str, args: &str) -> i32 {
-        let mut command = self.place.command(program);
+        let mut command = self.workdir.command(program);
         command.args(args.split(' ')).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
         self.daemons.push_mut(command.spawn().expect("it is installed")).id().cast_signed()
     }
 
     /// Submits the campaign to `scheduler`. It must come to the same although `harm` is done to the first process that works on it.
     fn submit(&self, scheduler: &str, harm: impl FnOnce(Process)) {
-        self.place.call("campaign plan ci.toml --seed 3 --shards 4 --directory shared").exits(0);
-        let submitted = self.place.begin(&format!("campaign submit {scheduler} shared --jobs 1"));
-        let words = ["work".to_owned(), self.place.path("shared").display().to_string()];
+        self.workdir.call("campaign plan ci.toml --seed 3 --shards 4 --directory shared").exits(0);
+        let submitted = self.workdir.begin(&format!("campaign submit {scheduler} shared --jobs 1"));
+        let words = ["work".to_owned(), self.workdir.path("shared").display().to_string()];
         let works = |process: &Process| words.iter().all(|word| process.arguments.contains(word));
         harm(await_some(START_TIMEOUT, || processes().find(works)).expect("somebody works on the campaign"));
         // The campaign has failures.
@@ -84,7 +84,7 @@ impl Site {
 
     /// The failing seeds of the campaign in `folder`, and the number of its runs.
     fn result(&self, folder: &str) -> (Map<String, Value>, Value) {
-        let total = &self.place.json(&format!("{folder}/summary.json"))["total"];
+        let total = &self.workdir.json(&format!("{folder}/summary.json"))["total"];
         let failures = total["failures"].as_object().expect("an object");
         let seeds = failures.iter().map(|(signature, group)| (signature.clone(), group["seeds"].clone()));
         (seeds.collect(), total["cells"][0]["runs"].clone())

@@ -1,6 +1,6 @@
 //! Programs that lie, or that let a run test nothing, from the command line. `trials` tries every lie against every workload in memory.
 
-use crate::program::{Ended, Place};
+use crate::program::{Ended, Workdir};
 use crate::results::results;
 use crate::runner::Test;
 
@@ -26,49 +26,49 @@ pub(crate) const TESTS: &[Test] = &[
         ended.omits(&["Every promise was kept"]).says(&["own writes"]);
     }),
     ("a_bank_that_refuses_every_transfer_is_unknown", || {
-        let place = with_manifest("refuses-transfers", 1);
-        place.write("w.toml", "operations = { transfer = {}, read = {} }\nrules = [{ total = 'read' }]");
-        run(&place, "").exits(2).says(&["Not exercised: a successful `transfer`"]);
-        let results = results(&place.latest());
+        let workdir = with_manifest("refuses-transfers", 1);
+        workdir.write("w.toml", "operations = { transfer = {}, read = {} }\nrules = [{ total = 'read' }]");
+        run(&workdir, "").exits(2).says(&["Not exercised: a successful `transfer`"]);
+        let results = results(&workdir.latest());
         assert_eq!(results["cause"], "vacuous");
         assert_eq!(results["not_exercised"][0]["situation"], "a successful `transfer`");
-        place.call("check store/latest").exits(2).says(&["not exercised: "]);
+        workdir.call("check store/latest").exits(2).says(&["not exercised: "]);
     }),
     ("a_node_that_never_answers_the_final_reads_makes_the_run_unknown", || {
-        let place = with_manifest("n1-refuses", 2);
+        let workdir = with_manifest("n1-refuses", 2);
         let operations = "operations = { add.value = '{n}', read = {} }\ndraw.n = 'unique'\nlast = ['read']";
-        place.write(
+        workdir.write(
             "w.toml",
             format!("{operations}\nrules = [{{ keeps = {{ added = 'add', read = 'read' }} }}]"),
         );
-        run(&place, "--recovery 1s").exits(2).says(&["final reads from every node (none from n1)"]);
+        run(&workdir, "--recovery 1s").exits(2).says(&["final reads from every node (none from n1)"]);
     }),
     ("a_program_that_draws_may_start_slowly_and_need_not_read", || {
-        let place = with_manifest("none", 1);
+        let workdir = with_manifest("none", 1);
         let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
         place.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
         place.run("--system liar.toml --workload w.toml --rate 300 --time-limit 8s --seed 1").exits(0);
         assert!(place.read("store/latest/journal.jsonl").contains(r#""value":"{text}""#));
     }),
     ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
-        let place = with_manifest("none", 1);
+        let workdir = with_manifest("none", 1);
         let workload = |program: &str| format!("program = '''{program}'''\nrules = [{{ echoes = 'echo' }}]");
-        place.write(
+        workdir.write(
             "w.toml",
             workload(r#"while read -r _; do sleep 0.3; echo '{"f": "echo", "value": 1}'; done"#),
         );
-        run(&place, "--rate 5000").exits(2).says(&["Not exercised: enough operations"]);
-        place.write("w.toml", workload("echo 7"));
-        run(&place, "").exits(2).says(&["program that draws operations printed \"7\""]);
-        assert_eq!(results(&place.latest())["cause"], "broken-program");
+        run(&workdir, "--rate 5000").exits(2).says(&["Not exercised: enough operations"]);
+        workdir.write("w.toml", workload("echo 7"));
+        run(&workdir, "").exits(2).says(&["program that draws operations printed \"7\""]);
+        assert_eq!(results(&workdir.latest())["cause"], "broken-program");
     }),
 ];
 
-fn with_program() -> Place {
-    let place = Place::new();
-    place.write("liar.py", include_str!("liar.py"));
-    place.set_mode("liar.py", 0o755);
-    place
+fn with_program() -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("liar.py", include_str!("liar.py"));
+    workdir.set_mode("liar.py", 0o755);
+    workdir
 }
 
 fn maelstrom(options: &str, lie: &str) -> Ended {
@@ -77,16 +77,16 @@ fn maelstrom(options: &str, lie: &str) -> Ended {
     with_program().start("maelstrom test", &options).end()
 }
 
-fn with_manifest(lie: &str, nodes: usize) -> Place {
-    let place = with_program();
+fn with_manifest(lie: &str, nodes: usize) -> Workdir {
+    let workdir = with_program();
     let claims = "durable = false\nspares = 0\navailability = 0";
-    place.write(
+    workdir.write(
         "liar.toml",
         format!("protocol = 'maelstrom'\nnodes = {nodes}\n{claims}\nrun = 'exec ./liar.py {lie}'"),
     );
-    place
+    workdir
 }
 
-fn run(place: &Place, options: &str) -> Ended {
-    place.run(&format!("--system liar.toml --workload w.toml --time-limit 1s --seed 1 {options}"))
+fn run(workdir: &Workdir, options: &str) -> Ended {
+    workdir.run(&format!("--system liar.toml --workload w.toml --time-limit 1s --seed 1 {options}"))
 }

@@ -7,7 +7,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::foreign::block;
-use crate::program::{Ended, Place, Running};
+use crate::program::{Ended, Running, Workdir};
 use crate::runner::Test;
 use crate::wait::{LIMIT, await_that};
 
@@ -36,24 +36,24 @@ const EMPTY_LOG: [&str; 2] = ["--setup", "touch {data}/log"];
 /// Prints the complete lines of the log, and ignores zeros.
 const READS: &str = "grep -a '^[0-9][0-9]*$' {data}/log; true";
 
-fn with_fuse(test: fn(&Place)) {
+fn with_fuse(test: fn(&Workdir)) {
     match nemesis::lab::check_disks() {
-        Ok(()) => test(&Place::new()),
+        Ok(()) => test(&Workdir::new()),
         Err(missing) => skipped::because("fuse", missing.to_string()),
     }
 }
 
-fn start(place: &Place, workload: &str, check: &str, options: &[&str]) -> Running {
+fn start(workdir: &Workdir, workload: &str, check: &str, options: &[&str]) -> Running {
     let words = ["crash", "--seed", "1", "--workload", workload, "--check", check];
-    place.begin(&shlex::try_join(words.iter().chain(options).copied()).expect("there is no NUL"))
+    workdir.begin(&shlex::try_join(words.iter().chain(options).copied()).expect("there is no NUL"))
 }
 
-fn crash(place: &Place, workload: &str, check: &str, options: &[&str]) -> Ended {
-    start(place, workload, check, options).end()
+fn crash(workdir: &Workdir, workload: &str, check: &str, options: &[&str]) -> Ended {
+    start(workdir, workload, check, options).end()
 }
 
-fn results(place: &Place) -> Value {
-    place.json("store/latest/results.json")["crash_test"].clone()
+fn results(workdir: &Workdir) -> Value {
+    workdir.json("store/latest/results.json")["crash_test"].clone()
 }
 
 #[track_caller]
@@ -61,12 +61,12 @@ fn expect_complete(ended: Ended) {
     ended.exits(0).says(&["VALID  The promise holds at every crash point", "covered   100%"]);
 }
 
-fn tutorial(place: &Place) {
+fn tutorial(workdir: &Workdir) {
     let page = include_str!("../../../docs/tutorial/crash-safety.md");
     let command = block(page, "`{data}` stands for").replace("\\\n", " ");
-    let run = || place.call(command.trim_start_matches("tribunal "));
+    let run = || workdir.call(command.trim_start_matches("tribunal "));
     let program = block(page, "The usual way");
-    place.write("counter.py", &program);
+    workdir.write("counter.py", &program);
     let found = run().exits(1);
     assert_eq!(found.printed.matches("INVALID").count(), 2, "{}", found.printed);
     for line in block(page, "tribunal runs the workload once").lines() {
@@ -82,20 +82,20 @@ fn tutorial(place: &Place) {
         program.replace(line, &format!("{line}\n{}", block(page, paragraph)))
     };
     let program = insert(&program, "json.dump", "The data must be");
-    place.write("counter.py", &program);
+    workdir.write("counter.py", &program);
     run().exits(1).says(&["fsync the directory"]).omits(&["The check fails"]);
-    place.write("counter.py", insert(&program, "os.rename", "Run the same command again"));
+    workdir.write("counter.py", insert(&program, "os.rename", "Run the same command again"));
     expect_complete(run());
 }
 
-fn evidence(place: &Place) {
-    place.write("old/a<b>", vec![b'o'; 4 * 4096]);
+fn evidence(workdir: &Workdir) {
+    workdir.write("old/a<b>", vec![b'o'; 4 * 4096]);
     let workload = "tr o n < 'old/a<b>' | dd 'of={data}/a<b>' bs=16k iflag=fullblock conv=notrunc,fsync";
     let check = "cd {data}; mv 'a<b>' recovered; ! grep -q '^n\\{8192\\}o\\{4096\\}n' recovered";
     let ended =
-        crash(place, workload, check, &["--initial", "old", "--json", "--junit", "junit.xml"]).exits(1);
+        crash(workdir, workload, check, &["--initial", "old", "--json", "--junit", "junit.xml"]).exits(1);
     let printed: Value = serde_json::from_str(&ended.printed).expect("it prints one document");
-    assert_eq!(printed, place.json("store/latest/results.json"));
+    assert_eq!(printed, workdir.json("store/latest/results.json"));
     assert_eq!((&printed["verdict"], &printed["cause"]), (&json!("invalid"), &json!("violation")));
     let failures = &printed["crash_test"]["failures"];
     assert_eq!(failures.as_array().map(Vec::len), Some(1), "{failures:#}");
@@ -104,34 +104,34 @@ fn evidence(place: &Place) {
     assert_eq!(crash["loss"]["files"][0]["lost"], json!([{"start": 8192, "end": 12288}]));
 
     let expected = ["n", "n", "o", "n"].map(|letter| letter.repeat(4096)).concat();
-    let again = place
-        .spawn(place.command("sh").args(["-c", failures[0]["command"].as_str().expect("it is a string")]));
+    let again = workdir
+        .spawn(workdir.command("sh").args(["-c", failures[0]["command"].as_str().expect("it is a string")]));
     let again = again.end().exits(1);
     let copy =
         again.said.trim().strip_prefix("checking a copy in ").and_then(|path| path.strip_suffix("/data"));
     std::fs::remove_dir_all(copy.expect("it names its copy")).expect("the copy is ours");
-    assert!(place.read("store/latest/failure-1/data/a<b>") == expected);
+    assert!(workdir.read("store/latest/failure-1/data/a<b>") == expected);
     for report in ["junit.xml", "store/latest/report.html"] {
-        let text = place.read(report);
+        let text = workdir.read(report);
         assert!(
             text.contains("a&lt;b&gt;") && !text.contains("a<b>") && text.contains("bytes 8192-12287"),
             "{text}"
         );
     }
-    place.call("inspect latest").exits(0).says(&["`a<b>` lost bytes 8192-12287"]);
-    place.call("replay latest").exits(254).says(&["is a crash test", "tribunal crash"]);
+    workdir.call("inspect latest").exits(0).says(&["`a<b>` lost bytes 8192-12287"]);
+    workdir.call("replay latest").exits(254).says(&["is a crash test", "tribunal crash"]);
 }
 
-fn order_of_lines(place: &Place) {
-    expect_complete(crash(place, APPENDS, READS, &EMPTY_LOG));
+fn order_of_lines(workdir: &Workdir) {
+    expect_complete(crash(workdir, APPENDS, READS, &EMPTY_LOG));
     assert!(
-        place.read("store/latest/operations.log").contains("fsync `log`\nprinted  2\n      5  write `log`")
+        workdir.read("store/latest/operations.log").contains("fsync `log`\nprinted  2\n      5  write `log`")
     );
     let early = "for n in 1 2 3; do echo $n >> {data}/log; echo $n > /dev/stdout; sync {data}/log; done";
-    crash(place, early, READS, &EMPTY_LOG)
+    crash(workdir, early, READS, &EMPTY_LOG)
         .exits(1)
         .says(&["was acknowledged, but the check did not print it"]);
-    assert_eq!(results(place)["failures"].as_array().map(Vec::len), Some(1));
+    assert_eq!(results(workdir)["failures"].as_array().map(Vec::len), Some(1));
 }
 
 /// Writes a line into each of two pages, in the way that its first argument names.
@@ -154,11 +154,11 @@ for page in 0, 1:
     os.write(1, b"%d\n" % page)
 "#;
 
-fn ways_to_sync(place: &Place) {
-    place.write("writer.py", WRITER);
+fn ways_to_sync(workdir: &Workdir) {
+    workdir.write("writer.py", WRITER);
     let run = |way: &str| {
         let workload = format!("python3 writer.py {way} {{data}}/log");
-        crash(place, &workload, READS, &["--setup", "head -c 8192 /dev/zero > {data}/log"])
+        crash(workdir, &workload, READS, &["--setup", "head -c 8192 /dev/zero > {data}/log"])
     };
     for way in ["mmap msync", "mmap sync", "write syncfs", "direct fdatasync", "dsync none"] {
         expect_complete(run(way));
@@ -183,10 +183,10 @@ threads = [threading.Thread(target=work, args=[first + index]) for index in rang
 if first == 1: os.wait()
 "#;
 
-fn concurrent_writers(place: &Place) {
-    place.write("threads.py", THREADS);
-    expect_complete(crash(place, "python3 threads.py {data}", READS, &EMPTY_LOG));
-    assert_eq!(results(place)["acknowledged"], 24);
+fn concurrent_writers(workdir: &Workdir) {
+    workdir.write("threads.py", THREADS);
+    expect_complete(crash(workdir, "python3 threads.py {data}", READS, &EMPTY_LOG));
+    assert_eq!(results(workdir)["acknowledged"], 24);
 }
 
 /// Sets a flag in a mapping before the data is synced, although it syncs the flag afterwards.
@@ -200,57 +200,59 @@ os.fsync(log)
 flag.flush()
 "#;
 
-fn early_mapping(place: &Place) {
-    place.write("flag.py", EARLY_FLAG);
+fn early_mapping(workdir: &Workdir) {
+    workdir.write("flag.py", EARLY_FLAG);
     let workload = "cd {data} && python3 \"$OLDPWD/flag.py\"";
     let check = "cd {data}; grep -q 0 flag || grep -q data log";
     let setup = ["--setup", "cd {data}; touch log; echo 0 > flag"];
-    crash(place, workload, check, &setup).exits(1).says(&["`log` lost bytes 0-3"]);
+    crash(workdir, workload, check, &setup).exits(1).says(&["`log` lost bytes 0-3"]);
 }
 
-fn uncommitted(place: &Place) {
+fn uncommitted(workdir: &Workdir) {
     let workload =
         "cd {data}; echo 7 > undone; sync undone; rm undone; sync .; echo 1 >> log; sync log; echo 1";
     let check = "cat {data}/* | tr -d '\\0'";
-    crash(place, workload, check, &EMPTY_LOG).exits(1).says(&["`7`, which the workload never printed"]);
-    expect_complete(crash(place, workload, check, &[&EMPTY_LOG[..], &["--promise", "durable"]].concat()));
+    crash(workdir, workload, check, &EMPTY_LOG).exits(1).says(&["`7`, which the workload never printed"]);
+    expect_complete(crash(workdir, workload, check, &[&EMPTY_LOG[..], &["--promise", "durable"]].concat()));
 }
 
-fn own_promise(place: &Place) {
+fn own_promise(workdir: &Workdir) {
     let check = "for n in $(cat {acknowledged}); do grep -q $n {data}/log || exit 3; done; ls {data}";
-    expect_complete(crash(place, APPENDS, check, &[]));
-    crash(place, &APPENDS.replace("sync {data}/log;", ""), check, &[]).exits(1).says(&["exited with code 3"]);
+    expect_complete(crash(workdir, APPENDS, check, &[]));
+    crash(workdir, &APPENDS.replace("sync {data}/log;", ""), check, &[])
+        .exits(1)
+        .says(&["exited with code 3"]);
 }
 
-fn recovery(place: &Place) {
+fn recovery(workdir: &Workdir) {
     let rewrites = "cd {data}; kept=$(grep -a '^[0-9]$' log); echo \"$kept\" > log; sync log; echo \"$kept\"";
     let options = [&EMPTY_LOG[..], &["--crash-recovery"]].concat();
-    expect_complete(crash(place, APPENDS, rewrites, &EMPTY_LOG));
-    crash(place, APPENDS, rewrites, &options)
+    expect_complete(crash(workdir, APPENDS, rewrites, &EMPTY_LOG));
+    crash(workdir, APPENDS, rewrites, &options)
         .exits(1)
         .says(&["It failed again after operation", "of the recovery"]);
     let replaces = rewrites.replace("> log; sync log", "> new; sync new; mv new log; sync .");
-    expect_complete(crash(place, APPENDS, &replaces, &options));
-    assert!(results(place)["recovery_coverage"]["power_losses_tested"].as_u64() > Some(20));
+    expect_complete(crash(workdir, APPENDS, &replaces, &options));
+    assert!(results(workdir)["recovery_coverage"]["power_losses_tested"].as_u64() > Some(20));
 }
 
-fn file_systems(place: &Place) {
+fn file_systems(workdir: &Workdir) {
     let workload = "cd {data}; mkdir first; mkdir second";
     let check = "cd {data}; test -d first || ! test -d second";
-    crash(place, workload, check, &[]).exits(1).says(&[
+    crash(workdir, workload, check, &[]).exits(1).says(&[
         "The creation of `first` was lost",
         "POSIX allows this",
         "were tested too, and none fails",
         "--file-system ext4",
     ]);
-    expect_complete(crash(place, workload, check, &["--file-system", "ext4"]));
+    expect_complete(crash(workdir, workload, check, &["--file-system", "ext4"]));
 }
 
-fn no_verdict(place: &Place) {
+fn no_verdict(workdir: &Workdir) {
     let unknown = |workload: &str, check: &str, words: &[&str]| {
         let options = [&EMPTY_LOG[..], &["--junit", "junit.xml"]].concat();
-        crash(place, workload, check, &options).exits(2).says(words);
-        assert!(place.read("junit.xml").contains("<error"));
+        crash(workdir, workload, check, &options).exits(2).says(words);
+        assert!(workdir.read("junit.xml").contains("<error"));
     };
     unknown("ls {data}", READS, &["(vacuous)", "the workload changed nothing"]);
     unknown(
@@ -270,16 +272,16 @@ fn no_verdict(place: &Place) {
     );
     unknown(APPENDS, "true {data}", &["(vacuous)", "does not look into"]);
     unknown(&format!("({APPENDS}) | sort"), READS, &["(vacuous)", "seems to be buffered"]);
-    crash(place, "touch {data}/a; sleep 60", READS, &["--workload-timeout", "100ms"])
+    crash(workdir, "touch {data}/a; sleep 60", READS, &["--workload-timeout", "100ms"])
         .exits(2)
         .says(&["did not end"]);
-    crash(place, "touch a", READS, &[]).exits(254).says(&["--workload must mention {data}"]);
-    crash(place, APPENDS, READS, &["--initial", "nowhere"]).exits(254).says(&["no such directory"]);
-    crash(place, APPENDS, "cat {data}/log | tr -d '\\0'; ls {data}/log >&2", &[])
+    crash(workdir, "touch a", READS, &[]).exits(254).says(&["--workload must mention {data}"]);
+    crash(workdir, APPENDS, READS, &["--initial", "nowhere"]).exits(254).says(&["no such directory"]);
+    crash(workdir, APPENDS, "cat {data}/log | tr -d '\\0'; ls {data}/log >&2", &[])
         .exits(0)
         .says(&["holds at 5 of 8 crash points", "at 5 of 8 crash points\n", "were not tested"])
         .omits(&["every crash point", "100%"]);
-    place.call("crash-init isolated").exits(255).says(&["cannot be started by hand"]);
+    workdir.call("crash-init isolated").exits(255).says(&["cannot be started by hand"]);
 }
 
 /// Fails if it sees a trace of the workload's boot or of another check, and leaves many.
@@ -298,41 +300,41 @@ touch written /var/written-by-a-check 2>/dev/null || true
 setsid sleep 600 &
 "#;
 
-fn confinement(place: &Place) {
-    place.write("check.sh", SNOOPER.replace("touch written", "[ -z \"$2\" ] || touch written"));
+fn confinement(workdir: &Workdir) {
+    workdir.write("check.sh", SNOOPER.replace("touch written", "[ -z \"$2\" ] || touch written"));
     let workload = format!(
         "cat /proc/sys/kernel/random/boot_id > {{data}}/id; sync; mv {{data}}/id {{data}}/boot; sleep 600 & {APPENDS}"
     );
     for traces in ["''", "'/tmp/trace-of-a-check /dev/shm/trace-of-a-check'"] {
         let running =
-            start(place, &workload, &format!("sh check.sh {{data}} {traces}"), &["--promise", "opens"]);
+            start(workdir, &workload, &format!("sh check.sh {{data}} {traces}"), &["--promise", "opens"]);
         let mark = running.mark.clone();
         expect_complete(running.end());
         assert_eq!(mark.processes(), []);
     }
     for path in ["written", "/var/written-by-a-check", "/tmp/trace-of-a-check", "/dev/shm/trace-of-a-check"] {
-        assert!(!place.path(path).exists(), "{path}");
+        assert!(!workdir.path(path).exists(), "{path}");
     }
 }
 
-fn endless_checks(place: &Place) {
+fn endless_checks(workdir: &Workdir) {
     let workload = "mkdir {data}/lock; rmdir {data}/lock";
     let check = |endless: &str| format!("! test -d {{data}}/lock || {endless}");
     let waiting = start(place, workload, &check("sleep 600"), &["--check-timeout", "5s", "--fail-fast"]);
     let mark = waiting.mark.clone();
     waiting.end().exits(1).says(&["did not end within 5.0 s"]);
     assert_eq!(mark.processes(), []);
-    crash(place, workload, &check("yes"), &["--fail-fast"]).exits(1).says(&["printed more than 64 MiB"]);
+    crash(workdir, workload, &check("yes"), &["--fail-fast"]).exits(1).says(&["printed more than 64 MiB"]);
 }
 
-fn budget(place: &Place) {
+fn budget(workdir: &Workdir) {
     let workload = "head -c 400000 /dev/zero | tr '\\0' x > {data}/big";
     let check = "! grep -qsF '?' {data}/big";
-    crash(place, workload, check, &["--budget", "1ms"])
+    crash(workdir, workload, check, &["--budget", "1ms"])
         .exits(2)
         .says(&["(vacuous)", "the sample is too small"]);
-    let ended = crash(place, workload, check, &["--budget", "2s", "--jobs", "2"]);
-    let coverage = &results(place)["coverage"];
+    let ended = crash(workdir, workload, check, &["--budget", "2s", "--jobs", "2"]);
+    let coverage = &results(workdir)["coverage"];
     // How far it gets depends on the machine.
     let is_enough = Some(30) <= coverage["power_losses_tested"].as_u64();
     ended.exits(if is_enough { 0 } else { 2 }).says(&[if is_enough {
@@ -342,8 +344,8 @@ fn budget(place: &Place) {
     }]);
     assert!(coverage["power_losses_tested"].as_u64() < coverage["power_losses"].as_u64(), "{coverage}");
 
-    let earlier = place.runs();
-    let running = start(place, workload, check, &[]);
+    let earlier = workdir.runs();
+    let running = start(workdir, workload, check, &[]);
     let has_begun =
         || place.runs().iter().any(|run| !earlier.contains(run) && run.join("operations.log").exists());
     assert!(await_that(LIMIT, has_begun));
@@ -363,11 +365,11 @@ else:
     for (n,) in db.execute("select n from t"): print(n)
 "#;
 
-fn sqlite(place: &Place) {
-    place.write("db.py", SQLITE);
+fn sqlite(workdir: &Workdir) {
+    workdir.write("db.py", SQLITE);
     let run = |mode: &str| {
         let check = format!("python3 -S db.py {{data}} {mode}");
-        crash(place, &format!("{check} insert"), &check, &["--setup", &check, "--fail-fast"])
+        crash(workdir, &format!("{check} insert"), &check, &["--setup", &check, "--fail-fast"])
     };
     run("memory").exits(1).says(&["`db` lost bytes"]);
     if skipped::is_full_suite() {

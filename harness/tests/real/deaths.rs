@@ -125,7 +125,7 @@ fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Resul
     }
     leftovers.expect_gone()?;
     // If the journal cannot be parsed, the panic shows why.
-    let recorded = newest(place).and_then(|folder| recorded(&folder));
+    let recorded = newest(workdir).and_then(|folder| recorded(&folder));
     match (part, recorded) {
         (Part::Load | Part::FinalPhase, None | Some(0)) => Err("nothing was recorded".to_owned()),
         (Part::Setup | Part::Load | Part::FinalPhase, _) => Ok(()),
@@ -148,7 +148,7 @@ fn kill_during_slow_syncs() {
             let ended = run.end().says(&["nemesis power and disk: "]);
             return skipped::because("fuse", ended.said);
         }
-        let leftovers = Leftovers::of(&run, &place);
+        let leftovers = Leftovers::of(&run, &workdir);
         signals.iter().for_each(|signal| run.signal(*signal));
         run.end();
         assert_eq!(leftovers.expect_gone(), Ok(()), "{signals:?}");
@@ -164,7 +164,7 @@ struct Leftovers {
 }
 
 impl Leftovers {
-    fn of(run: &Running, place: &Place) -> Self {
+    fn of(run: &Running, workdir: &Workdir) -> Self {
         let namespaces = foreign_namespaces(&run.mark.processes());
         let mut holders = holders(&namespaces);
         // A namespace may just have ended, and another test may have got its number.
@@ -194,13 +194,13 @@ fn is_named(store: &str) -> bool {
 }
 
 /// The latest run, if there is one.
-fn newest(place: &Place) -> Option<PathBuf> {
-    place.runs().pop()
+fn newest(workdir: &Workdir) -> Option<PathBuf> {
+    workdir.runs().pop()
 }
 
 /// The time of the last complete line of the journal.
-fn last_time_ns(place: &Place) -> Option<u64> {
-    let text = fs::read_to_string(newest(place)?.join("journal.jsonl")).ok()?;
+fn last_time_ns(workdir: &Workdir) -> Option<u64> {
+    let text = fs::read_to_string(newest(workdir)?.join("journal.jsonl")).ok()?;
     let whole = &text[..=text.rfind('\n')?];
     let last: serde_json::Value = serde_json::from_str(whole.lines().next_back()?).ok()?;
     last["t"].as_u64()
@@ -208,27 +208,27 @@ fn last_time_ns(place: &Place) -> Option<u64> {
 
 /// Sends `signal` to a series as soon as it `has_begun`. It must end with its first run, and leave nothing.
 fn interrupt_series(
-    place: &Place,
+    workdir: &Workdir,
     options: &str,
     signal: Signal,
     has_begun: impl Fn(&Running) -> bool,
 ) -> Ended {
-    let run = place.start("run", &format!("{SERIES} {options}"));
+    let run = workdir.start("run", &format!("{SERIES} {options}"));
     assert!(await_that(LIMIT, || has_begun(&run)), "it did not come so far: {:?}", run.end());
-    let leftovers = Leftovers::of(&run, place);
+    let leftovers = Leftovers::of(&run, workdir);
     run.signal(signal);
     let ended = run.end();
     assert_eq!(leftovers.expect_gone(), Ok(()));
-    assert_eq!(place.runs().len(), 1, "the series went on: {}", ended.said);
+    assert_eq!(workdir.runs().len(), 1, "the series went on: {}", ended.said);
     ended
 }
 
 fn interrupt() {
     for signal in [Signal::INT, Signal::TERM] {
-        let place = Place::new();
-        let has_begun = |_: &Running| Some(500_000_000) <= last_time_ns(&place);
-        interrupt_series(&place, "--nemesis-interval 500ms", signal, has_begun).exits(UNKNOWN);
-        let results = results(&place.latest());
+        let workdir = Workdir::new();
+        let has_begun = |_: &Running| Some(500_000_000) <= last_time_ns(&workdir);
+        interrupt_series(&workdir, "--nemesis-interval 500ms", signal, has_begun).exits(UNKNOWN);
+        let results = results(&workdir.latest());
         assert_eq!(results["verdict"], "unknown", "{results:#}");
         assert!(results["reason"].as_str().is_some_and(|why| why.contains("interrupted")), "{results:#}");
         let recorded = recorded(&place.latest()).expect("it has a journal");
@@ -238,30 +238,38 @@ fn interrupt() {
 }
 
 fn interrupt_setup() {
-    let place = Place::new();
-    let ended = interrupt_series(&place, "", Signal::INT, |run| run.mark.process("node").is_some());
+    let workdir = Workdir::new();
+    let ended = interrupt_series(&workdir, "", Signal::INT, |run| run.mark.process("node").is_some());
     assert_ne!(ended.code, Some(0), "{}", ended.said);
 }
 
 /// The signal is pending when the engine ends, so the run is valid and says nothing of it.
 fn interrupt_at_the_end() {
-    let place = Place::new();
-    let run = place.start("run", "--system pb --workload register --time-limit 1s --runs 3");
-    assert!(await_that(LIMIT, || last_time_ns(&place).is_some()), "the load did not begin: {:?}", run.end());
+    let workdir = Workdir::new();
+    let run = workdir.start("run", "--system pb --workload register --time-limit 1s --runs 3");
+    assert!(
+        await_that(LIMIT, || last_time_ns(&workdir).is_some()),
+        "the load did not begin: {:?}",
+        run.end()
+    );
     run.signal(Signal::STOP);
     let has_ended = await_that(LIMIT, || run.mark.process("engine").is_none());
     run.signal(Signal::TERM);
     run.signal(Signal::CONT);
     assert!(has_ended);
     run.end().exits(UNKNOWN);
-    assert_eq!(place.runs().len(), 1);
+    assert_eq!(workdir.runs().len(), 1);
 }
 
 /// As on a full disk. A directory has the name of the results, so that this works as root, too.
 fn results_unwritable() {
-    let place = Place::new();
-    let run = place.start("run", "--system pb --workload register --time-limit 2s");
-    assert!(await_that(LIMIT, || last_time_ns(&place).is_some()), "the load did not begin: {:?}", run.end());
-    fs::create_dir(newest(&place).expect("there is a run").join("results.json")).expect("it is new");
+    let workdir = Workdir::new();
+    let run = workdir.start("run", "--system pb --workload register --time-limit 2s");
+    assert!(
+        await_that(LIMIT, || last_time_ns(&workdir).is_some()),
+        "the load did not begin: {:?}",
+        run.end()
+    );
+    fs::create_dir(newest(&workdir).expect("there is a run").join("results.json")).expect("it is new");
     run.end().exits(255).says(&["VALID with seed ", "the run was not kept: ", "results.json"]);
 }

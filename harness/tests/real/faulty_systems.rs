@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::program::{Ended, Place};
+use crate::program::{Ended, Workdir};
 use crate::results::{list, results};
 use crate::runner::Test;
 
@@ -42,18 +42,18 @@ pub(crate) const TESTS: &[Test] = &[
 
 /// Runs a system with this fault once, whose clients have this habit. `check` must give the same verdict.
 fn run(fault: &str, habit: &str, options: &str) -> (Ended, Value) {
-    let place = Place::new();
+    let workdir = Workdir::new();
     let manifest = format!(
         "nodes = 1\nrun = 'exec python3 faulty.py {fault} 8000'\nready = 'grep -q serving {{log}}'\nrecovers-within = '3s'\n\
          client = 'exec python3 faulty_client.py {{name}} {habit}'\noffers = ['read', 'write', 'acquire', 'release']\n"
     );
-    let manifest = place.write("system/faulty.toml", manifest);
-    place.write("system/faulty.py", include_str!("faulty.py"));
-    place.write("system/faulty_client.py", include_str!("faulty_client.py"));
-    let ended = place.run(&format!("--system {manifest:?} --seed 1 {options}"));
-    let results = results(&place.latest());
+    let manifest = workdir.write("system/faulty.toml", manifest);
+    workdir.write("system/faulty.py", include_str!("faulty.py"));
+    workdir.write("system/faulty_client.py", include_str!("faulty_client.py"));
+    let ended = workdir.run(&format!("--system {manifest:?} --seed 1 {options}"));
+    let results = results(&workdir.latest());
     let verdict = results["verdict"].as_str().expect("it was judged").to_uppercase();
-    let checked = place.call(&format!("check {:?} --certificate none", place.latest()));
+    let checked = workdir.call(&format!("check {:?} --certificate none", workdir.latest()));
     assert!(checked.said.starts_with(&verdict), "the run was {verdict}, but: {}", checked.said);
     (ended, results)
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::runner::Test;
 use crate::wait::{LIMIT, await_that};
 
@@ -25,12 +25,13 @@ const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; don
 
 const SHORT: &str = "--concurrency 1 --rate 50 --time-limit 1s";
 
-/// A place with that system, which logs `alarm`, and a workload that expects `echo` as every answer.
-fn place(alarm: &str, echo: u64) -> Place {
-    let place = Place::new();
-    place.write("one.toml", format!("{}{CLIENT}\n", SERVER.replace("ALARM", alarm)));
-    place.write("echo.toml", format!("operations.echo.value = {echo}\nrules = [{{ echoes = \"echo\" }}]\n"));
-    place
+/// A working directory with that system, which logs `alarm`, and a workload that expects `echo` as every answer.
+fn workdir(alarm: &str, echo: u64) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("one.toml", format!("{}{CLIENT}\n", SERVER.replace("ALARM", alarm)));
+    workdir
+        .write("echo.toml", format!("operations.echo.value = {echo}\nrules = [{{ echoes = \"echo\" }}]\n"));
+    workdir
 }
 
 fn names(folder: PathBuf) -> Vec<String> {
@@ -52,35 +53,35 @@ fn tried_twice() {
 }
 
 fn tried() {
-    let place = place("calm", 1);
+    let workdir = workdir("calm", 1);
     let try_in =
-        |folder: &str| place.call(&format!("try one.toml --workload echo.toml --directory {folder}"));
-    place.write("jobs/n1/stdout.log", "mine");
+        |folder: &str| workdir.call(&format!("try one.toml --workload echo.toml --directory {folder}"));
+    workdir.write("jobs/n1/stdout.log", "mine");
     try_in("jobs").exits(254).says(&["not from `tribunal try`"]);
 
     try_in("tries").exits(0);
-    place.write("tries/notes.txt", "mine");
-    symlink(place.path("jobs"), place.path("tries/link")).expect("the folder is ours");
+    workdir.write("tries/notes.txt", "mine");
+    symlink(workdir.path("jobs"), workdir.path("tries/link")).expect("the folder is ours");
     try_in("tries").exits(0);
-    place.write("tries/n1/data/dump", "mine");
+    workdir.write("tries/n1/data/dump", "mine");
     try_in("tries").exits(254).says(&["(n1)"]);
     for file in ["jobs/n1/stdout.log", "tries/notes.txt", "tries/n1/data/dump"] {
-        assert_eq!(place.read(file), "mine");
+        assert_eq!(workdir.read(file), "mine");
     }
 
     // Without a list, as after a try of an earlier version.
-    fs::remove_file(place.path("tries/written.json")).expect("the refused try has left an empty list");
+    fs::remove_file(workdir.path("tries/written.json")).expect("the refused try has left an empty list");
     try_in("tries").exits(0).says(&["the files of an earlier `tribunal try` are now in "]);
-    let aside = names(place.path("tries")).into_iter().find(|name| name.starts_with("earlier-"));
-    assert_eq!(place.read(&format!("tries/{}/n1/data/dump", aside.expect("it was moved"))), "mine");
+    let aside = names(workdir.path("tries")).into_iter().find(|name| name.starts_with("earlier-"));
+    assert_eq!(workdir.read(&format!("tries/{}/n1/data/dump", aside.expect("it was moved"))), "mine");
 }
 
 fn tidied() {
-    let place = place("calm", 1);
-    place.run(&format!("--system one.toml --workload echo.toml {SHORT} --runs 3")).exits(0);
-    let [whole, noted, latest] = &place.runs()[..] else { panic!("{:?}", place.runs()) };
+    let workdir = workdir("calm", 1);
+    workdir.run(&format!("--system one.toml --workload echo.toml {SHORT} --runs 3")).exits(0);
+    let [whole, noted, latest] = &workdir.runs()[..] else { panic!("{:?}", workdir.runs()) };
     fs::write(noted.join("n1/notes.txt"), "mine").expect("the folder is ours");
-    place.call("tidy --to 1B").exits(0).says(&["2 valid runs"]);
+    workdir.call("tidy --to 1B").exits(0).says(&["2 valid runs"]);
     assert!(!whole.exists(), "{:?}", names(whole.clone()));
     assert_eq!(
         (names(noted.clone()), names(noted.join("n1"))),
@@ -90,56 +91,56 @@ fn tidied() {
 }
 
 fn shrunk() {
-    let place = place("calm", 2);
-    place.write("store/shrink/notes.txt", "mine");
-    place.run(&format!("--system one.toml --workload echo.toml {SHORT}")).exits(1);
-    let before = names(place.path("store"));
-    place.call("shrink latest --runs 2 --repetitions 1").exits(1);
-    assert_eq!(place.read("store/shrink/notes.txt"), "mine");
-    assert_eq!(names(place.path("store")), before);
+    let workdir = workdir("calm", 2);
+    workdir.write("store/shrink/notes.txt", "mine");
+    workdir.run(&format!("--system one.toml --workload echo.toml {SHORT}")).exits(1);
+    let before = names(workdir.path("store"));
+    workdir.call("shrink latest --runs 2 --repetitions 1").exits(1);
+    assert_eq!(workdir.read("store/shrink/notes.txt"), "mine");
+    assert_eq!(names(workdir.path("store")), before);
 }
 
 fn known() {
-    let place = place("PANIC", 2);
+    let workdir = workdir("PANIC", 2);
     let cell = "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
                 concurrency = 1\nrate = 50\ntime-limit = '2s'\npcap = true\n";
-    place.write("ci.toml", cell);
-    place.write("main.toml", place.read("one.toml"));
-    place.call("campaign ci.toml --base main.toml").exits(0).says(&["(old)", "shows too "]);
-    let failure = &place.json("store/campaigns/latest/summary.json")["failures"][0];
-    assert!(place.path(failure["record"].as_str().expect("it is kept")).join("packets.pcapng").exists());
+    workdir.write("ci.toml", cell);
+    workdir.write("main.toml", workdir.read("one.toml"));
+    workdir.call("campaign ci.toml --base main.toml").exits(0).says(&["(old)", "shows too "]);
+    let failure = &workdir.json("store/campaigns/latest/summary.json")["failures"][0];
+    assert!(workdir.path(failure["record"].as_str().expect("it is kept")).join("packets.pcapng").exists());
 
-    place.write(
+    workdir.write(
         "ci.toml",
         format!("{cell}[[known]]\nsignature = {}\nuntil = '2999-12-31'\n", failure["signature"]),
     );
-    place.call("campaign ci.toml").exits(1).says(&["1 new signature", "in addition to a known failure: "]);
+    workdir.call("campaign ci.toml").exits(1).says(&["1 new signature", "in addition to a known failure: "]);
 }
 
 fn base_of_another_system() {
-    let place = place("PANIC", 1);
-    fs::create_dir(place.path("base")).expect("it is ours");
+    let workdir = workdir("PANIC", 1);
+    fs::create_dir(workdir.path("base")).expect("it is ours");
     for copy in ["two.toml", "base/one.toml"] {
-        place.write(copy, place.read("one.toml"));
+        workdir.write(copy, workdir.read("one.toml"));
     }
-    place.write(
+    workdir.write(
         "ci.toml",
         "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml,two.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
          concurrency = 1\nrate = 50\ntime-limit = '1s'\n",
     );
-    place
+    workdir
         .call("campaign ci.toml --base base/one.toml")
         .exits(1)
         .says(&["one/alarm (old)", "two/alarm (new)"]);
 
     // A case needs neither results nor a copy of its system.
-    let summary = place.json("store/campaigns/latest/summary.json");
+    let summary = workdir.json("store/campaigns/latest/summary.json");
     let record = summary["failures"][0]["record"].as_str().expect("it is kept");
-    fs::create_dir(place.path("case")).expect("it is ours");
+    fs::create_dir(workdir.path("case")).expect("it is ours");
     for file in ["test.toml", "schedule.toml"] {
-        place.write(&format!("case/{file}"), place.read(&format!("{record}/{file}")));
+        workdir.write(&format!("case/{file}"), workdir.read(&format!("{record}/{file}")));
     }
-    fs::rename(place.path(&format!("{record}/workload")), place.path("case/workload"))
+    fs::rename(workdir.path(&format!("{record}/workload")), workdir.path("case/workload"))
         .expect("both are ours");
-    place.call("replay case").exits(1).says(&["alarm"]);
+    workdir.call("replay case").exits(1).says(&["alarm"]);
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use crate::program::{Ended, Place, SCHEDULES};
+use crate::program::{Ended, SCHEDULES, Workdir};
 use crate::results::results;
 use crate::runner::Test;
 
@@ -32,23 +32,23 @@ pub(crate) fn block(page: &str, before: &str) -> String {
 /// Does what `docs/tutorial/your-workload.md` says.
 fn bank() {
     let page = include_str!("../../../docs/tutorial/your-workload.md");
-    let place = Place::new();
+    let workdir = Workdir::new();
     for name in ["bank.py", "client.py", "kv.toml"] {
-        place.write(name, block(page, &format!("`{name}`")));
+        workdir.write(name, block(page, &format!("`{name}`")));
     }
-    place.call("init --workload bank").exits(0);
-    let tried = place.call("try kv.toml --workload bank.toml");
+    workdir.call("init --workload bank").exits(0);
+    let tried = workdir.call("try kv.toml --workload bank.toml");
     assert!(tried.printed.contains("read      null = {\"ann\":100,"), "{}", tried.said);
     let run = "run --system kv.toml --workload bank.toml --time-limit 10s --progress none";
-    let text = place.call(run).exits(1).printed;
+    let text = workdir.call(run).exits(1).printed;
     assert!(text.contains("A rule of the workload is broken") && text.contains("transfer {"), "{text}");
-    place.call("check store/latest").exits(1);
+    workdir.call("check store/latest").exits(1);
 
     let server = block(page, "`bank.py`");
     let (before, rest) = server.split_once("def transfer").expect("the server has the function");
     let (_, after) = rest.split_once("\n\n\n").expect("another one follows");
-    place.write("bank.py", format!("{before}{}\n\n{after}", block(page, "Move `with lock:` up")));
-    place.call(run).exits(0);
+    workdir.write("bank.py", format!("{before}{}\n\n{after}", block(page, "Move `with lock:` up")));
+    workdir.call(run).exits(0);
 }
 
 /// The line that the tutorial tells its reader to change.
@@ -118,11 +118,11 @@ runs = 1
 
 fn base() {
     // The other build of the system is one that works.
-    let place = init("");
-    place.write("forgetful.toml", FORGETFUL);
-    place.write("ci.toml", ONCE);
-    place.call("campaign ci.toml --seed 1 --base forgetful.toml").exits(0).says(&["(old)"]);
-    let merged = place.call("campaign merge store/campaigns/latest --base kv.toml");
+    let workdir = init("");
+    workdir.write("forgetful.toml", FORGETFUL);
+    workdir.write("ci.toml", ONCE);
+    workdir.call("campaign ci.toml --seed 1 --base forgetful.toml").exits(0).says(&["(old)"]);
+    let merged = workdir.call("campaign merge store/campaigns/latest --base kv.toml");
     merged.exits(1).says(&["0 of 3 runs failed on the base"]);
 }
 
@@ -140,8 +140,8 @@ runs = 1
 ";
 
 fn travelled() {
-    let home = Place::new();
-    let elsewhere = Place::new();
+    let home = Workdir::new();
+    let elsewhere = Workdir::new();
     home.write("server", "#!/bin/sh\necho own; exec sleep 1000\n");
     home.write("client", "#!/bin/sh\nwhile read -r line; do echo '{\"ok\": null}'; done\n");
     home.set_mode("server", 0o755);
@@ -187,32 +187,32 @@ setup = "echo set-up >> done; cat done"
 "#;
 
 fn stopped() {
-    let place = init("");
-    let manifest = place.read("kv.toml");
+    let workdir = init("");
+    let manifest = workdir.read("kv.toml");
     let others: Vec<&str> = manifest.lines().filter(|line| !line.starts_with("run = ")).collect();
-    place.write("kv.toml", others.join("\n") + POLITE);
+    workdir.write("kv.toml", others.join("\n") + POLITE);
     let fault = "format = 1\n[[fault]]\nfrom = '1s'\nuntil = '4s'\nfault = 'stop'\ntarget = ['n1']\n";
-    place.write("stop.toml", fault);
+    workdir.write("stop.toml", fault);
     let ended =
-        place.run("--system kv.toml --workload register --rate 20 --time-limit 5s --schedule stop.toml");
-    assert_eq!(results(&place.latest())["faults"][0]["verified"], true, "{}", ended.said);
-    let log = place.read("store/latest/n1/stdout.log");
+        workdir.run("--system kv.toml --workload register --rate 20 --time-limit 5s --schedule stop.toml");
+    assert_eq!(results(&workdir.latest())["faults"][0]["verified"], true, "{}", ended.said);
+    let log = workdir.read("store/latest/n1/stdout.log");
     assert_eq!(log.lines().filter(|message| *message == "goodbye").count(), 1, "{log}");
-    assert_eq!(place.read("store/latest/n1/setup.log"), "set-up\n");
-    assert!(!place.latest().join("n2/setup.log").exists());
+    assert_eq!(workdir.read("store/latest/n1/setup.log"), "set-up\n");
+    assert!(!workdir.latest().join("n2/setup.log").exists());
 }
 
 fn wrong_client() {
-    let place = init("");
-    place.write("client.py", "import nothing_of_the_kind\n");
-    place.call("try kv.toml").exits(254).says(&["No module named 'nothing_of_the_kind'"]);
+    let workdir = init("");
+    workdir.write("client.py", "import nothing_of_the_kind\n");
+    workdir.call("try kv.toml").exits(254).says(&["No module named 'nothing_of_the_kind'"]);
 }
 
 /// Tries the system that `manifest` describes.
 fn try_out(manifest: &str) -> Ended {
-    let place = Place::new();
-    place.write("kv.toml", manifest);
-    place.call("try kv.toml")
+    let workdir = Workdir::new();
+    workdir.write("kv.toml", manifest);
+    workdir.call("try kv.toml")
 }
 
 fn ended() {
@@ -250,18 +250,18 @@ exec sleep 1000
 "#;
 
 fn hostile() {
-    let place = Place::new();
-    let outside = place.path("outside");
+    let workdir = Workdir::new();
+    let outside = workdir.path("outside");
     fs::create_dir(&outside).expect("the folder can be written");
     let script = HOSTILE.replace("OUTSIDE", outside.to_str().expect("a temporary folder has a plain name"));
-    place.write("server.sh", script);
+    workdir.write("server.sh", script);
     let manifest = "nodes = 2\nrun = 'exec sh server.sh {name}'\nready = 'grep -q own {log}'\noffers = ['read']\n\
                     client = '''while read -r line; do echo '{\"ok\": null}'; done'''\n";
-    place.write("hostile.toml", manifest);
+    workdir.write("hostile.toml", manifest);
     let before = fs::metadata("/etc").expect("there is such a folder").mtime_nsec();
-    place.call("try hostile.toml").exits(0);
+    workdir.call("try hostile.toml").exits(0);
     for node in ["n1", "n2"] {
-        let home = place.path("store/try").join(node);
+        let home = workdir.path("store/try").join(node);
         assert_eq!(fs::read_to_string(home.join("stdout.log")).expect("it has a log"), "own\n");
         assert!(home.join("data/mine").is_file() && !home.join("written-by-a-node").exists());
     }

@@ -1,6 +1,6 @@
 //! What a run makes of the logs and the start of a user's programs.
 
-use crate::program::{Ended, Place};
+use crate::program::{Ended, Workdir};
 use crate::results::results;
 use crate::runner::Test;
 
@@ -8,87 +8,87 @@ pub(crate) const TESTS: &[Test] = &[
     ("an_alarm_counts_as_the_first_line_and_without_a_newline", || {
         for server in ["echo PANIC; echo up", "echo up; printf PANIC >&2"] {
             let manifest = format!("run = '{server}; exec sleep 1000'\nalarms = ['PANIC']\n{READY}");
-            run(&Place::new(), &manifest, "", "").exits(1).says(&["n1 logged an alarm: PANIC"]);
+            run(&Workdir::new(), &manifest, "", "").exits(1).says(&["n1 logged an alarm: PANIC"]);
         }
     }),
     ("an_alarm_of_a_node_that_aborts_under_a_disk_fault_does_not_count", || {
-        let place = Place::new();
-        place.write(
+        let workdir = Workdir::new();
+        workdir.write(
             "full.toml",
             "format = 2\n[[fault]]\nfrom = '200ms'\nuntil = '1800ms'\nfault = 'disk-full'\ntarget = ['n1']",
         );
         let server = "echo up; while head -c 4096 /dev/zero >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
         let manifest = format!("run = '{server}'\nalarms = ['PANIC']\n{READY}");
-        let ended = run(&place, &manifest, "", "--schedule full.toml");
+        let ended = run(&workdir, &manifest, "", "--schedule full.toml");
         if ended.said.contains("nemesis power and disk: ") {
             return skipped::because("fuse", ended.said);
         }
         ended.exits(0).says(&["does not count: PANIC cannot write"]);
     }),
     ("logs_are_limited_during_the_start_and_for_clients", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         // Holes make the logs long without filling the disk. The server is ready only when its log has been truncated.
         let server = "python3 -c \"import os; os.ftruncate(1, 300 << 20)\"; exec sleep 1000";
         let manifest = format!("run = '{server}'\nready = 'head -c 100 ../stdout.log | grep -aq truncated'");
         let client = "python3 -c 'import os; os.ftruncate(2, 300 << 20)'";
         let warnings = ["n1/stdout.log was longer than 256 MiB", "clients/n1-1.log was truncated"];
-        run(&place, &manifest, &format!("{client};"), "").says(&warnings);
-        assert!(place.read("store/latest/system/clients/n1-1.log").len() < 1_000);
+        run(&workdir, &manifest, &format!("{client};"), "").says(&warnings);
+        assert!(workdir.read("store/latest/system/clients/n1-1.log").len() < 1_000);
     }),
     ("a_client_that_starts_slowly_does_not_use_up_the_time_limit", || {
-        let place = Place::new();
-        let ended = run(&place, "run = 'exec sleep 1000'", "sleep 2.5;", "").exits(0);
-        assert!(Some(5) < results(&place.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
+        let workdir = Workdir::new();
+        let ended = run(&workdir, "run = 'exec sleep 1000'", "sleep 2.5;", "").exits(0);
+        assert!(Some(5) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
     }),
     ("a_client_that_reads_chunks_instead_of_lines_gets_whole_questions", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         let script = "import json, os\nwhile chunk := os.read(0, 4096): print(json.dumps({'ok': json.loads(chunk)['value']}), flush=True)";
-        place.write("chunks.py", script);
-        let ended = run(&place, "run = 'exec sleep 1000'", "exec python3 chunks.py;", "").exits(0);
-        assert_eq!(results(&place.latest())["ops"]["info"], 0, "{}", ended.said);
+        workdir.write("chunks.py", script);
+        let ended = run(&workdir, "run = 'exec sleep 1000'", "exec python3 chunks.py;", "").exits(0);
+        assert_eq!(results(&workdir.latest())["ops"]["info"], 0, "{}", ended.said);
     }),
     ("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         let client = r#"while read -r line; do case $line in *cas*) echo '{"info": "no"}' ;; *) echo '{"ok": null}' ;; esac; done"#;
         let manifest =
             "nodes = 1\nrun = 'exec sleep 1000'\noffers = ['read', 'write']\nstarts-within = '20s'";
-        place.write("one.toml", format!("{manifest}\nclient = '''{client}'''"));
-        let ended = place.run("--system one.toml --workload register --time-limit 1s -c 1 -r 20 --seed 1");
-        assert!(Some(0) < results(&place.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
+        workdir.write("one.toml", format!("{manifest}\nclient = '''{client}'''"));
+        let ended = workdir.run("--system one.toml --workload register --time-limit 1s -c 1 -r 20 --seed 1");
+        assert!(Some(0) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
     }),
     ("try_does_the_operations_that_a_program_draws", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         let client = r#"while read -r line; do echo '{"ok": 7}'; done"#;
-        place.write("one.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nclient = '''{client}'''"));
+        workdir.write("one.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nclient = '''{client}'''"));
         let draw = r#"while read -r line; do case $line in *ok*) f=second ;; *) f=first ;; esac; echo "{\"f\": \"$f\"}"; done"#;
-        place.write("draw.sh", draw);
-        place.write("drawn.toml", "program = 'sh draw.sh'\nlast = [{ f = 'end' }]");
+        workdir.write("draw.sh", draw);
+        workdir.write("drawn.toml", "program = 'sh draw.sh'\nlast = [{ f = 'end' }]");
         let tried = "try one.toml --workload drawn.toml";
-        place
+        workdir
             .call(tried)
             .exits(0)
             .says(&["first     null = 7\n  second    null = 7\n  end       null = 7\n"]);
-        place.write("draw.sh", "read -r line; echo nonsense");
-        place.call(tried).exits(254).says(&["printed \"nonsense\""]);
+        workdir.write("draw.sh", "read -r line; echo nonsense");
+        workdir.call(tried).exits(254).says(&["printed \"nonsense\""]);
     }),
     ("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
         let server = "run = 'echo no licence; exit 3'\nready = 'false'";
-        run(&Place::new(), server, "", "").exits(2).says(&["no licence"]);
-        let place = Place::new();
-        run(&place, "run = 'exec sleep 1000'", "exec no-such-client;", "")
+        run(&Workdir::new(), server, "", "").exits(2).says(&["no licence"]);
+        let workdir = Workdir::new();
+        run(&workdir, "run = 'exec sleep 1000'", "exec no-such-client;", "")
             .exits(2)
             .says(&["no-such-client: not found"]);
-        assert_eq!(results(&place.latest())["cause"], "broken-program");
+        assert_eq!(results(&workdir.latest())["cause"], "broken-program");
     }),
 ];
 
 const READY: &str = "ready = 'grep -q up {log}'";
 
 /// Runs one node of `manifest` with a workload file. The client executes `prelude`, and then answers everything correctly.
-fn run(place: &Place, manifest: &str, prelude: &str, options: &str) -> Ended {
+fn run(workdir: &Workdir, manifest: &str, prelude: &str, options: &str) -> Ended {
     let client = format!(r#"{prelude} while read -r line; do echo '{{"ok": 1}}'; done"#);
-    place.write("one.toml", format!("nodes = 1\n{manifest}\nclient = '''{client}'''"));
-    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
-    place
+    workdir.write("one.toml", format!("nodes = 1\n{manifest}\nclient = '''{client}'''"));
+    workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    workdir
         .run(&format!("--system one.toml --workload echo.toml --time-limit 2s -c 1 -r 20 --seed 1 {options}"))
 }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::results::results;
 use crate::runner::Test;
 
@@ -17,17 +17,17 @@ const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; don
 
 const RUN: &str = "--system kv.toml --workload echo.toml --schedule faults.toml -c 1 -r 20 --seed 1";
 
-/// A place with the system of `manifest`, whose client answers everything correctly.
-fn place(manifest: &str) -> Place {
-    let place = Place::new();
-    place.write("kv.toml", format!("{CLIENT}\n{manifest}"));
-    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
-    place
+/// A working directory with the system of `manifest`, whose client answers everything correctly.
+fn workdir(manifest: &str) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("kv.toml", format!("{CLIENT}\n{manifest}"));
+    workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    workdir
 }
 
 /// The status of each property in the last run.
-fn statuses(place: &Place) -> Vec<Value> {
-    let results = results(&place.latest());
+fn statuses(workdir: &Workdir) -> Vec<Value> {
+    let results = results(&workdir.latest());
     results["properties"]
         .as_array()
         .into_iter()
@@ -50,7 +50,7 @@ invariants = [
 ]"#;
 
 fn unsynced() {
-    let place = place(UNSYNCED);
+    let workdir = workdir(UNSYNCED);
     // With this seed, the power loss takes everything that was not synced.
     let faults = "format = 2
         [[fault]]\nfrom = '0s'\nuntil = '3s'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
@@ -63,7 +63,7 @@ fn unsynced() {
         return skipped::because("fuse", ended.said);
     }
     ended.exits(1).says(&["on n1 after a restart; n1 at ", ": `candidate in term ", "2 faults, 2 verified"]);
-    assert_eq!(statuses(&place), ["held", "violated", "not-exercised"]);
+    assert_eq!(statuses(&workdir), ["held", "violated", "not-exercised"]);
 }
 
 /// The command is slower than the log, and its failing runs print a wrong value.
@@ -79,7 +79,11 @@ invariants = [{ one-primary-per = "term" }, { never-decreases = "commit", surviv
 
 fn tried() {
     let expected = ["n2: commit 3, id n2, term 7", "invariants: 1 violated", "were both primary for term 7"];
-    place(TWO_LEADERS).call("try kv.toml --workload echo.toml").exits(0).says(&expected).omits(&["back to"]);
+    workdir(TWO_LEADERS)
+        .call("try kv.toml --workload echo.toml")
+        .exits(0)
+        .says(&expected)
+        .omits(&["back to"]);
 }
 
 fn asserted() {
@@ -88,29 +92,33 @@ fn asserted() {
         format!("{}\n", json!({ "antithesis_assert": entry }))
     };
     let server = "[ -e started ] && file=second.jsonl || file=first.jsonl; cat $file > $ANTITHESIS_SDK_LOCAL_OUTPUT; touch started";
-    let place = place(&format!("nodes = 1\nrun = '{server}; exec sleep 1000'\nready = 'test -e started'"));
-    place.write("first.jsonl", line("always", "<no holes>", false) + &line("sometimes", "snapshot", false));
-    place.write("second.jsonl", line("always", "<no holes>", true) + &line("sometimes", "recovery", true));
-    place.write(
+    let workdir =
+        workdir(&format!("nodes = 1\nrun = '{server}; exec sleep 1000'\nready = 'test -e started'"));
+    workdir.write("first.jsonl", line("always", "<no holes>", false) + &line("sometimes", "snapshot", false));
+    workdir.write("second.jsonl", line("always", "<no holes>", true) + &line("sometimes", "recovery", true));
+    workdir.write(
         "faults.toml",
         "format = 2\n[[fault]]\nfrom = '0s'\nuntil = '300ms'\nfault = 'kill'\ntarget = ['n1']",
     );
-    place.run(&format!("{RUN} --time-limit 2s")).exits(1).says(&["`always: <no holes>` failed on n1"]);
-    assert_eq!(statuses(&place), ["violated", "held", "not-exercised"]);
-    assert_eq!(results(&place.latest())["not_exercised"][0]["situation"], "assertion `sometimes: snapshot`");
-    assert!(place.read("store/latest/report.html").contains("<td>always: &lt;no holes&gt;</td>"));
+    workdir.run(&format!("{RUN} --time-limit 2s")).exits(1).says(&["`always: <no holes>` failed on n1"]);
+    assert_eq!(statuses(&workdir), ["violated", "held", "not-exercised"]);
+    assert_eq!(
+        results(&workdir.latest())["not_exercised"][0]["situation"],
+        "assertion `sometimes: snapshot`"
+    );
+    assert!(workdir.read("store/latest/report.html").contains("<td>always: &lt;no holes&gt;</td>"));
 }
 
 fn unreadable() {
-    let place = place(
+    let workdir = workdir(
         "nodes = 1\nrun = 'cat line > $ANTITHESIS_SDK_LOCAL_OUTPUT; touch started; exec sleep 1000'\nready = 'test -e started'",
     );
-    place.write(
+    workdir.write(
         "line",
         r#"{"antithesis_assert": {"assert_type": "always", "hit": true, "condition": <Voters>}}"#,
     );
-    let run = place.run("--system kv.toml --workload echo.toml -c 1 -r 50 --time-limit 500ms");
+    let run = workdir.run("--system kv.toml --workload echo.toml -c 1 -r 50 --time-limit 500ms");
     run.exits(2).says(&["assertion of n1 may have failed"]);
-    assert_eq!(results(&place.latest())["cause"], "broken-program");
-    place.call("check store/latest").exits(2).says(&["may have failed"]);
+    assert_eq!(results(&workdir.latest())["cause"], "broken-program");
+    workdir.call("check store/latest").exits(2).says(&["may have failed"]);
 }

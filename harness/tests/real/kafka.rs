@@ -3,33 +3,33 @@
 use std::process::Command;
 
 use crate::foreign::block;
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("redis_with_fsync_keeps_its_logs_when_it_is_killed", || {
-        let Some(place) = with_redis(&manifest()) else { return };
-        place.run(&format!("{UNDER_KILLS} --workload kafka-txn")).exits(0);
+        let Some(workdir) = with_redis(&manifest()) else { return };
+        workdir.run(&format!("{UNDER_KILLS} --workload kafka-txn")).exits(0);
     }),
     ("redis_without_persistence_loses_messages", || {
-        let Some(place) = with_redis(&manifest().replace("--appendonly yes", "--appendonly no")) else {
+        let Some(workdir) = with_redis(&manifest().replace("--appendonly yes", "--appendonly no")) else {
             return;
         };
-        place
+        workdir
             .run(&format!("{UNDER_KILLS} --workload kafka-assign"))
             .exits(1)
             .says(&["inconsistent-offsets: "]);
-        let results = place.json("store/latest/results.json");
+        let results = workdir.json("store/latest/results.json");
         assert_eq!(results["checkers"][0]["named_anomalies"][0]["name"], "inconsistent-offsets");
-        place.call("check store/latest").exits(1).says(&["inconsistent-offsets: "]);
+        workdir.call("check store/latest").exits(1).says(&["inconsistent-offsets: "]);
     }),
     ("a_program_for_maelstrom_may_return_few_messages_in_each_poll", || {
-        let place = Place::new();
-        let program = place.write("bin/node.py", include_str!("maelstrom_kafka.py"));
-        place.set_mode("bin/node.py", 0o755);
+        let workdir = Workdir::new();
+        let program = workdir.write("bin/node.py", include_str!("maelstrom_kafka.py"));
+        workdir.set_mode("bin/node.py", 0o755);
         let options =
             "-w kafka --node-count 1 --concurrency 3 --time-limit 3 --rate 100 --max-writes-per-key 8";
-        place.start("maelstrom test", &format!("{options} --seed 1 --bin {program:?}")).end().exits(0);
+        workdir.start("maelstrom test", &format!("{options} --seed 1 --bin {program:?}")).end().exits(0);
     }),
 ];
 
@@ -40,8 +40,8 @@ fn manifest() -> String {
     block(include_str!("../../../docs/how-to/kafka.md"), "`tribunal try kv.toml")
 }
 
-/// A place with the shipped client and this `manifest`. `None` without Redis 7, whose `XADD` can number entries consecutively.
-fn with_redis(manifest: &str) -> Option<Place> {
+/// A working directory with the shipped client and this `manifest`. `None` without Redis 7, whose `XADD` can number entries consecutively.
+fn with_redis(manifest: &str) -> Option<Workdir> {
     let printed =
         Command::new("redis-server").arg("--version").output().map(|it| it.stdout).unwrap_or_default();
     let printed = String::from_utf8_lossy(&printed);
@@ -49,8 +49,8 @@ fn with_redis(manifest: &str) -> Option<Place> {
     if skipped::unless(Some(7) <= major, "servers", "Redis 7 is not installed") {
         return None;
     }
-    let place = Place::new();
-    place.call("init --from redis-sentinel").exits(0);
-    place.write("redis.toml", manifest);
-    Some(place)
+    let workdir = Workdir::new();
+    workdir.call("init --from redis-sentinel").exits(0);
+    workdir.write("redis.toml", manifest);
+    Some(workdir)
 }

@@ -1,6 +1,6 @@
 //! Programs written for Maelstrom.
 
-use crate::program::{Ended, Place};
+use crate::program::{Ended, Workdir};
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
@@ -33,9 +33,9 @@ pub(crate) const TESTS: &[Test] = &[
 
 /// Tests a program that makes a `error`, or `none`.
 fn test(options: &str, error: &str) -> Ended {
-    let place = Place::new();
-    let program = place.write("bin/node.py", include_str!("maelstrom.py"));
-    place.set_mode("bin/node.py", 0o755);
+    let workdir = Workdir::new();
+    let program = workdir.write("bin/node.py", include_str!("maelstrom.py"));
+    workdir.set_mode("bin/node.py", 0o755);
     let short = "--node-count 3 --time-limit 4 --rate 100 --nemesis-interval 2 --seed 1";
-    place.start("maelstrom test", &format!("{short} {options} --bin {program:?} -- {error}")).end()
+    workdir.start("maelstrom test", &format!("{short} {options} --bin {program:?} -- {error}")).end()
 }

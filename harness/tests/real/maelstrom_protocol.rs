@@ -2,28 +2,28 @@
 
 use serde_json::Value;
 
-use crate::program::{Ended, Place, Running};
+use crate::program::{Ended, Running, Workdir};
 use crate::results::{list, results};
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("bodies_reach_peers_and_services_byte_for_byte_and_are_counted", || {
-        let place = Place::new();
-        test(&place, "--node-count 2 wide").exits(0).says(&["between servers 10 ("]);
-        let log = place.read("store/latest/n1/stderr.log");
+        let workdir = Workdir::new();
+        test(&workdir, "--node-count 2 wide").exits(0).says(&["between servers 10 ("]);
+        let log = workdir.read("store/latest/n1/stderr.log");
         assert!(log.contains("read_ok intact") && log.contains("note intact"), "{log}");
         // Each node sends a note, and gets two replies of a service. Clients send `init` and the operations.
-        let results = results(&place.latest());
+        let results = results(&workdir.latest());
         let operations = results["ops"]["invoked"].as_u64().expect("it is a number");
         assert_eq!(results["net"]["clients"]["msg_count"], 2 * (2 + operations));
         let per_op = results["net"]["servers"]["msgs_per_op"].as_f64().expect("there were operations");
         assert!((per_op - 10.0 / operations as f64).abs() < 1e-9, "{per_op}");
-        assert!(place.read("store/latest/report.html").contains("1180591620717411303425"));
+        assert!(workdir.read("store/latest/report.html").contains("1180591620717411303425"));
     }),
     ("messages_of_peers_wait_for_init_ok", || {
-        let place = Place::new();
-        test(&place, "--node-count 2 slow").exits(0);
-        assert!(place.read("store/latest/n1/stderr.log").contains("note intact at n1"));
+        let workdir = Workdir::new();
+        test(&workdir, "--node-count 2 slow").exits(0);
+        assert!(workdir.read("store/latest/n1/stderr.log").contains("note intact at n1"));
     }),
     ("a_broken_program_for_maelstrom_is_blamed_for_what_it_did", || {
         for (mode, expected) in [
@@ -31,59 +31,61 @@ pub(crate) const TESTS: &[Test] = &[
             ("no-src", "whose `src` is not a string"),
             ("stranger", "whose `dest` is not a node"),
         ] {
-            let place = Place::new();
-            test(&place, &format!("--node-count 1 {mode}")).exits(2).says(&[expected]);
-            assert_eq!(results(&place.latest())["cause"], "broken-program");
+            let workdir = Workdir::new();
+            test(&workdir, &format!("--node-count 1 {mode}")).exits(2).says(&[expected]);
+            assert_eq!(results(&workdir.latest())["cause"], "broken-program");
         }
-        let place = Place::new();
-        place.write(
+        let workdir = Workdir::new();
+        workdir.write(
             "mute.toml",
             "protocol = 'maelstrom'\nnodes = 1\nrun = 'exec sleep 1000'\nstarts-within = '1s'",
         );
-        place.run("--system mute.toml --workload register").exits(2).says(&["n0 did not answer `init`"]);
+        workdir.run("--system mute.toml --workload register").exits(2).says(&["n0 did not answer `init`"]);
     }),
     ("nodes_have_the_given_names_and_arguments_and_log_to_the_terminal", || {
-        let place = Place::new();
-        let ended =
-            test(&place, "--nodes a,n7 --max-txn-length 2 --log-stderr --log-net-send plain '{name}' -- -x");
+        let workdir = Workdir::new();
+        let ended = test(
+            &workdir,
+            "--nodes a,n7 --max-txn-length 2 --log-stderr --log-net-send plain '{name}' -- -x",
+        );
         ended.exits(0).omits(&["recv {"]).says(&[
             "n7: arguments plain {name} -x nodes a n7",
             "a: send {",
             "--max-txn-length has no effect on the workload echo",
         ]);
-        let written = place.read("store/latest/written.json");
+        let written = workdir.read("store/latest/written.json");
         assert!(written.contains("a/net.log") && written.contains("a/message-counts.json"), "{written}");
-        assert!(!place.latest().join("a/data").exists(), "nobody needs the data of a valid run");
+        assert!(!workdir.latest().join("a/data").exists(), "nobody needs the data of a valid run");
     }),
     ("a_test_without_load_tests_no_workload", || {
-        let place = Place::new();
-        start(&place, "-w lin-kv --node-count 1 --rate 0 plain").end().exits(2).says(&["without load"]);
-        assert_eq!(results(&place.latest())["ops"]["invoked"], 0);
+        let workdir = Workdir::new();
+        start(&workdir, "-w lin-kv --node-count 1 --rate 0 plain").end().exits(2).says(&["without load"]);
+        assert_eq!(results(&workdir.latest())["ops"]["invoked"], 0);
     }),
     ("transactions_have_the_given_length_and_keep_every_listed_model", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         let models = "--consistency-models snapshot-isolation,PL-2.99,read-committed";
         let options =
             format!("-w txn-list-append --node-count 1 --rate 100 --max-txn-length 9 {models} plain");
-        start(&place, &options).end().exits(0).says(&["snapshot-isolation", "repeatable-read"]);
-        let journal = place.read("store/latest/journal.jsonl");
+        start(&workdir, &options).end().exits(0).says(&["snapshot-isolation", "repeatable-read"]);
+        let journal = workdir.read("store/latest/journal.jsonl");
         let events = journal.lines().map(|line| serde_json::from_str::<Value>(line).expect("it is JSON"));
         let longest =
             events.filter(|event| event["f"] == "txn").map(|event| list(&event["value"]).len()).max();
         assert!(longest.is_some_and(|longest| (5..=9).contains(&longest)), "{longest:?}");
     }),
     ("tests_of_one_program_in_one_store_keep_their_own_arguments", || {
-        let place = Place::new();
-        let liar = start(&place, "-w echo --node-count 1 --rate 20 --seed 1 liar");
-        start(&place, "-w echo --node-count 1 --rate 20 --seed 2 plain").end().exits(0);
+        let workdir = Workdir::new();
+        let liar = start(&workdir, "-w echo --node-count 1 --rate 20 --seed 1 liar");
+        start(&workdir, "-w echo --node-count 1 --rate 20 --seed 2 plain").end().exits(0);
         liar.end().exits(1);
-        let runs = place.runs();
+        let runs = workdir.runs();
         let failed =
             runs.iter().find(|run| run.to_string_lossy().ends_with("Z-1")).expect("the run was kept");
-        place.start("replay", &format!("{failed:?}")).end().exits(1);
+        workdir.start("replay", &format!("{failed:?}")).end().exits(1);
     }),
     ("an_impossible_option_of_maelstrom_is_refused_in_one_line", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         for option in [
             "--rate=NaN",
             "--rate=-1",
@@ -97,20 +99,20 @@ pub(crate) const TESTS: &[Test] = &[
         ] {
             let name = option.split('=').next().expect("it has a name");
             let ended =
-                start(&place, &format!("{option} plain")).end().exits(254).says(&[name]).omits(&["\\n"]);
+                start(&workdir, &format!("{option} plain")).end().exits(254).says(&[name]).omits(&["\\n"]);
             assert_eq!(ended.said.trim().lines().count(), 1, "{}", ended.said);
         }
     }),
 ];
 
-fn test(place: &Place, options: &str) -> Ended {
-    start(place, &format!("-w echo --rate 20 {options}")).end()
+fn test(workdir: &Workdir, options: &str) -> Ended {
+    start(workdir, &format!("-w echo --rate 20 {options}")).end()
 }
 
-fn start(place: &Place, options: &str) -> Running {
-    if !place.path("node.py").exists() {
-        place.write("node.py", include_str!("maelstrom_protocol.py"));
-        place.set_mode("node.py", 0o755);
+fn start(workdir: &Workdir, options: &str) -> Running {
+    if !workdir.path("node.py").exists() {
+        workdir.write("node.py", include_str!("maelstrom_protocol.py"));
+        workdir.set_mode("node.py", 0o755);
     }
-    place.start("maelstrom test", &format!("--bin node.py --time-limit 2 {options}"))
+    workdir.start("maelstrom test", &format!("--bin node.py --time-limit 2 {options}"))
 }

@@ -25,7 +25,7 @@ const UNPRIVILEGED: u32 = 65_534;
 const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
 
 /// A directory in which the program is called. It is kept if the test fails.
-pub(crate) struct Place {
+pub(crate) struct Workdir {
     folder: TempDir,
     program: PathBuf,
     /// Who calls the program, if not the user who runs the tests.
@@ -53,22 +53,22 @@ pub(crate) struct Ended {
     pub(crate) said: String,
 }
 
-impl Place {
+impl Workdir {
     pub(crate) fn new() -> Self {
         let folder = tempfile::tempdir().expect("there is room for temporary files");
         let variables = vec![("PATH", python::search_path())];
         Self { folder, program: env!("CARGO_BIN_EXE_tribunal").into(), user: None, variables }
     }
 
-    /// A place of a user without privileges, with a copy of the program that this user may run. Only root can make it.
+    /// A working directory of a user without privileges, with a copy of the program that this user may run. Only root can make it.
     pub(crate) fn unprivileged() -> Self {
-        let mut place = Self::new();
-        let copy = place.path("tribunal");
-        fs::copy(&place.program, &copy).expect("there is room for a copy of the program");
-        place.set_mode("", 0o755);
-        chown(place.path(""), Some(UNPRIVILEGED), Some(UNPRIVILEGED)).expect("root may give things away");
-        (place.program, place.user) = (copy, Some(UNPRIVILEGED));
-        place
+        let mut workdir = Self::new();
+        let copy = workdir.path("tribunal");
+        fs::copy(&workdir.program, &copy).expect("there is room for a copy of the program");
+        workdir.set_mode("", 0o755);
+        chown(workdir.path(""), Some(UNPRIVILEGED), Some(UNPRIVILEGED)).expect("root may give things away");
+        (workdir.program, workdir.user) = (copy, Some(UNPRIVILEGED));
+        workdir
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -133,7 +133,7 @@ impl Place {
         self.spawn(self.command(&self.program).args(shlex::split(line).expect("all quotes are closed")))
     }
 
-    /// A command that works in this place.
+    /// A command that works in this working directory.
     pub(crate) fn command(&self, program: impl AsRef<Path>) -> Command {
         let mut command = Command::new(program.as_ref());
         command.envs(self.variables.iter().cloned()).current_dir(self.folder.path());
@@ -153,7 +153,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for Workdir {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.folder.disable_cleanup(true);

@@ -6,21 +6,21 @@ use std::fs;
 use buggy_raft::Bug;
 use serde_json::Value;
 
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::results::{list, results};
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_real_run_draws_every_family_in_reaction_to_the_system_and_records_it", || {
-        let place = raft(None);
-        place.run("-s raft.toml -w append -r 100 --nemesis all --time-limit 12s --seed 1").exits(0);
-        let results = results(&place.latest());
+        let workdir = raft(None);
+        workdir.run("-s raft.toml -w append -r 100 --nemesis all --time-limit 12s --seed 1").exits(0);
+        let results = results(&workdir.latest());
         let faults: Vec<&Value> =
             list(&results["faults"]).iter().filter(|it| it["fault"] != "final-kill").collect();
         assert!(faults.iter().all(|fault| fault["skipped"].is_null()), "{faults:?}");
         let families: BTreeSet<&str> = faults.iter().filter_map(|fault| fault["family"].as_str()).collect();
         assert_eq!(families, ["kill", "packet", "partition", "pause"].into());
-        let schedule = place.read("store/latest/schedule.toml");
+        let schedule = workdir.read("store/latest/schedule.toml");
         assert_eq!(schedule.matches("[[fault]]").count(), faults.len(), "{schedule}");
     }),
     ("a_stale_read_from_a_deposed_leader_is_found_and_a_replay_injects_the_recorded_faults", || {
@@ -29,37 +29,37 @@ pub(crate) const TESTS: &[Test] = &[
         let original = place.latest();
         let schedule = place.read("store/latest/schedule.toml");
         // Whether a client asks the old leader in time is left to chance, so the verdict may differ.
-        place.call("replay latest");
-        assert!(place.latest() != original && place.read("store/latest/schedule.toml") == schedule);
-        assert_eq!(results(&place.latest())["faults"][0]["verified"], true);
+        workdir.call("replay latest");
+        assert!(workdir.latest() != original && workdir.read("store/latest/schedule.toml") == schedule);
+        assert_eq!(results(&workdir.latest())["faults"][0]["verified"], true);
     }),
     ("a_run_whose_nemesis_finds_nothing_to_affect_is_not_valid", || {
-        let place = raft(None);
+        let workdir = raft(None);
         // Its only node holds the last copy of the data, which no kill may hit.
-        place.write("raft.toml", format!("durable = false\n{}", place.read("raft.toml")));
-        let ended = place.run("-s raft.toml -w append -r 100 --nodes 1 --nemesis kill --time-limit 2s");
+        workdir.write("raft.toml", format!("durable = false\n{}", workdir.read("raft.toml")));
+        let ended = workdir.run("-s raft.toml -w append -r 100 --nodes 1 --nemesis kill --time-limit 2s");
         ended.exits(2).says(&["No fault took place"]);
     }),
     ("a_fault_on_the_primary_waits_until_there_is_one", || {
-        let place = raft(None);
+        let workdir = raft(None);
         let total_kill = "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = 'all'";
         let cut = "[[fault]]\nfrom = '600ms'\nuntil = '6s'\nfault = 'primaries'";
-        place.write("faults.toml", format!("{total_kill}\n{cut}"));
-        place.run("-s raft.toml -w append -r 50 --schedule faults.toml --time-limit 7s").exits(0);
-        let cut = &results(&place.latest())["faults"][1];
+        workdir.write("faults.toml", format!("{total_kill}\n{cut}"));
+        workdir.run("-s raft.toml -w append -r 50 --schedule faults.toml --time-limit 7s").exits(0);
+        let cut = &results(&workdir.latest())["faults"][1];
         assert!(cut["verified"] == true && cut["begin_ns"].as_u64() > Some(1_000_000_000), "{cut}");
     }),
     ("clients_return_to_nodes_that_were_down", || {
-        let place = Place::new();
+        let workdir = Workdir::new();
         // These nodes store nothing, so the verdict is of no interest.
-        place.write("client.py", CLIENT);
-        place.write("three.toml", MANIFEST);
-        place.write(
+        workdir.write("client.py", CLIENT);
+        workdir.write("three.toml", MANIFEST);
+        workdir.write(
             "faults.toml",
             "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = ['n2', 'n3']",
         );
-        place.run("-s three.toml -w register -r 100 --schedule faults.toml --time-limit 6s");
-        let journal = fs::read_to_string(place.latest().join("journal.jsonl")).expect("there is a journal");
+        workdir.run("-s three.toml -w register -r 100 --schedule faults.toml --time-limit 6s");
+        let journal = fs::read_to_string(workdir.latest().join("journal.jsonl")).expect("there is a journal");
         let events = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
         let is_late = |event: &Value| (2e9..6e9).contains(&event["t"].as_f64().unwrap_or(0.0));
         let asked: BTreeSet<String> =
@@ -87,9 +87,9 @@ for line in sys.stdin:
         print('{"fail": "connection-refused"}', flush=True)
 "#;
 
-fn raft(bug: Option<Bug>) -> Place {
-    let place = Place::new();
+fn raft(bug: Option<Bug>) -> Workdir {
+    let workdir = Workdir::new();
     let program = std::env::current_exe().expect("this binary has a path");
-    place.write("raft.toml", buggy_raft::manifest(&program, bug));
-    place
+    workdir.write("raft.toml", buggy_raft::manifest(&program, bug));
+    workdir
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use histories::History;
 use serde_json::Value;
 
-use crate::program::Place;
+use crate::program::Workdir;
 
 /// The results of the run in `folder`.
 pub(crate) fn results(folder: &Path) -> Value {
@@ -66,8 +66,8 @@ pub(crate) fn expect_files(folder: &Path, nodes: &[&str]) {
 }
 
 /// Checks that the messages around the anomaly of the last run were recorded with their names and lengths.
-pub(crate) fn expect_messages(place: &Place) {
-    let text = place.read("store/latest/messages.jsonl");
+pub(crate) fn expect_messages(workdir: &Workdir) {
+    let text = workdir.read("store/latest/messages.jsonl");
     let messages = text.lines().map(|line| serde_json::from_str(line).expect("each line is JSON"));
     let messages: Vec<Value> = messages.collect();
     let is_request = |message: &Value| message["kind"] == "request" && message["from"] == "clients";

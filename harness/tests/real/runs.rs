@@ -8,12 +8,12 @@ use record::store::RunFolder;
 use serde_json::Value;
 use trials::Case;
 
-use crate::program::{Ended, Place, SCHEDULES};
+use crate::program::{Ended, SCHEDULES, Workdir};
 use crate::results::{expect_fields, expect_files, list, recorded, results};
 use crate::runner::{Test, is_root};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_run_under_all_faults_is_valid_and_writes_all_its_files", || all_faults(&Place::new())),
+    ("a_run_under_all_faults_is_valid_and_writes_all_its_files", || all_faults(&Workdir::new())),
     ("two_runs_at_the_same_time_do_not_disturb_each_other", side_by_side),
     ("a_real_group_changes_its_members_while_it_works", changing_members),
     ("a_campaign_reduces_a_failing_run_of_real_processes", reduced),
@@ -22,7 +22,7 @@ pub(crate) const TESTS: &[Test] = &[
 
 /// Needs [`has_other_users`].
 pub(crate) const UNPRIVILEGED: Test =
-    ("a_run_under_all_faults_is_valid_without_privileges", || all_faults(&Place::unprivileged()));
+    ("a_run_under_all_faults_is_valid_without_privileges", || all_faults(&Workdir::unprivileged()));
 
 /// A short run with fixed faults. In so few seconds, drawn faults might keep all clients from being answered, and such a run shows nothing.
 fn short(seed: u64) -> String {
@@ -75,10 +75,10 @@ fn reduced() {
     assert!(smaller.0 < original.0 && smaller.1 < original.1, "{smaller:?} {original:?} {failure:#}");
 }
 
-fn all_faults(place: &Place) {
+fn all_faults(workdir: &Workdir) {
     let last_screen = ["system ", "workload ", "nemesis ", "seed 5", "record ", "next "];
-    let ended = place.run(&short(5)).says(&last_screen);
-    let folder = place.latest();
+    let ended = workdir.run(&short(5)).says(&last_screen);
+    let folder = workdir.latest();
     let results = expect_valid(ended, &folder);
     expect_fields(&results);
     expect_files(&folder, &["n1", "n2", "n3", "vs"]);
@@ -86,11 +86,11 @@ fn all_faults(place: &Place) {
     assert_eq!(results["seed"], 5);
     assert!(Some(0) < results["under_fault"]["append"]["ok"].as_u64(), "{}", results["under_fault"]);
     assert_eq!(results["ops"]["invoked"], recorded(&folder).expect("a run has a journal"));
-    for link in [place.path("store/latest"), folder.with_file_name("latest")] {
+    for link in [workdir.path("store/latest"), folder.with_file_name("latest")] {
         assert!(link.is_symlink(), "{}", link.display());
         assert_eq!(link.canonicalize().ok().as_ref(), Some(&folder));
     }
-    let test: toml::Table = place.read("store/latest/test.toml").parse().expect("test.toml is TOML");
+    let test: toml::Table = workdir.read("store/latest/test.toml").parse().expect("test.toml is TOML");
     assert_eq!((test["system"].as_str(), test["workload"].as_str()), (Some("pb"), Some("append")));
     assert_eq!(test["nemesis"].as_array().map(Vec::len), Some(3));
     assert_eq!((test["seed"].as_integer(), test["time-limit-s"].as_float()), (Some(5), Some(5.0)));
@@ -107,7 +107,7 @@ fn changing_members() {
     assert_eq!(changes().count(), 3, "{faults}");
     assert!(changes().all(|change| change["verified"] == true && change["skipped"].is_null()), "{faults}");
     for node in ["n1", "n2", "n3", "n4", "n5"] {
-        let events = place.read(&format!("store/latest/{node}/events.jsonl"));
+        let events = workdir.read(&format!("store/latest/{node}/events.jsonl"));
         assert!(events.contains("epoch-began"), "{node} never entered an epoch");
     }
 }
@@ -151,15 +151,15 @@ fn missing_for_others() -> Option<String> {
 }
 
 fn side_by_side() {
-    let place = Place::new();
-    let ended = [21, 22].map(|seed| place.start("run", &short(seed))).map(|run| run.end());
-    let folders = place.runs();
+    let workdir = Workdir::new();
+    let ended = [21, 22].map(|seed| workdir.start("run", &short(seed))).map(|run| run.end());
+    let folders = workdir.runs();
     assert_eq!(folders.len(), 2, "{folders:?}");
     for (ended, seed) in ended.into_iter().zip(["-21", "-22"]) {
         let folder = folders.iter().find(|folder| folder.to_string_lossy().ends_with(seed));
         expect_verified(&expect_valid(ended, folder.expect("a run has a folder")));
     }
-    assert!(folders.contains(&place.latest()));
+    assert!(folders.contains(&workdir.latest()));
 }
 
 fn run_again() {
@@ -170,14 +170,14 @@ fn run_again() {
     let packets = fs::read(folder.join("packets.pcapng")).expect("--pcap writes the packets");
     assert_eq!(packets.first_chunk(), Some(&[0x0a, 0x0d, 0x0d, 0x0a]), "a file in the format pcapng");
     let first = expect_valid(first, &folder);
-    let journal = place.read("store/latest/journal.jsonl");
+    let journal = workdir.read("store/latest/journal.jsonl");
     let mut answers = journal.lines().filter(|line| line.contains(r#""type":"ok""#));
     assert!(answers.all(|line| line.contains(r#""node":"n"#)), "an answer lacks the node that gave it");
-    let schedule = place.read("store/latest/schedule.toml");
-    let again = place.run(&format!("{options} --schedule {:?}", folder.join("schedule.toml")));
-    let second = expect_valid(again, &place.latest());
-    assert_ne!(place.latest(), folder);
-    assert_eq!(place.read("store/latest/schedule.toml"), schedule, "the schedule is kept as it was given");
+    let schedule = workdir.read("store/latest/schedule.toml");
+    let again = workdir.run(&format!("{options} --schedule {:?}", folder.join("schedule.toml")));
+    let second = expect_valid(again, &workdir.latest());
+    assert_ne!(workdir.latest(), folder);
+    assert_eq!(workdir.read("store/latest/schedule.toml"), schedule, "the schedule is kept as it was given");
     assert_eq!(on_backups(&first), on_backups(&second));
     assert_eq!(on_backups(&first).len(), 4, "three pauses and a kill");
 }

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use nemesis::lab::{self, EngineCommand};
 
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::runner::{Test, this_binary};
 use crate::{ENGINE, OUTER, crashes, failover, partitions};
 

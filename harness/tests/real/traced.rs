@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::Signal;
 
-use crate::program::{Ended, Place};
+use crate::program::{Ended, Workdir};
 use crate::runner::Test;
 use crate::wait::{LIMIT, await_some, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_simulated_stale_read_is_found_and_replays_exactly", || stale_read(&Place::new())),
+    ("a_simulated_stale_read_is_found_and_replays_exactly", || stale_read(&Workdir::new())),
     ("a_simulated_failure_shrinks_to_a_case_that_replays_exactly", shrinking),
     ("faults_that_were_drawn_during_a_simulated_run_replay_exactly", drawn_faults),
     ("a_simulated_seed_gives_the_same_journal_and_another_seed_does_not", seeds),
@@ -25,10 +25,10 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 pub(crate) const UNPRIVILEGED: Test = ("a_simulated_run_replays_exactly_without_privileges", || {
-    let place = Place::unprivileged();
-    stale_read(&place);
-    one_node(&place, "echo > /dev/null || exit", "");
-    run(&place, ONE_NODE).exits(0);
+    let workdir = Workdir::unprivileged();
+    stale_read(&workdir);
+    one_node(&workdir, "echo > /dev/null || exit", "");
+    run(&workdir, ONE_NODE).exits(0);
 });
 
 /// The system of the tutorial, whose nodes read their own copy.
@@ -42,40 +42,40 @@ const ONE_NODE: &str =
     "--world sim --system one.toml --workload register --rate 10 --concurrency 2 --time-limit 2s";
 
 /// Writes the manifest of a correct server on one node, which first runs `command`. `more` are further keys.
-fn one_node(place: &Place, command: &str, more: &str) {
-    place.write("faulty.py", include_str!("faulty.py"));
-    place.write("faulty_client.py", include_str!("faulty_client.py"));
+fn one_node(workdir: &Workdir, command: &str, more: &str) {
+    workdir.write("faulty.py", include_str!("faulty.py"));
+    workdir.write("faulty_client.py", include_str!("faulty_client.py"));
     let manifest = format!(
         "nodes = 1\nrun = '''{command}\nexec python3 faulty.py none 8000'''\nready = 'grep -q serving {{log}}'\n\
          client = 'exec python3 faulty_client.py {{name}} plain'\noffers = ['read', 'write']\n{more}"
     );
-    place.write("one.toml", manifest);
+    workdir.write("one.toml", manifest);
 }
 
 /// Simulated programs compute more slowly than real ones, and a busy machine delays them without limit.
-fn run(place: &Place, options: &str) -> Ended {
-    place.call(&format!("run {options}"))
+fn run(workdir: &Workdir, options: &str) -> Ended {
+    workdir.call(&format!("run {options}"))
 }
 
 fn journal(run: &Path) -> String {
     fs::read_to_string(run.join("journal.jsonl")).expect("the run has a journal")
 }
 
-fn stale_read(place: &Place) {
-    place.write("faults.toml", ISOLATION);
+fn stale_read(workdir: &Workdir) {
+    workdir.write("faults.toml", ISOLATION);
     let options = format!("{TUTORIAL} --schedule faults.toml --time-limit 1m --fail-fast");
-    run(place, &options).exits(1).says(&[
+    run(workdir, &options).exits(1).says(&[
         "stopped   early",
         "A read returned an old value",
         "it replays exactly",
     ]);
-    assert_eq!(place.json("store/latest/results.json")["repetition"]["result"], "exact");
-    let first = place.latest();
+    assert_eq!(workdir.json("store/latest/results.json")["repetition"]["result"], "exact");
+    let first = workdir.latest();
 
-    place.call("replay latest --calls 0.5s..1s").exits(1).says(&["exact       1 of 1"]).omits(&["changed"]);
-    assert_ne!(place.latest(), first);
-    assert_eq!(journal(&place.latest()), journal(&first));
-    let calls = place.read("store/latest/calls.log");
+    workdir.call("replay latest --calls 0.5s..1s").exits(1).says(&["exact       1 of 1"]).omits(&["changed"]);
+    assert_ne!(workdir.latest(), first);
+    assert_eq!(journal(&workdir.latest()), journal(&first));
+    let calls = workdir.read("store/latest/calls.log");
     for line in calls.lines().filter(|line| !line.starts_with(' ')) {
         let time = line.split(' ').next().and_then(|time| time.parse().ok());
         assert!(time.is_some_and(|time: f64| (0.5..=1.0).contains(&time)), "{line}");
@@ -84,41 +84,41 @@ fn stale_read(place: &Place) {
 }
 
 fn shrinking() {
-    let place = Place::new();
+    let workdir = Workdir::new();
     let pause = "[[fault]]
 from = '0.2s'
 until = '0.4s'
 fault = 'pause'
 target = ['n1']
 ";
-    place.write("faults.toml", format!("{pause}{ISOLATION}"));
-    run(&place, &format!("{TUTORIAL} --schedule faults.toml --time-limit 5s")).exits(1);
-    place.call("shrink latest --runs 6 --jobs 1").exits(1).says(&[
+    workdir.write("faults.toml", format!("{pause}{ISOLATION}"));
+    run(&workdir, &format!("{TUTORIAL} --schedule faults.toml --time-limit 5s")).exits(1);
+    workdir.call("shrink latest --runs 6 --jobs 1").exits(1).says(&[
         "From 2 faults",
         "to 1 fault",
         "it replays exactly",
     ]);
-    place.call("replay latest").exits(1).says(&["exact       1 of 1"]);
+    workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
 }
 
 fn drawn_faults() {
-    let place = Place::new();
-    one_node(&place, "", "durable = false");
+    let workdir = Workdir::new();
+    one_node(&workdir, "", "durable = false");
     let options = "--world sim --system one.toml --workload register --concurrency 2 --rate 20";
-    run(&place, &format!("{options} --nemesis pause --time-limit 8s --seed 1")).exits(0);
-    let drawn = place.read("store/latest/schedule.toml");
+    run(&workdir, &format!("{options} --nemesis pause --time-limit 8s --seed 1")).exits(0);
+    let drawn = workdir.read("store/latest/schedule.toml");
     assert!(drawn.contains("[[fault]]"), "{drawn}");
-    place.call("replay latest").exits(0).says(&["exact       1 of 1"]);
-    assert_eq!(place.read("store/latest/schedule.toml"), drawn);
+    workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+    assert_eq!(workdir.read("store/latest/schedule.toml"), drawn);
 }
 
 fn seeds() {
     // The directory is nothing that a program can see.
     let [first, again, other] = [1, 1, 2].map(|seed| {
-        let place = Place::new();
-        one_node(&place, "", "");
-        run(&place, &format!("{ONE_NODE} --seed {seed}")).exits(0);
-        (journal(&place.latest()), place.json("store/latest/simulation.json")["hash"].clone())
+        let workdir = Workdir::new();
+        one_node(&workdir, "", "");
+        run(&workdir, &format!("{ONE_NODE} --seed {seed}")).exits(0);
+        (journal(&workdir.latest()), workdir.json("store/latest/simulation.json")["hash"].clone())
     });
     assert_eq!(first, again);
     assert_ne!(first.0, other.0);
@@ -126,15 +126,15 @@ fn seeds() {
 }
 
 fn changed_input() {
-    let place = Place::new();
-    let outside = Place::new();
+    let workdir = Workdir::new();
+    let outside = Workdir::new();
     let input = outside.write("repeats", "1");
     let command = format!("for _ in $(seq $(cat {input:?})); do echo starting; done");
-    one_node(&place, &command, &format!("readable = [{:?}]", outside.path("")));
-    run(&place, &format!("{ONE_NODE} --seed 1")).exits(0);
+    one_node(&workdir, &command, &format!("readable = [{:?}]", outside.path("")));
+    run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(0);
     outside.write("repeats", "10");
     let changed = input.display().to_string();
-    place.call("replay latest").exits(0).says(&[
+    workdir.call("replay latest").exits(0).says(&[
         "  changed  ",
         &changed,
         "first differed in system call ",
@@ -143,29 +143,29 @@ fn changed_input() {
 }
 
 fn unsupported_call() {
-    let place = Place::new();
-    one_node(&place, "python3 -c 'import ctypes; ctypes.CDLL(None).msgget(0, 0)'", "");
-    run(&place, ONE_NODE).exits(2).says(&["UNKNOWN (unsupported)", "msgget", "--world real"]);
+    let workdir = Workdir::new();
+    one_node(&workdir, "python3 -c 'import ctypes; ctypes.CDLL(None).msgget(0, 0)'", "");
+    run(&workdir, ONE_NODE).exits(2).says(&["UNKNOWN (unsupported)", "msgget", "--world real"]);
 }
 
 fn confinement() {
-    let place = Place::new();
-    let kept = place.write("inputs/kept", "before");
+    let workdir = Workdir::new();
+    let kept = workdir.write("inputs/kept", "before");
     let command = format!("echo after > {kept:?}; echo forged >> ../events.jsonl; echo own > own; cat own");
-    one_node(&place, &command, &format!("readable = [{:?}]", place.path("inputs")));
-    run(&place, ONE_NODE).exits(0);
-    assert_eq!(place.read("inputs/kept"), "before");
-    assert_eq!(place.read("store/latest/n1/stderr.log").matches("Read-only file system").count(), 2);
-    assert!(place.read("store/latest/n1/stdout.log").starts_with("own\n"));
+    one_node(&workdir, &command, &format!("readable = [{:?}]", workdir.path("inputs")));
+    run(&workdir, ONE_NODE).exits(0);
+    assert_eq!(workdir.read("inputs/kept"), "before");
+    assert_eq!(workdir.read("store/latest/n1/stderr.log").matches("Read-only file system").count(), 2);
+    assert!(workdir.read("store/latest/n1/stdout.log").starts_with("own\n"));
 }
 
 fn power_loss() {
-    let place = Place::new();
-    place.write("power.toml", "[[fault]]\nfrom = '2s'\nuntil = '2.5s'\nfault = 'power'\ntarget = 'all'\n");
+    let workdir = Workdir::new();
+    workdir.write("power.toml", "[[fault]]\nfrom = '2s'\nuntil = '2.5s'\nfault = 'power'\ntarget = 'all'\n");
     let options =
         "--world sim --workload txn --schedule power.toml --rate 20 --concurrency 2 --time-limit 5s --seed 1";
-    run(&place, &format!("--system sqlite {options}")).exits(0);
-    run(&place, &format!("--system sqlite-unsynced {options}")).exits(1).says(&["it replays exactly"]);
+    run(&workdir, &format!("--system sqlite {options}")).exits(0);
+    run(&workdir, &format!("--system sqlite-unsynced {options}")).exits(1).says(&["it replays exactly"]);
 }
 
 /// The directories in `/proc` of all processes that `tracer` traces.
@@ -177,9 +177,9 @@ fn tracees(tracer: u32) -> Vec<PathBuf> {
 }
 
 fn sigkill() {
-    let place = Place::new();
-    one_node(&place, "setsid sleep 100000 &", "");
-    let running = place.begin("run --world sim --system one.toml --workload register --time-limit 10h");
+    let workdir = Workdir::new();
+    one_node(&workdir, "setsid sleep 100000 &", "");
+    let running = workdir.begin("run --world sim --system one.toml --workload register --time-limit 10h");
     let has_begun =
         || fs::metadata(place.path("store/latest/journal.jsonl")).is_ok_and(|file| 0 < file.len());
     assert!(await_that(LIMIT, has_begun));
@@ -195,27 +195,27 @@ fn sigkill() {
 }
 
 fn maelstrom() {
-    let place = Place::new();
-    let program = place.write("bin/node.py", include_str!("maelstrom.py"));
-    place.set_mode("bin/node.py", 0o755);
+    let workdir = Workdir::new();
+    let program = workdir.write("bin/node.py", include_str!("maelstrom.py"));
+    workdir.set_mode("bin/node.py", 0o755);
     let options = "--world sim --node-count 3 --time-limit 4 --rate 50 --seed 1";
     let test = |workload: &str, error: &str| {
-        place.call(&format!("maelstrom test -w {workload} {options} --bin {program:?} -- {error}"))
+        workdir.call(&format!("maelstrom test -w {workload} {options} --bin {program:?} -- {error}"))
     };
     // This workload is a file, like those of users.
     test("broadcast", "none").exits(0);
-    place.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+    workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
     test("lin-kv", "none").exits(0).says(&[" s simulated"]);
     test("lin-kv", "seq-kv").exits(1).says(&["it replays exactly"]);
 }
 
 fn many_runs() {
-    let place = Place::new();
-    one_node(&place, "", "");
-    run(&place, &format!("{ONE_NODE} --seed 1 --runs 3")).exits(0).says(&["3 valid"]);
-    assert_eq!(place.runs().len(), 1);
+    let workdir = Workdir::new();
+    one_node(&workdir, "", "");
+    run(&workdir, &format!("{ONE_NODE} --seed 1 --runs 3")).exits(0).says(&["3 valid"]);
+    assert_eq!(workdir.runs().len(), 1);
 
-    place.write("faults.toml", ISOLATION);
+    workdir.write("faults.toml", ISOLATION);
     let cell = "[[cells]]
 system = 'register'
 workload = 'register'
@@ -228,23 +228,23 @@ time-limit = '4s'
 rate = 30
 keys = 1
 ";
-    place.write(
+    workdir.write(
         "campaign.toml",
         format!(
             "shrink = '1s'
 {cell}{options}"
         ),
     );
-    place.call("campaign campaign.toml --seed 1").exits(1).says(&["register"]).omits(&["(real)"]);
+    workdir.call("campaign campaign.toml --seed 1").exits(1).says(&["register"]).omits(&["(real)"]);
 }
 
 fn refusals() {
-    let place = Place::new();
-    run(&place, &format!("{TUTORIAL} --nemesis resource"))
+    let workdir = Workdir::new();
+    run(&workdir, &format!("{TUTORIAL} --nemesis resource"))
         .exits(254)
         .says(&["cannot be simulated", "--world real"]);
-    run(&place, &format!("{TUTORIAL} --swarm on")).exits(254).says(&["--swarm on"]);
-    run(&place, "--world sim --system vr --workload register --time-limit 1s").exits(0);
-    place.call("replay latest --system register").exits(254).says(&["real processes"]);
-    place.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
+    run(&workdir, &format!("{TUTORIAL} --swarm on")).exits(254).says(&["--swarm on"]);
+    run(&workdir, "--world sim --system vr --workload register --time-limit 1s").exits(0);
+    workdir.call("replay latest --system register").exits(254).says(&["real processes"]);
+    workdir.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
 }

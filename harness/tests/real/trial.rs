@@ -221,7 +221,7 @@ fn command(node: NodeId, addresses: &Addresses, config: &ClusterConfig) -> NodeC
     let data = home.join("data");
     fs::create_dir_all(&data).expect("a scenario may write where it was told to");
     let flaw = config.flaw.map(str::to_owned);
-    let place = NodeConfig {
+    let node_config = NodeConfig {
         addresses: addresses.clone(),
         reserve: Vec::new(),
         data,
@@ -231,7 +231,7 @@ fn command(node: NodeId, addresses: &Addresses, config: &ClusterConfig) -> NodeC
     };
     NodeCommand {
         program: env!("CARGO_BIN_EXE_tribunal").into(),
-        args: Builtin(Pb).node_program(node, &place).expect("this program knows its own path").args,
+        args: Builtin(Pb).node_program(node, &node_config).expect("this program knows its own path").args,
         env: Vec::new(),
         files: Files::Shared,
         stdout: home.join("stdout.log"),

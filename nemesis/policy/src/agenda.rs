@@ -63,11 +63,11 @@ impl Agenda {
     /// Makes fault `id` end at `due`, or when it would have ended anyway if that is earlier.
     pub fn end_by(&mut self, id: FaultId, due: Duration) {
         let is_end = |edge: &Edge| edge.phase == Phase::End && edge.episode.id == id;
-        if let Some(place) = self.edges.iter().position(|edge| is_end(edge) && due < edge.due)
-            && let Some(edge) = self.edges.remove(place)
+        if let Some(index) = self.edges.iter().position(|edge| is_end(edge) && due < edge.due)
+            && let Some(edge) = self.edges.remove(index)
         {
-            let place = self.edges.partition_point(|other| other.due < due);
-            self.edges.insert(place, Edge { due, ..edge });
+            let index = self.edges.partition_point(|other| other.due < due);
+            self.edges.insert(index, Edge { due, ..edge });
         }
     }
 

@@ -64,11 +64,11 @@ fn pasted(line: &str) -> Option<String> {
         '\u{2018}'..='\u{201f}' => (format!("the quotation mark {char}"), "\""),
         _ => (format!("a special space (U+{:04X})", u32::from(char)), "an ordinary space"),
     };
-    let place = match line[..at].trim() {
+    let location = match line[..at].trim() {
         "" => "at the beginning of the line".to_owned(),
         before => format!("after `{before}`"),
     };
-    Some(format!("there is {what} {place}: write {instead} instead"))
+    Some(format!("there is {what} {location}: write {instead} instead"))
 }
 
 /// Whether `char` looks like TOML punctuation but is not.

@@ -228,7 +228,7 @@ impl FromStr for Trigger {
             name.parse().map_err(|_| UnknownName::new("event", name, Event::iter().map(<&str>::from)))?;
         let (detail, spot) = match event {
             Event::Acknowledgement | Event::Log => (detail.trim(), Spot::Anywhere),
-            _ => place(detail.trim())?,
+            _ => location(detail.trim())?,
         };
         let detail = detail.to_owned();
         let is_known = event.takes_detail() && (event != Event::Acknowledgement || detail == WRITE);
@@ -283,15 +283,15 @@ fn matches(pattern: &str, name: &str) -> bool {
 const TARGET: &str = "target";
 
 /// Separates the place from a kind of message or record: `Forward at n2`.
-fn place(detail: &str) -> Result<(&str, Spot), TriggerError> {
-    let (kind, place) = match detail.strip_prefix("at ") {
-        Some(place) => ("", place),
+fn location(detail: &str) -> Result<(&str, Spot), TriggerError> {
+    let (kind, location) = match detail.strip_prefix("at ") {
+        Some(location) => ("", location),
         None => match detail.split_once(" at ") {
-            Some((kind, place)) => (kind, place),
+            Some((kind, location)) => (kind, location),
             None => return Ok((detail, Spot::Anywhere)),
         },
     };
-    match place.trim() {
+    match location.trim() {
         TARGET => Ok((kind, Spot::Target)),
         name => name
             .parse()

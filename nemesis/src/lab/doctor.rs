@@ -139,8 +139,8 @@ fn inside_outcome(part: Feature, attempt: Attempt) -> Result<Outcome, LabError> 
 }
 
 fn needs(part: Feature, other: Feature) -> bool {
-    let place = |wanted: Feature| Feature::ALL.iter().position(|part| *part == wanted);
-    place(part) > place(other)
+    let index = |wanted: Feature| Feature::ALL.iter().position(|part| *part == wanted);
+    index(part) > index(other)
 }
 
 /// What a child process tries.

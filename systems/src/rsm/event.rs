@@ -43,7 +43,7 @@ pub enum Event {
     },
     /// It executed a command.
     Executed {
-        /// The place of the command; number 0 when it was fetched and not forwarded in this view.
+        /// The position of the command; number 0 when it was fetched and not forwarded in this view.
         stamp: Viewstamp,
         role: Role,
         command: CommandId,

@@ -84,7 +84,7 @@ impl View {
         members
     }
 
-    /// The place before its first request.
+    /// The position before its first request.
     #[must_use]
     pub const fn beginning(&self) -> Viewstamp {
         Viewstamp { view: self.number, number: Slot::ZERO }

@@ -12,7 +12,7 @@ const STATES_MAX: usize = 2;
 /// A state is dropped if no node has asked for it within this time.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 
-/// States that are being fetched, each from its place in the log.
+/// States that are being fetched, each from its position in the log.
 #[derive(Debug, Clone)]
 pub struct Outgoing<P> {
     states: Vec<Frozen<P>>,
@@ -20,7 +20,7 @@ pub struct Outgoing<P> {
 
 #[derive(Debug, Clone)]
 struct Frozen<P> {
-    place: P,
+    position: P,
     whole: Whole,
     asked_at: Time,
 }
@@ -32,7 +32,7 @@ impl<P> Default for Outgoing<P> {
 }
 
 impl<P: Copy> Outgoing<P> {
-    /// The next piece for a node, of at most `limit` bytes, and the place of its state in the log. If
+    /// The next piece for a node, of at most `limit` bytes, and the position of its state in the log. If
     /// the node has a part of a kept state or of the `newest`, that state continues, no matter who sent that part. Otherwise it gets the last
     /// kept state if that `helps`, or else the newest.
     pub fn piece(
@@ -46,10 +46,10 @@ impl<P: Copy> Outgoing<P> {
         self.drop_unasked(now);
         let received = wanted.received;
         let bytes_max = wanted.bytes_within(limit);
-        let has_part = |state: &Frozen<P>| state.whole.digest() == received.digest && helps(state.place);
+        let has_part = |state: &Frozen<P>| state.whole.digest() == received.digest && helps(state.position);
         let newest = || {
-            let (place, whole) = newest();
-            Frozen { place, whole, asked_at: now }
+            let (position, whole) = newest();
+            Frozen { position, whole, asked_at: now }
         };
         let has_room = self.states.len() < STATES_MAX;
         if has_room && received.bytes != 0 && !self.states.iter().any(has_part) {
@@ -59,7 +59,7 @@ impl<P: Copy> Outgoing<P> {
             }
         }
         let begun = self.states.iter().position(has_part);
-        let index = match begun.or_else(|| self.states.iter().rposition(|state| helps(state.place))) {
+        let index = match begun.or_else(|| self.states.iter().rposition(|state| helps(state.position))) {
             Some(index) => index,
             None if has_room => {
                 self.states.push(newest());
@@ -69,12 +69,12 @@ impl<P: Copy> Outgoing<P> {
         };
         let state = &mut self.states[index];
         state.asked_at = now;
-        Some((state.place, state.whole.next_piece(received, bytes_max.max(1))))
+        Some((state.position, state.whole.next_piece(received, bytes_max.max(1))))
     }
 
     /// Drops the states that no longer `help` any node, to make room for newer ones.
     pub fn keep(&mut self, helps: impl Fn(P) -> bool) {
-        self.states.retain(|state| helps(state.place));
+        self.states.retain(|state| helps(state.position));
     }
 
     /// Drops the states that no node has asked for recently.
@@ -82,9 +82,9 @@ impl<P: Copy> Outgoing<P> {
         self.states.retain(|state| now.since(state.asked_at) < SILENCE_MAX);
     }
 
-    /// The places of the kept states in the log.
-    pub fn places(&self) -> impl Iterator<Item = P> {
-        self.states.iter().map(|state| state.place)
+    /// The positions of the kept states in the log.
+    pub fn positions(&self) -> impl Iterator<Item = P> {
+        self.states.iter().map(|state| state.position)
     }
 }
 
@@ -101,21 +101,21 @@ mod tests {
     /// The next piece for a node that has `received` this much, and for which the states from `useful` on are useful.
     fn ask(outgoing: &mut Outgoing<u8>, received: Received, useful: u8, newest: u8) -> Option<(u8, Piece)> {
         let wanted = Wanted { bytes_max: 60, received };
-        outgoing.piece(Time::ZERO, wanted, 100, |place| useful <= place, || state(newest))
+        outgoing.piece(Time::ZERO, wanted, 100, |position| useful <= position, || state(newest))
     }
 
     #[test]
     fn a_state_is_kept_while_it_is_fetched_even_if_there_are_newer_ones() {
         let mut outgoing = Outgoing::default();
-        let (place, piece) = ask(&mut outgoing, Received::default(), 0, 1).unwrap();
+        let (position, piece) = ask(&mut outgoing, Received::default(), 0, 1).unwrap();
         let received = Received { digest: piece.digest, bytes: 60 };
         let (newer, _) = ask(&mut outgoing, Received::default(), 2, 2).unwrap();
-        assert_eq!((place, newer), (1, 2));
-        let (place, piece) = ask(&mut outgoing, received, 0, 3).unwrap();
-        assert_eq!((place, piece.offset, piece.bytes.len()), (1, 60, 40));
+        assert_eq!((position, newer), (1, 2));
+        let (position, piece) = ask(&mut outgoing, received, 0, 3).unwrap();
+        assert_eq!((position, piece.offset, piece.bytes.len()), (1, 60, 40));
         assert!(ask(&mut outgoing, received, 3, 3).is_none(), "too many");
         outgoing.drop_unasked(Time::ZERO + SILENCE_MAX);
-        assert_eq!(outgoing.places().count(), 0);
+        assert_eq!(outgoing.positions().count(), 0);
     }
 
     #[test]
@@ -123,7 +123,7 @@ mod tests {
         let mut outgoing = Outgoing::default();
         ask(&mut outgoing, Received::default(), 0, 1).unwrap();
         let received = Received { digest: state(2).1.digest(), bytes: 60 };
-        let (place, piece) = ask(&mut outgoing, received, 0, 2).unwrap();
-        assert_eq!((place, piece.offset), (2, 60));
+        let (position, piece) = ask(&mut outgoing, received, 0, 2).unwrap();
+        assert_eq!((position, piece.offset), (2, 60));
     }
 }

@@ -83,7 +83,7 @@ impl<S: Service> CatchUp<S> {
 
     /// The last slot of the oldest snapshot that is being fetched. Its receiver needs the entries after it.
     pub(super) fn needed(&self) -> Option<Slot> {
-        self.outgoing.places().map(|base| base.op).min()
+        self.outgoing.positions().map(|base| base.op).min()
     }
 
     pub(super) fn tick(&mut self, now: Time) {

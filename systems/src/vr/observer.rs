@@ -111,19 +111,20 @@ impl Observer {
     /// Every replica that believes it is primary, with the view.
     #[must_use]
     pub fn primaries(&self) -> BTreeMap<NodeId, View> {
-        let primaries = self.normal.iter().filter(|(_, place)| place.role == Role::Primary);
-        primaries.map(|(&node, place)| (node, place.view)).collect()
+        let primaries = self.normal.iter().filter(|(_, position)| position.role == Role::Primary);
+        primaries.map(|(&node, position)| (node, position.view)).collect()
     }
 
     /// Whether a primary has enough backups to continue, in the newest view in which any replica is normal.
     #[must_use]
     pub fn formed(&self) -> bool {
-        let Some(newest) = self.normal.values().map(|place| place.view).max() else {
+        let Some(newest) = self.normal.values().map(|position| position.view).max() else {
             return false;
         };
         let members = self.normal.iter().filter(|(node, _)| self.members.contains(**node));
-        let in_it = || members.clone().map(|(_, place)| place).filter(|place| place.view == newest);
-        self.members.majority() <= in_it().count() && in_it().any(|place| place.role == Role::Primary)
+        let in_it =
+            || members.clone().map(|(_, position)| position).filter(|position| position.view == newest);
+        self.members.majority() <= in_it().count() && in_it().any(|position| position.role == Role::Primary)
     }
 
     /// Whether the group can continue with only the replicas `running`.

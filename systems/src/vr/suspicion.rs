@@ -137,8 +137,8 @@ mod tests {
 
     fn votes(views: &[u64]) -> Suspicion {
         let mut suspicion = Suspicion::default();
-        for (place, &view) in views.iter().enumerate() {
-            suspicion.note(NodeId::replica(place + 1), View::in_first_epoch(view));
+        for (index, &view) in views.iter().enumerate() {
+            suspicion.note(NodeId::replica(index + 1), View::in_first_epoch(view));
         }
         suspicion
     }

@@ -29,7 +29,7 @@ pub(crate) use by_hand::Delivery;
 pub(crate) use call::{Call, CallId};
 pub(crate) use nodes::Moment;
 pub(crate) use observation::{Observation, Way};
-pub(crate) use packet::{Body, Packet, Place, kinds};
+pub(crate) use packet::{Body, Endpoint, Packet, kinds};
 pub(crate) use rules::RuleId;
 pub(crate) use system::System;
 
@@ -76,7 +76,7 @@ pub(crate) struct World<S: System> {
     rules_made: usize,
     counters: Vec<Counter<S::Replica>>,
     /// The time until which a slow link is busy with earlier messages.
-    busy: BTreeMap<(Place, Place), Time>,
+    busy: BTreeMap<(Endpoint, Endpoint), Time>,
     /// If visible events are recorded: those since they were last read.
     sights: Option<Vec<(Time, Observation<S>)>>,
     /// If visible events are recorded: the packets that were sent before the world stood still.

@@ -55,11 +55,11 @@ pub(super) struct Run {
 impl<'a, 'b> Cells<'a, 'b> {
     /// The runs of one `world`, of which at most `runs_max` take place at a time.
     pub(super) fn new(world: WorldKind, runs_max: usize, work: &'a mut Work<'b>) -> Self {
-        let queue = |(place, cell): (usize, &Cell)| {
-            let begun = work.shard.cells[place].runs;
+        let queue = |(index, cell): (usize, &Cell)| {
+            let begun = work.shard.cells[index].runs;
             let begun_max = work.plan.runs(cell, work.number).unwrap_or(u64::MAX);
             (
-                place,
+                index,
                 Queue { begun, begun_max, finished: ReorderBuffer::starting_at(begun), lost: Duration::ZERO },
             )
         };
@@ -69,7 +69,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let is_measured = world == WorldKind::Real && work.plan.goals.real_runs.is_none();
         let capacity = (is_measured && !queues.is_empty()).then(|| Capacity::measured(runs_max));
         // Simulated runs come first, with their share of the time; real ones have the rest.
-        let own: f64 = queues.keys().map(|place| cells[*place].weight).sum();
+        let own: f64 = queues.keys().map(|index| cells[*index].weight).sum();
         let all: f64 = cells.iter().map(|cell| cell.weight).sum();
         let share = if world == WorldKind::Sim { own / all.max(f64::MIN_POSITIVE) } else { 1.0 };
         Self { queues, share, under_way: 0, capacity, work }

@@ -31,12 +31,12 @@ impl<'a, 'b> Checks<'a, 'b> {
         });
         let canaries = plan.goals.canaries.iter().enumerate();
         let canaries =
-            canaries.map(|(place, expected)| (Check::Canary(place), Job::Find(plan.search(expected))));
+            canaries.map(|(index, expected)| (Check::Canary(index), Job::Find(plan.search(expected))));
         // Each shard does its part of them. The part must not depend on what is done already.
         let mine = regressions.chain(canaries).skip(work.number as usize).step_by(plan.shards as usize);
         let to_do = mine.filter(|(check, _)| match check {
             Check::Regression(name) => !shard.regressions.contains_key(name),
-            Check::Canary(place) => !shard.canaries.contains_key(place),
+            Check::Canary(index) => !shard.canaries.contains_key(index),
         });
         Self { to_do: to_do.collect(), work }
     }
@@ -56,8 +56,8 @@ impl Scheduler for Checks<'_, '_> {
                 let outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(&name, 0, reason));
                 regressions.insert(name, outcome);
             }
-            (Check::Canary(place), Answer::Searched(finding)) => drop(canaries.insert(place, finding)),
-            (Check::Canary(place), Answer::Failed(why)) => drop(canaries.insert(place, Finding::Failed(why))),
+            (Check::Canary(index), Answer::Searched(finding)) => drop(canaries.insert(index, finding)),
+            (Check::Canary(index), Answer::Failed(why)) => drop(canaries.insert(index, Finding::Failed(why))),
             (Check::Canary(_), answer) => unreachable!("a worker answered a search with {answer:?}"),
         }
         self.work.write()

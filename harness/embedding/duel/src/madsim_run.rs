@@ -17,9 +17,9 @@ fn address(node: usize) -> SocketAddr {
 /// Returns how many operations were answered.
 pub(crate) fn run(seed: u64) -> u64 {
     let runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
-    for place in 0..NODES {
-        let host = runtime.create_node().name(format!("n{place}")).ip(address(place).ip()).build();
-        host.spawn(node((0..NODES).filter(|other| *other != place).map(address).collect()));
+    for index in 0..NODES {
+        let host = runtime.create_node().name(format!("n{index}")).ip(address(index).ip()).build();
+        host.spawn(node((0..NODES).filter(|other| *other != index).map(address).collect()));
     }
     let clients = runtime.create_node().name("clients").ip([10, 0, 0, 100].into()).build();
     let clients: Vec<_> = (0..CLIENTS).map(|number| clients.spawn(client(number, address(0)))).collect();

@@ -21,10 +21,10 @@ pub(crate) fn run(seed: u64) -> u64 {
         .max_message_latency(Duration::from_millis(1))
         .udp_capacity(100_000)
         .build();
-    let name = |place: usize| format!("n{place}");
-    for place in 0..NODES {
-        sim.host(name(place), move || async move {
-            let others = (0..NODES).filter(|other| *other != place);
+    let name = |index: usize| format!("n{index}");
+    for index in 0..NODES {
+        sim.host(name(index), move || async move {
+            let others = (0..NODES).filter(|other| *other != index);
             let others = others.map(|other| (turmoil::lookup(name(other)), PORT).into()).collect();
             Ok(node(others).await?)
         });

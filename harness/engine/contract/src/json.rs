@@ -123,8 +123,8 @@ impl Decimal {
     fn text(&self) -> String {
         let Self { digits, exponent, .. } = self;
         let sign = if self.is_negative { "-" } else { "" };
-        let places = exponent.unsigned_abs();
-        let zeros = if *exponent < 0 { places.saturating_sub(digits.len() as u64) } else { places };
+        let indexes = exponent.unsigned_abs();
+        let zeros = if *exponent < 0 { indexes.saturating_sub(digits.len() as u64) } else { indexes };
         if digits.is_empty() {
             return "0".to_owned();
         }
@@ -135,7 +135,7 @@ impl Decimal {
         if 0 <= *exponent {
             return format!("{sign}{digits}{zeros}");
         }
-        match digits.split_at(digits.len().saturating_sub(places as usize)) {
+        match digits.split_at(digits.len().saturating_sub(indexes as usize)) {
             ("", fraction) => format!("{sign}0.{zeros}{fraction}"),
             (whole, fraction) => format!("{sign}{whole}.{fraction}"),
         }

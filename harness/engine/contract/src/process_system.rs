@@ -45,7 +45,7 @@ pub trait ProcessSystem: System {
     ///
     /// # Errors
     /// When the program cannot be found.
-    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram>;
+    fn node_program(&self, node: NodeId, config: &NodeConfig) -> io::Result<NodeProgram>;
 
     /// The clients of a real cluster.
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;

@@ -169,7 +169,7 @@ pub trait BuiltinNode: System {
     ///
     /// # Errors
     /// If an option is wrong, or the node cannot start, or its disk fails.
-    fn serve(&self, node: NodeId, place: &NodeConfig) -> io::Result<()>;
+    fn serve(&self, node: NodeId, config: &NodeConfig) -> io::Result<()>;
 }
 
 /// The size and options of a cluster.

@@ -94,9 +94,9 @@ impl TestFile {
             name = origin.as_path().into();
         }
         let system = registry.look_up(&name);
-        let system = system.map_err(|error| source.error(source.place_of("system"), &error))?;
+        let system = system.map_err(|error| source.error(source.span_of("system"), &error))?;
         let custom = test.own.as_deref().map(|path| CustomWorkload::load(&source.workload(path))).transpose();
-        let custom = custom.map_err(|error| source.error(source.place_of("workload-file"), &error))?;
+        let custom = custom.map_err(|error| source.error(source.span_of("workload-file"), &error))?;
         let test = test.with(system, custom);
         test.check().map_err(|error| source.error(None, &error))?;
         Ok(test)
@@ -154,14 +154,14 @@ impl Source {
         }
     }
 
-    fn place_of(&self, key: &str) -> Option<Range<usize>> {
+    fn span_of(&self, key: &str) -> Option<Range<usize>> {
         Some(DeTable::parse(&self.text).ok()?.get_ref().get(key)?.span())
     }
 
-    /// An error about the bytes at `place`, or about the whole file.
-    fn error(&self, place: Option<Range<usize>>, reason: &impl Display) -> io::Error {
-        let line = place.and_then(|place| {
-            let number = self.text.get(..place.start)?.matches('\n').count();
+    /// An error about the bytes at `span`, or about the whole file.
+    fn error(&self, span: Option<Range<usize>>, reason: &impl Display) -> io::Error {
+        let line = span.and_then(|span| {
+            let number = self.text.get(..span.start)?.matches('\n').count();
             Some(format!(", line {}: {}", number + 1, self.text.lines().nth(number)?.trim()))
         });
         invalid(format!("{}{}: {reason}", self.folder.test().display(), line.unwrap_or_default()))

@@ -18,13 +18,14 @@ const AWAY_UNDER_FAULTS: Duration = Duration::from_secs(2);
 pub(crate) struct DisplacedClients(BTreeMap<u64, Duration>);
 
 impl DisplacedClients {
-    pub(crate) fn note_move(&mut self, place: u64, now: Duration) {
-        self.0.insert(place, now);
+    pub(crate) fn note_move(&mut self, client_index: u64, now: Duration) {
+        self.0.insert(client_index, now);
     }
 
-    /// Whether the client at `place` returns now, when so many faults are active.
-    pub(crate) fn returns(&mut self, place: u64, now: Duration, active_faults: usize) -> bool {
+    /// Whether the client at `client_index` returns now, when so many faults are active.
+    pub(crate) fn returns(&mut self, client_index: u64, now: Duration, active_faults: usize) -> bool {
         let away = if active_faults == 0 { AWAY_WITHOUT_FAULTS } else { AWAY_UNDER_FAULTS };
-        self.0.get(&place).is_some_and(|since| *since + away <= now) && self.0.remove(&place).is_some()
+        self.0.get(&client_index).is_some_and(|since| *since + away <= now)
+            && self.0.remove(&client_index).is_some()
     }
 }

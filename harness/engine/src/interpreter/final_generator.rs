@@ -27,7 +27,7 @@ impl Interpreter<'_> {
                 match generator.next(now, process) {
                     Next::Op(op) => self.invoke(op.by(process))?,
                     Next::Pending(until) | Next::Rest(until) => self.processes.rest(process, until),
-                    Next::Done => drop(done.insert(self.processes.place(process))),
+                    Next::Done => drop(done.insert(self.processes.client_index(process))),
                 }
             }
             if done.len() as u64 == self.processes.size() {

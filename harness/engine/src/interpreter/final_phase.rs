@@ -246,7 +246,7 @@ impl Interpreter<'_> {
             self.invoke(release)?;
         }
         for process in self.processes.all_free(self.now()) {
-            if let Some(read) = reads.take(process, self.processes.place(process)) {
+            if let Some(read) = reads.take(process, self.processes.client_index(process)) {
                 self.invoke(read)?;
             }
         }

@@ -38,10 +38,10 @@ impl Reads {
     /// Each of this many `clients` does all `operations` of a custom workload, in their order.
     pub(crate) fn by_each(clients: u64, operations: &[Step]) -> Self {
         let reads = operations.iter().flat_map(|Step { f, value }| {
-            (0..clients).map(|place| Read {
+            (0..clients).map(|client_index| Read {
                 key: f.as_str().into(),
                 value: value.clone(),
-                client: Some(place),
+                client: Some(client_index),
             })
         });
         Self::new(Function::Txn, reads)
@@ -65,9 +65,10 @@ impl Reads {
         std::mem::take(&mut self.releases)
     }
 
-    /// The next read of `process`, whose client index is `place`.
-    pub(crate) fn take(&mut self, process: Process, place: u64) -> Option<Invocation> {
-        let next = self.waiting.iter().position(|read| read.client.is_none_or(|client| client == place))?;
+    /// The next read of `process`, whose client index is `client_index`.
+    pub(crate) fn take(&mut self, process: Process, client_index: u64) -> Option<Invocation> {
+        let next =
+            self.waiting.iter().position(|read| read.client.is_none_or(|client| client == client_index))?;
         let Read { key, value, .. } = self.waiting.remove(next)?;
         let op = match self.f {
             Function::Acquire => lock::acquire(key, process),
@@ -110,8 +111,8 @@ mod tests {
     #[test]
     fn each_client_does_every_last_operation_with_its_own_argument() {
         let mut reads = Reads::by_each(2, &["a", "b"].map(|it| Step { f: "poll".into(), value: json!(it) }));
-        for place in [1, 0] {
-            let taken = std::iter::from_fn(|| reads.take(Process(place + 2), place));
+        for client_index in [1, 0] {
+            let taken = std::iter::from_fn(|| reads.take(Process(client_index + 2), client_index));
             assert_eq!(taken.map(|read| read.value).collect::<Vec<Value>>(), ["a", "b"]);
         }
     }

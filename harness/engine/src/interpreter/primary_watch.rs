@@ -47,9 +47,9 @@ impl PrimaryWatch {
         }
     }
 
-    /// Whether the client at `place` is to be replaced now.
-    pub(crate) fn replaces(&mut self, place: u64) -> bool {
-        self.to_replace.remove(&place)
+    /// Whether the client at `client_index` is to be replaced now.
+    pub(crate) fn replaces(&mut self, client_index: u64) -> bool {
+        self.to_replace.remove(&client_index)
     }
 }
 
@@ -62,8 +62,9 @@ mod tests {
         let mut watch = PrimaryWatch::default();
         let mut check = |primaries: &[usize], replaced: &[u64]| {
             watch.note(primaries.iter().map(|number| NodeId::replica(*number)).collect(), 6);
-            let places: Vec<u64> = (0..6).filter(|place| watch.replaces(*place)).collect();
-            assert_eq!(places, replaced, "{primaries:?}");
+            let client_indexes: Vec<u64> =
+                (0..6).filter(|client_index| watch.replaces(*client_index)).collect();
+            assert_eq!(client_indexes, replaced, "{primaries:?}");
         };
         check(&[1], &[]);
         check(&[], &[]);

@@ -42,8 +42,8 @@ impl ProcessPool {
     /// they are then spread over the nodes as the first ones were. Returns the retired processes.
     pub(crate) fn align(&mut self) -> Vec<Process> {
         let free = self.all_free(Duration::MAX);
-        let first = free.iter().map(|process| process.0 - self.place(*process)).max().unwrap_or(0);
-        self.free = free.iter().map(|process| Process(first + self.place(*process))).collect();
+        let first = free.iter().map(|process| process.0 - self.client_index(*process)).max().unwrap_or(0);
+        self.free = free.iter().map(|process| Process(first + self.client_index(*process))).collect();
         free.into_iter().filter(|process| process.0 < first).collect()
     }
 
@@ -64,7 +64,7 @@ impl ProcessPool {
     }
 
     /// The client index of `process`. Its successors have the same index.
-    pub(crate) const fn place(&self, process: Process) -> u64 {
+    pub(crate) const fn client_index(&self, process: Process) -> u64 {
         process.0 % self.size
     }
 
@@ -80,7 +80,7 @@ impl ProcessPool {
     pub(crate) fn restart(&mut self, process: Process, nodes: u64) {
         self.free.retain(|free| *free != process);
         let life = (process.0 / self.size + 1).next_multiple_of(nodes);
-        self.free.push_front(Process(life * self.size + self.place(process)));
+        self.free.push_front(Process(life * self.size + self.client_index(process)));
     }
 
     /// Number of busy processes.
@@ -116,10 +116,10 @@ impl ProcessPool {
         &mut self,
         Completion { process, outcome, .. }: &Completion,
     ) -> Option<Invocation> {
-        let place = self.busy.iter().position(|(_, invocation)| invocation.process == *process)?;
+        let index = self.busy.iter().position(|(_, invocation)| invocation.process == *process)?;
         let retires = matches!(outcome, Outcome::Info { .. });
         self.free.push_back(if retires { Process(process.0 + self.size) } else { *process });
-        self.busy.remove(place).map(|(_, invocation)| invocation)
+        self.busy.remove(index).map(|(_, invocation)| invocation)
     }
 }
 

@@ -23,8 +23,8 @@ impl UsedKeys {
     }
 
     /// One of the last keys, another one for each of the next clients.
-    pub(super) fn recent(&self, place: u64) -> Option<&Key> {
+    pub(super) fn recent(&self, client_index: u64) -> Option<&Key> {
         let first = self.keys.len().saturating_sub(RECENT_KEYS);
-        self.keys[first..].iter().cycle().nth(place as usize % RECENT_KEYS)
+        self.keys[first..].iter().cycle().nth(client_index as usize % RECENT_KEYS)
     }
 }

@@ -149,14 +149,14 @@ fn each_fault(
     steps: &[u32],
     times: impl Fn(Duration, Duration, u32) -> Option<(Duration, Duration)>,
 ) -> Vec<Case> {
-    let changed = |(place, step): (usize, &u32)| {
+    let changed = |(index, step): (usize, &u32)| {
         let mut faults = case.schedule.episodes().to_vec();
-        let Episode { from, until, .. } = &mut faults[place];
+        let Episode { from, until, .. } = &mut faults[index];
         (*from, *until) = times(*from, *until, *step)?;
         with_faults(case, faults)
     };
-    let places = 0..case.schedule.episodes().len();
-    places.flat_map(|place| steps.iter().map(move |step| (place, step))).filter_map(changed).collect()
+    let indexes = 0..case.schedule.episodes().len();
+    indexes.flat_map(|index| steps.iter().map(move |step| (index, step))).filter_map(changed).collect()
 }
 
 pub(super) fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {

@@ -27,15 +27,15 @@ impl Keys {
 
     /// Draws the key for the next operation.
     pub(super) fn draw(&mut self, rng: &mut ChaCha12Rng) -> Key {
-        let place = rng.random_range(0..self.in_use.len());
-        self.used(place)
+        let index = rng.random_range(0..self.in_use.len());
+        self.used(index)
     }
 
     /// The same, but each key is drawn half as often as the one before it.
     pub(super) fn draw_skewed(&mut self, rng: &mut ChaCha12Rng) -> Key {
         let last = self.in_use.len() - 1;
-        let place = (0..last).find(|_| rng.random_range(0..2) == 0).unwrap_or(last);
-        self.used(place)
+        let index = (0..last).find(|_| rng.random_range(0..2) == 0).unwrap_or(last);
+        self.used(index)
     }
 
     /// A key that no operation has used. It is the one that replaces a key next, so the final reads get at most one more.
@@ -43,12 +43,12 @@ impl Keys {
         Key::from(format!("k{}", self.born + 1).as_str())
     }
 
-    fn used(&mut self, place: usize) -> Key {
-        let (key, used) = &mut self.in_use[place];
+    fn used(&mut self, index: usize) -> Key {
+        let (key, used) = &mut self.in_use[index];
         *used += 1;
         let drawn = key.clone();
         if *used == self.ops_per_key {
-            self.in_use[place] = (self.fresh(), 0);
+            self.in_use[index] = (self.fresh(), 0);
         }
         drawn
     }

@@ -12,19 +12,19 @@ const READER_ONE_IN: u64 = 3;
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Readers {
     /// A successor has the role of the process that it replaces, so some clients always write.
-    ByPlace { clients: u64 },
+    ByClientIndex { clients: u64 },
     /// The number of the process decides. Recorded simulations depend on that.
     ByNumber,
 }
 
 impl Readers {
     pub(super) fn of(params: &Params) -> Self {
-        if params.is_simulated { Self::ByNumber } else { Self::ByPlace { clients: params.clients } }
+        if params.is_simulated { Self::ByNumber } else { Self::ByClientIndex { clients: params.clients } }
     }
 
     pub(super) const fn includes(self, Process(number): Process) -> bool {
         let number = match self {
-            Self::ByPlace { clients } => number % clients,
+            Self::ByClientIndex { clients } => number % clients,
             Self::ByNumber => number,
         };
         number % READER_ONE_IN == READER_ONE_IN - 1
@@ -39,7 +39,9 @@ mod tests {
     fn timeouts_do_not_turn_all_clients_of_a_real_run_into_readers() {
         for clients in 1..=10 {
             let mut successors_of_the_first = (0..20).map(|life| Process(life * clients));
-            assert!(!successors_of_the_first.any(|process| Readers::ByPlace { clients }.includes(process)));
+            assert!(
+                !successors_of_the_first.any(|process| Readers::ByClientIndex { clients }.includes(process))
+            );
         }
     }
 }

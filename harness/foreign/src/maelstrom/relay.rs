@@ -63,14 +63,14 @@ impl Relay {
     pub(crate) fn start(
         program: &mut Child,
         node: NodeId,
-        place: &NodeConfig,
+        config: &NodeConfig,
         settings: &Settings,
         home: &Path,
     ) -> io::Result<Arc<Self>> {
         let (input, output) = program.stdin.take().zip(program.stdout.take()).expect("both are pipes");
         let (inbox, arrivals) = channel();
-        let listener = TcpListener::bind(place.addresses.0[&node])?;
-        let peers = place.addresses.0.iter().filter(|(peer, _)| **peer != node);
+        let listener = TcpListener::bind(config.addresses.0[&node])?;
+        let peers = config.addresses.0.iter().filter(|(peer, _)| **peer != node);
         let relay = Arc::new(Self {
             node,
             inbox,
@@ -81,8 +81,8 @@ impl Relay {
             initialized: OnceLock::new(),
             end: OnceLock::new(),
         });
-        relay.send_init(place);
-        let inbox = Inbox::new(settings.clone(), place.seed);
+        relay.send_init(config);
+        let inbox = Inbox::new(settings.clone(), config.seed);
         let [writer, acceptor, reader] = [(); 3].map(|()| Arc::clone(&relay));
         thread::spawn(move || inbox.run(&arrivals, |line| writer.deliver(line, &input)));
         thread::spawn(move || acceptor.accept(&listener));
@@ -108,8 +108,8 @@ impl Relay {
         }
     }
 
-    fn send_init(&self, place: &NodeConfig) {
-        let nodes: Vec<&str> = place.addresses.0.keys().map(NodeId::as_str).collect();
+    fn send_init(&self, config: &NodeConfig) {
+        let nodes: Vec<&str> = config.addresses.0.keys().map(NodeId::as_str).collect();
         let init = json!({"type": "init", "msg_id": 1, "node_id": self.node, "node_ids": nodes});
         let init = Message::new(INIT_CLIENT, self.node.as_str(), &init);
         lock(&self.counter).count(&init);

@@ -27,11 +27,11 @@ pub enum Topology {
 impl Topology {
     /// The neighbours of each of `nodes`.
     pub(super) fn neighbours(self, nodes: &[NodeId]) -> Value {
-        let of = |place: usize| {
-            let is_near = |other: &usize| self.links(place.min(*other), place.max(*other), nodes.len());
+        let of = |index: usize| {
+            let is_near = |other: &usize| self.links(index.min(*other), index.max(*other), nodes.len());
             (0..nodes.len()).filter(is_near).map(|other| nodes[other].as_str()).collect::<Vec<&str>>()
         };
-        (0..nodes.len()).map(|place| (nodes[place].to_string(), json!(of(place)))).collect()
+        (0..nodes.len()).map(|index| (nodes[index].to_string(), json!(of(index)))).collect()
     }
 
     /// Whether the nodes with the indexes `first` and `later` are neighbours, among so many `nodes`.

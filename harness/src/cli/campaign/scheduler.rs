@@ -173,8 +173,8 @@ impl SchedulerArgs {
             "plain",
         ];
         let mut mount = json!({"name": "campaign", "mountPath": folder});
-        if let Some(place) = &self.sub_path {
-            mount["subPath"] = json!(place);
+        if let Some(sub_path) = &self.sub_path {
+            mount["subPath"] = json!(sub_path);
         }
         let job = json!({
             "apiVersion": "batch/v1",

@@ -31,14 +31,14 @@ fn campaign() {
         ("RCLONE_CONFIG_STORE_SECRET_ACCESS_KEY", "test".to_owned()),
         ("NO_PROXY", "127.0.0.1".to_owned()),
     ];
-    site.place.variables.extend(settings);
+    site.workdir.variables.extend(settings);
     shell(&site, "", "rclone mkdir store:bucket");
-    site.place.call("campaign plan ci.toml --seed 3 --shards 2 --directory nightly").exits(0);
+    site.workdir.call("campaign plan ci.toml --seed 3 --shards 2 --directory nightly").exits(0);
     shell(&site, "", &documented("first"));
     for shard in ["0", "1"] {
         shell(&site, shard, &documented("each machine").replace("$SHARD", shard));
     }
-    fs::rename(site.place.path("nightly"), site.place.path("planned")).expect("it can be moved");
+    fs::rename(site.workdir.path("nightly"), site.workdir.path("planned")).expect("it can be moved");
     shell(&site, "", &documented("at last"));
     site.expect_the_same("nightly");
 }
@@ -53,11 +53,11 @@ fn documented(when: &str) -> String {
 
 /// Runs commands in a directory of the site, which stands for a machine.
 fn shell(site: &Site, machine: &str, commands: &str) {
-    let folder = site.place.path(machine);
+    let folder = site.workdir.path(machine);
     fs::create_dir_all(&folder).expect("the folder can be written");
     let program = env!("CARGO_BIN_EXE_tribunal");
     let script = format!("tribunal() {{ {program:?} \"$@\"; }}\n{commands}");
-    let mut bash = site.place.command("bash");
+    let mut bash = site.workdir.command("bash");
     let output = bash.args(["-c", &script]).env_remove("AWS_CA_BUNDLE").current_dir(folder).output();
     let output = output.expect("there is a shell");
     // Merging exits with the verdict.

@@ -24,12 +24,12 @@ fn is_possible() -> bool {
 
 /// Starts the cluster. Returns the process of each node.
 fn start(site: &mut Site) -> [i32; 4] {
-    let path = site.place.path("").display().to_string();
+    let path = site.workdir.path("").display().to_string();
     let host = fs::read_to_string("/proc/sys/kernel/hostname").expect("a machine has a name");
     let host = host.trim().split('.').next().unwrap_or_default().to_owned();
-    site.place.write("key", [7; 1_024]);
-    site.place.set_mode("key", 0o400);
-    fs::create_dir(site.place.path("state")).expect("the folder can be written");
+    site.workdir.write("key", [7; 1_024]);
+    site.workdir.set_mode("key", 0o400);
+    fs::create_dir(site.workdir.path("state")).expect("the folder can be written");
     // Slurm repeats a job only once the credentials of its first try have expired, which takes two minutes by default.
     let settings = format!(
         "ClusterName=t\nSlurmctldHost={host}(127.0.0.1)\nAuthInfo=socket={path}m.sock,cred_expire=5\nSlurmUser=root\n\
@@ -40,19 +40,19 @@ fn start(site: &mut Site) -> [i32; 4] {
          NodeName=n[1-4] NodeHostname={host} NodeAddr=127.0.0.1 Port=[17001-17004] CPUs=1\n\
          PartitionName=main Nodes=ALL Default=YES State=UP\n"
     );
-    site.place.write("slurm.conf", settings);
-    site.place.variables.push(("SLURM_CONF", format!("{path}slurm.conf")));
+    site.workdir.write("slurm.conf", settings);
+    site.workdir.variables.push(("SLURM_CONF", format!("{path}slurm.conf")));
     let munge = format!(
         "--foreground --key-file={path}key --socket={path}m.sock --pid-file={path}munged.pid \
          --log-file={path}munged.log --seed-file={path}seed"
     );
     site.daemon("/usr/sbin/munged", &munge);
-    let socket = site.place.path("m.sock");
+    let socket = site.workdir.path("m.sock");
     assert!(await_that(START_TIMEOUT, || socket.exists()), "munge does not start");
     site.daemon("/usr/sbin/slurmctld", "-D");
     let nodes = NODES.map(|node| site.daemon("/usr/sbin/slurmd", &format!("-D -N {node}")));
     let is_up = || {
-        let idle = site.place.command("sinfo").args(["-h", "-t", "idle", "-o", "%D"]).output();
+        let idle = site.workdir.command("sinfo").args(["-h", "-t", "idle", "-o", "%D"]).output();
         idle.is_ok_and(|output| output.stdout.starts_with(b"4"))
     };
     assert!(await_that(START_TIMEOUT, is_up), "Slurm does not start");
@@ -68,7 +68,7 @@ fn campaign() {
         kill(worker.pid);
         // Slurm would find out by itself, after a while.
         let down = ["update", &format!("NodeName={node}"), "State=DOWN", "Reason=dead"];
-        let text = site.place.command("scontrol").args(down).status();
+        let text = site.workdir.command("scontrol").args(down).status();
         assert!(text.is_ok_and(|status| status.success()), "Slurm does not take the node down");
     });
 }

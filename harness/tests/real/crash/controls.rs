@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{APPENDS, EMPTY_LOG, READS, crash, expect_complete, results, with_fuse};
-use crate::program::Place;
+use crate::program::Workdir;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
@@ -22,9 +22,13 @@ pub(crate) const TESTS: &[Test] = &[
 
 const REGISTER: [&str; 4] = ["--lines", "register", "--setup", "echo off > {data}/value"];
 
-fn blind_checks(place: &Place) {
+fn blind_checks(workdir: &Workdir) {
     let blind = |workload: &str, check: &str, options: &[&str], reason: &str| {
-        crash(place, workload, check, options).exits(2).says(&["(vacuous)", reason, "could not have failed"]);
+        crash(workdir, workload, check, options).exits(2).says(&[
+            "(vacuous)",
+            reason,
+            "could not have failed",
+        ]);
     };
     let unsynced = "echo a >> {data}/log; echo a; echo b >> {data}/log; echo b";
     blind(unsynced, "cmp {acknowledged} {data}/log | cat", &EMPTY_LOG, "all that was acknowledged is lost");
@@ -37,7 +41,7 @@ fn blind_checks(place: &Place) {
     blind(APPENDS, "test -f {data}/log && cat {acknowledged}", &[], "all commits but the first are lost");
     blind("echo a > {data}/log", "cat {data}/log; true", &[], "missing, empty or garbage");
     blind("echo off > {data}/other; echo off", "cat {data}/value", &REGISTER, "a value of its own");
-    crash(place, APPENDS, "ls {data} > /dev/null; echo 3", &REGISTER[..2])
+    crash(workdir, APPENDS, "ls {data} > /dev/null; echo 3", &REGISTER[..2])
         .exits(2)
         .says(&["prints the same before, during and after"]);
     let linked = ["--setup", "seq 2 > rows; ln -s \"$PWD/rows\" {data}/log"];
@@ -47,14 +51,14 @@ fn blind_checks(place: &Place) {
         &linked,
         "the symbolic link `log` leaves",
     );
-    expect_complete(crash(place, APPENDS, READS, &EMPTY_LOG));
-    assert_eq!(results(place)["control"], "the test fails if all that was acknowledged is lost");
+    expect_complete(crash(workdir, APPENDS, READS, &EMPTY_LOG));
+    assert_eq!(results(workdir)["control"], "the test fails if all that was acknowledged is lost");
 }
 
-fn data_outside(place: &Place) {
+fn data_outside(workdir: &Workdir) {
     let outside = |workload: &str, check: &str, lines: &str| {
         let setup = "echo 0 > outside; ln -s \"$PWD/outside\" {data}/link; touch {data}/log";
-        crash(place, workload, check, &["--setup", setup, "--lines", lines])
+        crash(workdir, workload, check, &["--setup", setup, "--lines", lines])
             .exits(2)
             .says(&["(vacuous)", "even if nothing that the workload did in {data} arrives"]);
     };
@@ -66,104 +70,104 @@ fn data_outside(place: &Place) {
     );
 }
 
-fn equal_lines(place: &Place) {
+fn equal_lines(workdir: &Workdir) {
     let workload =
         |sync: &str| format!("cd {{data}}; echo 7 >> log; sync log; echo 7; echo 7 >> log; {sync} echo 7");
-    crash(place, &workload(""), READS, &EMPTY_LOG)
+    crash(workdir, &workload(""), READS, &EMPTY_LOG)
         .exits(1)
         .says(&["2 times, but the check printed it only once"]);
-    expect_complete(crash(place, &workload("sync log;"), READS, &EMPTY_LOG).omits(&["warning"]));
+    expect_complete(crash(workdir, &workload("sync log;"), READS, &EMPTY_LOG).omits(&["warning"]));
     let distinct = "tr -d '\\0' < {data}/log | uniq";
-    crash(place, &workload(""), distinct, &EMPTY_LOG)
+    crash(workdir, &workload(""), distinct, &EMPTY_LOG)
         .exits(0)
         .says(&["the loss of 1 of the 2 lines could not"]);
 }
 
-fn alternating_values(place: &Place) {
+fn alternating_values(workdir: &Workdir) {
     let toggles = |flags: &str| {
         format!(
             "for value in on. off; do echo $value | dd of={{data}}/value conv={flags} status=none; echo $value; done"
         )
     };
-    crash(place, &toggles("notrunc"), "cat {data}/value", &REGISTER)
+    crash(workdir, &toggles("notrunc"), "cat {data}/value", &REGISTER)
         .exits(1)
         .says(&["`on.` was acknowledged, but the check printed `off`"]);
-    expect_complete(crash(place, &toggles("notrunc,fsync"), "cat {data}/value", &REGISTER));
+    expect_complete(crash(workdir, &toggles("notrunc,fsync"), "cat {data}/value", &REGISTER));
     let put_and_delete = "cd {data}; mkdir k; echo k 1; rmdir k; sync .; echo k";
-    crash(place, put_and_delete, "ls {data} | sed 's/$/ 1/'", &["--lines", "map"])
+    crash(workdir, put_and_delete, "ls {data} | sed 's/$/ 1/'", &["--lines", "map"])
         .exits(1)
         .says(&["`k 1` was acknowledged"]);
 }
 
-fn empty_value(place: &Place) {
+fn empty_value(workdir: &Workdir) {
     let check = "cd {data}; for key in $(ls); do echo $key $(tr -d '\\0' < $key); done";
-    crash(place, "echo red > {data}/hue; sync {data}/hue; echo hue red", check, &["--lines", "map"])
+    crash(workdir, "echo red > {data}/hue; sync {data}/hue; echo hue red", check, &["--lines", "map"])
         .exits(1)
         .says(&["the key `hue` without a value"]);
 }
 
-fn one_commit(place: &Place) {
+fn one_commit(workdir: &Workdir) {
     let two_writes = "cd {data}; echo 1 >> log; echo 2 >> log; sync log";
-    expect_complete(crash(place, &format!("{two_writes}; echo 1; echo 2"), READS, &EMPTY_LOG));
-    expect_complete(crash(place, "seq 2 >> {data}/log; sync {data}/log; seq 2", READS, &EMPTY_LOG));
+    expect_complete(crash(workdir, &format!("{two_writes}; echo 1; echo 2"), READS, &EMPTY_LOG));
+    expect_complete(crash(workdir, "seq 2 >> {data}/log; sync {data}/log; seq 2", READS, &EMPTY_LOG));
     for late in [format!("{two_writes}; seq 2"), format!("({APPENDS}) > /dev/null; echo 1; echo 2; echo 3")] {
-        crash(place, &late, READS, &EMPTY_LOG).exits(2).says(&["seems to be buffered"]);
+        crash(workdir, &late, READS, &EMPTY_LOG).exits(2).says(&["seems to be buffered"]);
     }
 }
 
-fn silent_workloads(place: &Place) {
+fn silent_workloads(workdir: &Workdir) {
     let rows = ["--setup", "seq 2 > {data}/log"];
     for promise in [&[][..], &["--promise", "exact"]] {
-        crash(place, "seq 2 > {data}/log", READS, &[&rows[..], promise].concat())
+        crash(workdir, "seq 2 > {data}/log", READS, &[&rows[..], promise].concat())
             .exits(1)
             .says(&["`1` was there before the workload began"]);
     }
     let replaces = |last: u8| format!("cd {{data}}; seq {last} > new; sync new; mv new log");
-    expect_complete(crash(place, &replaces(3), READS, &rows));
-    crash(place, &replaces(1), READS, &rows)
+    expect_complete(crash(workdir, &replaces(3), READS, &rows));
+    crash(workdir, &replaces(1), READS, &rows)
         .exits(1)
         .says(&["Data is lost without any crash", "`2` was there"]);
 }
 
-fn loss_at_exit(place: &Place) {
+fn loss_at_exit(workdir: &Workdir) {
     let workload = format!("{APPENDS}; truncate -s 4 {{data}}/log");
-    crash(place, &workload, READS, &[&EMPTY_LOG[..], &["--fail-fast"]].concat()).exits(1).says(&[
+    crash(workdir, &workload, READS, &[&EMPTY_LOG[..], &["--fail-fast"]].concat()).exits(1).says(&[
         "Data is lost without any crash",
         "`3` was acknowledged",
         "normal exit",
     ]);
     let own = "! grep -qvxFf {data}/log {acknowledged}";
-    crash(place, &workload, own, &[&EMPTY_LOG[..], &["--fail-fast"]].concat())
+    crash(workdir, &workload, own, &[&EMPTY_LOG[..], &["--fail-fast"]].concat())
         .exits(1)
         .says(&["The check fails after the workload, without any crash"]);
-    crash(place, APPENDS, "tail -n 1 {data}/log", &EMPTY_LOG)
+    crash(workdir, APPENDS, "tail -n 1 {data}/log", &EMPTY_LOG)
         .exits(2)
         .says(&["they agree with --lines register"]);
 }
 
-fn first_state(place: &Place) {
+fn first_state(workdir: &Workdir) {
     let workload = "cd {data}; echo 1 >> log; touch a b c d e f g h; echo 1";
-    crash(place, workload, READS, &[&EMPTY_LOG[..], &["--fail-fast", "--jobs", "1"]].concat()).exits(1);
-    assert_eq!(results(place)["coverage"]["power_losses_tested"], 1);
+    crash(workdir, workload, READS, &[&EMPTY_LOG[..], &["--fail-fast", "--jobs", "1"]].concat()).exits(1);
+    assert_eq!(results(workdir)["coverage"]["power_losses_tested"], 1);
 }
 
 /// The first state hangs for longer than the budget, and the lost write shows only in others.
-fn hang_and_loss(place: &Place) {
+fn hang_and_loss(workdir: &Workdir) {
     let workload = "cd {data}; echo 1 >> log; echo 1; sync log; mkdir lock; sync .; rmdir lock";
     let check = format!("! test -d {{data}}/lock || sleep 600; {READS}");
     let options = ["--budget", "3s", "--check-timeout", "3s", "--jobs", "1"];
-    crash(place, workload, &check, &[&EMPTY_LOG[..], &options].concat())
+    crash(workdir, workload, &check, &[&EMPTY_LOG[..], &options].concat())
         .exits(1)
         .says(&["did not end within 3.0 s", "`1` was acknowledged"]);
 }
 
-fn large_write(place: &Place) {
+fn large_write(workdir: &Workdir) {
     let workload = "cd {data}; head -c 8M /dev/zero | tr '\\0' x | dd of=new bs=8M iflag=fullblock status=none; mv new file";
     let check = "cd {data}; test \"$(tr -d x < file | wc -c)\" = 0";
-    crash(place, workload, check, &["--setup", "echo -n x > {data}/file", "--fail-fast"]).exits(1).says(&[
+    crash(workdir, workload, check, &["--setup", "echo -n x > {data}/file", "--fail-fast"]).exits(1).says(&[
         "were lost in groups",
         "<-- partly lost",
         "before renaming it",
     ]);
-    assert_eq!(results(place)["failures"][0]["crashes"][0]["lost_operations"], json!(1));
+    assert_eq!(results(workdir)["failures"][0]["crashes"][0]["lost_operations"], json!(1));
 }

@@ -1,7 +1,7 @@
 //! The command that runs a node. [`contract::NodeConfig::arguments`] writes it.
 
 use clap::Subcommand;
-pub use worlds::node_args::{NodeError, PlaceArgs, log_to_stderr};
+pub use worlds::node_args::{NodeConfigArgs, NodeError, log_to_stderr};
 
 use crate::Registry;
 
@@ -13,7 +13,7 @@ pub enum NodeCommand {
         /// Name of the system
         system: String,
         #[command(flatten)]
-        place: PlaceArgs,
+        config: NodeConfigArgs,
     },
     /// A node of a system that a manifest describes
     #[cfg(target_os = "linux")]
@@ -22,11 +22,11 @@ pub enum NodeCommand {
         #[arg(long)]
         manifest: std::path::PathBuf,
         #[command(flatten)]
-        place: PlaceArgs,
+        config: NodeConfigArgs,
     },
     /// The earlier name of `own vr`
     #[command(hide = true)]
-    Vr(PlaceArgs),
+    Vr(NodeConfigArgs),
 }
 
 impl NodeCommand {
@@ -36,11 +36,11 @@ impl NodeCommand {
     /// If it cannot start, or its disk fails.
     pub fn run(self, registry: &Registry) -> Result<u8, NodeError> {
         match self {
-            Self::Vr(place) => Self::Own { system: "vr".to_owned(), place }.run(registry),
-            Self::Own { system: name, place } => {
+            Self::Vr(config) => Self::Own { system: "vr".to_owned(), config }.run(registry),
+            Self::Own { system: name, config } => {
                 let system = registry.compiled(&name).ok_or(NodeError::System(name))?;
                 log_to_stderr();
-                system.serve(place.name, &place.checked()?)?;
+                system.serve(config.name, &config.checked()?)?;
                 Ok(0)
             }
             #[cfg(target_os = "linux")]

@@ -12,7 +12,7 @@ use replication::node_id::NodeIdError;
 
 /// A node and its [`NodeConfig`].
 #[derive(Debug, Args)]
-pub struct PlaceArgs {
+pub struct NodeConfigArgs {
     /// Name of the node
     #[arg(long)]
     pub name: NodeId,
@@ -57,8 +57,8 @@ pub fn log_to_stderr() {
     tracing_subscriber::fmt().with_writer(io::stderr).init();
 }
 
-impl PlaceArgs {
-    /// The place that these arguments describe.
+impl NodeConfigArgs {
+    /// The configuration that these arguments describe.
     ///
     /// # Errors
     /// If the node itself has no address.

@@ -55,12 +55,12 @@ pub(crate) struct Recorder {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Entry {
     block: usize,
-    place: usize,
+    index: usize,
 }
 
 impl Entry {
     /// Stands for no packet: nothing is recorded of its arrival.
-    pub(crate) const LOST: Self = Self { block: usize::MAX, place: 0 };
+    pub(crate) const LOST: Self = Self { block: usize::MAX, index: 0 };
 }
 
 #[derive(Debug, Default)]
@@ -95,15 +95,15 @@ impl Recorder {
             sent: at,
             arrived: None,
         });
-        Entry { block: number, place: block.packets.len() - 1 }
+        Entry { block: number, index: block.packets.len() - 1 }
     }
 
     /// Records that the packet has arrived.
     pub(crate) fn note_arrival(&mut self, entry: Entry, at: SwitchTime) {
         // A packet that was held for long may be forgotten.
-        let block = entry.block.checked_sub(self.forgotten).and_then(|place| self.blocks.get_mut(place));
+        let block = entry.block.checked_sub(self.forgotten).and_then(|index| self.blocks.get_mut(index));
         if let Some(block) = block {
-            block.packets[entry.place].arrived = Some(at);
+            block.packets[entry.index].arrived = Some(at);
         }
     }
 

@@ -104,7 +104,7 @@ impl Veth {
         let mut ethernet = [0; HEADER_BYTES as usize];
         let mut parts = [&mut *header, &mut ethernet[..], packet].map(IoSliceMut::new);
         let length = readv(&self.0, &mut parts)?;
-        shift(header, |place| place.saturating_sub(HEADER_BYTES));
+        shift(header, |offset| offset.saturating_sub(HEADER_BYTES));
         Ok(length.saturating_sub(usize::from(HEADER_BYTES)).max(VNET_HEADER_BYTES))
     }
 
@@ -112,7 +112,7 @@ impl Veth {
     pub(crate) fn send(&self, frame: &[u8]) -> io::Result<usize> {
         let (header, packet) = frame.split_at(VNET_HEADER_BYTES);
         let mut header: [u8; VNET_HEADER_BYTES] = header.try_into().expect("it was split there");
-        shift(&mut header, |place| place + HEADER_BYTES);
+        shift(&mut header, |offset| offset + HEADER_BYTES);
         Ok(writev(&self.0, &[&header[..], &HEADER, packet].map(IoSlice::new))?)
     }
 
@@ -124,9 +124,9 @@ impl Veth {
 /// Adapts a virtio-net header to a packet that has become longer or shorter at its beginning. A field is 0 if it has no meaning.
 fn shift(header: &mut [u8], moved: impl Fn(u16) -> u16) {
     for field in [HEADERS_LENGTH, CHECKSUM_START] {
-        let place = u16::from_ne_bytes([header[field], header[field + 1]]);
-        if place != 0 {
-            header[field..field + 2].copy_from_slice(&moved(place).to_ne_bytes());
+        let offset = u16::from_ne_bytes([header[field], header[field + 1]]);
+        if offset != 0 {
+            header[field..field + 2].copy_from_slice(&moved(offset).to_ne_bytes());
         }
     }
 }

@@ -19,9 +19,9 @@ struct Process(Child);
 impl Process {
     /// Starts `test` as a node. The test must begin with [`be_a_node_if_asked`].
     fn start(cluster: &TestCluster, test: &str) -> Self {
-        let place = format!("{} {}", cluster.peers[&node(1)], cluster.data(node(1)).display());
+        let arguments = format!("{} {}", cluster.peers[&node(1)], cluster.data(node(1)).display());
         let mut command = Command::new(env::current_exe().unwrap());
-        command.args(["--exact", test]).env(BE_A_NODE, place).stdout(Stdio::null()).stderr(Stdio::null());
+        command.args(["--exact", test]).env(BE_A_NODE, arguments).stdout(Stdio::null()).stderr(Stdio::null());
         Self(command.spawn().unwrap())
     }
 
@@ -41,10 +41,10 @@ impl Drop for Process {
 
 /// Returns true after this process has run as a node.
 fn be_a_node_if_asked() -> bool {
-    let Ok(place) = env::var(BE_A_NODE) else {
+    let Ok(arguments) = env::var(BE_A_NODE) else {
         return false;
     };
-    let (address, data) = place.split_once(' ').unwrap();
+    let (address, data) = arguments.split_once(' ').unwrap();
     let listen = Listen { address: address.parse().unwrap(), peers: Default::default() };
     let boot = BootArgs { node: node(1), seed: 1 };
     let events = format!("{data}.events");

@@ -36,8 +36,8 @@ impl Backup {
         for (offset, command) in commands.iter().enumerate() {
             let sequence = first.plus(offset);
             if rules::is_next(sequence, self.executed, config) {
-                let place = Position { view: view.number, sequence, role: Role::Backup };
-                execute(&mut self.machine, command, place, config, out);
+                let position = Position { view: view.number, sequence, role: Role::Backup };
+                execute(&mut self.machine, command, position, config, out);
                 self.executed = self.executed.max(sequence);
             }
         }

@@ -21,13 +21,13 @@ pub(super) struct Position {
 pub(super) fn execute(
     machine: &mut Machine<KeyValue>,
     command: &Command<Op>,
-    place: Position,
+    position: Position,
     config: &Config,
     out: &mut Outbox<Node>,
 ) -> Applied<Answer> {
     let Command { client, number: request, .. } = *command;
-    let applied = rules::apply(machine, command, place.role, config);
-    let Position { view, sequence, role } = place;
+    let applied = rules::apply(machine, command, position.role, config);
+    let Position { view, sequence, role } = position;
     let outcome = applied.outcome();
     let digest = machine.digest();
     out.observe(Event::Executed { view, sequence, role, client, request, outcome, digest });

@@ -218,8 +218,8 @@ impl Primary {
     }
 
     pub(super) fn execute(&mut self, command: &Command<Op>, config: &Config, out: &mut Outbox<Node>) {
-        let place = Position { view: self.view.number, sequence: self.executed, role: Role::Primary };
-        match execute(&mut self.machine, command, place, config, out) {
+        let position = Position { view: self.view.number, sequence: self.executed, role: Role::Primary };
+        match execute(&mut self.machine, command, position, config, out) {
             Applied::Now(answer) | Applied::Before(answer) => {
                 out.reply(command.client, Response::Done { request: command.number, answer });
             }

@@ -76,7 +76,7 @@ impl<O: Clone + Serialize> Primary<O> {
 
     /// Whether a node fetches a snapshot.
     pub(super) fn is_sending(&self) -> bool {
-        self.sending.places().next().is_some()
+        self.sending.positions().next().is_some()
     }
 
     /// The node that can become a member now.

@@ -79,7 +79,7 @@ impl<S: Service> Node<S> {
             return out.send(from, Message::Commands { view, after: state, commands, goal: mine });
         }
         // A snapshot is useful only if all commands after it are still kept.
-        let helps = |place: StateId| self.state.since(place, 1).is_some();
+        let helps = |position: StateId| self.state.since(position, 1).is_some();
         primary.sending.keep(helps);
         let newest = || (mine, Whole::new(rules::snapshot(self.state.machine(), &self.config)));
         let limit = self.config.piece_bytes_max;

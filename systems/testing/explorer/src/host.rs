@@ -19,7 +19,7 @@ const LIFE: u64 = 1000;
 pub(crate) struct Host<S: Explored> {
     pub(crate) node: NodeId,
     /// Its index among the nodes.
-    place: u64,
+    index: u64,
     /// Number of times that it was started.
     pub(crate) lives: u32,
     /// How often its clock has advanced.
@@ -31,10 +31,10 @@ pub(crate) struct Host<S: Explored> {
 
 impl<S: Explored> Host<S> {
     /// A node without records, before its first input.
-    pub(crate) fn new(config: &S::Config, node: NodeId, place: u64, now: Time) -> Self {
-        let boot = Boot { node, incarnation: Incarnation(LIFE + place), seed: place };
+    pub(crate) fn new(config: &S::Config, node: NodeId, index: u64, now: Time) -> Self {
+        let boot = Boot { node, incarnation: Incarnation(LIFE + index), seed: index };
         let replica = S::recover(config, boot, Vec::new());
-        Self { node, place, lives: 1, waits: 0, replica, disk: Vec::new(), clock: Clock::new(now) }
+        Self { node, index, lives: 1, waits: 0, replica, disk: Vec::new(), clock: Clock::new(now) }
     }
 
     /// Whether clients get answers from it.
@@ -94,7 +94,7 @@ impl<S: Explored> Host<S> {
     }
 
     fn incarnation(&self) -> Incarnation {
-        Incarnation(LIFE * u64::from(self.lives) + self.place)
+        Incarnation(LIFE * u64::from(self.lives) + self.index)
     }
 
     /// The timer that is due first runs out.

@@ -65,7 +65,7 @@ impl Plan<'_> {
         let hosts = hosts.into_iter().map(|host| Actor::Host(Box::new(host)));
         let actors: Vec<Actor<S>> = hosts.chain(callers).collect();
 
-        let mut states = StateTable::new(config, actors.iter().map(Actor::place).collect());
+        let mut states = StateTable::new(config, actors.iter().map(Actor::endpoint).collect());
         let actors = actors.into_iter().map(|actor| states.enter(actor)).collect();
         let late = delivered.into_iter().filter(|packet| self.late == Some(packet.kind().as_str()));
         let late: Vec<_> = late.map(|packet| states.intern_packet(packet).late()).collect();

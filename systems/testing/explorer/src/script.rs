@@ -24,7 +24,7 @@ pub(crate) fn commands<S: Explored>(states: &StateTable<S>, path: &[Delivery]) -
     let mut commands = Vec::new();
     for passage in path {
         let actor = states.actor(passage.actor);
-        let name = name(actor.place());
+        let name = name(actor.endpoint());
         let step = states.step(passage.step);
         commands.extend(step.death.as_ref().map(|effect| format!("kill {name} before {effect}")));
         commands.push(match (passage.cause, actor) {
@@ -48,16 +48,16 @@ fn deliver(
     passage: &Delivery,
 ) -> String {
     let words = description(states.packet(id));
-    let Some(place) = wire.iter().position(|other| *other == id) else {
+    let Some(index) = wire.iter().position(|other| *other == id) else {
         // It was sent before the search began.
         return format!("deliver late {words}");
     };
-    let before = wire[..place].iter().filter(|other| description(states.packet(**other)) == words).count();
+    let before = wire[..index].iter().filter(|other| description(states.packet(**other)) == words).count();
     let number = if before == 0 { String::new() } else { format!(" number={}", before + 1) };
     if passage.again {
         return format!("deliver again {words}{number}");
     }
-    wire.remove(place);
+    wire.remove(index);
     format!("deliver {words}{number}")
 }
 
@@ -70,8 +70,8 @@ fn description<S: Explored>(packet: &Packet<S>) -> String {
     }
 }
 
-fn name(place: Endpoint) -> String {
-    match place {
+fn name(index: Endpoint) -> String {
+    match index {
         Endpoint::Node(node) => node.to_string(),
         Endpoint::Client(client) => format!("c{}", client.0),
     }

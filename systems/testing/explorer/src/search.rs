@@ -15,7 +15,7 @@ use crate::stimulus::Stimulus;
 /// A state of all nodes, clients and messages, with what happened before, as a few numbers.
 #[derive(Debug, Clone)]
 struct Cluster {
-    /// Its place in the order in which states were found.
+    /// Its index in the order in which states were found.
     number: u32,
     actors: Box<[ActorId]>,
     /// The messages that may still arrive, sorted.
@@ -154,13 +154,13 @@ impl<S: Explored> Search<S> {
         }
         let spent = self.states.spent(cluster.actors.iter().copied());
         let waiting = cluster.actors.iter().find(|actor| self.states.is_planned_append(**actor)).copied();
-        for (place, &actor) in cluster.actors.iter().enumerate() {
+        for (index, &actor) in cluster.actors.iter().enumerate() {
             // Clients that append are alike, so they begin in the order of their names.
             let is_later = Some(actor) != waiting && self.states.is_planned_append(actor);
             if is_later {
                 continue;
             }
-            let may_wait = self.deaf.is_none_or(|deaf| deaf == place);
+            let may_wait = self.deaf.is_none_or(|deaf| deaf == index);
             let spent = if may_wait { spent } else { Spent { timeouts: self.bounds.timeouts, ..spent } };
             for cause in self.local_stimuli(actor, spent) {
                 for step in self.states.steps(actor, cause) {
@@ -285,8 +285,8 @@ fn packets_after(
     new: impl Iterator<Item = PacketId>,
 ) -> Box<[PacketId]> {
     let mut packets: Vec<PacketId> = before.iter().copied().chain(new).collect();
-    if let Some(place) = arrived.and_then(|arrived| before.binary_search(&arrived).ok()) {
-        packets.remove(place);
+    if let Some(index) = arrived.and_then(|arrived| before.binary_search(&arrived).ok()) {
+        packets.remove(index);
     }
     packets.sort_unstable();
     packets.into()

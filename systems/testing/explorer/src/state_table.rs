@@ -87,8 +87,8 @@ pub(crate) struct StateTable<S: Explored> {
     pub(crate) config: S::Config,
     pub(crate) actors: Interner<Actor<S>>,
     packets: Interner<Packet<S>>,
-    places: Vec<Endpoint>,
-    /// The receiver of each packet, as an index of `places`.
+    endpoints: Vec<Endpoint>,
+    /// The receiver of each packet, as an index of `endpoints`.
     receivers: Vec<u8>,
     seen: Interner<Vec<Observation<S>>>,
     steps: Vec<Step>,
@@ -96,13 +96,13 @@ pub(crate) struct StateTable<S: Explored> {
 }
 
 impl<S: Explored> StateTable<S> {
-    /// The table for a cluster whose nodes and clients are at `places`.
-    pub(crate) fn new(config: S::Config, places: Vec<Endpoint>) -> Self {
+    /// The table for a cluster whose nodes and clients are at `endpoints`.
+    pub(crate) fn new(config: S::Config, endpoints: Vec<Endpoint>) -> Self {
         Self {
             config,
             actors: Interner::new(),
             packets: Interner::new(),
-            places,
+            endpoints,
             receivers: Vec::new(),
             seen: Interner::new(),
             steps: Vec::new(),
@@ -216,7 +216,7 @@ impl<S: Explored> StateTable<S> {
 
     /// The number of `packet`.
     pub(crate) fn intern_packet(&mut self, packet: Packet<S>) -> PacketId {
-        let receiver = self.places.iter().position(|place| *place == packet.to);
+        let receiver = self.endpoints.iter().position(|endpoint| *endpoint == packet.to);
         let number = self.packets.enter(fingerprint(Time::ZERO, &packet), packet);
         if self.receivers.len() < self.packets.len() {
             self.receivers.push(receiver.expect("nodes send only to each other and to clients") as u8);
@@ -227,7 +227,7 @@ impl<S: Explored> StateTable<S> {
 
 impl<S: Explored> Actor<S> {
     /// Where packets reach it.
-    pub(crate) const fn place(&self) -> Endpoint {
+    pub(crate) const fn endpoint(&self) -> Endpoint {
         match self {
             Self::Host(host) => Endpoint::Node(host.node),
             Self::Caller(caller) => Endpoint::Client(caller.client),

@@ -8,7 +8,7 @@ use super::{Paxos, is_accept, is_accepted, is_answered, is_heartbeat, is_promise
 use crate::flaws::{check_liveness, check_safety};
 use crate::kv::{append, get, put};
 use crate::timeouts::STUBBORN;
-use crate::world::{Place, World, ms, n};
+use crate::world::{Endpoint, World, ms, n};
 
 impl World<Paxos> {
     fn wait_for_candidate(&mut self, round: u64) {
@@ -19,7 +19,7 @@ impl World<Paxos> {
     /// Cuts the links from `client` to `nodes`.
     fn mute(&mut self, client: ClientId, nodes: &[usize]) {
         for &node in nodes {
-            self.lose(move |packet| packet.from == Place::Client(client) && packet.goes_to(n(node)));
+            self.lose(move |packet| packet.from == Endpoint::Client(client) && packet.goes_to(n(node)));
         }
     }
 

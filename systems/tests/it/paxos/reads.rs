@@ -7,7 +7,7 @@ use super::cluster::{FIRST, config};
 use super::{Paxos, is_accepted, is_confirmed, is_heartbeat};
 use crate::kv::{append, get, put, value};
 use crate::timeouts::STUBBORN;
-use crate::world::{Place, World, ms, n};
+use crate::world::{Endpoint, World, ms, n};
 
 fn cluster(nodes: usize) -> World<Paxos> {
     let config = Config { reads: Reads::Confirmed, ..config(nodes, None) };
@@ -58,7 +58,7 @@ fn an_isolated_leader_answers_no_read() {
     let two = world.client(STUBBORN);
     world.ask(one, put("a", "0"));
     world.separate(&[FIRST], &[1, 3]);
-    world.lose(move |packet| packet.from == Place::Client(one) && !packet.goes_to(n(FIRST)));
+    world.lose(move |packet| packet.from == Endpoint::Client(one) && !packet.goes_to(n(FIRST)));
     let read = world.invoke(one, get("a"));
     world.run(ms(200));
     assert_eq!(world.conclusion(read), None, "it does not know that it still leads");

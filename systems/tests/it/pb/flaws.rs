@@ -6,7 +6,7 @@ use super::cluster::{config, vs};
 use super::{Pb, is_do, is_done, is_forward, is_ping, is_sync};
 use crate::kv::{append, get, not_linearizable, put};
 use crate::timeouts::{HASTY, STUBBORN};
-use crate::world::{Place, World, ms, n};
+use crate::world::{Endpoint, World, ms, n};
 
 fn world(flaw: Option<Flaw>, running: usize) -> World<Pb> {
     World::<Pb>::formed(1, config(3, flaw), running)
@@ -155,7 +155,7 @@ fn pb_put_not_deduped() {
         let one = world.client(STUBBORN);
         let two = world.client(STUBBORN);
         world.ask(one, get("x"));
-        let late = world.hold(move |packet| is_do(packet) && packet.from == Place::Client(one));
+        let late = world.hold(move |packet| is_do(packet) && packet.from == Endpoint::Client(one));
         let call = world.invoke(one, put("x", "1"));
         world.run(ms(10));
         world.end_keeping(late);

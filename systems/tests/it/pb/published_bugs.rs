@@ -17,7 +17,7 @@ use super::{Pb, is_busy, is_expired, is_moved, is_ping};
 use crate::cluster::Cluster;
 use crate::kv::{append, get, put, value};
 use crate::timeouts::HASTY;
-use crate::world::{Body, Place, World, ms, n};
+use crate::world::{Body, Endpoint, World, ms, n};
 
 fn executed_by(world: &World<Pb>, node: usize) -> usize {
     world.events_of(n(node)).filter(|event| matches!(event, Event::Executed { .. })).count()
@@ -72,7 +72,7 @@ fn an_operation_refused_by_the_backup_is_not_executed() {
     world.run(ms(150));
     let before = (executed_by(&world, 1), executed_by(&world, 2));
     // The answers to the client are lost, so that it stays with this server.
-    world.lose(move |packet| packet.to == Place::Client(client));
+    world.lose(move |packet| packet.to == Endpoint::Client(client));
     world.invoke(client, put("x", "2"));
     world.run(ms(200));
     assert_eq!((executed_by(&world, 1), executed_by(&world, 2)), before);

@@ -10,14 +10,14 @@ use super::words::duration;
 use super::{Scripted, Stage, Words};
 use crate::kv;
 use crate::timeouts::{HASTY, PATIENT, STUBBORN};
-use crate::world::{Delivery, Moment, Packet, Place, RuleId, World};
+use crate::world::{Delivery, Endpoint, Moment, Packet, RuleId, World};
 
 /// The packets that a rule applies to.
 #[derive(Debug, Clone)]
 struct PacketFilter {
     kind: String,
-    from: Option<Place>,
-    to: Option<Place>,
+    from: Option<Endpoint>,
+    to: Option<Endpoint>,
 }
 
 impl PacketFilter {
@@ -133,8 +133,8 @@ impl<S: Scripted> Stage<S> {
         let kind = words.next().unwrap_or(EVERYTHING).to_owned();
         let name = words.key::<String>("as")?.unwrap_or_else(|| kind.clone());
         let next = words.key("next")?.unwrap_or(usize::MAX);
-        let from = self.place(words, "from")?;
-        let to = self.place(words, "to")?;
+        let from = self.endpoint(words, "from")?;
+        let to = self.endpoint(words, "to")?;
         let meant = PacketFilter { kind, from, to };
         let matches = move |packet: &Packet<S::Replica>| meant.matches(packet);
         let rule = match what {
@@ -148,14 +148,14 @@ impl<S: Scripted> Stage<S> {
         }
     }
 
-    fn place(&self, words: &mut Words<'_>, key: &str) -> Result<Option<Place>, Box<dyn Error>> {
-        words.key::<String>(key)?.map(|name| self.place_named(&name)).transpose()
+    fn endpoint(&self, words: &mut Words<'_>, key: &str) -> Result<Option<Endpoint>, Box<dyn Error>> {
+        words.key::<String>(key)?.map(|name| self.endpoint_named(&name)).transpose()
     }
 
-    fn place_named(&self, name: &str) -> Result<Place, Box<dyn Error>> {
-        let client = self.clients.get(name).map(|&client| Place::Client(client));
-        let place = client.map_or_else(|| name.parse().map(Place::Node), Ok);
-        Ok(place.map_err(|_| format!("there is no node or client {name}"))?)
+    fn endpoint_named(&self, name: &str) -> Result<Endpoint, Box<dyn Error>> {
+        let client = self.clients.get(name).map(|&client| Endpoint::Client(client));
+        let endpoint = client.map_or_else(|| name.parse().map(Endpoint::Node), Ok);
+        Ok(endpoint.map_err(|_| format!("there is no node or client {name}"))?)
     }
 
     /// `end RULE` sends the held packets, `keep RULE` keeps holding them but no new ones, `release RULE [reversed]` then sends them.
@@ -188,8 +188,8 @@ impl<S: Scripted> Stage<S> {
             kind => (Delivery::Only, kind),
         };
         let number = words.key("number")?.unwrap_or(1);
-        let from = self.place(words, "from")?;
-        let to = self.place(words, "to")?;
+        let from = self.endpoint(words, "from")?;
+        let to = self.endpoint(words, "to")?;
         let meant = PacketFilter { kind: kind.unwrap_or(EVERYTHING).to_owned(), from, to };
         let arrived = self.world.deliver_by_hand(number, copy, |packet| meant.matches(packet));
         if arrived { Ok(()) } else { Err(format!("no such packet is on its way: {meant:?}").into()) }
@@ -198,8 +198,8 @@ impl<S: Scripted> Stage<S> {
     /// `time-out n1`, `time-out c1`: the next timer runs out.
     fn time_out(&mut self, words: &mut Words<'_>) -> Result<(), Box<dyn Error>> {
         let name = words.need("a node or client")?;
-        let place = self.place_named(name)?;
-        if self.world.time_out(place) { Ok(()) } else { Err(format!("{name} has no timer").into()) }
+        let endpoint = self.endpoint_named(name)?;
+        if self.world.time_out(endpoint) { Ok(()) } else { Err(format!("{name} has no timer").into()) }
     }
 
     fn heal(&mut self) {

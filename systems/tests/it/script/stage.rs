@@ -11,7 +11,7 @@ use super::Words;
 use super::kinds::{content, packet_kind};
 use super::printer::Printer;
 use crate::cluster::Cluster;
-use crate::world::{Observation, Packet, Place, RuleId, Way, World};
+use crate::world::{Endpoint, Observation, Packet, RuleId, Way, World};
 
 /// What a system must implement for scripts.
 pub(crate) trait Scripted: Cluster {
@@ -110,8 +110,8 @@ impl<S: Scripted> Stage<S> {
             Way::Released => "  (released)",
         };
         let content = Self::printer().variant(&content(packet));
-        let from = shown_place(packet.from);
-        let to = shown_place(packet.to);
+        let from = shown_endpoint(packet.from);
+        let to = shown_endpoint(packet.to);
         is_watched.then(|| format!("{from} -> {to}  {content}{fate}"))
     }
 
@@ -143,10 +143,10 @@ impl<S: Scripted> Runner for Stage<S> {
     }
 }
 
-fn shown_place(place: Place) -> String {
-    match place {
-        Place::Node(node) => node.to_string(),
-        Place::Client(client) => format!("c{}", client.0),
+fn shown_endpoint(endpoint: Endpoint) -> String {
+    match endpoint {
+        Endpoint::Node(node) => node.to_string(),
+        Endpoint::Client(client) => format!("c{}", client.0),
     }
 }
 

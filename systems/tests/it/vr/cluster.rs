@@ -39,8 +39,8 @@ impl World<Vr> {
     /// A client that asks `first` first, and then the others in turn.
     pub(super) fn client_of(&mut self, first: NodeId, timeouts: ClientTimeouts) -> ClientId {
         let mut replicas = self.config.members.clone();
-        let place = replicas.iter().position(|&node| node == first).unwrap();
-        replicas.rotate_left(place);
+        let index = replicas.iter().position(|&node| node == first).unwrap();
+        replicas.rotate_left(index);
         self.add_client(Retry::new(LeaderFinder::new(replicas), timeouts))
     }
 

@@ -12,7 +12,7 @@ use super::cluster::config;
 use super::{Node, Vr, is_answer, is_beat, is_change, is_prepare, is_report, is_response, is_start_view};
 use crate::kv::{append, get, not_linearizable, put};
 use crate::timeouts::{HASTY, PATIENT, STUBBORN};
-use crate::world::{Packet, Place, RuleId, World, ms, n};
+use crate::world::{Endpoint, Packet, RuleId, World, ms, n};
 
 /// Checks that the schedule fails with `flaw` and succeeds without it.
 fn check(flaw: Flaw, schedule: impl Fn(Option<Flaw>) -> Option<String>) {
@@ -87,7 +87,7 @@ fn vr_dvc_last_entry_viewstamp() {
         // Only n1 and n2 have x, stamped with view 0.
         world.lose(|packet| is_prepare(packet) && packet.comes_from(n(1)) && !packet.goes_to(n(2)));
         let early = world.client_of(n(1), PATIENT);
-        world.lose(move |packet| packet.from == Place::Client(early) && packet.goes_to(n(3)));
+        world.lose(move |packet| packet.from == Endpoint::Client(early) && packet.goes_to(n(3)));
         world.invoke(early, append("x", "early "));
         wait_op(world, n(2), 1);
         // The others change to view 2, which starts only at n3; there y is stamped.

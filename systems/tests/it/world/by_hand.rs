@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 
 use systems::{Input, NodeId, SessionInput, Time};
 
-use super::{LATENCY, Packet, Place, System, World};
+use super::{Endpoint, LATENCY, Packet, System, World};
 
 /// What has not happened yet, and the clocks.
 pub(super) struct ByHand<S: System> {
     /// In the order in which they were sent.
     pub(super) sent: Vec<Packet<S::Replica>>,
-    clocks: BTreeMap<Place, Time>,
+    clocks: BTreeMap<Endpoint, Time>,
     begin: Time,
 }
 
@@ -33,16 +33,16 @@ impl<S: System> World<S> {
         self.by_hand = Some(ByHand { sent: Vec::new(), clocks: BTreeMap::new(), begin: self.now });
     }
 
-    /// The clock of `place`.
-    pub(super) fn clock(&self, place: Place) -> Time {
-        let own = |by_hand: &ByHand<S>| by_hand.clocks.get(&place).copied().unwrap_or(by_hand.begin);
+    /// The clock of `endpoint`.
+    pub(super) fn clock(&self, endpoint: Endpoint) -> Time {
+        let own = |by_hand: &ByHand<S>| by_hand.clocks.get(&endpoint).copied().unwrap_or(by_hand.begin);
         self.by_hand.as_ref().map_or(self.now, own)
     }
 
-    /// Delivers packet number `place` of those that match, counted from 1. Returns whether there is one.
+    /// Delivers packet `number` of those that match, counted from 1. Returns whether there is one.
     pub(crate) fn deliver_by_hand(
         &mut self,
-        place: usize,
+        number: usize,
         copy: Delivery,
         matches: impl Fn(&Packet<S::Replica>) -> bool,
     ) -> bool {
@@ -52,29 +52,29 @@ impl<S: System> World<S> {
             return late.map(|packet| self.deliver(packet)).is_some();
         }
         let mut matching = sent.iter().enumerate().filter(|(_, packet)| matches(packet));
-        let Some((index, _)) = matching.nth(place - 1) else { return false };
+        let Some((index, _)) = matching.nth(number - 1) else { return false };
         let packet = if copy == Delivery::First { sent[index].clone() } else { sent.remove(index) };
         self.now = self.now + LATENCY;
         self.deliver(packet);
         true
     }
 
-    /// The next timer of `place` runs out. Returns whether there is one.
-    pub(crate) fn time_out(&mut self, place: Place) -> bool {
+    /// The next timer of `endpoint` runs out. Returns whether there is one.
+    pub(crate) fn time_out(&mut self, endpoint: Endpoint) -> bool {
         self.now = self.now + LATENCY;
-        match place {
-            Place::Node(node) => {
+        match endpoint {
+            Endpoint::Node(node) => {
                 let timers = &mut self.hosts.get_mut(&node).unwrap().timers;
                 let Some((timer, at)) = first(timers) else { return false };
                 timers.remove(&timer);
-                self.set_clock(place, at);
+                self.set_clock(endpoint, at);
                 self.step(node, Input::Timeout(timer));
             }
-            Place::Client(client) => {
+            Endpoint::Client(client) => {
                 let timers = &mut self.clients.get_mut(&client).unwrap().timers;
                 let Some((timer, at)) = first(timers) else { return false };
                 timers.remove(&timer);
-                self.set_clock(place, at);
+                self.set_clock(endpoint, at);
                 self.step_client(client, SessionInput::Timeout(timer));
             }
         }
@@ -84,14 +84,14 @@ impl<S: System> World<S> {
     /// The clock of `node` advances almost to its next timer.
     pub(crate) fn idle(&mut self, node: NodeId) {
         if let Some((_, at)) = first(&self.hosts[&node].timers) {
-            self.set_clock(Place::Node(node), Time::from_nanos(at.as_nanos() - 1));
+            self.set_clock(Endpoint::Node(node), Time::from_nanos(at.as_nanos() - 1));
         }
     }
 
-    fn set_clock(&mut self, place: Place, at: Time) {
-        let at = at.max(self.clock(place));
+    fn set_clock(&mut self, endpoint: Endpoint, at: Time) {
+        let at = at.max(self.clock(endpoint));
         if let Some(by_hand) = &mut self.by_hand {
-            by_hand.clocks.insert(place, at);
+            by_hand.clocks.insert(endpoint, at);
         }
     }
 }

@@ -7,7 +7,7 @@ use systems::{
     ClientId, Conclusion, NodeId, Replica, Session, SessionEffect, SessionInput, SessionOutbox, Time,
 };
 
-use super::{Body, Call, CallId, Observation, Packet, Place, System, World};
+use super::{Body, Call, CallId, Endpoint, Observation, Packet, System, World};
 
 pub(super) struct Client<S: Session> {
     session: S,
@@ -72,7 +72,7 @@ impl<S: System> World<S> {
 
     pub(super) fn deliver_to_client(&mut self, client: ClientId, packet: Packet<S::Replica>) {
         let input = match (packet.from, packet.body) {
-            (Place::Node(from), Body::Response(response)) => SessionInput::Response { from, response },
+            (Endpoint::Node(from), Body::Response(response)) => SessionInput::Response { from, response },
             (_, Body::Unreachable(node)) => SessionInput::Unreachable(node),
             (from, body) => panic!("{from:?} cannot send {body:?} to a client"),
         };
@@ -85,12 +85,16 @@ impl<S: System> World<S> {
 
     /// A client sends a request. If it has no session, its answers are kept.
     pub(crate) fn post(&mut self, client: ClientId, to: NodeId, request: <S::Replica as Replica>::Request) {
-        self.send(Packet { from: Place::Client(client), to: Place::Node(to), body: Body::Request(request) });
+        self.send(Packet {
+            from: Endpoint::Client(client),
+            to: Endpoint::Node(to),
+            body: Body::Request(request),
+        });
     }
 
     pub(super) fn step_client(&mut self, id: ClientId, input: SessionInput<S::Session>) {
         let mut out = SessionOutbox::new();
-        let now = self.clock(Place::Client(id));
+        let now = self.clock(Endpoint::Client(id));
         let client = self.clients.get_mut(&id).unwrap();
         client.session.step(now, input, &mut out);
         for effect in out.drain().collect::<Vec<_>>() {
@@ -99,7 +103,7 @@ impl<S: System> World<S> {
     }
 
     fn carry_out_for_client(&mut self, id: ClientId, effect: SessionEffect<S::Session>) {
-        let now = self.clock(Place::Client(id));
+        let now = self.clock(Endpoint::Client(id));
         let client = self.clients.get_mut(&id).unwrap();
         match effect {
             SessionEffect::Send { to, request } => self.post(id, to, request),

@@ -7,7 +7,7 @@ use systems::server::EventLine;
 use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
 use super::filter::Filter;
-use super::{Body, Observation, Packet, Place, System, World};
+use super::{Body, Endpoint, Observation, Packet, System, World};
 
 /// A host on which a node may run.
 pub(super) struct Host<R: Replica> {
@@ -96,14 +96,14 @@ impl<S: System> World<S> {
             return host.backlog.push_back(packet);
         }
         if host.node.is_none() {
-            if let Place::Client(_) = packet.from {
+            if let Endpoint::Client(_) = packet.from {
                 self.send(Packet { from: packet.to, to: packet.from, body: Body::Unreachable(node) });
             }
             return;
         }
         let input = match (packet.from, packet.body) {
-            (Place::Node(from), Body::Message(message)) => Input::Message { from, message },
-            (Place::Client(from), Body::Request(request)) => Input::Request { from, request },
+            (Endpoint::Node(from), Body::Message(message)) => Input::Message { from, message },
+            (Endpoint::Client(from), Body::Request(request)) => Input::Request { from, request },
             (from, body) => panic!("{from:?} cannot send {body:?} to a node"),
         };
         self.step(node, input);
@@ -111,7 +111,7 @@ impl<S: System> World<S> {
 
     pub(super) fn step(&mut self, node: NodeId, input: Input<S::Replica>) {
         let mut out = Outbox::new();
-        let now = self.clock(Place::Node(node));
+        let now = self.clock(Endpoint::Node(node));
         let Some(core) = self.hosts.get_mut(&node).and_then(|host| host.node.as_mut()) else {
             return;
         };
@@ -141,15 +141,15 @@ impl<S: System> World<S> {
     }
 
     fn carry_out(&mut self, node: NodeId, effect: Effect<S::Replica>) {
-        let from = Place::Node(node);
+        let from = Endpoint::Node(node);
         let now = self.clock(from);
         let host = self.hosts.get_mut(&node).unwrap();
         match effect {
             Effect::Send { to, message } => {
-                self.send(Packet { from, to: Place::Node(to), body: Body::Message(message) })
+                self.send(Packet { from, to: Endpoint::Node(to), body: Body::Message(message) })
             }
             Effect::Reply { to, response } => {
-                self.send(Packet { from, to: Place::Client(to), body: Body::Response(response) })
+                self.send(Packet { from, to: Endpoint::Client(to), body: Body::Response(response) })
             }
             Effect::Observe(event) => {
                 S::note(&mut self.observer, node, &event);

@@ -4,7 +4,7 @@ use systems::{ClientId, NodeId, Replica};
 
 /// A sender or receiver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
+pub(crate) enum Endpoint {
     Node(NodeId),
     Client(ClientId),
 }
@@ -21,8 +21,8 @@ pub(crate) enum Body<R: Replica> {
 
 #[derive(Debug, Clone)]
 pub(crate) struct Packet<R: Replica> {
-    pub(crate) from: Place,
-    pub(crate) to: Place,
+    pub(crate) from: Endpoint,
+    pub(crate) to: Endpoint,
     pub(crate) body: Body<R>,
 }
 
@@ -43,15 +43,15 @@ impl<R: Replica> Packet<R> {
     }
 
     pub(crate) fn goes(&self, from: NodeId, to: NodeId) -> bool {
-        (self.from, self.to) == (Place::Node(from), Place::Node(to))
+        (self.from, self.to) == (Endpoint::Node(from), Endpoint::Node(to))
     }
 
     pub(crate) fn comes_from(&self, node: NodeId) -> bool {
-        self.from == Place::Node(node)
+        self.from == Endpoint::Node(node)
     }
 
     pub(crate) fn goes_to(&self, node: NodeId) -> bool {
-        self.to == Place::Node(node)
+        self.to == Endpoint::Node(node)
     }
 
     pub(crate) fn concerns(&self, node: NodeId) -> bool {
@@ -59,7 +59,7 @@ impl<R: Replica> Packet<R> {
     }
 
     pub(crate) fn is_among_nodes(&self) -> bool {
-        matches!((self.from, self.to), (Place::Node(_), Place::Node(_)))
+        matches!((self.from, self.to), (Endpoint::Node(_), Endpoint::Node(_)))
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use systems::{ClientId, Input, NodeId, Replica, Session, SessionInput, Time};
 
-use super::{Packet, Place, System, World};
+use super::{Endpoint, Packet, System, World};
 
 impl<S: System> World<S> {
     /// Advances the time by `span`.
@@ -75,8 +75,8 @@ impl<S: System> World<S> {
 
     pub(super) fn deliver(&mut self, packet: Packet<S::Replica>) {
         match packet.to {
-            Place::Node(node) => self.deliver_to_node(node, packet),
-            Place::Client(client) => self.deliver_to_client(client, packet),
+            Endpoint::Node(node) => self.deliver_to_node(node, packet),
+            Endpoint::Client(client) => self.deliver_to_client(client, packet),
         }
     }
 }

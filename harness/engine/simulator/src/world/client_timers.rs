@@ -38,8 +38,8 @@ impl<T: Copy + Eq> ClientTimers<T> {
             return None;
         }
         self.rings = None;
-        let place = self.armed.iter().position(|(_, armed)| *armed == moment)?;
-        Some(self.armed.swap_remove(place).0)
+        let index = self.armed.iter().position(|(_, armed)| *armed == moment)?;
+        Some(self.armed.swap_remove(index).0)
     }
 }
 

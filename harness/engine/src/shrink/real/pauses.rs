@@ -31,8 +31,8 @@ pub(super) fn close_gaps(case: &Case, smaller: &Case) -> Option<Case> {
     let episodes = case.schedule.episodes();
     let before = gaps(episodes);
     let pause_max = |episode: &Episode| {
-        let place = episodes.iter().position(|known| known.id == episode.id);
-        recovery.max(place.map_or(Duration::ZERO, |place| before[place]))
+        let index = episodes.iter().position(|known| known.id == episode.id);
+        recovery.max(index.map_or(Duration::ZERO, |index| before[index]))
     };
     shortened(smaller, pause_max, recovery.max(tail(case)))
 }

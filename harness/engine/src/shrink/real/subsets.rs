@@ -32,7 +32,7 @@ fn bursts<'a>(episodes: &'a [Episode], evidence: Evidence<'_>) -> Vec<&'a [Episo
     let gaps = gaps(&episodes.iter().map(as_it_happened).collect::<Vec<_>>());
     let between: Vec<Duration> = gaps.iter().skip(1).copied().filter(|gap| !gap.is_zero()).collect();
     let quiet = between.iter().sum::<Duration>() / (2 * between.len().max(1)) as u32;
-    let starts = (0..episodes.len()).filter(|place| *place == 0 || quiet < gaps[*place]);
+    let starts = (0..episodes.len()).filter(|index| *index == 0 || quiet < gaps[*index]);
     let bounds: Vec<usize> = starts.chain([episodes.len()]).collect();
     bounds.windows(2).map(|pair| &episodes[pair[0]..pair[1]]).collect()
 }
@@ -80,7 +80,7 @@ fn without_parts(parts: &[&[Episode]]) -> Vec<BTreeSet<FaultId>> {
         ids(parts
             .iter()
             .enumerate()
-            .filter(|(place, _)| !removed.contains(place))
+            .filter(|(index, _)| !removed.contains(index))
             .flat_map(|(_, part)| *part))
     };
     removed.map(kept).filter(|kept| !kept.is_empty()).collect()

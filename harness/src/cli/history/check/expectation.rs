@@ -58,8 +58,8 @@ fn expectation(line: &str, folder: &Path, file: &Path, number: usize) -> Result<
     match named(verdict) {
         Some(verdict) => Ok(Expectation { path: folder.join(path), verdict }),
         None => {
-            let place = format!("{} line {number}", file.display());
-            Err(CliError::arguments(format!("{place}: {verdict:?} is not one of ok, illegal and refused")))
+            let location = format!("{} line {number}", file.display());
+            Err(CliError::arguments(format!("{location}: {verdict:?} is not one of ok, illegal and refused")))
         }
     }
 }

@@ -87,8 +87,8 @@ impl<S: BuiltinSystem> SimulatedSystem for Builtin<S> {
 }
 
 impl<S: BuiltinSystem> ProcessSystem for Builtin<S> {
-    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
-        let args = place.arguments(vec!["own".into(), self.name().into()], node);
+    fn node_program(&self, node: NodeId, config: &NodeConfig) -> io::Result<NodeProgram> {
+        let args = config.arguments(vec!["own".into(), self.name().into()], node);
         Ok(NodeProgram { program: std::env::current_exe()?, args, files: Files::Shared })
     }
 

@@ -365,7 +365,7 @@ fn commands(
         let directory = config.folder.join(node.as_str());
         let data = directory.join("data");
         std::fs::create_dir_all(&data)?;
-        let place = NodeConfig {
+        let node_config = NodeConfig {
             addresses: addresses.clone(),
             reserve: roster.reserve.clone(),
             data,
@@ -373,7 +373,7 @@ fn commands(
             seed: seeds.next_u64(),
             options: config.cluster_config.options.clone(),
         };
-        let NodeProgram { program, args, files } = system.node_program(node, &place)?;
+        let NodeProgram { program, args, files } = system.node_program(node, &node_config)?;
         let stdout = directory.join("stdout.log");
         let stderr = directory.join("stderr.log");
         Ok((node, NodeCommand { program, args, env: Vec::new(), files, directory, stdout, stderr }))

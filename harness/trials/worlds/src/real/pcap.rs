@@ -51,7 +51,7 @@ impl NetworkLog {
         let comments = fate(packet).into_iter().chain(note.map(str::to_owned));
         let comment = |text| EnhancedPacketOption::Common(CommonOption::Comment(Cow::Owned(text)));
         EnhancedPacketBlock {
-            interface_id: from.and_then(|place| u32::try_from(place).ok()).unwrap_or(0),
+            interface_id: from.and_then(|index| u32::try_from(index).ok()).unwrap_or(0),
             timestamp: if since_begin < 0 { began.saturating_sub(span) } else { began + span },
             original_len: u32::try_from(packet.length).unwrap_or(u32::MAX),
             data: packet.bytes.into(),

@@ -55,9 +55,9 @@ const OPEN: [u32; 1] = [libc::SYS_open as u32];
 const OPEN: [u32; 0] = [];
 
 /// Intercepts a call that opens a file read-only. The argument with this index holds the flags.
-fn if_read_only(place: u32) -> Vec<sock_filter> {
+fn if_read_only(index: u32) -> Vec<sock_filter> {
     let others = libc::O_ACCMODE | libc::O_CREAT | libc::O_DIRECTORY | libc::O_PATH | OWN_OPEN;
-    let flags = [load(ARGUMENTS + 8 * place), and(others.cast_unsigned())].to_vec();
+    let flags = [load(ARGUMENTS + 8 * index), and(others.cast_unsigned())].to_vec();
     [flags, only_if(&[0], hold()), pass()].concat()
 }
 
@@ -80,7 +80,7 @@ pub(super) enum Redirection {
 /// The beginning of a `struct sockaddr_in` in the memory of a program.
 struct Named {
     memory: File,
-    place: u64,
+    pointer: u64,
     port: u16,
     address: Ipv4Addr,
 }
@@ -110,12 +110,12 @@ impl Redirector {
     }
 
     /// Substitutes the lab's hosts file when a program opens `/etc/hosts`.
-    fn open(&self, call: &Call, place: u64) -> Redirection {
+    fn open(&self, call: &Call, pointer: u64) -> Redirection {
         let names = self.names.borrow();
         let is_asked = || {
             let mut path = [0; HOSTS.len()];
             let memory = File::open(format!("/proc/{}/mem", call.thread)).ok()?;
-            let length = memory.read_at(&mut path, place).ok()?;
+            let length = memory.read_at(&mut path, pointer).ok()?;
             (path[..length] == *HOSTS).then_some(())
         };
         let file = names.as_ref().and_then(|names| is_asked().and_then(|()| File::open(names).ok()));
@@ -148,22 +148,22 @@ impl Redirector {
 impl Named {
     /// `None` if the call names no IPv4 address.
     fn read(call: &Call) -> io::Result<Option<Self>> {
-        let [_, place, length, ..] = call.args;
+        let [_, pointer, length, ..] = call.args;
         if length < ADDRESS_BYTES as u64 {
             return Ok(None);
         }
         let memory = OpenOptions::new().read(true).write(true).open(format!("/proc/{}/mem", call.thread))?;
         let mut bytes = [0; ADDRESS_BYTES];
-        memory.read_exact_at(&mut bytes, place)?;
+        memory.read_exact_at(&mut bytes, pointer)?;
         let [family @ .., high, low, a, b, c, d] = bytes;
         let is_ipv4 = i32::from(u16::from_ne_bytes(family)) == libc::AF_INET;
         let port = u16::from_be_bytes([high, low]);
         let address = Ipv4Addr::new(a, b, c, d);
-        Ok(is_ipv4.then_some(Self { memory, place, port, address }))
+        Ok(is_ipv4.then_some(Self { memory, pointer, port, address }))
     }
 
     fn write(&self, address: Ipv4Addr) -> io::Result<()> {
-        self.memory.write_all_at(&address.octets(), self.place + 4)
+        self.memory.write_all_at(&address.octets(), self.pointer + 4)
     }
 }
 

@@ -164,8 +164,8 @@ impl<E: RequestKind> LeaderFinder<E> {
 
 /// The replicas in turn, from the one after `former` to `former` itself if it is one of them.
 fn after(replicas: &[NodeId], former: NodeId) -> impl Iterator<Item = NodeId> {
-    let place = replicas.iter().position(|&replica| replica == former);
-    let start = place.map_or(0, |place| place + 1);
+    let index = replicas.iter().position(|&replica| replica == former);
+    let start = index.map_or(0, |index| index + 1);
     let (before, from) = replicas.split_at(start);
     from.iter().chain(before).copied()
 }
