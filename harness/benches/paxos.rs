@@ -99,26 +99,27 @@ fn report(rate: u64, cores: usize, measured: &Measured) {
 }
 
 fn measure(rate: u64, port: u64) -> io::Result<Measured> {
-    let folder = tempfile::tempdir()?;
-    let mut nodes =
-        (0..RANKS).map(|rank| start(rank, rate, port, folder.path())).collect::<io::Result<Vec<Child>>>()?;
+    let directory = tempfile::tempdir()?;
+    let mut nodes = (0..RANKS)
+        .map(|rank| start(rank, rate, port, directory.path()))
+        .collect::<io::Result<Vec<Child>>>()?;
     let before = machine()?;
     let processor_s = watch(&mut nodes)?;
     let after = machine()?;
     let mut committed = u64::MAX;
     let mut most_frames = (0, 0);
     for rank in 0..RANKS {
-        let log = fs::read_to_string(folder.path().join(format!("instancelog{rank}.log")))?;
+        let log = fs::read_to_string(directory.path().join(format!("instancelog{rank}.log")))?;
         committed = committed.min(log.lines().filter(|line| line.starts_with("commit ")).count() as u64);
-        most_frames = most_frames.max(frames(&folder.path().join(format!("rank{rank}/log")))?);
+        most_frames = most_frames.max(frames(&directory.path().join(format!("rank{rank}/log")))?);
     }
     let (syncs, bytes) = most_frames;
-    let sync_s = time_of_a_sync(folder.path(), bytes / syncs.max(1))?;
+    let sync_s = time_of_a_sync(directory.path(), bytes / syncs.max(1))?;
     let machine = 1.0 - (after.idle - before.idle) / (after.all - before.all).max(1.0);
     Ok(Measured { committed, processor_s, machine, syncs, bytes, sync_s })
 }
 
-fn start(rank: usize, rate: u64, port: u64, folder: &Path) -> io::Result<Child> {
+fn start(rank: usize, rate: u64, port: u64, directory: &Path) -> io::Result<Child> {
     Command::new(env!("CARGO_BIN_EXE_tribunal"))
         .args(["node", "instances", "-o", "1"])
         .args(["-i", &rank.to_string()])
@@ -126,7 +127,7 @@ fn start(rank: usize, rate: u64, port: u64, folder: &Path) -> io::Result<Child> 
         .args(["-t", &SECONDS.to_string()])
         .args(["--base-port", &port.to_string()])
         .arg("--directory")
-        .arg(folder)
+        .arg(directory)
         .stderr(Stdio::null())
         .spawn()
 }
@@ -188,8 +189,8 @@ fn frames(log: &Path) -> io::Result<(u64, u64)> {
 }
 
 /// Time to append this many bytes and make them durable, while no other process does.
-fn time_of_a_sync(folder: &Path, bytes: u64) -> io::Result<f64> {
-    let mut file = File::create(folder.join("sync"))?;
+fn time_of_a_sync(directory: &Path, bytes: u64) -> io::Result<f64> {
+    let mut file = File::create(directory.join("sync"))?;
     let data = vec![7_u8; usize::try_from(bytes).unwrap_or(1)];
     let begin = Instant::now();
     for _ in 0..SYNCS {

@@ -3,14 +3,14 @@
 use std::io;
 
 use record::results::Results;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use report::summary::{self, Clock, FlawHint, Pace, TestFacts};
 use report::terminal::print;
 use trials::Test;
 use trials::config::test::Execution;
 use trials::generator::Load;
 
-/// Prints the verdict on a run of `test` and its evidence. `folder` has its files, if they could be written; `next` is the proposed
+/// Prints the verdict on a run of `test` and its evidence. `directory` has its files, if they could be written; `next` is the proposed
 /// command.
 ///
 /// # Errors
@@ -18,10 +18,10 @@ use trials::generator::Load;
 pub fn verdict(
     test: &Test,
     results: &Results,
-    folder: Option<&RunFolder>,
+    directory: Option<&RunDirectory>,
     next: Option<&str>,
 ) -> io::Result<()> {
-    print(&summary::text(&facts(test), results, folder, next))
+    print(&summary::text(&facts(test), results, directory, next))
 }
 
 /// What reports say about `test`.

@@ -2,6 +2,15 @@
 
 /// Re-exported by `nemesis::lab`.
 pub(crate) mod in_lab {
+    /// The former name of [`crate::lab::Directory`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::Directory`")]
+    pub type Folder = crate::lab::Directory;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `nemesis::lab::program_directories`")]
+    pub use crate::lab::program_directories as program_folders;
+
     #[doc(hidden)]
     #[deprecated(note = "use `nemesis::lab::probe_all`")]
     pub use crate::lab::probe_all as examine;

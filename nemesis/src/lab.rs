@@ -66,7 +66,7 @@ pub use error::LabError;
 pub use nemesis_policy::NodeState;
 pub use nemesis_policy::limit::{Limit, Limits};
 pub use nemesis_policy::link::Link;
-pub use nemesis_policy::node_files::{Access, Files, Folder};
+pub use nemesis_policy::node_files::{Access, Directory, Files};
 pub use nemesis_policy::safe_open;
 use nemesis_policy::trigger::Trigger;
 pub use network::address::HOSTS_MAX;
@@ -85,7 +85,7 @@ pub use node::private_mount::private_mount;
 pub use node::state::group_state;
 pub use node::{NodeCommand, NodeExit};
 pub use sandbox::entry::entry;
-pub use sandbox::environment::{is_installed, program_folders};
+pub use sandbox::environment::{is_installed, program_directories};
 pub use sandbox::{EngineCommand, confine, termination_requested};
 
 pub use clocks::{Ahead, Drift, MACHINE_CLOCK, Shift};
@@ -191,12 +191,13 @@ impl Lab {
         Ok(self.network.address(self.index(host)?))
     }
 
-    /// Mounts a disk of `node`, which can lose power and fail, over `folders`. Programs that are already running do not see it.
+    /// Mounts a disk of `node`, which can lose power and fail, over `directories`. Programs that are already running do not see it.
     ///
     /// # Errors
     /// [`LabError::Missing`] when the machine cannot mount it.
-    pub fn add_disk(&mut self, node: NodeId, folders: &[PathBuf]) -> Result<(), LabError> {
-        let disk = NodeDisk::mount(folders).map_err(|error| MissingFeature::of(Feature::Disks, &error))?;
+    pub fn add_disk(&mut self, node: NodeId, directories: &[PathBuf]) -> Result<(), LabError> {
+        let disk =
+            NodeDisk::mount(directories).map_err(|error| MissingFeature::of(Feature::Disks, &error))?;
         self.disks.insert(node, disk);
         self.boot_ids.insert(node, draw_boot_id(&mut self.rng));
         Ok(())

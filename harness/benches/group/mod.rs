@@ -117,14 +117,14 @@ impl Group {
 
     /// What the replica with the most files keeps on disk.
     pub(crate) fn disk_mib(&self) -> f64 {
-        let folders = self.roster.replicas.iter().map(|node| self.home.path().join(node.as_str()));
-        folders.map(|folder| size_of(&folder)).max().unwrap_or(0) as f64 / f64::from(1 << 20)
+        let directories = self.roster.replicas.iter().map(|node| self.home.path().join(node.as_str()));
+        directories.map(|directory| size_of(&directory)).max().unwrap_or(0) as f64 / f64::from(1 << 20)
     }
 }
 
 /// The size of all files in a directory and those within, in bytes.
-fn size_of(folder: &Path) -> u64 {
-    let entries = fs::read_dir(folder).unwrap().flatten();
+fn size_of(directory: &Path) -> u64 {
+    let entries = fs::read_dir(directory).unwrap().flatten();
     let sizes = entries.map(|entry| match entry.metadata() {
         Ok(about) if about.is_dir() => size_of(&entry.path()),
         Ok(about) => about.len(),

@@ -7,6 +7,17 @@ use crate::summary::{Compared, Status};
 
 /// Re-exported by `campaign`.
 pub(crate) mod in_root {
+    /// The former name of [`crate::CampaignDirectory`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `campaign::CampaignDirectory`")]
+    pub type CampaignFolder = crate::CampaignDirectory;
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `campaign::directory`")]
+    pub mod folder {
+        pub use crate::directory::CampaignDirectory as CampaignFolder;
+    }
+
     #[doc(hidden)]
     #[deprecated(note = "use `campaign::canary`")]
     pub mod expected_flaw {

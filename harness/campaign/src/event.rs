@@ -6,7 +6,7 @@ use std::path::Path;
 use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::Shard;
 use record::results::{Results, VerdictKind};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use trials::Test;
 
 use crate::Plan;
@@ -16,7 +16,7 @@ use crate::totals::Totals;
 #[derive(Debug, Clone, Copy)]
 pub enum Event<'a> {
     /// A run that had the machine to itself has ended.
-    Ran { test: &'a Test, results: &'a Results, folder: Option<&'a RunFolder> },
+    Ran { test: &'a Test, results: &'a Results, directory: Option<&'a RunDirectory> },
     /// One of many simulated runs is not valid.
     Failed { seed: u64, verdict: VerdictKind, failure: &'a FailureInfo, record: Option<&'a Path> },
     /// Why a run could not be executed or kept. The other runs continue.

@@ -139,17 +139,17 @@ impl CampaignFile {
             return Err(FileError::UnknownFormat(format));
         }
         // Paths are relative to the file.
-        let folder = path.parent().unwrap_or(Path::new(""));
-        file.regressions = file.regressions.map(|cases| folder.join(cases));
+        let directory = path.parent().unwrap_or(Path::new(""));
+        file.regressions = file.regressions.map(|cases| directory.join(cases));
         let named =
             file.cells.iter_mut().flat_map(|cell| cell.system.0.iter_mut().chain(&mut cell.workload.0));
         for file in named.filter(|name| is_manifest(name)) {
-            *file = folder.join(&*file).display().to_string();
+            *file = directory.join(&*file).display().to_string();
         }
         for schedule in file.cells.iter_mut().filter_map(|cell| cell.options.get_mut("schedule")) {
             // Otherwise it is looked for in the working directory.
             if let Some(beside) =
-                schedule.as_str().map(|name| folder.join(name)).filter(|path| path.is_file())
+                schedule.as_str().map(|name| directory.join(name)).filter(|path| path.is_file())
             {
                 *schedule = beside.display().to_string().into();
             }

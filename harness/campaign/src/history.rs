@@ -8,19 +8,19 @@ use record::aggregate::history::Entry;
 use record::store::files;
 use report::campaign_history;
 
+use crate::directory::CampaignDirectory;
 use crate::flaw_stats::FlawStats;
-use crate::folder::CampaignFolder;
 use crate::summary::Summary;
 
-/// Adds the campaign in `folder` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
+/// Adds the campaign in `directory` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
 ///
 /// # Errors
 /// When a file cannot be read or written.
-pub fn add(parent: &Path, folder: &CampaignFolder, summary: &Summary) -> io::Result<()> {
+pub fn add(parent: &Path, directory: &CampaignDirectory, summary: &Summary) -> io::Result<()> {
     let Summary { total, flaws: stats, failures, .. } = summary;
     let flaws = FlawStats::count(stats);
     let entry = Entry {
-        folder: folder.path().file_name().unwrap_or_default().into(),
+        directory: directory.path().file_name().unwrap_or_default().into(),
         commit: summary.plan.commit_under_test(),
         verdict: summary.verdict,
         runs: total.runs(),
@@ -55,8 +55,8 @@ mod tests {
     #[test]
     fn the_page_has_all_campaigns_and_the_latest_first_also_after_a_torn_line() {
         let parent = tempfile::tempdir().unwrap();
-        let entry = |folder: &str| Entry {
-            folder: folder.into(),
+        let entry = |directory: &str| Entry {
+            directory: directory.into(),
             commit: "abc".to_owned(),
             verdict: VerdictKind::Invalid,
             runs: 12,

@@ -7,7 +7,7 @@ use std::time::Duration;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
 use record::aggregate::signature::Signature;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
 use trials::config::test_file::TestFile;
@@ -86,9 +86,9 @@ impl Answer {
     }
 }
 
-/// How long clients send operations in the run or the case in `folder`. Whoever does the job will tell if it cannot be read.
-fn recorded_load(folder: &Path) -> Duration {
-    TestFile::read(&RunFolder::open(folder)).map(|file| file.test.time_limit).unwrap_or_default()
+/// How long clients send operations in the run or the case in `directory`. Whoever does the job will tell if it cannot be read.
+fn recorded_load(directory: &Path) -> Duration {
+    TestFile::read(&RunDirectory::open(directory)).map(|file| file.test.time_limit).unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -105,12 +105,12 @@ mod tests {
         let setup = Setup { cells: vec![settings], known: BTreeSet::new(), store: PathBuf::new() };
         let run = Job::Run { cell: 0, seed: 1 };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
         let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, WorldKind::Real);
         let test = Test { time_limit: Duration::from_mins(40), ..test };
         let schedule = test.parse_schedule("none", "").expect("it has no faults");
-        Case { test, schedule }.write(&RunFolder::open(folder.path())).expect("it can be written");
-        let shrink = Job::Shrink { run: folder.path().to_owned(), within_s: 600.0 };
+        Case { test, schedule }.write(&RunDirectory::open(directory.path())).expect("it can be written");
+        let shrink = Job::Shrink { run: directory.path().to_owned(), within_s: 600.0 };
         assert_eq!(shrink.planned(&setup), Duration::from_mins(50));
     }
 }

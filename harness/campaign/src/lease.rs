@@ -87,8 +87,8 @@ mod tests {
 
     #[test]
     fn a_claim_that_nobody_renews_is_taken_over() {
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let path = folder.path().join("claim");
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
+        let path = directory.path().join("claim");
         std::fs::write(&path, "another-machine 7 3\n").expect("it can be written");
         let mut claim = Lease::take(&path, Duration::ZERO).expect("it can be read").expect("it is free");
         claim.renew().expect("it is ours");
@@ -100,8 +100,8 @@ mod tests {
 
     #[test]
     fn a_claim_that_is_renewed_belongs_to_its_owner() {
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let path = folder.path().join("claim");
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
+        let path = directory.path().join("claim");
         let mut claim = Lease::take(&path, Duration::ZERO).expect("it can be read").expect("it is free");
         let other = thread::spawn({
             let path = path.clone();

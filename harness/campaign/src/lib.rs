@@ -10,11 +10,11 @@ pub mod base;
 pub mod canary;
 mod cause;
 mod compat;
+pub mod directory;
 pub mod event;
 mod excuse;
 pub mod file;
 mod flaw_stats;
-pub mod folder;
 pub mod format;
 pub mod history;
 mod job;
@@ -32,7 +32,7 @@ pub mod work;
 mod worker;
 pub mod worker_main;
 
-pub use folder::CampaignFolder;
+pub use directory::CampaignDirectory;
 pub use plan::Plan;
 pub use summary::Summary;
 

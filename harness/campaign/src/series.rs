@@ -62,12 +62,12 @@ impl Series {
                 break;
             }
             match trials::run(case, &self.store, self.options) {
-                Ok(StoredRun { folder, results }) => {
+                Ok(StoredRun { folder: directory, results }) => {
                     let test = &case.test;
-                    let kept = Some(&folder);
-                    reporter.report(Event::Ran { test, results: &results, folder: kept })?;
+                    let kept = Some(&directory);
+                    reporter.report(Event::Ran { test, results: &results, directory: kept })?;
                     totals.add(&Outcome::of(&results, None));
-                    totals.kept.insert(results.seed, folder.path().to_owned());
+                    totals.kept.insert(results.seed, directory.path().to_owned());
                     if results.cause == Some(Cause::Interrupted) {
                         totals.interrupt();
                         break;
@@ -95,7 +95,7 @@ impl Series {
         let results = &run.analysis.results;
         totals.add(&Outcome::of(results, None));
         let kept = (results.cause != Some(Cause::Interrupted)).then(|| run.keep(&self.store));
-        reporter.report(Event::Ran { test, results, folder: kept.iter().flatten().next() })?;
+        reporter.report(Event::Ran { test, results, directory: kept.iter().flatten().next() })?;
         let Some(Err(error)) = kept else { return Ok(()) };
         reporter.report(Event::Problem(&totals.lose(test.seed, &error)))
     }

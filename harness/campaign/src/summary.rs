@@ -18,9 +18,9 @@ use serde::Serialize;
 
 use crate::base::{Base, Comparison};
 use crate::cause::by_cause;
+use crate::directory::CampaignDirectory;
 use crate::excuse::unexcused;
 use crate::flaw_stats::FlawStats;
-use crate::folder::CampaignFolder;
 use crate::plan::Plan;
 use crate::table::Table;
 
@@ -110,16 +110,16 @@ pub struct Check {
 }
 
 impl Summary {
-    /// Merges the shards of the campaign in `folder`.
+    /// Merges the shards of the campaign in `directory`.
     ///
     /// # Errors
     /// When the plan or a shard cannot be read.
-    pub fn of(folder: &CampaignFolder) -> std::io::Result<Self> {
-        let plan = folder.plan()?;
+    pub fn of(directory: &CampaignDirectory) -> std::io::Result<Self> {
+        let plan = directory.plan()?;
         let mut total = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
         let mut unfinished = Vec::new();
         for number in 0..plan.shards {
-            let shard = folder.shard(number)?.unwrap_or_default();
+            let shard = directory.shard(number)?.unwrap_or_default();
             if !shard.finished {
                 unfinished.push(number);
             }

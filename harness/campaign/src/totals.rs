@@ -11,7 +11,7 @@ use record::aggregate::shard::Counts;
 use record::aggregate::tally::{Tally, Thresholds};
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID, worse};
 use record::results::{Cause, Results, VerdictKind};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use report::terminal::banner;
 use serde_json::{Value, json};
 use trials::config::fail_fast::FailFast;
@@ -98,7 +98,8 @@ impl Totals {
     /// When the results of a kept run cannot be read.
     pub fn json(&self) -> io::Result<Value> {
         let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
-        let results = self.kept.values().map(|folder| Results::read(&RunFolder::open(folder).results()));
+        let results =
+            self.kept.values().map(|directory| Results::read(&RunDirectory::open(directory).results()));
         let not_valid = self.not_valid.iter().map(|NotValid { seed, failure, reason }| {
             json!({"seed": seed, "failure": failure, "reason": reason, "record": self.kept.get(seed)})
         });

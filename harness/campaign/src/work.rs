@@ -13,7 +13,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use record::aggregate::shard::{Group, Shard};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::test::WorldKind::{Real, Sim};
 use trials::runner::interrupt;
@@ -22,8 +22,8 @@ use worlds::host::machine_time;
 use self::cells::Cells;
 use self::checks::Checks;
 use self::failures::Failures;
+use crate::directory::{CampaignDirectory, Lock};
 use crate::event::{Event, Reporter};
-use crate::folder::{CampaignFolder, Lock};
 use crate::job::Setup;
 use crate::plan::Plan;
 use crate::pool::{self, End};
@@ -39,7 +39,7 @@ const FOR_FAILURES: f64 = 0.1;
 
 /// The work on a shard. All phases share it.
 struct Work<'a> {
-    folder: &'a CampaignFolder,
+    directory: &'a CampaignDirectory,
     plan: &'a Plan,
     number: u64,
     lock: Lock,
@@ -60,15 +60,15 @@ struct Work<'a> {
 /// # Errors
 /// When another process is working on it, its files cannot be written, or no worker can be started.
 pub fn execute(
-    folder: &CampaignFolder,
+    directory: &CampaignDirectory,
     plan: &Plan,
     number: u64,
     workers: usize,
     reporter: &mut dyn Reporter,
 ) -> io::Result<bool> {
     let interrupted = interrupt::flag()?;
-    let lock = folder.lock(number)?;
-    let shard = folder.shard(number)?.unwrap_or_else(|| Shard::new(plan.goals.cells.len()));
+    let lock = directory.lock(number)?;
+    let shard = directory.shard(number)?.unwrap_or_else(|| Shard::new(plan.goals.cells.len()));
     if shard.finished {
         return Ok(true);
     }
@@ -76,7 +76,7 @@ pub fn execute(
     let unneeded = Vec::new();
     let written = Duration::ZERO;
     let renewed = Duration::ZERO;
-    let mut work = Work { folder, plan, number, lock, shard, unneeded, began, written, renewed, reporter };
+    let mut work = Work { directory, plan, number, lock, shard, unneeded, began, written, renewed, reporter };
     work.shard.finished = work.all_phases(workers, &interrupted)?;
     work.write()?;
     Ok(work.shard.finished)
@@ -87,7 +87,7 @@ impl Work<'_> {
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
         let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
         let known = self.plan.goals.known_signatures();
-        let setup = &Setup { cells, known, store: self.folder.runs(self.number) };
+        let setup = &Setup { cells, known, store: self.directory.runs(self.number) };
         let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
             && pool::run(workers, setup, interrupted, &mut Cells::new(Sim, workers, self))? == End::Done
@@ -116,9 +116,9 @@ impl Work<'_> {
 
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
-        self.folder.write_shard(self.number, &self.shard)?;
-        for folder in self.unneeded.drain(..) {
-            remove_run(&RunFolder::open(folder));
+        self.directory.write_shard(self.number, &self.shard)?;
+        for directory in self.unneeded.drain(..) {
+            remove_run(&RunDirectory::open(directory));
         }
         self.written = machine_time();
         Ok(())

@@ -83,10 +83,10 @@ impl Worker<'_> {
             Job::Run { cell, seed } => self.run(&self.cells[*cell], *seed).map(Answer::Ran),
             Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
             Job::Shrink { run, within_s } => {
-                self.shrink(&RunFolder::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
+                self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
             }
             Job::Replay { case } => self
-                .run_case(&Case::load(&RunFolder::open(case), self.registry)?, RunOptions::SILENT)
+                .run_case(&Case::load(&RunDirectory::open(case), self.registry)?, RunOptions::SILENT)
                 .map(Answer::Ran),
             Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
         }
@@ -116,7 +116,7 @@ impl Worker<'_> {
                 .filter(|failure| failure.cause == Cause::Vacuous && redrawn < REDRAWN_MAX)
             {
                 Some(failure) => {
-                    failure.record.iter().for_each(|folder| _ = remove_run(&RunFolder::open(folder)))
+                    failure.record.iter().for_each(|directory| _ = remove_run(&RunDirectory::open(directory)))
                 }
                 None => return Ok(Outcome { redrawn, ..outcome }),
             }
@@ -132,12 +132,12 @@ impl Worker<'_> {
             Execution::Lab | Execution::InProcess => children_cpu_s(),
         };
         let before = spent_s()?;
-        let StoredRun { folder, results } = trials::run(case, &self.store, options)?;
+        let StoredRun { folder: directory, results } = trials::run(case, &self.store, options)?;
         let mut outcome = Outcome::of(&beyond(&self.known, &results), None);
         outcome.cpu_s = spent_s()? - before;
         match &mut outcome.failure {
-            Some(failure) => failure.record = Some(folder.path().to_owned()),
-            None => _ = remove_run(&folder),
+            Some(failure) => failure.record = Some(directory.path().to_owned()),
+            None => _ = remove_run(&directory),
         }
         Ok(outcome)
     }
@@ -157,20 +157,20 @@ impl Worker<'_> {
         Ok(Answer::Kept(simulated.keep(&self.store)?.path().to_owned()))
     }
 
-    /// The smallest case that fails like the run in `folder`, with the same signature.
-    fn shrink(&self, folder: &RunFolder, within: Duration) -> io::Result<Shrunk> {
-        let results = Results::read(&folder.results())?;
+    /// The smallest case that fails like the run in `directory`, with the same signature.
+    fn shrink(&self, directory: &RunDirectory, within: Duration) -> io::Result<Shrunk> {
+        let results = Results::read(&directory.results())?;
         let new = beyond(&self.known, &results);
         let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
         // Beside a known anomaly, a smaller case only has to show the new one.
         let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
         let mut tries = Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) };
         let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
-        let shrunk = shrinker.shrink_failing(Case::load(folder, self.registry)?, results, |_, _| {})?;
+        let shrunk = shrinker.shrink_failing(Case::load(directory, self.registry)?, results, |_, _| {})?;
         let StoredRun { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;
-        folder.link_shrunk(&smaller)?;
+        directory.link_shrunk(&smaller)?;
         rewrite_page(&smaller)?;
-        rewrite_page(folder)?;
+        rewrite_page(directory)?;
         let faults = shrunk.case.schedule.episodes().len();
         let clients = shrunk.case.test.concurrency;
         let size = format!("faults {faults}, clients {clients}, operations {}", results.ops.invoked);

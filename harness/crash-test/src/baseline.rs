@@ -68,12 +68,12 @@ struct Probe<'a, 'b> {
     after: &'a Execution,
 }
 
-/// Runs the check before and after the workload. Its output goes to files in `folder`.
+/// Runs the check before and after the workload. Its output goes to files in `directory`.
 pub(crate) fn establish(
     sandbox: &mut Sandbox<'_>,
     settings: &Settings,
     workload: Workload<'_>,
-    folder: &Path,
+    directory: &Path,
 ) -> Result<Baseline, Abort> {
     let Workload { recorded, printed, .. } = workload;
     let job =
@@ -81,10 +81,10 @@ pub(crate) fn establish(
     let timeout_after = |took| settings.check_timeout.unwrap_or(TIMEOUT_MIN.max(TIMEOUT_FACTOR * took));
     let first_timeout = settings.check_timeout.unwrap_or(FIRST_TIMEOUT);
     let after = sandbox.run(job(&recorded.stdout, first_timeout), recorded.after.clone())?;
-    save_output("check-after", &after, folder)?;
+    save_output("check-after", &after, directory)?;
     let before =
         sandbox.run(job(&[], first_timeout.min(timeout_after(after.took))), recorded.before.clone())?;
-    save_output("check-before", &before, folder)?;
+    save_output("check-before", &before, directory)?;
     if after.exit.is_success() && !after.has_used_disk {
         return Err(Abort::Vacuous(format!("the check does not look into {DATA}")));
     }

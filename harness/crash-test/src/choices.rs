@@ -175,7 +175,7 @@ mod tests {
         let mut volume = Volume::import(None, 1 << 20).unwrap();
         let attributes = Attributes::new(0o644, Owner::of_this_process(), now);
         let file = volume
-            .make(DirEntry { folder: ROOT, name: OsStr::new("db") }, NewFile::File, attributes)
+            .make(DirEntry { directory: ROOT, name: OsStr::new("db") }, NewFile::File, attributes)
             .unwrap();
         volume.write(file, 0, &vec![1; pages * PAGE_BYTES], now).unwrap();
         volume.sync_all();

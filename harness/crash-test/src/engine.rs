@@ -33,7 +33,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 /// A crash test in progress.
 struct Engine<'a> {
     settings: &'a Settings,
-    folder: &'a Path,
+    directory: &'a Path,
     interrupted: &'a AtomicBool,
     progress: Progress,
     results: Results,
@@ -46,15 +46,15 @@ struct Progress {
     started: Instant,
 }
 
-/// Runs a crash test whose files go to `folder`.
-pub(crate) fn run(settings: &Settings, folder: &Path, progress: ProgressMode) -> io::Result<Results> {
+/// Runs a crash test whose files go to `directory`.
+pub(crate) fn run(settings: &Settings, directory: &Path, progress: ProgressMode) -> io::Result<Results> {
     let interrupted = Arc::new(AtomicBool::new(false));
     for signal in [SIGINT, SIGTERM] {
         signal_hook::flag::register(signal, Arc::clone(&interrupted))?;
     }
     let progress = Progress { display: ProgressDisplay::new(progress), started: Instant::now() };
     let (results, test) = empty_results(settings);
-    let mut engine = Engine { settings, folder, interrupted: &interrupted, progress, results, test };
+    let mut engine = Engine { settings, directory, interrupted: &interrupted, progress, results, test };
     let ended = engine.test();
     Ok(with_verdict(engine.results, engine.test, ended))
 }
@@ -68,21 +68,21 @@ pub(crate) fn interrupted(settings: &Settings) -> Results {
 impl Engine<'_> {
     /// `Ok` means that the test counts, whether or not it has found failures.
     fn test(&mut self) -> Result<(), Abort> {
-        let Self { settings, folder, .. } = *self;
+        let Self { settings, directory, .. } = *self;
         let (recorded, recording) = self.in_sandbox(View::Shared, "recording the workload", |sandbox| {
-            workload::record(sandbox, settings, folder)
+            workload::record(sandbox, settings, directory)
         })?;
         self.test.operations = recording.calls.len() as u64;
         self.results.durations_ms.load = milliseconds(recorded.took);
         let marks: Vec<usize> = recording.calls.iter().map(|call| call.output_bytes).collect();
         let printed = Printed::new(&recorded.stdout, &marks);
         self.test.acknowledged = printed.len() as u64;
-        files::write(&folder.join("operations.log"), trace::log(&recording.calls, &printed))?;
+        files::write(&directory.join("operations.log"), trace::log(&recording.calls, &printed))?;
         let points = CrashPoint::all(recording, None, |call| printed.count_before(call));
 
         let workload = Workload { recorded: &recorded, printed: &printed, points: &points };
         let baseline = self.in_sandbox(View::Isolated, "checking without a crash", |sandbox| {
-            baseline::establish(sandbox, settings, workload, folder)
+            baseline::establish(sandbox, settings, workload, directory)
         })?;
         self.results.notes.clone_from(&baseline.notes);
         self.test.promise = baseline.acknowledgements.promise();
@@ -179,7 +179,7 @@ impl Engine<'_> {
                 group,
                 number,
                 ext4,
-                self.folder,
+                self.directory,
                 self.settings,
                 checker,
             )?);

@@ -41,11 +41,11 @@ pub(crate) fn keep(
     let next = if needs_strict_reading { NextCommit::NotBegun } else { NextCommit::MayHaveBegun };
 
     let name = PathBuf::from(format!("failure-{number}"));
-    let folder = run.join(&name);
-    example.cut.state().export(ROOT, &folder.join("data"))?;
-    files::write(&folder.join("acknowledged"), printed.text(0..acknowledged))?;
-    script::write(&folder, example, next, settings, baseline)?;
-    save_output("check", &example.execution, &folder)?;
+    let directory = run.join(&name);
+    example.cut.state().export(ROOT, &directory.join("data"))?;
+    files::write(&directory.join("acknowledged"), printed.text(0..acknowledged))?;
+    script::write(&directory, example, next, settings, baseline)?;
+    save_output("check", &example.execution, &directory)?;
 
     let sentence = if example.execution.exit.is_success() {
         explain(next).expect("its output has failed").sentence
@@ -81,7 +81,7 @@ pub(crate) fn keep(
         ext4,
         stderr,
         directory: name.join("data"),
-        command: format!("sh {}", shell(folder.join("check.sh"))),
+        command: format!("sh {}", shell(directory.join("check.sh"))),
     })
 }
 

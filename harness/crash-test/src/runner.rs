@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use nemesis::lab::{self, EngineCommand};
 use record::exit_code::HARNESS_FAILURE;
 use record::results::Results;
-use record::store::{RunFolder, Store, files};
+use record::store::{RunDirectory, Store, files};
 use report::progress_bar::ProgressMode;
 
 use crate::sandbox::init;
@@ -31,7 +31,7 @@ const PROGRESS: [(&str, ProgressMode); 3] =
 /// A crash test that has ended.
 #[derive(Debug)]
 pub struct Finished {
-    pub folder: RunFolder,
+    pub directory: RunDirectory,
     pub results: Results,
 }
 
@@ -42,22 +42,22 @@ pub struct Finished {
 pub fn run(settings: &Settings, store: &Store, progress: ProgressMode) -> io::Result<Finished> {
     lab::check_disks().map_err(io::Error::other)?;
     lab::can_isolate().map_err(io::Error::other)?;
-    let folder = store.create(KIND, settings.seed, Timestamp::now())?;
-    files::write(&folder.path().join(SETTINGS_FILE), files::json(settings)?)?;
+    let directory = store.create(KIND, settings.seed, Timestamp::now())?;
+    files::write(&directory.path().join(SETTINGS_FILE), files::json(settings)?)?;
     let (progress, _) = PROGRESS.iter().find(|(_, mode)| *mode == progress).expect("all modes are listed");
-    let args = vec![ENGINE_ROLE.into(), folder.path().into(), progress.into()];
+    let args = vec![ENGINE_ROLE.into(), directory.path().into(), progress.into()];
     let code = lab::confine(&EngineCommand { args, env: Vec::new() }).map_err(io::Error::other)?;
-    let results = match files::optional(Results::read(&folder.results()))? {
+    let results = match files::optional(Results::read(&directory.results()))? {
         Some(results) => results,
         None if lab::termination_requested() => {
             let results = engine::interrupted(settings);
-            files::write(&folder.results(), files::json(&results)?)?;
+            files::write(&directory.results(), files::json(&results)?)?;
             results
         }
         None => return Err(io::Error::other(format!("the test ended with code {code} and no results"))),
     };
-    files::write(&folder.report(), report::page::crash_test_page(&results))?;
-    Ok(Finished { folder, results })
+    files::write(&directory.report(), report::page::crash_test_page(&results))?;
+    Ok(Finished { directory, results })
 }
 
 /// Runs the process of a crash test that the first argument names, if it names one. Call it first in `main`.
@@ -66,9 +66,9 @@ pub fn entry() -> Option<ExitCode> {
     let args: Vec<OsString> = std::env::args_os().skip(1).collect();
     let done = match args.as_slice() {
         [role, view] if role == init::ROLE => init::run(view),
-        [role, folder, progress] if role == ENGINE_ROLE => {
+        [role, directory, progress] if role == ENGINE_ROLE => {
             let (_, progress) = PROGRESS.iter().find(|(name, _)| progress == name)?;
-            run_engine(Path::new(folder), *progress)
+            run_engine(Path::new(directory), *progress)
         }
         _ => return None,
     };
@@ -81,8 +81,8 @@ pub fn entry() -> Option<ExitCode> {
     })
 }
 
-fn run_engine(folder: &Path, progress: ProgressMode) -> io::Result<()> {
-    let settings = files::read_json(&folder.join(SETTINGS_FILE))?;
-    let results = engine::run(&settings, folder, progress)?;
-    files::write(&RunFolder::open(folder).results(), files::json(&results)?)
+fn run_engine(directory: &Path, progress: ProgressMode) -> io::Result<()> {
+    let settings = files::read_json(&directory.join(SETTINGS_FILE))?;
+    let results = engine::run(&settings, directory, progress)?;
+    files::write(&RunDirectory::open(directory).results(), files::json(&results)?)
 }

@@ -32,11 +32,11 @@ pub(crate) struct Recorded {
     pub(crate) took: Duration,
 }
 
-/// Prepares the directory and records the workload. Their output goes to files in `folder`.
+/// Prepares the directory and records the workload. Their output goes to files in `directory`.
 pub(crate) fn record(
     sandbox: &mut Sandbox<'_>,
     settings: &Settings,
-    folder: &Path,
+    directory: &Path,
 ) -> Result<(Recorded, Recording), Abort> {
     let mut before = Volume::import(settings.initial.as_deref(), DISK_BYTES).map_err(|error| {
         let initial = settings.initial.as_deref().map(path).unwrap_or_default();
@@ -46,7 +46,7 @@ pub(crate) fn record(
         |command| Job { command, acknowledged: &[], timeout: settings.workload_timeout, is_recorded: false };
     if let Some(setup) = &settings.setup {
         let execution = sandbox.run(job(setup), before)?;
-        expect_success("setup", &execution, folder)?;
+        expect_success("setup", &execution, directory)?;
         before = after_clean_shutdown(&execution.volume);
     }
     // All states share the hashes of what they do not change.
@@ -58,7 +58,7 @@ pub(crate) fn record(
         Some(sandbox.run_isolated(Job { timeout, ..job(&settings.check) }, before.clone())?)
     };
     let execution = sandbox.run(Job { is_recorded: true, ..job(&settings.workload) }, before.clone())?;
-    expect_success("workload", &execution, folder)?;
+    expect_success("workload", &execution, directory)?;
     let recording = execution.recording.expect("the job is recorded");
     if recording.is_truncated {
         return Err(Abort::Broken(format!(
@@ -74,8 +74,8 @@ pub(crate) fn record(
     Ok((Recorded { before, early_check, after, stdout, has_joined_lines, took }, recording))
 }
 
-fn expect_success(name: &str, execution: &Execution, folder: &Path) -> Result<(), Abort> {
-    save_output(name, execution, folder)?;
+fn expect_success(name: &str, execution: &Execution, directory: &Path) -> Result<(), Abort> {
+    save_output(name, execution, directory)?;
     if execution.exit.is_success() {
         return Ok(());
     }
@@ -83,10 +83,10 @@ fn expect_success(name: &str, execution: &Execution, folder: &Path) -> Result<()
     Err(Abort::Broken(format!("the {name} {}{hint}", execution.summary())))
 }
 
-/// Writes `NAME.stdout` and `NAME.stderr` into `folder`.
-pub(crate) fn save_output(name: &str, execution: &Execution, folder: &Path) -> io::Result<()> {
-    files::write(&folder.join(format!("{name}.stdout")), &execution.stdout)?;
-    files::write(&folder.join(format!("{name}.stderr")), &execution.stderr)
+/// Writes `NAME.stdout` and `NAME.stderr` into `directory`.
+pub(crate) fn save_output(name: &str, execution: &Execution, directory: &Path) -> io::Result<()> {
+    files::write(&directory.join(format!("{name}.stdout")), &execution.stdout)?;
+    files::write(&directory.join(format!("{name}.stderr")), &execution.stderr)
 }
 
 fn after_clean_shutdown(volume: &Volume) -> Volume {

@@ -12,7 +12,7 @@ use engine::runner::sim::{SimRun, SimRunOptions, Simulator};
 use engine::shrink::{Shrinker, SingleAttempt};
 use record::aggregate::failure::Failure;
 use record::results::Results;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use simulator::builtin::Simulated;
 use tracing::subscriber::with_default;
 
@@ -123,23 +123,23 @@ impl Transcribed {
             None => results.reason.clone().unwrap_or_default(),
         };
         text.push_str(&format!("\n  repeat      {repeat}\n"));
-        if let Some(folder) = self.keep() {
-            text.push_str(&format!("  report      {}\n", folder.report().display()));
-            text.push_str(&format!("  transcript  {}\n", transcript_path(&folder).display()));
+        if let Some(directory) = self.keep() {
+            text.push_str(&format!("  report      {}\n", directory.report().display()));
+            text.push_str(&format!("  transcript  {}\n", transcript_path(&directory).display()));
         }
         text
     }
 
     /// Writes the run beside the compiled tests. The verdict does not depend on it.
-    fn keep(&self) -> Option<RunFolder> {
+    fn keep(&self) -> Option<RunDirectory> {
         let program = env::current_exe().ok()?;
         let target = program.ancestors().find(|path| path.ends_with("deps"))?.parent()?.parent()?;
-        let folder = self.run.keep(&Store::at(target.join("tribunal"))).ok()?;
-        fs::write(transcript_path(&folder), self.excerpt().whole()).ok()?;
-        Some(folder)
+        let directory = self.run.keep(&Store::at(target.join("tribunal"))).ok()?;
+        fs::write(transcript_path(&directory), self.excerpt().whole()).ok()?;
+        Some(directory)
     }
 }
 
-fn transcript_path(folder: &RunFolder) -> PathBuf {
-    folder.path().join("transcript.log")
+fn transcript_path(directory: &RunDirectory) -> PathBuf {
+    directory.path().join("transcript.log")
 }

@@ -9,7 +9,7 @@ use std::str::FromStr;
 
 use contract::user_file::ManifestError;
 use nemesis_policy::UnknownName;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use serde::{Deserialize, Deserializer, de};
 
 use crate::config::test::{SystemError, SystemUnderTest};
@@ -47,8 +47,8 @@ impl Case {
     /// # Errors
     /// When a file cannot be read, or has an error.
     #[deprecated(note = "use `Case::load` with the registry of the program")]
-    pub fn read(folder: &RunFolder) -> io::Result<Self> {
-        Self::load(folder, &Registered)
+    pub fn read(directory: &RunDirectory) -> io::Result<Self> {
+        Self::load(directory, &Registered)
     }
 }
 

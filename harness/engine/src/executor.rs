@@ -4,7 +4,7 @@ use std::io;
 
 use record::results::Results;
 use record::store::tidy::remove_run;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 
 use crate::Case;
 
@@ -18,13 +18,13 @@ pub trait Executor {
     /// Runs `case`, and writes the run to a new directory in `store`.
     fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun>;
 
-    /// Runs `case`, which has been written to `folder` already.
-    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results>;
+    /// Runs `case`, which has been written to `directory` already.
+    fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results>;
 
     /// Runs `case` only for its results. Whatever it writes to `scratch` is removed again.
     fn attempt(&self, case: &Case, scratch: &Store) -> io::Result<Results> {
-        let StoredRun { folder, results } = self.run(case, scratch)?;
-        remove_run(&folder);
+        let StoredRun { folder: directory, results } = self.run(case, scratch)?;
+        remove_run(&directory);
         Ok(results)
     }
 
@@ -38,6 +38,6 @@ pub trait Executor {
 /// A run in a store.
 #[derive(Debug)]
 pub struct StoredRun {
-    pub folder: RunFolder,
+    pub folder: RunDirectory,
     pub results: Results,
 }

@@ -266,16 +266,18 @@ impl Manifest {
         } else if !names.is_empty() && names.len() < nodes {
             ("names", format!("{nodes} nodes need {nodes} names"))
         } else {
-            return self.time_out_of_bounds().or_else(|| self.relative_folder());
+            return self.time_out_of_bounds().or_else(|| self.relative_directory());
         })
     }
 
-    fn relative_folder(&self) -> Option<(&'static str, String)> {
-        [("private", &self.private), ("readable", &self.readable)].into_iter().find_map(|(key, folders)| {
-            let relative = folders.iter().find(|folder| !folder.is_absolute())?;
-            let advice = "write its absolute path, such as \"/var/lib/x\"";
-            Some((key, format!("{relative:?} is not a directory of the machine; {advice}")))
-        })
+    fn relative_directory(&self) -> Option<(&'static str, String)> {
+        [("private", &self.private), ("readable", &self.readable)].into_iter().find_map(
+            |(key, directories)| {
+                let relative = directories.iter().find(|directory| !directory.is_absolute())?;
+                let advice = "write its absolute path, such as \"/var/lib/x\"";
+                Some((key, format!("{relative:?} is not a directory of the machine; {advice}")))
+            },
+        )
     }
 
     /// The first time that is too short or too long.

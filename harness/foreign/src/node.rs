@@ -84,7 +84,7 @@ pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8>
     let mut server = command(&manifest.run, manifest, &template, data);
     if let Some(user) = &user {
         change_owner(data, user)?;
-        change_owner(&home.join(assertions::FOLDER), user)?;
+        change_owner(&home.join(assertions::DIRECTORY), user)?;
         server.uid(user.uid.as_raw()).gid(user.gid.as_raw());
     }
     if manifest.protocol.is_some() {
@@ -169,12 +169,12 @@ fn find_user(name: &str) -> io::Result<Option<User>> {
 /// Writes the manifest's `files` to the data directory and links the other files there. Only before the first start, because servers
 /// rewrite their files.
 fn set_up(package: &Package, template: &Template, data: &Path) -> io::Result<()> {
-    let folder = package.folder.as_deref().expect("a node's manifest is a file");
+    let directory = package.directory.as_deref().expect("a node's manifest is a file");
     for (name, text) in package.manifest.files.iter().filter(|(name, _)| !data.join(name).exists()) {
         fs::write(create_parent(data, name)?, template.fill(text))?;
     }
     for name in package.files().filter(|name| !data.join(name).exists()) {
-        symlink(folder.join(name), create_parent(data, name)?)?;
+        symlink(directory.join(name), create_parent(data, name)?)?;
     }
     Ok(())
 }

@@ -25,7 +25,7 @@ pub struct Package {
     /// The path of the manifest. `None` if it is part of this program.
     pub path: Option<PathBuf>,
     /// Its directory.
-    pub folder: Option<PathBuf>,
+    pub directory: Option<PathBuf>,
     text: String,
     files: BTreeMap<PathBuf, Content>,
 }
@@ -56,12 +56,13 @@ impl Package {
         let text = toml_error::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;
         let manifest = Manifest::parse(&file, &text)?;
         let path = path.canonicalize().map_err(|error| refuse(error.to_string()))?;
-        let folder = path.parent().unwrap_or(Path::new("/")).to_owned();
-        let found = needed_files(manifest.texts(), &manifest.include, &folder)
+        let directory = path.parent().unwrap_or(Path::new("/")).to_owned();
+        let found = needed_files(manifest.texts(), &manifest.include, &directory)
             .map_err(|error| refuse(error.to_string()))?;
-        let files = found.into_iter().map(|file| (file.clone(), Content::Disk(folder.join(file)))).collect();
+        let files =
+            found.into_iter().map(|file| (file.clone(), Content::Disk(directory.join(file)))).collect();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
-        Ok(Self { name, manifest, path: Some(path), folder: Some(folder), text, files })
+        Ok(Self { name, manifest, path: Some(path), directory: Some(directory), text, files })
     }
 
     /// The system `shipped`, which is part of this program.
@@ -76,7 +77,7 @@ impl Package {
             name: shipped.name.to_owned(),
             manifest,
             path: None,
-            folder: None,
+            directory: None,
             text: shipped.manifest.to_owned(),
             files: shipped.files.iter().map(file).collect(),
         }
@@ -105,8 +106,8 @@ impl Package {
 
     /// Every file outside the directory that the commands name, with its size and the time of its last change.
     fn programs(&self) -> impl Iterator<Item = (PathBuf, u64, Option<SystemTime>)> {
-        let folder = self.folder.clone().unwrap_or_default();
-        let search_path: Vec<PathBuf> = [folder].into_iter().chain(program_folders()).collect();
+        let directory = self.directory.clone().unwrap_or_default();
+        let search_path: Vec<PathBuf> = [directory].into_iter().chain(program_directories()).collect();
         let commands = [&self.manifest.run, &self.manifest.client];
         let words = commands.into_iter().flat_map(|command| command.split(SEPARATORS));
         // Its own files are identified by their contents, so that a copy has the same digest.
@@ -119,20 +120,20 @@ impl Package {
         })
     }
 
-    /// Writes the manifest and its files to `folder`. Returns the path of the manifest.
+    /// Writes the manifest and its files to `directory`. Returns the path of the manifest.
     ///
     /// # Errors
     /// When a file cannot be read or written.
-    pub fn save(&self, folder: &Path) -> io::Result<PathBuf> {
-        fs::create_dir_all(folder)?;
+    pub fn save(&self, directory: &Path) -> io::Result<PathBuf> {
+        fs::create_dir_all(directory)?;
         for (name, content) in &self.files {
             match content {
-                Content::Disk(source) => copy_file(source, &create_parent(folder, name)?)?,
-                Content::Program(text) => fs::write(create_parent(folder, name)?, text)?,
+                Content::Disk(source) => copy_file(source, &create_parent(directory, name)?)?,
+                Content::Program(text) => fs::write(create_parent(directory, name)?, text)?,
             }
         }
         // Not with_extension, which would make kv-1.toml of kv-1.2.
-        let path = folder.join(format!("{}.toml", self.name));
+        let path = directory.join(format!("{}.toml", self.name));
         fs::write(&path, &self.text)?;
         Ok(path)
     }
@@ -143,8 +144,8 @@ mod tests {
     use super::*;
 
     /// Writes a file. Returns its path.
-    fn write(folder: &Path, name: &str, text: &str) -> PathBuf {
-        let path = create_parent(folder, name).unwrap();
+    fn write(directory: &Path, name: &str, text: &str) -> PathBuf {
+        let path = create_parent(directory, name).unwrap();
         fs::write(&path, text).unwrap();
         path
     }
@@ -174,18 +175,18 @@ mod tests {
 
     #[test]
     fn a_program_that_was_built_again_is_another_build() {
-        let folder = tempfile::tempdir().unwrap();
-        let manifest = write(folder.path(), "test/kv.toml", "run = '../server'\nclient = 'cat'");
-        write(folder.path(), "server", "one");
+        let directory = tempfile::tempdir().unwrap();
+        let manifest = write(directory.path(), "test/kv.toml", "run = '../server'\nclient = 'cat'");
+        write(directory.path(), "server", "one");
         let digest = || Package::load(&manifest).unwrap().digest();
         let before = digest();
         assert_eq!(digest(), before);
-        write(folder.path(), "server", "another");
+        write(directory.path(), "server", "another");
         assert_ne!(digest(), before);
     }
 
     #[test]
-    fn no_file_outside_the_folder_is_taken() {
+    fn no_file_outside_the_directory_is_taken() {
         assert_eq!(inside(Path::new("./a/b")), Some("a/b".into()));
         for path in ["../a", "/etc/passwd", ".", "", "a/../../b"] {
             assert_eq!(inside(Path::new(path)), None, "{path}");

@@ -49,8 +49,8 @@ mod tests {
     #[test]
     fn every_shipped_system_has_all_its_files() {
         for shipped in &ALL {
-            let folder = tempfile::tempdir().expect("a folder");
-            let saved = Package::shipped(shipped).save(folder.path()).expect("it is written");
+            let directory = tempfile::tempdir().expect("a directory");
+            let saved = Package::shipped(shipped).save(directory.path()).expect("it is written");
             let package = Package::load(&saved).expect("it is whole");
             let named: Vec<String> = package.files().map(|file| file.display().to_string()).collect();
             let files: Vec<&str> = shipped.files.iter().map(|(name, _)| *name).collect();

@@ -74,8 +74,8 @@ impl ExternalSystem {
     }
 
     /// Directory of the manifest. Each run has its own copy.
-    fn folder(&self) -> PathBuf {
-        self.package.folder.clone().unwrap_or_default()
+    fn directory(&self) -> PathBuf {
+        self.package.directory.clone().unwrap_or_default()
     }
 }
 
@@ -175,14 +175,14 @@ impl System for ExternalSystem {
 
     fn commit(&self) -> Option<String> {
         let mut git = Command::new("git");
-        git.arg("-C").arg(self.package.folder.as_ref()?);
+        git.arg("-C").arg(self.package.directory.as_ref()?);
         git.args(["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]);
         let message = git.output().ok().filter(|output| output.status.success())?.stdout;
         Some(String::from_utf8_lossy(&message).trim().to_owned()).filter(|commit| !commit.is_empty())
     }
 
-    fn save(&self, folder: &Path) -> io::Result<Option<PathBuf>> {
-        self.package.save(folder).map(Some)
+    fn save(&self, directory: &Path) -> io::Result<Option<PathBuf>> {
+        self.package.save(directory).map(Some)
     }
 
     #[cfg(target_os = "linux")]

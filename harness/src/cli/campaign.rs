@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use campaign::plan::{Goals, Program};
 use campaign::pool::processors;
-use campaign::{CampaignFolder, Plan, history, work};
+use campaign::{CampaignDirectory, Plan, history, work};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
@@ -73,7 +73,7 @@ enum Step {
     #[command(after_help = "Example: tribunal campaign merge /shared/nightly")]
     Merge {
         /// Directory of the campaign
-        folder: PathBuf,
+        directory: PathBuf,
         #[command(flatten)]
         results: ResultArgs,
     },
@@ -95,14 +95,14 @@ struct PlanArgs {
     shards: Count<SHARDS_MAX>,
     /// New directory for the campaign, which all machines can reach
     #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", help_heading = "Shards")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal campaign work /shared/nightly --shard 3")]
 struct WorkArgs {
     /// Directory of the campaign
-    folder: PathBuf,
+    directory: PathBuf,
     /// Number of the shard, from 0
     #[arg(long)]
     shard: u64,
@@ -146,9 +146,9 @@ impl CampaignArgs {
             None => self.whole(registry),
             Some(Step::Plan(args)) => args.execute(registry),
             Some(Step::Work(args)) => args.execute(registry),
-            Some(Step::Merge { folder, results }) => {
-                let folder = CampaignFolder::at(folder);
-                Ok(results.check_planned(&folder, registry)?.conclude(&folder)?.exit_code)
+            Some(Step::Merge { directory, results }) => {
+                let directory = CampaignDirectory::at(directory);
+                Ok(results.check_planned(&directory, registry)?.conclude(&directory)?.exit_code)
             }
             #[cfg(feature = "schedulers")]
             Some(Step::Submit(args)) => args.submit(registry),
@@ -162,39 +162,39 @@ impl CampaignArgs {
         // The JUnit file may be meant to go into the store.
         fs_err::create_dir_all(&self.store)?;
         let output = self.results.check(&goals, registry)?;
-        let (folder, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(registry), Ok)?;
-        let is_finished = self.how.work(&folder, &plan, 0)?;
-        let summary = output.conclude(&folder)?;
+        let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(registry), Ok)?;
+        let is_finished = self.how.work(&directory, &plan, 0)?;
+        let summary = output.conclude(&directory)?;
         if is_finished {
-            history::add(&self.store, &folder, &summary)?;
+            history::add(&self.store, &directory, &summary)?;
         }
         Ok(summary.exit_code)
     }
 
-    fn begin(&self, registry: &Registry) -> Result<(CampaignFolder, Plan), CliError> {
-        let folder = CampaignFolder::create_in(&self.store, Timestamp::now())?;
+    fn begin(&self, registry: &Registry) -> Result<(CampaignDirectory, Plan), CliError> {
+        let directory = CampaignDirectory::create_in(&self.store, Timestamp::now())?;
         // Errors in the arguments leave no directory behind.
         let plan = self
             .what
-            .plan(&folder, Machines::This, registry)
-            .inspect_err(|_| drop(fs_err::remove_dir_all(folder.path())))?;
-        folder.make_latest()?;
-        Ok((folder, plan))
+            .plan(&directory, Machines::This, registry)
+            .inspect_err(|_| drop(fs_err::remove_dir_all(directory.path())))?;
+        directory.make_latest()?;
+        Ok((directory, plan))
     }
 
     /// The last campaign, if it was planned in the same way by the same program, and interrupted.
-    fn unfinished(&self, goals: &Goals) -> Result<Option<(CampaignFolder, Plan)>, CliError> {
-        let Some(folder) = CampaignFolder::latest_in(&self.store) else { return Ok(None) };
+    fn unfinished(&self, goals: &Goals) -> Result<Option<(CampaignDirectory, Plan)>, CliError> {
+        let Some(directory) = CampaignDirectory::latest_in(&self.store) else { return Ok(None) };
         // A directory without a plan was never begun.
-        let Some(plan) = folder.plan().ok() else { return Ok(None) };
-        let shard = folder.shard(0)?.unwrap_or_default();
+        let Some(plan) = directory.plan().ok() else { return Ok(None) };
+        let shard = directory.shard(0)?.unwrap_or_default();
         let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == *goals
             && plan.program == Program::this()?
             && self.what.seed.is_none_or(|seed| seed == plan.first_seed);
         if !is_same || shard.finished {
             return Ok(None);
         }
-        let path = path(folder.path());
+        let path = path(directory.path());
         if plan.goals.builds != goals.builds {
             terminal::print(&format!(
                 "the system under test has changed since {path} began, so a new campaign begins\n"
@@ -202,19 +202,19 @@ impl CampaignArgs {
             return Ok(None);
         }
         terminal::print(&format!("continues {path} after {} runs\n", shard.runs()))?;
-        Ok(Some((folder, plan)))
+        Ok(Some((directory, plan)))
     }
 }
 
 impl PlanArgs {
     fn execute(self, registry: &Registry) -> Result<u8, CliError> {
-        if self.folder.join("plan.json").exists() {
-            return Err(CliError::arguments(format!("{} has a campaign already", self.folder.display())));
+        if self.directory.join("plan.json").exists() {
+            return Err(CliError::arguments(format!("{} has a campaign already", self.directory.display())));
         }
-        fs_err::create_dir_all(&self.folder)?;
-        let folder = CampaignFolder::at(&self.folder);
-        let plan = self.what.plan(&folder, Machines::Others { shards: self.shards.get() }, registry)?;
-        let path = shell(&self.folder);
+        fs_err::create_dir_all(&self.directory)?;
+        let directory = CampaignDirectory::at(&self.directory);
+        let plan = self.what.plan(&directory, Machines::Others { shards: self.shards.get() }, registry)?;
+        let path = shell(&self.directory);
         terminal::print(&format!(
             "cells     {}, in {} shards\n  next      tribunal campaign work {path} --shard 0\n  at last   tribunal campaign merge {path}\n",
             plan.goals.cells.len(),
@@ -226,8 +226,8 @@ impl PlanArgs {
 
 impl WorkArgs {
     fn execute(self, registry: &Registry) -> Result<u8, CliError> {
-        let folder = CampaignFolder::at(&self.folder);
-        let plan = folder.plan().map_err(CliError::arguments)?;
+        let directory = CampaignDirectory::at(&self.directory);
+        let plan = directory.plan().map_err(CliError::arguments)?;
         if plan.shards <= self.shard {
             return Err(CliError::arguments(format!(
                 "there is no shard {}: the campaign has {}, from 0 on",
@@ -247,16 +247,16 @@ impl WorkArgs {
                 |error| CliError::arguments(format!("this machine cannot run {}: {error}", cell.name()));
             cell.settings.template(registry).map_err(missing)?;
         }
-        let is_finished = self.how.work(&folder, &plan, self.shard)?;
+        let is_finished = self.how.work(&directory, &plan, self.shard)?;
         Ok(if is_finished { VALID } else { UNKNOWN })
     }
 }
 
 impl WorkOptions {
     /// Works on a shard. Returns whether it is finished.
-    fn work(&self, folder: &CampaignFolder, plan: &Plan, shard: u64) -> Result<bool, CliError> {
+    fn work(&self, directory: &CampaignDirectory, plan: &Plan, shard: u64) -> Result<bool, CliError> {
         let workers = self.jobs.map_or_else(processors, Count::size);
         let display = ProgressDisplay::with_lines(self.progress, Duration::ZERO, LINE_INTERVAL);
-        Ok(work::execute(folder, plan, shard, workers, &mut Console::new(display, Form::Text))?)
+        Ok(work::execute(directory, plan, shard, workers, &mut Console::new(display, Form::Text))?)
     }
 }

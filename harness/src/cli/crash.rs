@@ -103,11 +103,11 @@ impl CrashArgs {
             ProgressMode::Auto if self.json => ProgressMode::None,
             mode => mode,
         };
-        let Finished { folder, results } = crash_test::run(&settings, &Store::at(&self.store), progress)?;
+        let Finished { directory, results } = crash_test::run(&settings, &Store::at(&self.store), progress)?;
         if self.json {
             print_json(&results)?;
         } else {
-            print(&report::crash_test::summary(&results, folder.path()))?;
+            print(&report::crash_test::summary(&results, directory.path()))?;
         }
         let Some(junit) = &self.junit else { return Ok(results.exit_code()) };
         let written = files::write(junit, crash_test::junit(&results));

@@ -56,7 +56,7 @@ pub(super) struct InstanceArgs {
     bytes: usize,
     /// Directory of the logs and of the nodes' data
     #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = ".")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 /// The two standard loads.
@@ -75,7 +75,7 @@ impl InstanceArgs {
         trials::runner::node_command::log_to_stderr();
         let rank = self.rank;
         let peers = self.peers()?;
-        let log = self.folder.join(format!("instancelog{rank}.log"));
+        let log = self.directory.join(format!("instancelog{rank}.log"));
         // A restarted node writes its whole log again.
         record::store::files::optional(fs::remove_file(&log))?;
         let node = name(rank);
@@ -84,7 +84,7 @@ impl InstanceArgs {
         let config = self.config();
         let options =
             ServeOptions { event_format: EventFormat::Own(line), lasts: Some(config.proposes_for + SETTLE) };
-        let data = self.folder.join(format!("rank{rank}"));
+        let data = self.directory.join(format!("rank{rank}"));
         serve_with_options::<InstanceNode>(&config, boot, listen, &data, &log, options)
             .map_err(CliError::harness)?;
         Ok(0)

@@ -27,7 +27,7 @@ use super::CliError;
 use super::run::{RUNS_MAX, RunArgs};
 
 /// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is mistaken for one.
-const FOLDER: &str = "maelstrom/inputs";
+const DIRECTORY: &str = "maelstrom/inputs";
 
 /// Maelstrom's number of nodes.
 const NODES: usize = 5;
@@ -330,10 +330,10 @@ impl TestArgs {
         let program = executable(&self.bin).map_err(unusable)?;
         let manifest = self.manifest(&program)?.to_string();
         let name = format!("{}.toml", program.file_stem().unwrap_or_default().to_string_lossy());
-        let folder = self.store.join(FOLDER);
+        let directory = self.store.join(DIRECTORY);
         Ok(Files {
-            system: write(&folder, &[(&name, &manifest)])?,
-            workload: workload(&self.workload, &folder)?,
+            system: write(&directory, &[(&name, &manifest)])?,
+            workload: workload(&self.workload, &directory)?,
         })
     }
 
@@ -454,20 +454,20 @@ fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''").replace('{', "{''"))
 }
 
-/// What `--workload` is for one of Maelstrom's workloads. One that is a file is written to `folder`.
-fn workload(wanted: &str, folder: &Path) -> Result<String, CliError> {
+/// What `--workload` is for one of Maelstrom's workloads. One that is a file is written to `directory`.
+fn workload(wanted: &str, directory: &Path) -> Result<String, CliError> {
     let (_, name) = WORKLOADS.into_iter().find(|(theirs, _)| *theirs == wanted).expect("it was parsed");
     let Some(shipped) = SHIPPED.iter().find(|shipped| shipped.name == name) else {
         return Ok(name.to_owned());
     };
-    write(folder, shipped.files)
+    write(directory, shipped.files)
 }
 
-/// Writes `files` to a directory in `folder` that is named after their names and texts. Returns the path of the first.
-fn write(folder: &Path, files: &[(&str, &str)]) -> Result<String, CliError> {
+/// Writes `files` to a directory in `directory` that is named after their names and texts. Returns the path of the first.
+fn write(parent: &Path, files: &[(&str, &str)]) -> Result<String, CliError> {
     let mut hasher = DefaultHasher::new();
     files.hash(&mut hasher);
-    let directory = folder.join(format!("{:016x}", hasher.finish()));
+    let directory = parent.join(format!("{:016x}", hasher.finish()));
     fs_err::create_dir_all(&directory)?;
     for (name, text) in files {
         record::store::files::write(&directory.join(name), text)?;

@@ -50,9 +50,9 @@ fn of_machine(meminfo: &str) -> Option<u64> {
 }
 
 /// What a control group has left of its limit, if it has one. Its page cache does not count, because it can be reclaimed.
-fn of_group(folder: &Path) -> Option<u64> {
-    let max = fs::read_to_string(folder.join("memory.max")).ok()?.trim().parse::<u64>().ok()?;
-    let used = fs::read_to_string(folder.join("memory.stat")).ok()?;
+fn of_group(directory: &Path) -> Option<u64> {
+    let max = fs::read_to_string(directory.join("memory.max")).ok()?.trim().parse::<u64>().ok()?;
+    let used = fs::read_to_string(directory.join("memory.stat")).ok()?;
     let used = used.lines().find_map(|line| line.strip_prefix("anon ")?.parse::<u64>().ok())?;
     Some(max.saturating_sub(used))
 }

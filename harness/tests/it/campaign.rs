@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use campaign::CampaignFolder;
+use campaign::CampaignDirectory;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Counts, FailingRun, Finding, Shard};
 use record::results::Cause;
@@ -39,8 +39,8 @@ struct Runs {
     seeds: Vec<(String, BTreeSet<FailingRun>)>,
 }
 
-fn runs(home: &Home, folder: &str) -> Runs {
-    let total = home.json(&format!("{folder}/summary.json"))["total"].take();
+fn runs(home: &Home, directory: &str) -> Runs {
+    let total = home.json(&format!("{directory}/summary.json"))["total"].take();
     let Shard { cells, failures, .. } = serde_json::from_value(total).expect("it has the form of a shard");
     Runs {
         cells: cells.into_iter().map(|counts| Counts { length_s: 0.0, cpu_s: 0.0, ..counts }).collect(),
@@ -49,8 +49,8 @@ fn runs(home: &Home, folder: &str) -> Runs {
 }
 
 /// Number of runs of each cell, and of its valid ones.
-fn valid(home: &Home, folder: &str) -> Vec<[u64; 2]> {
-    runs(home, folder).cells.iter().map(|counts| [counts.runs, counts.valid]).collect()
+fn valid(home: &Home, directory: &str) -> Vec<[u64; 2]> {
+    runs(home, directory).cells.iter().map(|counts| [counts.runs, counts.valid]).collect()
 }
 
 #[test]
@@ -169,7 +169,7 @@ fn the_time_is_shared_between_entries_whatever_they_contain() {
 }
 
 #[test]
-fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
+fn the_directory_of_a_planned_campaign_has_the_systems_on_trial() {
     let manifest = "run = \"./server\"\nclient = \"./client\"\n";
     let script = "#!/bin/sh\n";
     let home = Home::with(&[("kv.toml", manifest), ("server", script), ("client", script)]);
@@ -177,12 +177,12 @@ fn the_folder_of_a_planned_campaign_has_the_systems_on_trial() {
     home.run("campaign plan ci.toml --shards 2 --directory planned").prints(0, &[]);
     let elsewhere = Home::new();
     let moved = elsewhere.path().join("night");
-    fs::rename(home.path().join("planned"), &moved).expect("both are temporary folders");
+    fs::rename(home.path().join("planned"), &moved).expect("both are temporary directories");
     drop(home);
-    let plan = CampaignFolder::at(&moved).plan().expect("it was written");
+    let plan = CampaignDirectory::at(&moved).plan().expect("it was written");
     let manifest = plan.goals.cells[0].settings.system.manifest();
-    let folder = manifest.and_then(Path::parent).expect("the plan names the manifest");
-    let is_there = |file: &str| folder.starts_with(&moved) && folder.join(file).is_file();
+    let directory = manifest.and_then(Path::parent).expect("the plan names the manifest");
+    let is_there = |file: &str| directory.starts_with(&moved) && directory.join(file).is_file();
     assert!(["kv.toml", "server", "client"].into_iter().all(is_there), "{manifest:?}");
 }
 
@@ -371,9 +371,10 @@ fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
 fn the_number_of_real_runs_at_a_time_comes_from_the_command_line_or_else_the_file() {
     let home = Home::new();
     home.write("ci.toml", &format!("real-runs = 3\n{FLAWED}"));
-    for (options, folder, expected) in [("", "file", 3), ("--real-jobs 5", "flag", 5)] {
-        home.run(&format!("campaign plan ci.toml --shards 1 --directory {folder} {options}")).prints(0, &[]);
-        let plan = CampaignFolder::at(home.path().join(folder)).plan().expect("it was written");
+    for (options, directory, expected) in [("", "file", 3), ("--real-jobs 5", "flag", 5)] {
+        home.run(&format!("campaign plan ci.toml --shards 1 --directory {directory} {options}"))
+            .prints(0, &[]);
+        let plan = CampaignDirectory::at(home.path().join(directory)).plan().expect("it was written");
         assert_eq!(plan.goals.real_runs, Some(expected));
     }
 }

@@ -161,7 +161,7 @@ fn a_schedule_that_names_missing_nodes_is_refused() {
 #[test]
 fn a_store_that_cannot_be_created_is_named_in_one_sentence() {
     let home = Home::with(&[("taken", "this is a file")]);
-    fs::create_dir_all(home.path().join("stale/latest/something")).expect("the folder can be written");
+    fs::create_dir_all(home.path().join("stale/latest/something")).expect("the directory can be written");
     // On a machine that cannot run real clusters, the sentence is about that.
     let can_run = home.run("doctor").code == 0;
     for store in ["taken/store", "stale"] {

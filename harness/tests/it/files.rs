@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
-/// All files in `folder` and below it, in the order of their paths.
-pub(crate) fn files_in(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs_err::read_dir(folder).expect("it is a folder");
-    let paths = entries.map(|entry| entry.expect("the folder can be read").path());
+/// All files in `directory` and below it, in the order of their paths.
+pub(crate) fn files_in(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs_err::read_dir(directory).expect("it is a directory");
+    let paths = entries.map(|entry| entry.expect("the directory can be read").path());
     let mut files: Vec<_> =
         paths.flat_map(|path| if path.is_dir() { files_in(&path) } else { vec![path] }).collect();
     files.sort();
@@ -13,6 +13,6 @@ pub(crate) fn files_in(folder: &Path) -> Vec<PathBuf> {
 }
 
 /// Those whose names have this `ending`.
-pub(crate) fn ending_in(ending: &str, folder: &Path) -> impl Iterator<Item = PathBuf> {
-    files_in(folder).into_iter().filter(move |path| path.extension().is_some_and(|its| its == ending))
+pub(crate) fn ending_in(ending: &str, directory: &Path) -> impl Iterator<Item = PathBuf> {
+    files_in(directory).into_iter().filter(move |path| path.extension().is_some_and(|its| its == ending))
 }

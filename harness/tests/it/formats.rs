@@ -2,7 +2,7 @@
 //! and `UPDATE_GOLDENFILES=1` writes it anew.
 
 use campaign::format::Format;
-use campaign::{CampaignFolder, Summary, progress};
+use campaign::{CampaignDirectory, Summary, progress};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shard;
 use record::results::{Cause, VerdictKind};
@@ -15,12 +15,12 @@ const NASTY: &str = "<b>&\"'`|*]]>%0A\u{1b}[2J\r\n::error::x,\u{fffe}";
 fn nasty() -> Summary {
     let home = Home::new();
     home.run("campaign plan --system pb --workload append --runs 1 --shards 1 --directory .").prints(0, &[]);
-    let folder = CampaignFolder::at(home.path());
-    let mut plan = folder.plan().expect("it was written");
+    let directory = CampaignDirectory::at(home.path());
+    let mut plan = directory.plan().expect("it was written");
     plan.goals.cells[0].system = NASTY.to_owned();
     plan.goals.cells[0].settings.system = NASTY.into();
     plan.commits.insert(NASTY.to_owned(), "8ab1".to_owned());
-    folder.write_plan(&plan).expect("it can be written");
+    directory.write_plan(&plan).expect("it can be written");
 
     let mut run = Outcome { verdict: VerdictKind::Invalid, ..Outcome::failed(NASTY, 7, NASTY.to_owned()) };
     run.failure
@@ -30,7 +30,7 @@ fn nasty() -> Summary {
     shard.regressions.insert(NASTY.to_owned(), run.clone());
     shard.add(0, run);
     home.write("shard-0/shard.json", &record::store::files::json(&shard).expect("it has a form in JSON"));
-    Summary::of(&folder).expect("it was written")
+    Summary::of(&directory).expect("it was written")
 }
 
 #[test]

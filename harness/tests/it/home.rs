@@ -34,13 +34,14 @@ impl Home {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        fs::read_dir(self.path()).expect("the folder is there").next().is_none()
+        fs::read_dir(self.path()).expect("the directory is there").next().is_none()
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) -> PathBuf {
         let path = self.path().join(name);
-        fs::create_dir_all(path.parent().expect("it is in the folder")).expect("the folder can be written");
-        fs::write(&path, text).expect("the folder can be written");
+        fs::create_dir_all(path.parent().expect("it is in the directory"))
+            .expect("the directory can be written");
+        fs::write(&path, text).expect("the directory can be written");
         path
     }
 

@@ -12,9 +12,9 @@ fn expect_no_panic(ended: &Ended, input: &str) {
 #[test]
 fn a_flag_of_run_is_true_or_false_in_a_cell() {
     let home = Home::new();
-    let plan = |line: &str, folder: &str| {
+    let plan = |line: &str, directory: &str| {
         home.write("ci.toml", &format!("{CELL}{line}\n"));
-        home.run(&format!("campaign plan ci.toml --shards 1 --directory {folder}"))
+        home.run(&format!("campaign plan ci.toml --shards 1 --directory {directory}"))
     };
     for (value, count) in [("true", 1), ("false", 0)] {
         plan(&format!("keep-locks = {value}"), value).prints(0, &[]);

@@ -73,6 +73,6 @@ fn an_interrupted_shrinking_keeps_the_run_of_the_smallest_case() {
     home.run(run).prints(1, &[]);
     let out = interrupted(&home, "shrink latest", "cases tried");
     let kept = out.lines().find_map(|line| line.split_once("tribunal replay ")).expect("a smaller case").1;
-    let folder = home.path().join(kept.trim());
-    assert!(folder.join("schedule.toml").exists() && folder.join("journal.jsonl").exists(), "{out}");
+    let directory = home.path().join(kept.trim());
+    assert!(directory.join("schedule.toml").exists() && directory.join("journal.jsonl").exists(), "{out}");
 }

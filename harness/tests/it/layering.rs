@@ -73,14 +73,14 @@ fn may_import(name: &str, other: &str) -> bool {
 }
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("harness is a folder of the project").to_owned()
+    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("harness is a directory of the project").to_owned()
 }
 
-/// The source files of the crate in `folder`, each with its text.
-fn texts(folder: &str) -> Vec<(PathBuf, String)> {
+/// The source files of the crate in `directory`, each with its text.
+fn texts(directory: &str) -> Vec<(PathBuf, String)> {
     let read = |path: PathBuf| (path.clone(), fs::read_to_string(path).expect("a source file is text"));
-    let texts: Vec<_> = ending_in("rs", &root().join(folder).join("src")).map(read).collect();
-    assert!(!texts.is_empty(), "{folder} has no sources");
+    let texts: Vec<_> = ending_in("rs", &root().join(directory).join("src")).map(read).collect();
+    assert!(!texts.is_empty(), "{directory} has no sources");
     texts
 }
 
@@ -149,8 +149,8 @@ const GUESTS: [(&str, &str); 3] = [
 #[test]
 fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
     for system in ["pb", "vr", "paxos", "rsm"] {
-        for (_, folder) in crates().filter(|(name, ..)| *name != "systems") {
-            for (path, text) in texts(folder) {
+        for (_, directory) in crates().filter(|(name, ..)| *name != "systems") {
+            for (path, text) in texts(directory) {
                 let path = path.strip_prefix(root()).expect("it is in the project").display().to_string();
                 let is_its_own = ["adapters", "oracles"].iter().any(|part| {
                     let file = path.strip_prefix(&format!("systems/testing/{part}/src/{system}"));
@@ -202,8 +202,8 @@ fn undocumented(text: &str) -> Vec<String> {
 
 #[test]
 fn every_public_item_is_documented() {
-    for (_, folder) in crates() {
-        for (path, text) in texts(folder) {
+    for (_, directory) in crates() {
+        for (path, text) in texts(directory) {
             assert_eq!(undocumented(&text), Vec::<String>::new(), "in {}", path.display());
         }
     }

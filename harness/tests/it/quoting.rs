@@ -17,7 +17,7 @@ const HOSTILE: &str = "k\u{1b}[2J\u{1b}]0;x\u{7}\n::error::owned <leader>\u{7f}"
 fn pasted(home: &Home, line: &str) -> Ended {
     let program = home.path().join("tribunal");
     if !program.exists() {
-        symlink(env!("CARGO_BIN_EXE_tribunal"), program).expect("the folder is ours");
+        symlink(env!("CARGO_BIN_EXE_tribunal"), program).expect("the directory is ours");
     }
     Ended::of(
         Command::new("bash").args(["-c", line]).env("PATH", home.search_path()).current_dir(home.path()),

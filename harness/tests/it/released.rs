@@ -13,7 +13,7 @@ const RELEASED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/released");
 fn released() -> Home {
     let home = Home::new();
     for file in files_in(Path::new(RELEASED)) {
-        let name = file.strip_prefix(RELEASED).expect("it is in the folder").to_string_lossy();
+        let name = file.strip_prefix(RELEASED).expect("it is in the directory").to_string_lossy();
         home.write(&name, &fs::read_to_string(&file).expect("it is text"));
     }
     home

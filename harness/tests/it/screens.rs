@@ -114,7 +114,7 @@ fn what_happened_inside_is_told_with_node_and_time() {
 }
 
 #[test]
-fn the_page_names_only_files_that_are_in_its_folder() {
+fn the_page_names_only_files_that_are_in_its_directory() {
     let (_, home) = shown(INVALID);
     let page = home.read("store/latest/report.html");
     let is_of_name = |char: char| char.is_ascii_alphanumeric() || "._-/".contains(char);
@@ -125,7 +125,7 @@ fn the_page_names_only_files_that_are_in_its_folder() {
     let names: Vec<&str> = names.filter(|name| *name != "/stderr.log").collect();
     assert!(names.contains(&"journal.jsonl"), "{names:?}");
     for name in names {
-        assert!(home.path().join("store/latest").join(name).is_file(), "{name} is not in the folder");
+        assert!(home.path().join("store/latest").join(name).is_file(), "{name} is not in the directory");
     }
 }
 

@@ -354,14 +354,14 @@ fn run_program(home: &Home, environment: &[(&str, &str)], seed: u64) -> PathBuf 
     home.path().join("latest").canonicalize().expect("the run was kept")
 }
 
-/// All files of a run by their path within its `folder`, and without the name of that, which the report contains.
-fn files(folder: &Path) -> Vec<(PathBuf, String)> {
-    let name = folder.file_name().expect("a run's folder has a name").to_string_lossy();
+/// All files of a run by their path within its `directory`, and without the name of that, which the report contains.
+fn files(directory: &Path) -> Vec<(PathBuf, String)> {
+    let name = directory.file_name().expect("a run's directory has a name").to_string_lossy();
     let file = |path: PathBuf| {
         let text = fs::read_to_string(&path).expect("all files of a run are text").replace(&*name, "FOLDER");
-        (path.strip_prefix(folder).expect("it is in the folder").to_owned(), text)
+        (path.strip_prefix(directory).expect("it is in the directory").to_owned(), text)
     };
-    files_in(folder).into_iter().map(file).collect()
+    files_in(directory).into_iter().map(file).collect()
 }
 
 #[test]
@@ -378,10 +378,10 @@ fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
 }
 
 #[test]
-fn a_run_replays_byte_for_byte_from_its_folder_and_a_changed_record_is_reported() {
+fn a_run_replays_byte_for_byte_from_its_directory_and_a_changed_record_is_reported() {
     let home = Home::new();
-    let folder = run_program(&home, &[], 11);
-    let replay = || Home::new().call(&["replay", folder.to_str().unwrap(), "--runs", "2"]);
+    let directory = run_program(&home, &[], 11);
+    let replay = || Home::new().call(&["replay", directory.to_str().unwrap(), "--runs", "2"]);
     let same = replay();
     assert!(same.code <= 2 && same.out.contains("replayed  2 times"), "{same:?}");
     home.write("latest/journal.jsonl", &home.read("latest/journal.jsonl").replacen("\"t1\"", "\"t0\"", 1));
@@ -437,10 +437,10 @@ fn failed_run(flaw: &str) -> Home {
 }
 
 #[test]
-fn an_invalid_run_replays_byte_for_byte_from_its_folder_in_a_new_process() {
+fn an_invalid_run_replays_byte_for_byte_from_its_directory_in_a_new_process() {
     let home = failed_run("pb-append-dedup-not-atomic");
-    let folder = home.path().join("store/latest").canonicalize().unwrap();
-    let replay = || Home::new().call(&["replay", folder.to_str().unwrap()]);
+    let directory = home.path().join("store/latest").canonicalize().unwrap();
+    let replay = || Home::new().call(&["replay", directory.to_str().unwrap()]);
     replay().prints(1, &["byte for byte"]);
     // The nodes' event logs are compared, too.
     let events = "store/latest/n1/events.jsonl";

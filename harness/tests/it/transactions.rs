@@ -149,7 +149,7 @@ fn transactions_of_one_access_may_stand_beside_others_in_a_file_that_is_not_plai
 }
 
 #[test]
-fn a_history_has_its_verdict_in_a_folder_and_in_an_archive() {
+fn a_history_has_its_verdict_in_a_directory_and_in_an_archive() {
     let read = |balances| {
         format!(
             "{{:type :invoke, :f :read, :process 0}}\n{{:type :ok, :f :read, :process 0, :value {balances}}}\n"

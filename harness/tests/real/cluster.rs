@@ -77,14 +77,14 @@ impl Site {
         self.expect_the_same("shared");
     }
 
-    /// Expects the campaign in `folder` to have the same runs and the same failing seeds as on one machine.
-    fn expect_the_same(&self, folder: &str) {
-        assert_eq!(self.result(folder), self.result("store/campaigns/latest"));
+    /// Expects the campaign in `directory` to have the same runs and the same failing seeds as on one machine.
+    fn expect_the_same(&self, directory: &str) {
+        assert_eq!(self.result(directory), self.result("store/campaigns/latest"));
     }
 
-    /// The failing seeds of the campaign in `folder`, and the number of its runs.
-    fn result(&self, folder: &str) -> (Map<String, Value>, Value) {
-        let total = &self.workdir.json(&format!("{folder}/summary.json"))["total"];
+    /// The failing seeds of the campaign in `directory`, and the number of its runs.
+    fn result(&self, directory: &str) -> (Map<String, Value>, Value) {
+        let total = &self.workdir.json(&format!("{directory}/summary.json"))["total"];
         let failures = total["failures"].as_object().expect("an object");
         let seeds = failures.iter().map(|(signature, group)| (signature.clone(), group["seeds"].clone()));
         (seeds.collect(), total["cells"][0]["runs"].clone())

@@ -125,7 +125,7 @@ fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Resul
     }
     leftovers.expect_gone()?;
     // If the journal cannot be parsed, the panic shows why.
-    let recorded = newest(workdir).and_then(|folder| recorded(&folder));
+    let recorded = newest(workdir).and_then(|directory| recorded(&directory));
     match (part, recorded) {
         (Part::Load | Part::FinalPhase, None | Some(0)) => Err("nothing was recorded".to_owned()),
         (Part::Setup | Part::Load | Part::FinalPhase, _) => Ok(()),

@@ -161,7 +161,7 @@ fn travelled() {
 /// Copies a directory as an archive without modes and links would bring it.
 fn unpack(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("it is new");
-    for entry in fs::read_dir(from).expect("it is a folder").map(|entry| entry.expect("an entry")) {
+    for entry in fs::read_dir(from).expect("it is a directory").map(|entry| entry.expect("an entry")) {
         let path = entry.path();
         let target = to.join(entry.file_name());
         match entry.file_type().expect("it has a type") {
@@ -252,20 +252,21 @@ exec sleep 1000
 fn hostile() {
     let workdir = Workdir::new();
     let outside = workdir.path("outside");
-    fs::create_dir(&outside).expect("the folder can be written");
-    let script = HOSTILE.replace("OUTSIDE", outside.to_str().expect("a temporary folder has a plain name"));
+    fs::create_dir(&outside).expect("the directory can be written");
+    let script =
+        HOSTILE.replace("OUTSIDE", outside.to_str().expect("a temporary directory has a plain name"));
     workdir.write("server.sh", script);
     let manifest = "nodes = 2\nrun = 'exec sh server.sh {name}'\nready = 'grep -q own {log}'\noffers = ['read']\n\
                     client = '''while read -r line; do echo '{\"ok\": null}'; done'''\n";
     workdir.write("hostile.toml", manifest);
-    let before = fs::metadata("/etc").expect("there is such a folder").mtime_nsec();
+    let before = fs::metadata("/etc").expect("there is such a directory").mtime_nsec();
     workdir.call("try hostile.toml").exits(0);
     for node in ["n1", "n2"] {
         let home = workdir.path("store/try").join(node);
         assert_eq!(fs::read_to_string(home.join("stdout.log")).expect("it has a log"), "own\n");
         assert!(home.join("data/mine").is_file() && !home.join("written-by-a-node").exists());
     }
-    assert_eq!(fs::metadata("/etc").expect("there is such a folder").mtime_nsec(), before);
-    assert!(fs::read_dir(&outside).expect("there is such a folder").next().is_none());
+    assert_eq!(fs::metadata("/etc").expect("there is such a directory").mtime_nsec(), before);
+    assert!(fs::read_dir(&outside).expect("there is such a directory").next().is_none());
     assert!(!Path::new("/usr/written-by-a-node").exists());
 }

@@ -26,7 +26,7 @@ const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
 
 /// A directory in which the program is called. It is kept if the test fails.
 pub(crate) struct Workdir {
-    folder: TempDir,
+    directory: TempDir,
     program: PathBuf,
     /// Who calls the program, if not the user who runs the tests.
     user: Option<u32>,
@@ -72,14 +72,14 @@ impl Workdir {
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     /// Writes a file, and makes the directories on the way to it. Returns its path.
     pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
         let path = self.path(name);
-        let folder = fs::create_dir_all(path.parent().expect("a file has a folder"));
-        folder.and_then(|()| fs::write(&path, content)).expect("the folder can be written");
+        let directory = fs::create_dir_all(path.parent().expect("a file has a directory"));
+        directory.and_then(|()| fs::write(&path, content)).expect("the directory can be written");
         path
     }
 
@@ -104,11 +104,11 @@ impl Workdir {
 
     /// The directories of all runs, in order of their names.
     pub(crate) fn runs(&self) -> Vec<PathBuf> {
-        let folders = |folder: PathBuf| {
-            let found = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+        let directories = |directory: PathBuf| {
+            let found = fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
             found.filter(|path| path.is_dir() && !path.is_symlink())
         };
-        let mut runs: Vec<PathBuf> = folders(self.path("store")).flat_map(folders).collect();
+        let mut runs: Vec<PathBuf> = directories(self.path("store")).flat_map(directories).collect();
         runs.sort();
         runs
     }
@@ -136,7 +136,7 @@ impl Workdir {
     /// A command that works in this working directory.
     pub(crate) fn command(&self, program: impl AsRef<Path>) -> Command {
         let mut command = Command::new(program.as_ref());
-        command.envs(self.variables.iter().cloned()).current_dir(self.folder.path());
+        command.envs(self.variables.iter().cloned()).current_dir(self.directory.path());
         if let Some(user) = self.user {
             command.uid(user).gid(user);
         }
@@ -147,7 +147,7 @@ impl Workdir {
         let mark = Mark::fresh();
         let outputs = ["stdout", "stderr"].map(|name| self.path(&format!("{name}-{}", mark.0)));
         let [out, err] =
-            outputs.each_ref().map(|path| File::create(path).expect("the folder can be written"));
+            outputs.each_ref().map(|path| File::create(path).expect("the directory can be written"));
         let outer = command.env(MARK, &mark.0).stdin(Stdio::null()).stdout(out).stderr(err).spawn();
         Running { outer: outer.expect("the program can be started"), mark, outputs }
     }
@@ -156,8 +156,8 @@ impl Workdir {
 impl Drop for Workdir {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.folder.disable_cleanup(true);
-            eprintln!("The files of the test are kept in {}", self.folder.path().display());
+            self.directory.disable_cleanup(true);
+            eprintln!("The files of the test are kept in {}", self.directory.path().display());
         }
     }
 }

@@ -9,9 +9,9 @@ use serde_json::Value;
 
 use crate::program::Workdir;
 
-/// The results of the run in `folder`.
-pub(crate) fn results(folder: &Path) -> Value {
-    let path = folder.join("results.json");
+/// The results of the run in `directory`.
+pub(crate) fn results(directory: &Path) -> Value {
+    let path = directory.join("results.json");
     let text = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     serde_json::from_str(&text).expect("results.json is JSON")
 }
@@ -52,15 +52,15 @@ fn has<'a>(objects: impl IntoIterator<Item = &'a Value>, fields: &str) {
     }
 }
 
-/// Checks that every file of the run in `folder` exists, including those of `nodes`.
-pub(crate) fn expect_files(folder: &Path, nodes: &[&str]) {
+/// Checks that every file of the run in `directory` exists, including those of `nodes`.
+pub(crate) fn expect_files(directory: &Path, nodes: &[&str]) {
     let files = ["test.toml", "schedule.toml", "journal.jsonl", "results.json", "history.edn"];
     let of_node = ["stdout.log", "stderr.log", "events.jsonl", "data"];
     let of_nodes = nodes.iter().flat_map(|node| of_node.map(|file| format!("{node}/{file}")));
     for file in files.map(str::to_owned).into_iter().chain(of_nodes) {
-        assert!(folder.join(&file).exists(), "{} has no {file}", folder.display());
+        assert!(directory.join(&file).exists(), "{} has no {file}", directory.display());
     }
-    for entry in fs::read_dir(folder).expect("the folder is there").flatten() {
+    for entry in fs::read_dir(directory).expect("the directory is there").flatten() {
         assert!(!entry.file_name().to_string_lossy().ends_with(".new"), "{entry:?} is half-written");
     }
 }
@@ -76,10 +76,10 @@ pub(crate) fn expect_messages(workdir: &Workdir) {
     assert!(messages.iter().all(|message| 0 < message["bytes"].as_u64().unwrap_or(0)), "{messages:?}");
 }
 
-/// The number of operations in the journal in `folder`, up to its last complete line; `None` if the run ended before it had one.
-pub(crate) fn recorded(folder: &Path) -> Option<u64> {
-    let journal = File::open(folder.join("journal.jsonl")).ok()?;
+/// The number of operations in the journal in `directory`, up to its last complete line; `None` if the run ended before it had one.
+pub(crate) fn recorded(directory: &Path) -> Option<u64> {
+    let journal = File::open(directory.join("journal.jsonl")).ok()?;
     let parsed = History::parse(BufReader::new(journal), "journal.jsonl");
-    Some(parsed.unwrap_or_else(|error| panic!("{}: {error}", folder.display())).history.operations().len()
+    Some(parsed.unwrap_or_else(|error| panic!("{}: {error}", directory.display())).history.operations().len()
         as u64)
 }

@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use serde_json::Value;
 use trials::Case;
 
@@ -30,10 +30,10 @@ fn short(seed: u64) -> String {
     format!("--system pb --workload append --rate 100 --time-limit 5s --seed {seed} {faults}")
 }
 
-/// Checks that the run in `folder` was valid. Returns its results.
-fn expect_valid(ended: Ended, folder: &Path) -> Value {
+/// Checks that the run in `directory` was valid. Returns its results.
+fn expect_valid(ended: Ended, directory: &Path) -> Value {
     ended.exits(0).says(&["VALID"]).omits(&["INVALID"]);
-    let results = results(folder);
+    let results = results(directory);
     assert_eq!((&results["verdict"], &results["cause"]), (&Value::from("valid"), &Value::Null));
     results
 }
@@ -66,7 +66,7 @@ fn reduced() {
     let failure = &place.json("store/latest/summary.json")["failures"][0];
     let size = |run: &Value| {
         let path = run.as_str().unwrap_or_else(|| panic!("no run was kept: {failure:#}"));
-        let case = Case::load(&RunFolder::open(Path::new(path)), &tribunal::registry())
+        let case = Case::load(&RunDirectory::open(Path::new(path)), &tribunal::registry())
             .expect("a run can be repeated");
         (case.test.time_limit, case.schedule.episodes().len())
     };
@@ -78,17 +78,17 @@ fn reduced() {
 fn all_faults(workdir: &Workdir) {
     let last_screen = ["system ", "workload ", "nemesis ", "seed 5", "record ", "next "];
     let ended = workdir.run(&short(5)).says(&last_screen);
-    let folder = workdir.latest();
-    let results = expect_valid(ended, &folder);
+    let directory = workdir.latest();
+    let results = expect_valid(ended, &directory);
     expect_fields(&results);
-    expect_files(&folder, &["n1", "n2", "n3", "vs"]);
+    expect_files(&directory, &["n1", "n2", "n3", "vs"]);
     expect_verified(&results);
     assert_eq!(results["seed"], 5);
     assert!(Some(0) < results["under_fault"]["append"]["ok"].as_u64(), "{}", results["under_fault"]);
-    assert_eq!(results["ops"]["invoked"], recorded(&folder).expect("a run has a journal"));
-    for link in [workdir.path("store/latest"), folder.with_file_name("latest")] {
+    assert_eq!(results["ops"]["invoked"], recorded(&directory).expect("a run has a journal"));
+    for link in [workdir.path("store/latest"), directory.with_file_name("latest")] {
         assert!(link.is_symlink(), "{}", link.display());
-        assert_eq!(link.canonicalize().ok().as_ref(), Some(&folder));
+        assert_eq!(link.canonicalize().ok().as_ref(), Some(&directory));
     }
     let test: toml::Table = workdir.read("store/latest/test.toml").parse().expect("test.toml is TOML");
     assert_eq!((test["system"].as_str(), test["workload"].as_str()), (Some("pb"), Some("append")));
@@ -153,13 +153,13 @@ fn missing_for_others() -> Option<String> {
 fn side_by_side() {
     let workdir = Workdir::new();
     let ended = [21, 22].map(|seed| workdir.start("run", &short(seed))).map(|run| run.end());
-    let folders = workdir.runs();
-    assert_eq!(folders.len(), 2, "{folders:?}");
+    let directories = workdir.runs();
+    assert_eq!(directories.len(), 2, "{directories:?}");
     for (ended, seed) in ended.into_iter().zip(["-21", "-22"]) {
-        let folder = folders.iter().find(|folder| folder.to_string_lossy().ends_with(seed));
-        expect_verified(&expect_valid(ended, folder.expect("a run has a folder")));
+        let directory = directories.iter().find(|directory| directory.to_string_lossy().ends_with(seed));
+        expect_verified(&expect_valid(ended, directory.expect("a run has a directory")));
     }
-    assert!(folders.contains(&workdir.latest()));
+    assert!(directories.contains(&workdir.latest()));
 }
 
 fn run_again() {
@@ -169,14 +169,14 @@ fn run_again() {
     let folder = place.latest();
     let packets = fs::read(folder.join("packets.pcapng")).expect("--pcap writes the packets");
     assert_eq!(packets.first_chunk(), Some(&[0x0a, 0x0d, 0x0d, 0x0a]), "a file in the format pcapng");
-    let first = expect_valid(first, &folder);
+    let first = expect_valid(first, &directory);
     let journal = workdir.read("store/latest/journal.jsonl");
     let mut answers = journal.lines().filter(|line| line.contains(r#""type":"ok""#));
     assert!(answers.all(|line| line.contains(r#""node":"n"#)), "an answer lacks the node that gave it");
     let schedule = workdir.read("store/latest/schedule.toml");
-    let again = workdir.run(&format!("{options} --schedule {:?}", folder.join("schedule.toml")));
+    let again = workdir.run(&format!("{options} --schedule {:?}", directory.join("schedule.toml")));
     let second = expect_valid(again, &workdir.latest());
-    assert_ne!(workdir.latest(), folder);
+    assert_ne!(workdir.latest(), directory);
     assert_eq!(workdir.read("store/latest/schedule.toml"), schedule, "the schedule is kept as it was given");
     assert_eq!(on_backups(&first), on_backups(&second));
     assert_eq!(on_backups(&first).len(), 4, "three pauses and a kill");

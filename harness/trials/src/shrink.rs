@@ -6,7 +6,7 @@ mod jobs;
 pub use attempts::{Attempts, Repeated};
 pub use engine::shrink::{End, Reproducer, Shrinker, Shrunk};
 pub use jobs::Jobs;
-pub(crate) use jobs::run_folder;
+pub(crate) use jobs::run_directory;
 
 #[doc(hidden)]
 pub use crate::compat::in_shrink::*;

@@ -150,12 +150,12 @@ pub fn of_one_object(operations: u64) -> Vec<Family> {
 
 /// Porcupine's own test data, if available.
 fn files() -> Vec<Family> {
-    let folder = std::env::var_os("PORCUPINE_DATA").map_or_else(
+    let directory = std::env::var_os("PORCUPINE_DATA").map_or_else(
         || Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data/porcupine"),
         PathBuf::from,
     );
     let list = |sub: &str, wanted: &str| {
-        let entries = std::fs::read_dir(folder.join(sub)).into_iter().flatten().flatten();
+        let entries = std::fs::read_dir(directory.join(sub)).into_iter().flatten().flatten();
         let mut files: Vec<PathBuf> = entries
             .map(|entry| entry.path())
             .filter(|path| path.extension().is_some_and(|ending| ending != "certificate"))

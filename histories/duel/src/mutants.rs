@@ -30,9 +30,9 @@ enum Finding {
 
 /// Runs the mutants whose description contains one of `wanted`, or all. True if every one was found.
 pub fn run(wanted: &[&str]) -> bool {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let copy = copied(&folder);
-    let all = mutations::all(&folder);
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let copy = copied(&directory);
+    let all = mutations::all(&directory);
     let mutants: Vec<_> = all
         .iter()
         .filter(|mutant| wanted.is_empty() || wanted.iter().any(|word| mutant.description.contains(word)))
@@ -59,11 +59,11 @@ pub fn run(wanted: &[&str]) -> bool {
 }
 
 /// A copy of the crate to mutate.
-fn copied(folder: &Path) -> PathBuf {
+fn copied(directory: &Path) -> PathBuf {
     let copy = std::env::temp_dir().join(format!("histories-mutants-{}", std::process::id()));
-    std::fs::create_dir_all(&copy).expect("the folder for temporary files is writable");
+    std::fs::create_dir_all(&copy).expect("the directory for temporary files is writable");
     for part in ["src", "tests", "examples"] {
-        let done = Command::new("cp").arg("-r").arg(folder.join(part)).arg(&copy).status();
+        let done = Command::new("cp").arg("-r").arg(directory.join(part)).arg(&copy).status();
         assert!(done.is_ok_and(|status| status.success()), "failed to copy {part}");
     }
     std::fs::write(copy.join("Cargo.toml"), MANIFEST).expect("the copy is ours");

@@ -22,41 +22,41 @@ const DEPTH_MAX: usize = 3;
 /// The number of files and directories that are looked at.
 const ENTRIES_MAX: usize = 100_000;
 
-/// The history in `folder`, such as `history.edn`. If there is none, the directories in it are searched.
+/// The history in `directory`, such as `history.edn`. If there is none, the directories in it are searched.
 ///
 /// # Errors
 /// If there is none, or several.
-pub fn history_in(folder: &Path) -> Result<Found, HistoryError> {
-    let name = folder.display().to_string();
-    let names = files(folder).map_err(|error| unreadable(&name, &error))?;
+pub fn history_in(directory: &Path) -> Result<Found, HistoryError> {
+    let name = directory.display().to_string();
+    let names = files(directory).map_err(|error| unreadable(&name, &error))?;
     match select(&names, &name) {
-        Ok(selected) => Ok(Found { path: folder.join(selected.name), reason: selected.reason }),
+        Ok(selected) => Ok(Found { path: directory.join(selected.name), reason: selected.reason }),
         Err(problem) => Err(HistoryError { file: name, line: None, defect: Defect::Syntax(problem) }),
     }
 }
 
-/// The names of the files in `folder` and in the directories in it, the nearest first. Pipes, devices and links that lead nowhere are left out,
+/// The names of the files in `directory` and in the directories in it, the nearest first. Pipes, devices and links that lead nowhere are left out,
 /// and directories inside that cannot be read.
-fn files(folder: &Path) -> io::Result<Vec<String>> {
+fn files(directory: &Path) -> io::Result<Vec<String>> {
     let mut files = Vec::new();
-    let mut folders = Vec::new();
+    let mut directories = Vec::new();
     let mut left = ENTRIES_MAX;
-    let mut look = |entries: fs::ReadDir, prefix: &str, folders: &mut Vec<String>| {
+    let mut look = |entries: fs::ReadDir, prefix: &str, directories: &mut Vec<String>| {
         for entry in entries.take(left).flatten() {
             left -= 1;
             let name = format!("{prefix}{}", entry.file_name().to_string_lossy());
             match Kind::of(&entry) {
                 Kind::File => files.push(name),
-                Kind::Folder => folders.push(name + "/"),
+                Kind::Directory => directories.push(name + "/"),
                 Kind::Other => {}
             }
         }
     };
-    look(fs::read_dir(folder)?, "", &mut folders);
+    look(fs::read_dir(directory)?, "", &mut directories);
     for _ in 1..DEPTH_MAX {
-        for prefix in std::mem::take(&mut folders) {
-            if let Ok(entries) = fs::read_dir(folder.join(&prefix)) {
-                look(entries, &prefix, &mut folders);
+        for prefix in std::mem::take(&mut directories) {
+            if let Ok(entries) = fs::read_dir(directory.join(&prefix)) {
+                look(entries, &prefix, &mut directories);
             }
         }
     }
@@ -68,7 +68,7 @@ enum Kind {
     /// Also a link to a file.
     File,
     /// Not a link to a directory, because links can form a cycle.
-    Folder,
+    Directory,
     Other,
 }
 
@@ -76,7 +76,7 @@ impl Kind {
     fn of(entry: &DirEntry) -> Self {
         match entry.file_type() {
             Ok(kind) if kind.is_file() => Self::File,
-            Ok(kind) if kind.is_dir() => Self::Folder,
+            Ok(kind) if kind.is_dir() => Self::Directory,
             Ok(kind) if kind.is_symlink() && entry.path().is_file() => Self::File,
             Ok(_) | Err(_) => Self::Other,
         }

@@ -24,7 +24,7 @@ const OTHERS: [&str; 8] = [
     "LICENSE.txt",
 ];
 
-/// Folders in the directory of a run, with the histories of single keys or links to other runs.
+/// Directories in the directory of a run, with the histories of single keys or links to other runs.
 const INNER: [&str; 3] = ["independent", "shrunk", "original"];
 
 /// Links to the newest run, which an archive may contain as a copy.
@@ -51,21 +51,21 @@ pub(super) fn select(names: &[String], location: &str) -> Result<Selected, Strin
     let visible: Vec<&str> = names.iter().filter(is_visible).map(String::as_str).collect();
     let mut runs: BTreeMap<&str, (usize, &str)> = BTreeMap::new();
     for name in &visible {
-        let (folder, file) = name.rsplit_once('/').unwrap_or(("", name));
+        let (directory, file) = name.rsplit_once('/').unwrap_or(("", name));
         if let Some(rank) = NAMES.iter().position(|known| *known == unpacked(file)) {
-            let best = runs.entry(folder).or_insert((rank, name));
+            let best = runs.entry(directory).or_insert((rank, name));
             *best = (rank, *name).min(*best);
         }
     }
-    let is_in = |folder: &str, others: &[&str]| folder.split('/').any(|part| others.contains(&part));
-    if runs.keys().any(|folder| !is_in(folder, &LINKS)) {
-        runs.retain(|folder, _| !is_in(folder, &LINKS));
+    let is_in = |directory: &str, others: &[&str]| directory.split('/').any(|part| others.contains(&part));
+    if runs.keys().any(|directory| !is_in(directory, &LINKS)) {
+        runs.retain(|directory, _| !is_in(directory, &LINKS));
     }
     // A history hides those in the directories beside it.
-    let is_top = |folder: &str| !parents(folder).any(|parent| runs.contains_key(parent));
-    let hidden = runs.iter().find(|(folder, _)| !is_top(folder) && !is_in(folder, &INNER));
+    let is_top = |directory: &str| !parents(directory).any(|parent| runs.contains_key(parent));
+    let hidden = runs.iter().find(|(directory, _)| !is_top(directory) && !is_in(directory, &INNER));
     let found: Vec<(usize, &str)> =
-        runs.iter().filter(|(folder, _)| is_top(folder)).map(|(_, found)| *found).collect();
+        runs.iter().filter(|(directory, _)| is_top(directory)).map(|(_, found)| *found).collect();
     match (&found[..], hidden) {
         ([], _) => single(&visible, location),
         ([(rank, name)], hidden) => {
@@ -78,10 +78,10 @@ pub(super) fn select(names: &[String], location: &str) -> Result<Selected, Strin
     }
 }
 
-/// The directories around `folder`; the outermost one has an empty name.
-fn parents(folder: &str) -> impl Iterator<Item = &str> {
-    let named = folder.match_indices('/').map(|(end, _)| &folder[..end]);
-    (!folder.is_empty()).then_some("").into_iter().chain(named)
+/// The directories around `directory`; the outermost one has an empty name.
+fn parents(directory: &str) -> impl Iterator<Item = &str> {
+    let named = directory.match_indices('/').map(|(end, _)| &directory[..end]);
+    (!directory.is_empty()).then_some("").into_iter().chain(named)
 }
 
 /// Selects the only file that can be a history.

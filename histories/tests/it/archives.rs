@@ -135,15 +135,15 @@ fn an_archive_that_explodes_is_refused() {
 }
 
 #[test]
-fn the_history_of_a_run_is_found_in_its_folder() {
-    let folder = tempfile::tempdir().unwrap();
+fn the_history_of_a_run_is_found_in_its_directory() {
+    let directory = tempfile::tempdir().unwrap();
     let put = |name: &str, text: &[u8]| {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         create_dir_all(path.parent().unwrap()).unwrap();
         write(&path, text).unwrap();
     };
-    let found = || match history_in(folder.path()) {
-        Ok(found) => found.path.strip_prefix(folder.path()).unwrap().display().to_string(),
+    let found = || match history_in(directory.path()) {
+        Ok(found) => found.path.strip_prefix(directory.path()).unwrap().display().to_string(),
         Err(error) => error.defect.to_string(),
     };
     assert!(found().starts_with("there is no history, such as journal.jsonl, "), "{}", found());
@@ -155,24 +155,24 @@ fn the_history_of_a_run_is_found_in_its_folder() {
     assert!(found().starts_with("there are 2 histories, "), "{}", found());
     put("runs.zip", &zip(&[("1/history.edn", EDN), ("2/history.edn", EDN)]));
     let read = |name: &str| {
-        read_file(&folder.path().join(name), Format::Auto).map(|parsed| parsed.history.operations().len())
+        read_file(&directory.path().join(name), Format::Auto).map(|parsed| parsed.history.operations().len())
     };
     assert_eq!(read("runs.zip/2/history.edn"), Ok(1));
-    assert_eq!(read("runs.zip/2"), Ok(1), "a folder in an archive");
+    assert_eq!(read("runs.zip/2"), Ok(1), "a directory in an archive");
     let error = read("runs.zip/3/history.edn").unwrap_err().to_string();
     assert!(error.ends_with("runs.zip: there is no 3/history.edn in this archive"), "{error}");
 }
 
 #[test]
-fn links_and_pipes_in_a_folder_stop_nothing() {
-    let folder = tempfile::tempdir().unwrap();
-    let at = |name: &str| folder.path().join(name);
+fn links_and_pipes_in_a_directory_stop_nothing() {
+    let directory = tempfile::tempdir().unwrap();
+    let at = |name: &str| directory.path().join(name);
     symlink("nowhere", at("journal.jsonl")).unwrap();
     symlink(".", at("circle")).unwrap();
     let made = Command::new("mkfifo").arg(at("history.edn")).status().unwrap();
     assert!(made.success());
     write(at("history.txt"), "3 :invoke :write 7\n").unwrap();
-    let parsed = read_file(folder.path(), Format::Auto).unwrap();
+    let parsed = read_file(directory.path(), Format::Auto).unwrap();
     assert_eq!(parsed.history.operations().len(), 1);
     let warnings: Vec<_> = parsed.warnings.iter().map(|warning| &*warning.text).collect();
     assert_eq!(warnings, ["read, because there is no journal.jsonl or history.edn"]);

@@ -64,12 +64,13 @@ fn files_are_judged_as_expected() {
 #[test]
 #[ignore = "needs the data of Porcupine's tests: PORCUPINE_DATA=FOLDER cargo test -p histories -- --ignored"]
 fn porcupines_files_get_the_same_verdicts_as_from_porcupine() {
-    let folder = PathBuf::from(std::env::var_os("PORCUPINE_DATA").expect("PORCUPINE_DATA names the folder"));
-    let verdicts = std::fs::read_to_string(folder.join("VERDICTS.tsv")).unwrap();
+    let directory =
+        PathBuf::from(std::env::var_os("PORCUPINE_DATA").expect("PORCUPINE_DATA names the directory"));
+    let verdicts = std::fs::read_to_string(directory.join("VERDICTS.tsv")).unwrap();
     for line in verdicts.lines() {
         let (file, expected) = line.split_once('\t').unwrap();
         let model = if file.starts_with("kv/") { ModelName::Kv } else { ModelName::CasRegister };
-        let (verdict, _) = judged(&folder.join(file), model).unwrap();
+        let (verdict, _) = judged(&directory.join(file), model).unwrap();
         let expected = if expected == "ok" { "valid" } else { "invalid" };
         assert_eq!(verdict.name(), expected, "{file}");
     }

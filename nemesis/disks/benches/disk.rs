@@ -32,23 +32,23 @@ const LOCATIONS: [Where; 2] = [Where::Native, Where::Disk];
 /// Size of the file that is written in one go.
 const LONG_BYTES: usize = 256 << 20;
 
-static FOLDERS: OnceLock<[tempfile::TempDir; 2]> = OnceLock::new();
+static DIRECTORIES: OnceLock<[tempfile::TempDir; 2]> = OnceLock::new();
 
 fn main() {
     if let Err(error) = namespace::enter().and_then(|()| disks::can_mount()) {
         println!("skipped: no disk can be mounted here: {error}");
         return;
     }
-    let folder = || tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room for files");
-    let [native, disk] = FOLDERS.get_or_init(|| [folder(), folder()]);
+    let directory = || tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room for files");
+    let [native, disk] = DIRECTORIES.get_or_init(|| [directory(), directory()]);
     assert_ne!(native.path(), disk.path());
     let _disk = Disk::mount(&[disk.path().to_owned()], 4 << 30).expect("it was possible a moment ago");
     divan::main();
 }
 
 fn file(location: Where) -> File {
-    let [native, disk] = FOLDERS.get().expect("main has made them");
-    let folder: &Path = match location {
+    let [native, disk] = DIRECTORIES.get().expect("main has made them");
+    let directory: &Path = match location {
         Where::Native => native.path(),
         Where::Disk => disk.path(),
     };
@@ -58,7 +58,7 @@ fn file(location: Where) -> File {
         .truncate(true)
         .read(true)
         .write(true)
-        .open(folder.join("file"))
+        .open(directory.join("file"))
         .expect("it can be made")
 }
 

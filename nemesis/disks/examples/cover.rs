@@ -20,10 +20,10 @@ fn main() -> io::Result<ExitCode> {
         return Ok(ExitCode::FAILURE);
     };
     namespace::enter()?;
-    let folder = tempfile::tempdir()?;
+    let directory = tempfile::tempdir()?;
     // Some tests of file systems change the user.
-    fs::set_permissions(&folder, Permissions::from_mode(0o755))?;
-    let _disk = Disk::mount(&[folder.path().to_owned()], BYTES_MAX)?;
-    let status = Command::new(program).args(words).current_dir(&folder).status()?;
+    fs::set_permissions(&directory, Permissions::from_mode(0o755))?;
+    let _disk = Disk::mount(&[directory.path().to_owned()], BYTES_MAX)?;
+    let status = Command::new(program).args(words).current_dir(&directory).status()?;
     Ok(if status.success() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

@@ -50,10 +50,10 @@ impl Owner {
 }
 
 impl Owner {
-    /// The owner of a new file in `folder`. A setgid directory passes on its group.
+    /// The owner of a new file in `directory`. A setgid directory passes on its group.
     #[must_use]
-    pub fn in_folder(self, folder: &Attributes) -> Self {
-        let hands_down = folder.permissions & 0o2000 != 0;
-        Self { group: if hands_down { folder.owner.group } else { self.group }, ..self }
+    pub fn in_directory(self, directory: &Attributes) -> Self {
+        let hands_down = directory.permissions & 0o2000 != 0;
+        Self { group: if hands_down { directory.owner.group } else { self.group }, ..self }
     }
 }

@@ -37,3 +37,26 @@ impl crate::Disk {
         self.durable_state()
     }
 }
+
+impl crate::Volume {
+    #[doc(hidden)]
+    #[deprecated(note = "use `remove_directory`")]
+    pub fn remove_folder(&mut self, entry: crate::DirEntry<'_>) -> Result<(), nix::errno::Errno> {
+        self.remove_directory(entry)
+    }
+}
+
+impl crate::Owner {
+    #[doc(hidden)]
+    #[deprecated(note = "use `in_directory`")]
+    pub fn in_folder(self, directory: &crate::Attributes) -> Self {
+        self.in_directory(directory)
+    }
+}
+
+impl crate::NewFile {
+    #[doc(hidden)]
+    #[deprecated(note = "use `Directory`")]
+    #[expect(non_upper_case_globals, reason = "it was a variant")]
+    pub const Folder: Self = Self::Directory;
+}

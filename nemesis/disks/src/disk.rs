@@ -80,7 +80,7 @@ pub struct PowerCut {
 #[derive(Debug)]
 pub struct Disk {
     shared: Arc<Shared>,
-    folders: Vec<Covered>,
+    directories: Vec<Covered>,
     /// The root directory, which is hidden by a mount.
     root: Option<File>,
 }
@@ -88,26 +88,26 @@ pub struct Disk {
 #[derive(Debug)]
 struct Covered {
     path: PathBuf,
-    folder: FileId,
+    directory: FileId,
 }
 
 impl Disk {
-    /// Mounts one disk of `bytes_max` over `folders`, and copies their files to it. Needs a private mount namespace.
+    /// Mounts one disk of `bytes_max` over `directories`, and copies their files to it. Needs a private mount namespace.
     ///
     /// # Errors
     /// When the files cannot be read, or the machine refuses to mount.
-    pub fn mount(folders: &[PathBuf], bytes_max: u64) -> io::Result<Self> {
+    pub fn mount(directories: &[PathBuf], bytes_max: u64) -> io::Result<Self> {
         // Programs cannot observe this, because they cannot see the root directory.
         let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes, bytes_max);
         let cover = |(number, path): (usize, &PathBuf)| {
-            let folder = load(&mut volume, DirEntry { folder: ROOT, name: &inner_name(number) }, path)?;
-            volume.show_as(folder, if number == 0 { PathBuf::new() } else { path.clone() });
-            Ok(Covered { path: path.clone(), folder })
+            let directory = load(&mut volume, DirEntry { directory: ROOT, name: &inner_name(number) }, path)?;
+            volume.show_as(directory, if number == 0 { PathBuf::new() } else { path.clone() });
+            Ok(Covered { path: path.clone(), directory })
         };
-        let folders = folders.iter().enumerate().map(cover).collect::<io::Result<_>>()?;
+        let directories = directories.iter().enumerate().map(cover).collect::<io::Result<_>>()?;
         volume.sync_all();
-        let mut disk = Self { shared: Shared::new(volume), folders, root: None };
+        let mut disk = Self { shared: Shared::new(volume), directories, root: None };
         disk.attach()?;
         Ok(disk)
     }
@@ -136,7 +136,7 @@ impl Disk {
 
     /// The directories that it covers.
     pub fn directories(&self) -> impl Iterator<Item = &Path> {
-        self.folders.iter().map(|covered| covered.path.as_path())
+        self.directories.iter().map(|covered| covered.path.as_path())
     }
 
     /// Takes the times of files from `now` instead of the machine's clock.
@@ -291,7 +291,7 @@ impl Disk {
     /// Creates a hidden file, whatever the failures of the disk are.
     fn create_hidden(&self, name: &str) -> io::Result<FileId> {
         let attributes = Attributes::new(0o644, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
-        let entry = DirEntry { folder: ROOT, name: name.as_ref() };
+        let entry = DirEntry { directory: ROOT, name: name.as_ref() };
         let volume = &mut self.shared.lock().volume;
         Ok(volume.find(entry).or_else(|_| volume.make(entry, NewFile::File, attributes))?)
     }
@@ -305,11 +305,11 @@ impl Disk {
     /// Mounts the disk over the first directory, and bind-mounts its parts in their places. The first comes last, because it hides the
     /// others.
     fn attach(&mut self) -> io::Result<()> {
-        let Some(first) = self.folders.first().map(|covered| covered.path.clone()) else { return Ok(()) };
+        let Some(first) = self.directories.first().map(|covered| covered.path.clone()) else { return Ok(()) };
         let cache = serve(FuseAdapter::new(&self.shared), &first)?;
         self.shared.lock().cache = Some(cache);
         self.root = Some(File::open(&first)?);
-        for (number, covered) in self.folders.iter().enumerate().rev() {
+        for (number, covered) in self.directories.iter().enumerate().rev() {
             bind(&first.join(inner_name(number)), &covered.path)?;
         }
         Ok(())
@@ -318,8 +318,8 @@ impl Disk {
     fn detach(&mut self) {
         self.root = None;
         self.shared.lock().cache = None;
-        self.folders.iter().for_each(|covered| detach(&covered.path));
-        self.folders.first().into_iter().for_each(|first| detach(&first.path));
+        self.directories.iter().for_each(|covered| detach(&covered.path));
+        self.directories.first().into_iter().for_each(|first| detach(&first.path));
     }
 }
 
@@ -327,9 +327,9 @@ impl Drop for Disk {
     fn drop(&mut self) {
         self.release();
         self.detach();
-        for Covered { path, folder } in &self.folders {
+        for Covered { path, directory } in &self.directories {
             // A file that cannot be written is only missing from the run's directory, which no check reads.
-            let _ = save(&self.shared.lock().volume, *folder, path);
+            let _ = save(&self.shared.lock().volume, *directory, path);
         }
     }
 }
@@ -356,12 +356,12 @@ fn flips_bits(path: &Path) -> bool {
 /// # Errors
 /// When the machine refuses.
 pub fn can_mount() -> io::Result<()> {
-    let folder = std::env::temp_dir();
+    let directory = std::env::temp_dir();
     // Only the mounted directories are used, and nothing is copied.
     let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
     let shared = Shared::new(Volume::new(attributes, 1 << 20));
-    serve(FuseAdapter::new(&shared), &folder)?;
-    let written = fs::write(folder.join(TEST_FILE), "works");
-    detach(&folder);
+    serve(FuseAdapter::new(&shared), &directory)?;
+    let written = fs::write(directory.join(TEST_FILE), "works");
+    detach(&directory);
     written
 }

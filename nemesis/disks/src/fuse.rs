@@ -353,7 +353,7 @@ impl Filesystem for FuseAdapter {
         reply: ReplyEntry,
     ) {
         self.enter(reply, |state| {
-            state.make(entry(parent, name), NewFile::Folder, mode & !umask, owner.into())
+            state.make(entry(parent, name), NewFile::Directory, mode & !umask, owner.into())
         });
     }
 
@@ -417,7 +417,7 @@ impl Filesystem for FuseAdapter {
         let entry = entry(parent, name);
         self.finish(reply, |state| {
             state.record(Subject::Entry(entry), CallKind::Unlink);
-            state.change_entries(&[entry], |volume| volume.remove_folder(entry))
+            state.change_entries(&[entry], |volume| volume.remove_directory(entry))
         });
     }
 
@@ -457,7 +457,7 @@ impl Filesystem for FuseAdapter {
             let entry = entry(newparent, newname);
             state.record(Subject::Entry(entry), CallKind::Create);
             state.writable()?.link(file, entry)?;
-            state.note_change(&[entry.folder], &[file])?;
+            state.note_change(&[entry.directory], &[file])?;
             state.volume.hold(file);
             Ok(file)
         });
@@ -674,8 +674,8 @@ impl From<fuser::Owner> for Owner {
     }
 }
 
-fn entry(folder: INodeNo, name: &OsStr) -> DirEntry<'_> {
-    DirEntry { folder: FileId(folder.0), name }
+fn entry(directory: INodeNo, name: &OsStr) -> DirEntry<'_> {
+    DirEntry { directory: FileId(directory.0), name }
 }
 
 fn time(time: TimeOrNow, now: SystemTime) -> SystemTime {
@@ -707,7 +707,7 @@ fn give(reply: ReplyXattr, room: u32, value: Result<Vec<u8>, Refusal>) {
 fn kind(body: &Body) -> FileType {
     match body {
         Body::File(_) => FileType::RegularFile,
-        Body::Folder(_) => FileType::Directory,
+        Body::Directory(_) => FileType::Directory,
         Body::Link(_) => FileType::Symlink,
         Body::Special { kind: libc::S_IFIFO, .. } => FileType::NamedPipe,
         Body::Special { kind: libc::S_IFCHR, .. } => FileType::CharDevice,
@@ -722,12 +722,12 @@ fn attributes(volume: &Volume, id: FileId) -> Result<FileAttr, Errno> {
     let (size, pages, rdev) = match &file.body {
         Body::File(contents) => (contents.length(), contents.page_count(), 0),
         Body::Link(target) => (target.len() as u64, 0, 0),
-        Body::Folder(_) => (PAGE_BYTES as u64, 1, 0),
+        Body::Directory(_) => (PAGE_BYTES as u64, 1, 0),
         Body::Special { device, .. } => (0, 0, *device),
     };
     let names = match &file.body {
         // A directory is also linked by its own `.` and by the `..` of each subdirectory.
-        Body::Folder(_) if 0 < file.names => 2 + volume.subfolder_count(id)?,
+        Body::Directory(_) if 0 < file.names => 2 + volume.subdirectory_count(id)?,
         _ => file.names,
     };
     Ok(FileAttr {

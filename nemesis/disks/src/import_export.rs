@@ -59,7 +59,7 @@ impl Loader<'_> {
         }
         let new = match metadata.mode() & libc::S_IFMT {
             libc::S_IFREG => NewFile::File,
-            libc::S_IFDIR => NewFile::Folder,
+            libc::S_IFDIR => NewFile::Directory,
             libc::S_IFLNK => NewFile::Link(fs::read_link(path)?.into_os_string()),
             kind => {
                 NewFile::Special { kind, device: u32::try_from(metadata.rdev()).map_err(io::Error::other)? }
@@ -83,7 +83,7 @@ impl Loader<'_> {
     fn load_entries(&mut self, directory: FileId, path: &Path) -> io::Result<()> {
         for entry in fs::read_dir(path)? {
             let entry = entry?;
-            self.load(DirEntry { folder: directory, name: &entry.file_name() }, &entry.path())?;
+            self.load(DirEntry { directory, name: &entry.file_name() }, &entry.path())?;
         }
         Ok(())
     }
@@ -167,9 +167,9 @@ impl Volume {
     ///
     /// # Errors
     /// When the files cannot be written.
-    pub fn export(&self, folder: FileId, path: &Path) -> io::Result<()> {
+    pub fn export(&self, directory: FileId, path: &Path) -> io::Result<()> {
         fs::create_dir_all(path)?;
-        save(self, folder, path)
+        save(self, directory, path)
     }
 
     /// Copies the first directory that is [shown](Volume::show_as) to `to`, and the others to `to/.outside/1` and so on.
@@ -180,19 +180,19 @@ impl Volume {
         let mut shown = self.shown_as.keys().copied();
         self.export(shown.next().unwrap_or(ROOT), to)?;
         let outside = to.join(OUTSIDE);
-        for (number, folder) in (1..).zip(shown) {
+        for (number, directory) in (1..).zip(shown) {
             if number == 1 {
                 // Fails if a program has made this name, which might be a symbolic link.
                 fs::create_dir(&outside)?;
             }
-            self.export(folder, &outside.join(number.to_string()))?;
+            self.export(directory, &outside.join(number.to_string()))?;
         }
         Ok(())
     }
 }
 
-/// Replaces what is in the directory at `path` by what is in `folder`.
-pub(crate) fn save(volume: &Volume, folder: FileId, path: &Path) -> io::Result<()> {
+/// Replaces what is in the directory at `path` by what is in `directory`.
+pub(crate) fn save(volume: &Volume, directory: FileId, path: &Path) -> io::Result<()> {
     for entry in fs::read_dir(path)? {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
@@ -201,35 +201,35 @@ pub(crate) fn save(volume: &Volume, folder: FileId, path: &Path) -> io::Result<(
             fs::remove_file(entry.path())?
         }
     }
-    save_entries(volume, folder, path, &mut BTreeMap::new())
+    save_entries(volume, directory, path, &mut BTreeMap::new())
 }
 
 /// `saved` has the first path of each regular file, for its hard links.
 fn save_entries(
     volume: &Volume,
-    folder: FileId,
+    directory: FileId,
     path: &Path,
     saved: &mut BTreeMap<FileId, PathBuf>,
 ) -> io::Result<()> {
-    for (name, file) in volume.entries(folder)? {
+    for (name, file) in volume.entries(directory)? {
         save_file(volume, file, path, &name, saved)?;
     }
-    adopt(volume.attributes(folder)?, path)
+    adopt(volume.attributes(directory)?, path)
 }
 
 fn save_file(
     volume: &Volume,
     file: FileId,
-    folder: &Path,
+    directory: &Path,
     name: &OsStr,
     saved: &mut BTreeMap<FileId, PathBuf>,
 ) -> io::Result<()> {
-    let path = folder.join(name);
+    let path = directory.join(name);
     if let Some(first) = saved.get(&file) {
         return fs::hard_link(first, path);
     }
     match &volume.file(file)?.body {
-        Body::Folder(_) => {
+        Body::Directory(_) => {
             fs::create_dir(&path)?;
             return save_entries(volume, file, &path, saved);
         }

@@ -172,9 +172,9 @@ impl Subject<'_> {
                 Some(path) => path,
                 None => "(deleted)".to_owned(),
             },
-            Self::Entry(DirEntry { folder, name }) => match Self::File(folder).path(volume).as_str() {
+            Self::Entry(DirEntry { directory, name }) => match Self::File(directory).path(volume).as_str() {
                 "." => name.to_string_lossy().into_owned(),
-                folder => format!("{folder}/{}", name.to_string_lossy()),
+                directory => format!("{directory}/{}", name.to_string_lossy()),
             },
         }
     }

@@ -241,13 +241,14 @@ impl State {
         owner: Owner,
     ) -> Result<FileId, Errno> {
         self.check_room()?;
-        let folder = self.volume.attributes(entry.folder)?;
-        let inherited = if new == NewFile::Folder { folder.permissions & GROUP_BIT } else { 0 };
-        let attributes = Attributes::new(permissions(mode) | inherited, owner.in_folder(folder), self.now());
+        let directory = self.volume.attributes(entry.directory)?;
+        let inherited = if new == NewFile::Directory { directory.permissions & GROUP_BIT } else { 0 };
+        let attributes =
+            Attributes::new(permissions(mode) | inherited, owner.in_directory(directory), self.now());
         self.record(Subject::Entry(entry), CallKind::Create);
         let file = self.volume.make(entry, new, attributes)?;
         self.volume.hold(file);
-        self.note_change(&[entry.folder], &[])?;
+        self.note_change(&[entry.directory], &[])?;
         Ok(file)
     }
 
@@ -259,14 +260,14 @@ impl State {
     ) -> Result<(), Errno> {
         let files: Vec<FileId> = indexes.iter().flat_map(|entry| self.volume.find(*entry)).collect();
         act(self.writable()?)?;
-        self.note_change(&indexes.iter().map(|entry| entry.folder).collect::<Vec<_>>(), &files)
+        self.note_change(&indexes.iter().map(|entry| entry.directory).collect::<Vec<_>>(), &files)
     }
 
-    /// Notes that the entries of `folders` have changed, and the names of `files`.
-    pub(crate) fn note_change(&mut self, folders: &[FileId], files: &[FileId]) -> Result<(), Errno> {
+    /// Notes that the entries of `directories` have changed, and the names of `files`.
+    pub(crate) fn note_change(&mut self, directories: &[FileId], files: &[FileId]) -> Result<(), Errno> {
         let now = self.now();
-        for folder in folders {
-            let times = self.volume.times(*folder)?;
+        for directory in directories {
+            let times = self.volume.times(*directory)?;
             (times.written, times.changed) = (now, now);
         }
         for file in files {
@@ -376,11 +377,11 @@ impl State {
     }
 
     /// Takes a snapshot of a directory's entries, and returns its handle.
-    pub(crate) fn list(&mut self, folder: FileId) -> Result<u64, Errno> {
+    pub(crate) fn list(&mut self, directory: FileId) -> Result<u64, Errno> {
         self.was_used = true;
-        let above = self.volume.file(folder)?.parent.unwrap_or(folder);
-        let mut entries = vec![(".".into(), folder), ("..".into(), above)];
-        entries.extend(self.volume.entries(folder)?);
+        let above = self.volume.file(directory)?.parent.unwrap_or(directory);
+        let mut entries = vec![(".".into(), directory), ("..".into(), above)];
+        entries.extend(self.volume.entries(directory)?);
         self.last_listing += 1;
         self.listings.insert(self.last_listing, entries);
         Ok(self.last_listing)

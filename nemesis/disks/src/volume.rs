@@ -103,7 +103,7 @@ struct Renamed {
 #[derive(Debug, Clone)]
 pub(crate) enum Body {
     File(Contents),
-    Folder(Directory),
+    Directory(Directory),
     Link(OsString),
     /// A pipe, a socket or a device: the kind as in `st_mode`, and the device.
     Special {
@@ -116,7 +116,7 @@ pub(crate) enum Body {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NewFile {
     File,
-    Folder,
+    Directory,
     /// A symbolic link with this target.
     Link(OsString),
     /// A pipe, a socket or a device: the kind as in `st_mode`, and the device.
@@ -129,7 +129,7 @@ pub enum NewFile {
 /// An entry of a directory, which may not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DirEntry<'a> {
-    pub folder: FileId,
+    pub directory: FileId,
     pub name: &'a OsStr,
 }
 
@@ -148,7 +148,7 @@ impl Volume {
     /// An empty disk with a capacity of `bytes_max`.
     #[must_use]
     pub fn new(root: Attributes, bytes_max: u64) -> Self {
-        let root = File { names: 1, references: 1, ..File::new(Body::Folder(Directory::default()), root) };
+        let root = File { names: 1, references: 1, ..File::new(Body::Directory(Directory::default()), root) };
         let mut files = SharedMap::default();
         files.set(ROOT.0, Some(Arc::new(root)));
         Self {
@@ -174,8 +174,8 @@ impl Volume {
 
     /// Makes descriptions give `path` for this directory. From then on everything outside such directories is hidden: it is never
     /// described, and a power loss keeps only what was synced of it.
-    pub fn show_as(&mut self, folder: FileId, path: PathBuf) {
-        self.shown_as.insert(folder, path);
+    pub fn show_as(&mut self, directory: FileId, path: PathBuf) {
+        self.shown_as.insert(directory, path);
     }
 
     /// A path of a file, or the last one that it had. `None` if it is hidden or never had one.
@@ -187,7 +187,7 @@ impl Volume {
 
     /// The path of an entry. `None` if it is hidden.
     pub(crate) fn entry_path(&self, entry: DirEntry<'_>) -> Option<String> {
-        Some(self.path_buf(entry.folder)?.join(entry.name).to_string_lossy().into_owned())
+        Some(self.path_buf(entry.directory)?.join(entry.name).to_string_lossy().into_owned())
     }
 
     /// The names that lead from the root directory to a file.
@@ -221,15 +221,15 @@ impl Volume {
         if NAME_BYTES_MAX < entry.name.len() {
             return Err(Errno::ENAMETOOLONG);
         }
-        self.folder(entry.folder)?.get(entry.name).ok_or(Errno::ENOENT)
+        self.directory(entry.directory)?.get(entry.name).ok_or(Errno::ENOENT)
     }
 
     /// The names in a directory, with their files.
     ///
     /// # Errors
     /// `ENOTDIR`.
-    pub fn entries(&self, folder: FileId) -> Result<Vec<(OsString, FileId)>, Errno> {
-        let entries = self.folder(folder)?.entries();
+    pub fn entries(&self, directory: FileId) -> Result<Vec<(OsString, FileId)>, Errno> {
+        let entries = self.directory(directory)?.entries();
         Ok(entries.into_iter().map(|(name, file)| (name.clone(), file)).collect())
     }
 
@@ -262,7 +262,7 @@ impl Volume {
     /// # Errors
     /// `EPERM` for a directory, `EEXIST`, and those of [`Volume::find`].
     pub fn link(&mut self, file: FileId, entry: DirEntry<'_>) -> Result<(), Errno> {
-        if matches!(self.file(file)?.body, Body::Folder(_)) {
+        if matches!(self.file(file)?.body, Body::Directory(_)) {
             return Err(Errno::EPERM);
         }
         self.check_free(entry)?;
@@ -278,7 +278,7 @@ impl Volume {
     /// `EISDIR`, and those of [`Volume::find`].
     pub fn unlink(&mut self, entry: DirEntry<'_>) -> Result<(), Errno> {
         let file = self.find(entry)?;
-        if matches!(self.file(file)?.body, Body::Folder(_)) {
+        if matches!(self.file(file)?.body, Body::Directory(_)) {
             return Err(Errno::EISDIR);
         }
         self.remove(entry, file);
@@ -289,12 +289,12 @@ impl Volume {
     ///
     /// # Errors
     /// `ENOTEMPTY`, and those of [`Volume::find`].
-    pub fn remove_folder(&mut self, entry: DirEntry<'_>) -> Result<(), Errno> {
-        let folder = self.find(entry)?;
-        if !self.folder(folder)?.is_empty() {
+    pub fn remove_directory(&mut self, entry: DirEntry<'_>) -> Result<(), Errno> {
+        let directory = self.find(entry)?;
+        if !self.directory(directory)?.is_empty() {
             return Err(Errno::ENOTEMPTY);
         }
-        self.remove(entry, folder);
+        self.remove(entry, directory);
         Ok(())
     }
 
@@ -309,7 +309,7 @@ impl Volume {
             Err(Errno::ENOENT) => None,
             Err(errno) => return Err(errno),
         };
-        if self.is_above(file, to.folder) {
+        if self.is_above(file, to.directory) {
             return Err(Errno::EINVAL);
         }
         match (taken, other) {
@@ -317,7 +317,7 @@ impl Volume {
             (RenameMode::Exchange, None) => return Err(Errno::ENOENT),
             // Both names link to the same file: POSIX requires that nothing happens.
             (_, Some(other)) if other == file => return Ok(()),
-            (RenameMode::Exchange, Some(other)) if self.is_above(other, from.folder) => {
+            (RenameMode::Exchange, Some(other)) if self.is_above(other, from.directory) => {
                 return Err(Errno::EINVAL);
             }
             (RenameMode::Replace, Some(other)) => self.check_replaceable(file, other)?,
@@ -377,7 +377,7 @@ impl Volume {
     pub fn target(&self, file: FileId) -> Result<&OsStr, Errno> {
         match &self.file(file)?.body {
             Body::Link(target) => Ok(target),
-            Body::File(_) | Body::Folder(_) | Body::Special { .. } => Err(Errno::EINVAL),
+            Body::File(_) | Body::Directory(_) | Body::Special { .. } => Err(Errno::EINVAL),
         }
     }
 
@@ -544,8 +544,8 @@ impl Volume {
     }
 
     /// Number of subdirectories.
-    pub(crate) fn subfolder_count(&self, folder: FileId) -> Result<u32, Errno> {
-        Ok(self.folder(folder)?.subdirectories)
+    pub(crate) fn subdirectory_count(&self, directory: FileId) -> Result<u32, Errno> {
+        Ok(self.directory(directory)?.subdirectories)
     }
 
     /// All regular files.
@@ -556,12 +556,12 @@ impl Volume {
 
     /// Whether the root directory has an entry with this name.
     pub(crate) fn has(&self, name: &str) -> bool {
-        self.find(DirEntry { folder: ROOT, name: OsStr::new(name) }).is_ok()
+        self.find(DirEntry { directory: ROOT, name: OsStr::new(name) }).is_ok()
     }
 
-    fn folder(&self, folder: FileId) -> Result<&Directory, Errno> {
-        match &self.file(folder)?.body {
-            Body::Folder(folder) => Ok(folder),
+    fn directory(&self, directory: FileId) -> Result<&Directory, Errno> {
+        match &self.file(directory)?.body {
+            Body::Directory(directory) => Ok(directory),
             Body::File(_) | Body::Link(_) | Body::Special { .. } => Err(Errno::ENOTDIR),
         }
     }
@@ -569,7 +569,7 @@ impl Volume {
     pub(crate) fn contents(&self, file: FileId) -> Result<&Contents, Errno> {
         match &self.file(file)?.body {
             Body::File(contents) => Ok(contents),
-            Body::Folder(_) => Err(Errno::EISDIR),
+            Body::Directory(_) => Err(Errno::EISDIR),
             Body::Link(_) | Body::Special { .. } => Err(Errno::EINVAL),
         }
     }
@@ -577,7 +577,7 @@ impl Volume {
     fn contents_mut(&mut self, file: FileId) -> Result<&mut Contents, Errno> {
         match &mut self.file_mut(file)?.body {
             Body::File(contents) => Ok(contents),
-            Body::Folder(_) => Err(Errno::EISDIR),
+            Body::Directory(_) => Err(Errno::EISDIR),
             Body::Link(_) | Body::Special { .. } => Err(Errno::EINVAL),
         }
     }
@@ -642,7 +642,7 @@ impl Volume {
         match self.find(entry) {
             Ok(_) => Err(Errno::EEXIST),
             // Nothing can be created in a deleted directory.
-            Err(Errno::ENOENT) if self.file(entry.folder)?.names == 0 => Err(Errno::ENOENT),
+            Err(Errno::ENOENT) if self.file(entry.directory)?.names == 0 => Err(Errno::ENOENT),
             Err(Errno::ENOENT) => Ok(()),
             Err(errno) => Err(errno),
         }
@@ -650,17 +650,17 @@ impl Volume {
 
     fn check_replaceable(&self, file: FileId, other: FileId) -> Result<(), Errno> {
         match (&self.file(file)?.body, &self.file(other)?.body) {
-            (Body::Folder(_), Body::Folder(other)) if other.is_empty() => Ok(()),
-            (Body::Folder(_), Body::Folder(_)) => Err(Errno::ENOTEMPTY),
-            (Body::Folder(_), _) => Err(Errno::ENOTDIR),
-            (_, Body::Folder(_)) => Err(Errno::EISDIR),
+            (Body::Directory(_), Body::Directory(other)) if other.is_empty() => Ok(()),
+            (Body::Directory(_), Body::Directory(_)) => Err(Errno::ENOTEMPTY),
+            (Body::Directory(_), _) => Err(Errno::ENOTDIR),
+            (_, Body::Directory(_)) => Err(Errno::EISDIR),
             _ => Ok(()),
         }
     }
 
-    /// Whether `folder` is `file` or one of its descendants.
-    fn is_above(&self, file: FileId, folder: FileId) -> bool {
-        self.ancestors(folder).any(|ancestor| ancestor == file)
+    /// Whether `directory` is `file` or one of its descendants.
+    fn is_above(&self, file: FileId, directory: FileId) -> bool {
+        self.ancestors(directory).any(|ancestor| ancestor == file)
     }
 
     /// A file, its directory, and so on.
@@ -673,7 +673,7 @@ impl Volume {
         self.last_id += 1;
         let body = match new {
             NewFile::File => Body::File(Contents::default()),
-            NewFile::Folder => Body::Folder(Directory::default()),
+            NewFile::Directory => Body::Directory(Directory::default()),
             NewFile::Link(target) => Body::Link(target),
             NewFile::Special { kind, device } => Body::Special { kind, device },
         };
@@ -687,9 +687,9 @@ impl Volume {
         }
     }
 
-    fn folder_mut(&mut self, folder: FileId) -> Result<&mut Directory, Errno> {
-        match &mut self.file_mut(folder)?.body {
-            Body::Folder(folder) => Ok(folder),
+    fn directory_mut(&mut self, directory: FileId) -> Result<&mut Directory, Errno> {
+        match &mut self.file_mut(directory)?.body {
+            Body::Directory(directory) => Ok(directory),
             Body::File(_) | Body::Link(_) | Body::Special { .. } => Err(Errno::ENOTDIR),
         }
     }

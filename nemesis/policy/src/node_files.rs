@@ -9,12 +9,12 @@ pub enum Files {
     #[default]
     Shared,
     /// The engine's view, but read-only except for these directories.
-    Isolated(Vec<Folder>),
+    Isolated(Vec<Directory>),
 }
 
 /// A directory that an isolated node is given.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Folder {
+pub struct Directory {
     /// Where the node sees it. Outside of `/tmp` and the like this must exist on the machine.
     pub path: PathBuf,
     /// Where it is on the machine.

@@ -50,10 +50,10 @@ mod tests {
 
     #[test]
     fn links_and_pipes_are_refused_at_once() {
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let [plain, link, pipe] = ["plain", "link", "pipe"].map(|name| folder.path().join(name));
-        fs::write(&plain, "0123456789").expect("the folder can be written");
-        symlink(&plain, &link).expect("the folder can be written");
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
+        let [plain, link, pipe] = ["plain", "link", "pipe"].map(|name| directory.path().join(name));
+        fs::write(&plain, "0123456789").expect("the directory can be written");
+        symlink(&plain, &link).expect("the directory can be written");
         assert!(Command::new("mkfifo").arg(&pipe).status().expect("mkfifo is installed").success());
         assert_eq!(read_end(&plain, 4).expect("it is a file"), b"6789");
         assert_eq!(read_begin(&plain, 4).expect("it is a file"), b"0123");

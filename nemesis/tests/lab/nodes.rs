@@ -6,7 +6,7 @@ use std::os::unix::process::ExitStatusExt;
 use std::time::{Duration, Instant};
 
 use nemesis::Loss;
-use nemesis::lab::{Access, Files, Folder, Lab, LabError, Link, NodeCommand, NodeState};
+use nemesis::lab::{Access, Directory, Files, Lab, LabError, Link, NodeCommand, NodeState};
 use nemesis::trigger::{Event, Trigger};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
@@ -120,7 +120,8 @@ pub(crate) fn power_loss() {
         Err(LabError::Missing(missing)) => return skipped::because("fuse", missing),
         added => added.unwrap(),
     }
-    let view = Files::Isolated(vec![Folder { path: scratch(), source: scratch(), access: Access::Writable }]);
+    let view =
+        Files::Isolated(vec![Directory { path: scratch(), source: scratch(), access: Access::Writable }]);
     for files in [Files::Shared, view] {
         let args = vec!["-c".into(), WRITER.into()];
         lab.start(n1(), &NodeCommand { program: "/bin/sh".into(), args, files, ..server("") }).unwrap();
@@ -138,7 +139,7 @@ pub(crate) fn power_loss() {
     assert_eq!(
         fs::read_to_string(disk.join("file")).unwrap(),
         "synced\n",
-        "the folder has what the disk had"
+        "the directory has what the disk had"
     );
 }
 

@@ -109,8 +109,8 @@ pub(crate) struct Scratch(pub(crate) PathBuf);
 impl Scratch {
     pub(crate) fn new(name: &str) -> Self {
         let path = std::env::temp_dir().join(format!("lab-test-{}-{name}", std::process::id()));
-        fs::create_dir_all(&path).expect("the temporary folder can be written to");
-        fs::set_permissions(&path, fs::Permissions::from_mode(0o777)).expect("the folder is ours");
+        fs::create_dir_all(&path).expect("the temporary directory can be written to");
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o777)).expect("the directory is ours");
         Self(path)
     }
 }

@@ -20,12 +20,12 @@ pub(crate) use stage::{Scripted, Stage};
 pub(crate) use words::Words;
 
 /// Runs every script of `testdata/<folder>`, each with a runner of its own.
-pub(crate) fn run_all<R: Runner>(folder: &str, runner: impl Fn() -> R) {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(folder);
-    let files = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path());
+pub(crate) fn run_all<R: Runner>(directory: &str, runner: impl Fn() -> R) {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata").join(directory);
+    let files = fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path());
     let mut scripts: Vec<PathBuf> = files.filter(|path| path.is_file()).collect();
     scripts.sort();
-    assert!(!scripts.is_empty(), "no script in {}", folder.display());
+    assert!(!scripts.is_empty(), "no script in {}", directory.display());
     for script in scripts {
         println!("{}", script.display());
         if let Err(error) = goldenscript::run(&mut runner(), &script) {

@@ -5,7 +5,7 @@ use std::io;
 
 use record::aggregate::outcome::{FailureInfo, Outcome};
 use record::results::VerdictKind;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::fail_fast::FailFast;
 use trials::runner::interrupt;
@@ -82,7 +82,7 @@ impl Sweep<'_> {
         // A failing run of processes has a directory already.
         let record = failure.as_ref().and_then(|failure| failure.record.clone());
         if !is_kept {
-            record.iter().for_each(|record| _ = remove_run(&RunFolder::open(record)));
+            record.iter().for_each(|record| _ = remove_run(&RunDirectory::open(record)));
             return Ok(());
         }
         let digest = failure.as_ref().and_then(|failure| failure.digest);

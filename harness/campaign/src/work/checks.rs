@@ -26,7 +26,7 @@ impl<'a, 'b> Checks<'a, 'b> {
         let plan = work.plan;
         let shard = &work.shard;
         let regressions = plan.regressions.iter().map(|name| {
-            let case = work.folder.regression(name).path().to_owned();
+            let case = work.directory.regression(name).path().to_owned();
             (Check::Regression(name.clone()), Job::Replay { case })
         });
         let canaries = plan.goals.canaries.iter().enumerate();

@@ -8,7 +8,7 @@ use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{FailingRun, Group};
 use record::aggregate::signature::Signature;
 use record::results::Results;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use trials::config::test::WorldKind;
 
 use super::Work;
@@ -70,7 +70,7 @@ impl Scheduler for Failures<'_, '_> {
         match answer {
             Answer::Kept(record) => {
                 // The cause is known now that the nodes' event logs were recorded.
-                let results = Results::read(&RunFolder::open(&record).results())?;
+                let results = Results::read(&RunDirectory::open(&record).results())?;
                 if let Some(failure) =
                     Outcome::of(&results, None).failure.filter(|failure| failure.signature == signature)
                 {

@@ -51,7 +51,7 @@ impl Damage {
                     }
                 }
             }
-            Self::Removal(name) => remove(&mut volume, DirEntry { folder: ROOT, name })?,
+            Self::Removal(name) => remove(&mut volume, DirEntry { directory: ROOT, name })?,
         }
         volume.sync_all();
         Ok(volume)
@@ -96,7 +96,7 @@ fn all_files(volume: &Volume) -> Vec<FileId> {
 
 /// Removes a file, or a directory with all that is in it.
 fn remove(volume: &mut Volume, entry: DirEntry<'_>) -> io::Result<()> {
-    let mut found = vec![(entry.folder, entry.name.to_owned(), volume.find(entry)?)];
+    let mut found = vec![(entry.directory, entry.name.to_owned(), volume.find(entry)?)];
     let mut next = 0;
     while let Some((_, _, parent)) = found.get(next).cloned() {
         found.extend(
@@ -104,9 +104,9 @@ fn remove(volume: &mut Volume, entry: DirEntry<'_>) -> io::Result<()> {
         );
         next += 1;
     }
-    for (folder, name, _) in found.iter().rev() {
-        let entry = DirEntry { folder: *folder, name };
-        volume.unlink(entry).or_else(|_| volume.remove_folder(entry))?;
+    for (directory, name, _) in found.iter().rev() {
+        let entry = DirEntry { directory: *directory, name };
+        volume.unlink(entry).or_else(|_| volume.remove_directory(entry))?;
     }
     Ok(())
 }

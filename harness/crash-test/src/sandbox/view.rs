@@ -8,7 +8,7 @@ use std::process::Command;
 
 use caps::{CapSet, CapsHashSet};
 use nemesis::lab::FileView;
-use nemesis::lab::{Access, Files, Folder, set_boot_id};
+use nemesis::lab::{Access, Directory, Files, set_boot_id};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::statvfs::statvfs;
@@ -90,18 +90,18 @@ fn isolate() -> io::Result<()> {
     let here = env::current_dir()?;
     fs_err::create_dir_all(TMP_LOWER)?;
     mount(Some("/tmp"), TMP_LOWER, NOTHING, MsFlags::MS_BIND | MsFlags::MS_REC, NOTHING)?;
-    let read_only = |path: &Path, source: &str| Folder {
+    let read_only = |path: &Path, source: &str| Directory {
         path: path.to_owned(),
         source: PathBuf::from(source),
         access: Access::ReadOnly,
     };
-    let mut folders = vec![read_only(Path::new(SHARED), SHARED)];
+    let mut directories = vec![read_only(Path::new(SHARED), SHARED)];
     // The view would hide it, or make it writable if it were one of those directories itself.
     let is_hidden = SCRATCH.iter().any(|scratch| here.starts_with(scratch) && here != Path::new(scratch));
     if is_hidden {
-        folders.push(read_only(&here, "."));
+        directories.push(read_only(&here, "."));
     }
-    Files::Isolated(folders).apply(&mut Command::new("sh"))?;
+    Files::Isolated(directories).apply(&mut Command::new("sh"))?;
     tmp::show()?;
     umount2(TMP_LOWER, MntFlags::MNT_DETACH)?;
     env::set_current_dir(here)

@@ -162,8 +162,8 @@ mod tests {
 
     #[test]
     fn only_complete_lines_of_this_incarnation_are_read() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let path = folder.path().join("log");
+        let directory = tempfile::tempdir().expect("a directory");
+        let path = directory.path().join("log");
         let append = |text: &str| {
             let before = fs::read_to_string(&path).unwrap_or_default();
             fs::write(&path, before + text).expect("it is written");

@@ -88,8 +88,8 @@ impl LineProtocol {
     ///
     /// # Errors
     /// When there is no shell.
-    pub fn start(command: &str, folder: &Path) -> io::Result<Self> {
-        let mut child = shell(command, folder).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
+    pub fn start(command: &str, directory: &Path) -> io::Result<Self> {
+        let mut child = shell(command, directory).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let requests = child.stdin.take().expect("its standard input is a pipe");
         let answers = child.stdout.take().expect("its standard output is a pipe");
         ioctl_fionbio(&requests, true)?;
@@ -181,8 +181,8 @@ impl Drop for LineProtocol {
 ///
 /// # Errors
 /// When it fails, takes too long, or prints too much.
-pub fn stdout_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, JudgeError> {
-    stdout_of_while(command, folder, input, &|| true)
+pub fn stdout_of(command: &str, directory: &Path, input: &[u8]) -> Result<String, JudgeError> {
+    stdout_of_while(command, directory, input, &|| true)
 }
 
 /// The same, but the program is ended when `should_continue` returns false.
@@ -191,7 +191,7 @@ pub fn stdout_of(command: &str, folder: &Path, input: &[u8]) -> Result<String, J
 /// The same.
 pub fn stdout_of_while(
     command: &str,
-    folder: &Path,
+    directory: &Path,
     input: &[u8],
     should_continue: &dyn Fn() -> bool,
 ) -> Result<String, JudgeError> {
@@ -201,7 +201,7 @@ pub fn stdout_of_while(
     given.write_all(input).and_then(|()| given.rewind()).map_err(failed)?;
     let mut printed = file().map_err(failed)?;
     let output = printed.try_clone().map_err(failed)?;
-    let mut child = shell(command, folder).stdin(given).stdout(output).spawn().map_err(failed)?;
+    let mut child = shell(command, directory).stdin(given).stdout(output).spawn().map_err(failed)?;
     let give_up = Instant::now() + JUDGE_TIME_MAX;
     let status = loop {
         let exit = child.try_wait().map_err(failed)?;

@@ -25,11 +25,11 @@ pub trait ProcessSystem: System {
         STARTUP_TIMEOUT
     }
 
-    /// Prepares the lab before the first node of a real cluster is started. `folder` is that of the run.
+    /// Prepares the lab before the first node of a real cluster is started. `directory` is that of the run.
     ///
     /// # Errors
     /// When the lab cannot be prepared.
-    fn prepare(&self, _addresses: &Addresses, _folder: &Path) -> io::Result<()> {
+    fn prepare(&self, _addresses: &Addresses, _directory: &Path) -> io::Result<()> {
         Ok(())
     }
 
@@ -74,16 +74,16 @@ pub trait ProcessSystem: System {
         None
     }
 
-    /// How many messages were sent in the real run in `folder`, if its nodes count them.
-    fn message_totals(&self, _roster: &Roster, _folder: &Path) -> Option<MessageTotals> {
+    /// How many messages were sent in the real run in `directory`, if its nodes count them.
+    fn message_totals(&self, _roster: &Roster, _directory: &Path) -> Option<MessageTotals> {
         None
     }
 
-    /// Completes the event logs of the real run in `folder`, just before its nodes are killed.
+    /// Completes the event logs of the real run in `directory`, just before its nodes are killed.
     ///
     /// # Errors
     /// When a log cannot be read or written.
-    fn flush_logs(&self, _roster: &Roster, _folder: &Path) -> io::Result<()> {
+    fn flush_logs(&self, _roster: &Roster, _directory: &Path) -> io::Result<()> {
         Ok(())
     }
 

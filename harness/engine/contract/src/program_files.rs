@@ -8,12 +8,12 @@ use std::path::{Component, Path, PathBuf};
 /// What separates the words of a shell command.
 pub const SEPARATORS: &[char] = &[' ', '\t', '\n', '"', '\'', '=', ';', '&', '|', '(', ')', '<', '>', '`'];
 
-/// The path of the file `name` in `folder`. Creates its parent directories.
+/// The path of the file `name` in `directory`. Creates its parent directories.
 ///
 /// # Errors
 /// When they cannot be created.
-pub fn create_parent(folder: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
-    let path = folder.join(name);
+pub fn create_parent(directory: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
+    let path = directory.join(name);
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     Ok(path)
 }
@@ -49,20 +49,21 @@ pub struct IncludeError {
     source: io::Error,
 }
 
-/// The files in `folder` that `commands` name, and the `included` ones.
+/// The files in `directory` that `commands` name, and the `included` ones.
 ///
 /// # Errors
 /// When one of `included` cannot be read.
 pub fn needed_files<'a>(
     commands: impl Iterator<Item = &'a str>,
     included: &[PathBuf],
-    folder: &Path,
+    directory: &Path,
 ) -> Result<Vec<PathBuf>, IncludeError> {
     let words = commands.flat_map(|text| text.split(SEPARATORS));
     let relative = words.filter_map(|word| inside(Path::new(word)));
-    let mut found: Vec<PathBuf> = relative.filter(|path| folder.join(path).is_file()).collect();
+    let mut found: Vec<PathBuf> = relative.filter(|path| directory.join(path).is_file()).collect();
     for include in included {
-        add(folder, include, &mut found).map_err(|source| IncludeError { path: include.clone(), source })?;
+        add(directory, include, &mut found)
+            .map_err(|source| IncludeError { path: include.clone(), source })?;
     }
     Ok(found)
 }
@@ -76,16 +77,16 @@ pub fn inside(path: &Path) -> Option<PathBuf> {
     parts.filter(|path| !path.as_os_str().is_empty())
 }
 
-/// Adds the file at `path` in `folder`, or all files of the directory there.
-fn add(folder: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
+/// Adds the file at `path` in `directory`, or all files of the directory there.
+fn add(directory: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
     let relative =
         inside(path).ok_or_else(|| io::Error::other("it is not inside the manifest's directory"))?;
-    if fs::metadata(folder.join(&relative))?.is_file() {
+    if fs::metadata(directory.join(&relative))?.is_file() {
         found.push(relative);
         return Ok(());
     }
-    for entry in fs::read_dir(folder.join(&relative))? {
-        add(folder, &relative.join(entry?.file_name()), found)?;
+    for entry in fs::read_dir(directory.join(&relative))? {
+        add(directory, &relative.join(entry?.file_name()), found)?;
     }
     Ok(())
 }

@@ -6,11 +6,11 @@ use std::process::{Child, Command};
 
 use rustix::process::{Pid, Signal, kill_process_group};
 
-/// A shell that runs `command` in `folder`.
+/// A shell that runs `command` in `directory`.
 #[must_use]
-pub fn shell(command: &str, folder: &Path) -> Command {
+pub fn shell(command: &str, directory: &Path) -> Command {
     let mut shell = Command::new("sh");
-    shell.arg("-c").arg(command).current_dir(folder).process_group(0);
+    shell.arg("-c").arg(command).current_dir(directory).process_group(0);
     shell
 }
 

@@ -122,12 +122,12 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// Writes to `folder` everything needed to test this system again, if that is not part of this program. Returns the path of its
+    /// Writes to `directory` everything needed to test this system again, if that is not part of this program. Returns the path of its
     /// manifest.
     ///
     /// # Errors
     /// When a file cannot be read or written.
-    fn save(&self, _folder: &Path) -> io::Result<Option<PathBuf>> {
+    fn save(&self, _directory: &Path) -> io::Result<Option<PathBuf>> {
         Ok(None)
     }
 

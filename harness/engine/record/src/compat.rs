@@ -133,3 +133,11 @@ pub(crate) mod in_story {
     #[deprecated(note = "use `record::story::EvidenceSource`")]
     pub use crate::story::EvidenceSource as Seen;
 }
+
+/// Re-exported by `record::store`.
+pub(crate) mod in_store {
+    /// The former name of [`crate::store::RunDirectory`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `record::store::RunDirectory`")]
+    pub type RunFolder = crate::store::RunDirectory;
+}

@@ -19,6 +19,9 @@ use replication_core::NodeId;
 use crate::results::Results;
 use crate::store::files::point;
 
+#[doc(hidden)]
+pub use crate::compat::in_store::*;
+
 /// In the directory of a run that was shrunk: a link to the run of the smallest case.
 pub const SHRUNK: &str = "shrunk";
 
@@ -36,7 +39,7 @@ pub struct Store {
 
 /// The directory of one run.
 #[derive(Debug, Clone)]
-pub struct RunFolder {
+pub struct RunDirectory {
     path: PathBuf,
 }
 
@@ -56,7 +59,7 @@ impl Store {
     ///
     /// # Errors
     /// When the directory cannot be created.
-    pub fn create(&self, kind: &str, seed: u64, started: Timestamp) -> io::Result<RunFolder> {
+    pub fn create(&self, kind: &str, seed: u64, started: Timestamp) -> io::Result<RunDirectory> {
         let name = format!("{}-{seed}", started.strftime(NAME_TIME));
         self.add(&Path::new(kind).join(name), |path| fs_err::create_dir(path))
     }
@@ -65,38 +68,39 @@ impl Store {
     ///
     /// # Errors
     /// When its directory cannot be moved.
-    pub fn take(&self, run: &RunFolder) -> io::Result<RunFolder> {
+    pub fn take(&self, run: &RunDirectory) -> io::Result<RunDirectory> {
         self.add(&run.name(), |path| fs_err::rename(&run.path, path))
     }
 
     /// Lets `make` put a directory at the path of the run called `name`, and points `latest` to it.
-    fn add(&self, name: &Path, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<RunFolder> {
+    fn add(&self, name: &Path, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<RunDirectory> {
         let path = self.root.join(name);
         fs_err::create_dir_all(path.parent().unwrap_or(&self.root))?;
         make(&path)?;
         // Relative links survive moving the store.
         point(&path.with_file_name("latest"), Path::new(name.file_name().unwrap_or_default()))?;
         point(&self.root.join("latest"), name)?;
-        Ok(RunFolder { path })
+        Ok(RunDirectory { path })
     }
 
     /// Finds a run of `tribunal crash` like [`Store::find`], and reads its results.
     #[must_use]
-    pub fn find_crash_test(&self, name: &str) -> Option<(RunFolder, Results)> {
-        let folders = [PathBuf::from(name), self.root.join(name)].map(RunFolder::open);
-        let folder =
-            folders.into_iter().find(|folder| folder.results().is_file() && !folder.test().exists())?;
-        let results = Results::read(&folder.results()).ok()?;
-        results.crash_test.is_some().then_some((folder, results))
+    pub fn find_crash_test(&self, name: &str) -> Option<(RunDirectory, Results)> {
+        let directories = [PathBuf::from(name), self.root.join(name)].map(RunDirectory::open);
+        let directory = directories
+            .into_iter()
+            .find(|directory| directory.results().is_file() && !directory.test().exists())?;
+        let results = Results::read(&directory.results()).ok()?;
+        results.crash_test.is_some().then_some((directory, results))
     }
 
     /// Finds a run by its directory, its name within the store, or `latest`.
     #[must_use]
-    pub fn find(&self, name: &str) -> Option<RunFolder> {
+    pub fn find(&self, name: &str) -> Option<RunDirectory> {
         [PathBuf::from(name), self.root.join(name)]
             .into_iter()
             .find(|path| path.join("test.toml").is_file())
-            .map(|path| RunFolder { path })
+            .map(|path| RunDirectory { path })
     }
 
     /// The journal of the run that [`Store::find`] finds for `path`. A file, or any other path, stands for itself.
@@ -106,11 +110,11 @@ impl Store {
             return path.to_owned();
         }
         let run = path.to_str().and_then(|name| self.find(name));
-        run.as_ref().map_or_else(|| path.to_owned(), RunFolder::journal)
+        run.as_ref().map_or_else(|| path.to_owned(), RunDirectory::journal)
     }
 }
 
-impl RunFolder {
+impl RunDirectory {
     /// The run in the existing directory `path`.
     pub fn open(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
@@ -135,7 +139,7 @@ impl RunFolder {
     /// # Errors
     /// When a link cannot be made.
     pub fn link_shrunk(&self, smaller: &Self) -> io::Result<()> {
-        let store = |folder: &Self| fs_err::canonicalize(folder.path.join("../.."));
+        let store = |directory: &Self| fs_err::canonicalize(directory.path.join("../.."));
         if store(self)? != store(smaller)? {
             return Ok(());
         }
@@ -265,9 +269,9 @@ pub fn journal_of(path: &Path) -> PathBuf {
 /// archive.
 #[must_use]
 pub fn certificate_of(path: &Path) -> PathBuf {
-    let folder = RunFolder::open(path.parent().unwrap_or(Path::new("")));
-    if folder.test().is_file() {
-        return folder.certificate();
+    let directory = RunDirectory::open(path.parent().unwrap_or(Path::new("")));
+    if directory.test().is_file() {
+        return directory.certificate();
     }
     let mut name = OsString::from(path);
     if let Some(archive) = archive_of(path) {

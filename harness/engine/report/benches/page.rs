@@ -26,7 +26,7 @@ const ANSWERED: &str = "seen.click_ms = performance.now() - began;";
 fn main() -> Result<(), Box<dyn Error + Send + Sync>> {
     // Cargo adds an option of its own.
     match std::env::args().skip(1).find(|argument| !argument.starts_with("--")) {
-        Some(folder) => measure(&Run::read(Path::new(&folder))?),
+        Some(directory) => measure(&Run::read(Path::new(&directory))?),
         None => {
             [100_000, 1_000_000].into_iter().try_for_each(|count| measure(&runs::stale_read(count, NODES)?))
         }

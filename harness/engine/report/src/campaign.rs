@@ -8,7 +8,7 @@ use record::aggregate::shard::{Counts, Shard};
 use record::store::files::{optional, read_json};
 use serde::Serialize;
 
-use crate::folder::{is_recent, names};
+use crate::directory::{is_recent, names};
 
 /// A campaign in the index.
 #[derive(Debug, PartialEq, Eq, Serialize)]
@@ -34,13 +34,13 @@ impl Campaign {
         names.into_iter().rev().map(|name| Self::read(&parent.join(&name), name, now)).collect()
     }
 
-    fn read(folder: &Path, name: String, now: SystemTime) -> io::Result<Self> {
-        let mut shards = names(folder)?;
+    fn read(directory: &Path, name: String, now: SystemTime) -> io::Result<Self> {
+        let mut shards = names(directory)?;
         shards.retain(|name| name.starts_with("shard-"));
         shards.sort_unstable();
         let mut sum = Counts::default();
         let mut state = if shards.is_empty() { "planned" } else { "finished" };
-        for file in shards.iter().map(|shard| folder.join(shard).join("shard.json")) {
+        for file in shards.iter().map(|shard| directory.join(shard).join("shard.json")) {
             // A shard that has no file yet has no results.
             let Ok(shard) = read_json::<Shard>(&file) else { continue };
             sum.merge(&shard.sum());

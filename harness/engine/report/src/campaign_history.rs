@@ -28,10 +28,10 @@ pub fn page(entries: impl Iterator<Item = Entry>) -> String {
 }
 
 fn row(entry: Entry) -> String {
-    let Entry { folder, commit, verdict, runs, cpu_s, failures, canaries, runs_until_found, .. } = entry;
+    let Entry { directory, commit, verdict, runs, cpu_s, failures, canaries, runs_until_found, .. } = entry;
     let failures: Vec<String> =
         failures.iter().map(|(signature, runs)| format!("{} ({runs})", html(signature))).collect();
-    let folder = html(&folder.to_string_lossy());
+    let directory = html(&directory.to_string_lossy());
     let commit = html(&commit);
     let failures = failures.join("<br>");
     let canaries = match canaries {
@@ -39,7 +39,7 @@ fn row(entry: Entry) -> String {
         (all, found) => format!("{found} of {all}<td class=\"number\">{runs_until_found}"),
     };
     format!(
-        "<tr><td><a href=\"{folder}/summary.md\">{folder}</a><td><code>{commit}</code><td class=\"{verdict}\">{verdict}\
+        "<tr><td><a href=\"{directory}/summary.md\">{directory}</a><td><code>{commit}</code><td class=\"{verdict}\">{verdict}\
          <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}\n"
     )
 }

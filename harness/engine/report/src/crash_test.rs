@@ -38,9 +38,9 @@ pub(crate) enum TraceRow<'a> {
     Gap,
 }
 
-/// The verdict, the failures and the summary of the crash test in `folder`, for a terminal.
+/// The verdict, the failures and the summary of the crash test in `directory`, for a terminal.
 #[must_use]
-pub fn summary(results: &Results, folder: &Path) -> String {
+pub fn summary(results: &Results, directory: &Path) -> String {
     let failures = results.crash_test.as_ref().map_or(&[][..], |test| &test.failures);
     let banner = banner(results.verdict);
     let mut text = String::new();
@@ -54,14 +54,14 @@ pub fn summary(results: &Results, folder: &Path) -> String {
         let shown =
             if index < FAILURES_SHOWN_MAX { full } else { full.split_inclusive('\n').take(2).collect() };
         text += &format!("\n{banner}  {}", with_bold_headings(&shown));
-        text += &row("state", &path(&folder.join(&failure.directory)));
+        text += &row("state", &path(&directory.join(&failure.directory)));
     }
     text += "\n";
     text.extend(facts(results).iter().map(|fact| row(fact.name, &fact.text)));
     if let (Some(test), false) = (&results.crash_test, failures.is_empty()) {
         text += &row("again", &plain(&test.again));
     }
-    text + &row("record", &path(folder)) + &row("report", &path(&folder.join("report.html")))
+    text + &row("record", &path(directory)) + &row("report", &path(&directory.join("report.html")))
 }
 
 /// A failure as plain text. Lines that are not indented are headings.

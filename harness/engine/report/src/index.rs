@@ -14,8 +14,8 @@ use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 
 use crate::campaign::Campaign;
-pub use crate::folder::is_recent;
-use crate::folder::names;
+pub use crate::directory::is_recent;
+use crate::directory::names;
 
 /// The directory of a store that has the campaigns.
 const CAMPAIGNS: &str = "campaigns";
@@ -59,9 +59,9 @@ impl Index {
     /// When the store cannot be read.
     pub fn read(&mut self, now: SystemTime) -> io::Result<&Listing> {
         let campaigns = Campaign::all_in(&self.store.join(CAMPAIGNS), now)?;
-        let folders = self.folders(&campaigns)?;
-        let is_all_judged = folders.iter().all(|folder| self.judged.contains_key(folder));
-        let found = (folders, campaigns);
+        let directories = self.directories(&campaigns)?;
+        let is_all_judged = directories.iter().all(|directory| self.judged.contains_key(directory));
+        let found = (directories, campaigns);
         if found != self.listed || !is_all_judged || self.listing.text.is_empty() {
             self.list(&found.0, &found.1, now)?;
             self.listed = found;
@@ -69,10 +69,10 @@ impl Index {
         Ok(&self.listing)
     }
 
-    fn list(&mut self, folders: &[String], campaigns: &[Campaign], now: SystemTime) -> io::Result<()> {
+    fn list(&mut self, directories: &[String], campaigns: &[Campaign], now: SystemTime) -> io::Result<()> {
         let mut runs = Vec::new();
-        for folder in folders {
-            runs.extend(self.entry(folder, now)?.map(|entry| (started(folder), entry)));
+        for directory in directories {
+            runs.extend(self.entry(directory, now)?.map(|entry| (started(directory), entry)));
         }
         // Of the same time, the first directory comes first.
         runs.sort_by_key(|(started, _)| std::cmp::Reverse(*started));
@@ -85,67 +85,67 @@ impl Index {
     }
 
     /// The directories of all runs, within the store: those of single runs, and those that campaigns keep because they failed.
-    fn folders(&self, campaigns: &[Campaign]) -> io::Result<Vec<String>> {
+    fn directories(&self, campaigns: &[Campaign]) -> io::Result<Vec<String>> {
         let mut stores = vec![String::new()];
         for campaign in campaigns {
             let shards =
                 campaign.shards.iter().map(|shard| format!("{CAMPAIGNS}/{}/{shard}/runs/", campaign.name));
             stores.extend(shards.filter(|runs| self.store.join(runs).is_dir()));
         }
-        let mut folders = Vec::new();
+        let mut directories = Vec::new();
         for store in stores {
             for test in names(&self.store.join(&store))? {
                 if !store.is_empty() || test != CAMPAIGNS {
                     let runs = names(&self.store.join(&store).join(&test))?;
-                    folders.extend(runs.into_iter().map(|run| format!("{store}{test}/{run}")));
+                    directories.extend(runs.into_iter().map(|run| format!("{store}{test}/{run}")));
                 }
             }
         }
-        Ok(folders)
+        Ok(directories)
     }
 
-    /// The run in `folder`, if it is one.
-    fn entry(&mut self, folder: &str, now: SystemTime) -> io::Result<Option<Box<RawValue>>> {
-        if let Some(known) = self.judged.get(folder) {
+    /// The run in `directory`, if it is one.
+    fn entry(&mut self, directory: &str, now: SystemTime) -> io::Result<Option<Box<RawValue>>> {
+        if let Some(known) = self.judged.get(directory) {
             return Ok(Some(known.clone()));
         }
-        let path = self.store.join(folder);
+        let path = self.store.join(directory);
         let Ok(results) = fs::read(path.join("results.json")) else {
-            return not_judged(folder, &path, now).map(|entry| Ok(to_raw_value(&entry)?)).transpose();
+            return not_judged(directory, &path, now).map(|entry| Ok(to_raw_value(&entry)?)).transpose();
         };
-        let entry = to_raw_value(&judged(folder, &results))?;
-        self.judged.insert(folder.to_owned(), entry.clone());
+        let entry = to_raw_value(&judged(directory, &results))?;
+        self.judged.insert(directory.to_owned(), entry.clone());
         Ok(Some(entry))
     }
 }
 
-/// What the text of its `results` says about the run in `folder`, or why it cannot be read.
-fn judged(folder: &str, results: &[u8]) -> Value {
+/// What the text of its `results` says about the run in `directory`, or why it cannot be read.
+fn judged(directory: &str, results: &[u8]) -> Value {
     match Results::parse(results) {
-        Ok(results) => row(folder, results.verdict.name(), &results),
+        Ok(results) => row(directory, results.verdict.name(), &results),
         Err(error) => {
             let reason = Some(format!("results.json: {error}"));
-            row(folder, "unreadable", &Results { reason, ..by_name(folder) })
+            row(directory, "unreadable", &Results { reason, ..by_name(directory) })
         }
     }
 }
 
-fn not_judged(folder: &str, path: &Path, now: SystemTime) -> Option<Value> {
+fn not_judged(directory: &str, path: &Path, now: SystemTime) -> Option<Value> {
     let journal = path.join("journal.jsonl");
     let line = BufReader::new(fs::File::open(&journal).ok()?).lines().next().and_then(Result::ok);
     let results = match serde_json::from_str::<Value>(&line.unwrap_or_default()) {
         Ok(line) => Results::of_header(&Header { test: line["test"].clone(), ..Header::default() }),
-        Err(_) => by_name(folder),
+        Err(_) => by_name(directory),
     };
-    Some(row(folder, if is_recent(&journal, now) { "running" } else { "unfinished" }, &results))
+    Some(row(directory, if is_recent(&journal, now) { "running" } else { "unfinished" }, &results))
 }
 
 /// A run in the index. `p99_ms` is the highest of its kinds of operations, without faults.
-fn row(folder: &str, verdict: &str, results: &Results) -> Value {
+fn row(directory: &str, verdict: &str, results: &Results) -> Value {
     let Results { system, workload, nemesis, world, seed, flaw, ops, story, .. } = results;
     let speeds = results.latency.values().filter_map(|latency| latency.without_faults);
     json!({
-        "folder": folder, "system": system, "workload": workload, "nemesis": nemesis, "world": world, "seed": seed, "flaw": flaw,
+        "folder": directory, "system": system, "workload": workload, "nemesis": nemesis, "world": world, "seed": seed, "flaw": flaw,
         "commit": results.system_commit.as_ref().unwrap_or(&results.commit),
         "verdict": verdict, "reason": if story.is_none() { results.reason.as_ref() } else { None }, "ops": ops,
         "story": story.as_ref().map(|story| json!({"headline": story.headline})),
@@ -154,13 +154,13 @@ fn row(folder: &str, verdict: &str, results: &Results) -> Value {
 }
 
 /// What the name of the directory around a run says.
-fn by_name(folder: &str) -> Results {
-    Results { system: folder.rsplit('/').nth(1).unwrap_or_default().to_owned(), ..Results::default() }
+fn by_name(directory: &str) -> Results {
+    Results { system: directory.rsplit('/').nth(1).unwrap_or_default().to_owned(), ..Results::default() }
 }
 
-/// When the run in `folder` was started: the name of a run begins with that.
-fn started(folder: &str) -> &str {
-    folder.rsplit('/').next().unwrap_or_default()
+/// When the run in `directory` was started: the name of a run begins with that.
+fn started(directory: &str) -> &str {
+    directory.rsplit('/').next().unwrap_or_default()
 }
 
 /// The page that shows the index.

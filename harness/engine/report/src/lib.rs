@@ -14,10 +14,10 @@ pub mod campaign_history;
 mod compat;
 #[cfg(feature = "terminal")]
 pub mod crash_test;
+#[cfg(feature = "terminal")]
+mod directory;
 mod event;
 mod explanation;
-#[cfg(feature = "terminal")]
-mod folder;
 #[cfg(feature = "terminal")]
 pub mod index;
 mod legacy_clock;

@@ -47,12 +47,12 @@ const CHARTS: &str = include_str!("../page/vendor/uPlot.iife.min.js");
 /// Sections that the scripts fill.
 const SECTIONS: &str = include_str!("../page/sections.html");
 
-/// The page about the run in `folder`, beside the smallest case if there is one.
+/// The page about the run in `directory`, beside the smallest case if there is one.
 #[must_use]
-pub fn page_in(folder: &Path, run: &Run, story: &Story, again: &str) -> String {
+pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> String {
     let page = page(run, story, again);
     let link = |name: &str, text: &str| {
-        let is_there = folder.join(name).exists();
+        let is_there = directory.join(name).exists();
         is_there.then(|| format!("<p><a href=\"{name}/report.html\">{text}</a></p>\n"))
     };
     let smaller = link(SHRUNK, "Open it alone").map(|link| {

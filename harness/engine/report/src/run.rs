@@ -12,7 +12,7 @@ use histories::{History, Verdict};
 use record::Moment;
 use record::message::Message;
 use record::results::Results;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::files::optional;
 use record::store::node_output::NodeOutput;
 
@@ -41,17 +41,17 @@ pub struct Run {
 }
 
 impl Run {
-    /// The run in `folder`. A run that ended before it was judged has the verdict unknown.
+    /// The run in `directory`. A run that ended before it was judged has the verdict unknown.
     ///
     /// # Errors
     /// When the journal or the results cannot be read; the message names the file.
-    pub fn read(folder: &Path) -> io::Result<Self> {
-        let folder = RunFolder::open(folder);
-        let results = optional(fs_err::read(folder.results()))?;
-        let journal = fs_err::read(folder.journal());
+    pub fn read(directory: &Path) -> io::Result<Self> {
+        let directory = RunDirectory::open(directory);
+        let results = optional(fs_err::read(directory.results()))?;
+        let journal = fs_err::read(directory.journal());
         // A run that failed before its first operation has no journal.
         let journal = if results.is_some() { optional(journal)?.unwrap_or_default() } else { journal? };
-        Self::parse(results.as_deref(), &journal, NodeOutput::read(folder.path())?)
+        Self::parse(results.as_deref(), &journal, NodeOutput::read(directory.path())?)
     }
 
     /// The run with these files.

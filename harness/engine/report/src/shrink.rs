@@ -6,7 +6,7 @@ use record::counted;
 use record::fault::{Family, FaultRecord};
 use record::results::Results;
 use record::shrink::End;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::text::quoting::path;
 
 use crate::summary::TestFacts;
@@ -20,7 +20,7 @@ pub struct SmallestCase<'a> {
     /// Its settings and conditions that differ from the defaults.
     pub conditions: Vec<String>,
     pub results: &'a Results,
-    pub folder: &'a RunFolder,
+    pub directory: &'a RunDirectory,
     /// The command that replays it.
     pub replay: String,
     pub reduction: Reduction,
@@ -90,7 +90,7 @@ impl fmt::Display for SmallestCase<'_> {
         }
         writeln!(f, "\nThen: {}.", results.reason.as_deref().unwrap_or("the reason is unknown"))?;
         writeln!(f, "\n{}; {}.", self.search, self.reliability())?;
-        writeln!(f, "  schedule  {}\n  run again {}\n", path(&self.folder.schedule()), self.replay)
+        writeln!(f, "  schedule  {}\n  run again {}\n", path(&self.directory.schedule()), self.replay)
     }
 }
 

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use record::fault::FINAL_KILL;
 use record::results::{DeliveryCounts, Gap, OpCounts, Property, Results, VerdictKind};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::text::quantity::Rate;
 use record::text::quoting::path;
 use record::{Moment, counted};
@@ -66,12 +66,17 @@ pub enum Clock {
     Traced,
 }
 
-/// The verdict on a run of `test`, and its evidence. `folder` has its files, if they could be written; `next` is the proposed command.
+/// The verdict on a run of `test`, and its evidence. `directory` has its files, if they could be written; `next` is the proposed command.
 #[must_use]
-pub fn text(test: &TestFacts, results: &Results, folder: Option<&RunFolder>, next: Option<&str>) -> String {
+pub fn text(
+    test: &TestFacts,
+    results: &Results,
+    directory: Option<&RunDirectory>,
+    next: Option<&str>,
+) -> String {
     let mut facts = format!("{}\n", what_was_done(test, results));
-    if let Some(folder) = folder {
-        facts.extend([row("record", path(folder.path())), row("report", path(&folder.report()))]);
+    if let Some(directory) = directory {
+        facts.extend([row("record", path(directory.path())), row("report", path(&directory.report()))]);
     }
     facts.extend(next.map(|next| row("next", next) + "\n"));
     // Two lines are empty.

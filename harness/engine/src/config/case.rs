@@ -7,7 +7,7 @@ use std::io;
 use jiff::Timestamp;
 use nemesis_policy::Schedule;
 use record::store::files;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 
 use crate::config::test::Test;
 use crate::config::test_file;
@@ -24,17 +24,17 @@ impl Case {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn create_in(&self, store: &Store) -> io::Result<RunFolder> {
-        let folder = store.create(&self.test.name(), self.test.seed, Timestamp::now())?;
-        self.write(&folder).map(|()| folder)
+    pub fn create_in(&self, store: &Store) -> io::Result<RunDirectory> {
+        let directory = store.create(&self.test.name(), self.test.seed, Timestamp::now())?;
+        self.write(&directory).map(|()| directory)
     }
 
-    /// Writes the case to `folder`, with the files of an external system.
+    /// Writes the case to `directory`, with the files of an external system.
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
-        test_file::write(&self.test, folder)?;
-        files::write(&folder.schedule(), self.schedule.to_string())
+    pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
+        test_file::write(&self.test, directory)?;
+        files::write(&directory.schedule(), self.schedule.to_string())
     }
 }

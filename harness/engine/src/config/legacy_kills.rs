@@ -8,7 +8,7 @@ use std::io;
 
 use nemesis_policy::{Episode, Fault, FaultId, Roster, Schedule, Target};
 use record::results::Results;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::files::optional;
 use replication_core::NodeId;
 
@@ -17,12 +17,12 @@ use replication_core::NodeId;
 pub(crate) struct KilledNodes(BTreeMap<FaultId, Vec<NodeId>>);
 
 impl KilledNodes {
-    /// What the record in `folder` says. A case without a record has none.
+    /// What the record in `directory` says. A case without a record has none.
     ///
     /// # Errors
     /// When the record cannot be read.
-    pub(crate) fn read(folder: &RunFolder) -> io::Result<Self> {
-        let Results { faults, .. } = optional(Results::read(&folder.results()))?.unwrap_or_default();
+    pub(crate) fn read(directory: &RunDirectory) -> io::Result<Self> {
+        let Results { faults, .. } = optional(Results::read(&directory.results()))?.unwrap_or_default();
         Ok(Self(faults.into_iter().map(|fault| (FaultId(fault.id), fault.nodes)).collect()))
     }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use contract::Conditions;
 use histories::plain;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::files;
 use serde::Deserialize;
 use toml::Spanned;
@@ -35,7 +35,7 @@ pub struct TestFile {
 
 #[derive(Debug)]
 struct Source {
-    folder: RunFolder,
+    directory: RunDirectory,
     text: String,
 }
 
@@ -48,17 +48,17 @@ struct Writer {
 }
 
 impl TestFile {
-    /// Reads the file of the run in `folder`, and no other.
+    /// Reads the file of the run in `directory`, and no other.
     ///
     /// # Errors
     /// When it cannot be read, or has an error; the message names the line.
-    pub fn read(folder: &RunFolder) -> io::Result<Self> {
-        Self::parse(folder, fs_err::read_to_string(folder.test())?)
+    pub fn read(directory: &RunDirectory) -> io::Result<Self> {
+        Self::parse(directory, fs_err::read_to_string(directory.test())?)
     }
 
-    fn parse(folder: &RunFolder, text: String) -> io::Result<Self> {
+    fn parse(directory: &RunDirectory, text: String) -> io::Result<Self> {
         let writer: Writer = toml::from_str(&text).unwrap_or_default();
-        let source = Source { folder: folder.clone(), text };
+        let source = Source { directory: directory.clone(), text };
         if version(VERSION) < version(&writer.version) {
             let newer = writer.version;
             let reason =
@@ -103,23 +103,23 @@ impl TestFile {
     }
 }
 
-/// Writes `test` to `folder`, with copies of the files of its system and of its workload.
+/// Writes `test` to `directory`, with copies of the files of its system and of its workload.
 ///
 /// # Errors
 /// When a file cannot be written.
-pub fn write(test: &Test, folder: &RunFolder) -> io::Result<()> {
+pub fn write(test: &Test, run: &RunDirectory) -> io::Result<()> {
     let here = |directory: &str, copy: &Path| Path::new(directory).join(copy.file_name().unwrap_or_default());
-    let system = match test.system.save(&folder.system())? {
+    let system = match test.system.save(&run.system())? {
         Some(manifest) => SystemName::from(here(SYSTEM_HERE, &manifest).as_path()),
         None => SystemName::of(&*test.system),
     };
     let custom = match &test.own {
-        Some(custom) => Some(here(WORKLOAD_HERE, &custom.copy_to(&folder.workload())?)),
+        Some(custom) => Some(here(WORKLOAD_HERE, &custom.copy_to(&run.workload())?)),
         None => None,
     };
     let mut stored = test.clone().with(system, custom);
     stored.origin = stored.origin.or_else(|| test.system.manifest());
-    files::write(&folder.test(), toml::to_string(&stored).map_err(invalid)?)
+    files::write(&run.test(), toml::to_string(&stored).map_err(invalid)?)
 }
 
 impl Source {
@@ -127,16 +127,16 @@ impl Source {
     fn system(&self, name: &SystemName) -> SystemName {
         let Some(written) = name.manifest() else { return name.clone() };
         if let Ok(inside) = written.strip_prefix(SYSTEM_HERE) {
-            return SystemName::from(self.folder.system().join(inside).as_path());
+            return SystemName::from(self.directory.system().join(inside).as_path());
         }
         // Earlier versions wrote the absolute path. If the run was moved, its manifest is still in its own directory.
-        let copy = self.folder.system().join(written.file_name().unwrap_or_default());
+        let copy = self.directory.system().join(written.file_name().unwrap_or_default());
         if written.is_file() || !copy.is_file() { name.clone() } else { SystemName::from(copy.as_path()) }
     }
 
     fn workload(&self, written: &Path) -> PathBuf {
         match written.strip_prefix(WORKLOAD_HERE) {
-            Ok(inside) => self.folder.workload().join(inside),
+            Ok(inside) => self.directory.workload().join(inside),
             Err(_) => written.to_owned(),
         }
     }
@@ -164,7 +164,7 @@ impl Source {
             let number = self.text.get(..span.start)?.matches('\n').count();
             Some(format!(", line {}: {}", number + 1, self.text.lines().nth(number)?.trim()))
         });
-        invalid(format!("{}{}: {reason}", self.folder.test().display(), line.unwrap_or_default()))
+        invalid(format!("{}{}: {reason}", self.directory.test().display(), line.unwrap_or_default()))
     }
 }
 
@@ -194,7 +194,7 @@ mod tests {
         let text = toml::to_string(&test).expect("a test can be written");
         let others: Vec<&str> = text.lines().filter(|other| !other.starts_with(field)).collect();
         let text = format!("{line}\n{}", others.join("\n"));
-        TestFile::parse(&RunFolder::open("run"), text).map_err(|error| error.to_string())
+        TestFile::parse(&RunDirectory::open("run"), text).map_err(|error| error.to_string())
     }
 
     #[test]

@@ -16,7 +16,7 @@ use record::fault::FaultRecord;
 use record::results::Repetition;
 use record::results::latency::Latency;
 use record::results::{Cause, Results, VerdictKind};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::files;
 use record::text::quoting::shell;
 use record::{NodeOutput, OperationNaming, Story};
@@ -174,26 +174,26 @@ impl AnalyzedRun {
             .interrupted_by(Arc::clone(&self.interrupted))
     }
 
-    /// Writes the run log and everything that is derived from the journal to `folder`: results, page, messages, certificates, and the history in Jepsen's
+    /// Writes the run log and everything that is derived from the journal to `directory`: results, page, messages, certificates, and the history in Jepsen's
     /// form.
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
+    pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         // First the verdict, so that it is not lost if writing another file fails.
-        files::write(&folder.results(), files::json(&self.results)?)?;
+        files::write(&directory.results(), files::json(&self.results)?)?;
         if let Some(log) = &self.log {
-            files::write(&folder.run_log(), serde_json::to_string(log)? + "\n")?;
+            files::write(&directory.run_log(), serde_json::to_string(log)? + "\n")?;
         }
         let Self { case: Case { test, .. }, record: RunRecord { journal, .. }, results, .. } = self;
         if !journal.is_empty() {
             // Warnings about the journal appear where it is judged.
-            files::write_with(&folder.edn(), |out| {
+            files::write_with(&directory.edn(), |out| {
                 edn::export(&journal[..], "journal.jsonl", out).map(drop).map_err(io::Error::other)
             })?;
         }
         if !results.certificates.is_empty() {
-            files::write_with(&folder.certificate(), |out| {
+            files::write_with(&directory.certificate(), |out| {
                 certificate::write(
                     out,
                     test.model(),
@@ -209,35 +209,35 @@ impl AnalyzedRun {
             && let Some(certificate) =
                 transactions::certificate_while(&self.record.history, level, &|| budget.lasts())
         {
-            files::write_with(&folder.certificate(), |out| certificate.write(out))?;
+            files::write_with(&directory.certificate(), |out| certificate.write(out))?;
         }
         match &self.run {
-            Some(run) => self.write_reports(run, folder),
-            None => self.write_reports(&self.for_reports(NodeOutput::read(folder.path())?), folder),
+            Some(run) => self.write_reports(run, directory),
+            None => self.write_reports(&self.for_reports(NodeOutput::read(directory.path())?), directory),
         }
     }
 
-    fn write_reports(&self, run: &Run, folder: &RunFolder) -> io::Result<()> {
+    fn write_reports(&self, run: &Run, directory: &RunDirectory) -> io::Result<()> {
         if !run.messages.is_empty() {
             let lines =
                 run.messages.iter().map(|message| serde_json::to_string(message).map(|line| line + "\n"));
-            files::write(&folder.messages(), lines.collect::<Result<String, _>>()?)?;
+            files::write(&directory.messages(), lines.collect::<Result<String, _>>()?)?;
         }
-        write_page(folder, run, &self.results.story.clone().unwrap_or_else(|| run.story()))
+        write_page(directory, run, &self.results.story.clone().unwrap_or_else(|| run.story()))
     }
 }
 
-fn write_page(folder: &RunFolder, run: &Run, story: &Story) -> io::Result<()> {
+fn write_page(directory: &RunDirectory, run: &Run, story: &Story) -> io::Result<()> {
     // The name, not the path: the store may be moved.
-    let again = format!("tribunal replay {}", shell(folder.name()));
-    files::write(&folder.report(), report::page::page_in(folder.path(), run, story, &again))
+    let again = format!("tribunal replay {}", shell(directory.name()));
+    files::write(&directory.report(), report::page::page_in(directory.path(), run, story, &again))
 }
 
-/// Writes the page of the run in `folder` anew, because something beside the run has changed.
+/// Writes the page of the run in `directory` anew, because something beside the run has changed.
 ///
 /// # Errors
 /// When a file cannot be read or written.
-pub fn rewrite_page(folder: &RunFolder) -> io::Result<()> {
-    let run = Run::read(folder.path())?;
-    write_page(folder, &run, &run.story())
+pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
+    let run = Run::read(directory.path())?;
+    write_page(directory, &run, &run.story())
 }

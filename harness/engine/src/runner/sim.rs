@@ -14,7 +14,7 @@ use histories::journal::Journal;
 use histories::{History, Recorder};
 use record::NodeOutput;
 use record::results::Results;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use record::store::{files, layout};
 use replication_core::NodeId;
 
@@ -60,10 +60,10 @@ impl Executor for Simulator {
         Ok(StoredRun { folder: run.keep(store)?, results: run.analysis.results })
     }
 
-    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
+    fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results> {
         let run = self.simulate(case, Recording::Events);
-        run.write(folder)?;
-        layout::list(folder.path())?;
+        run.write(directory)?;
+        layout::list(directory.path())?;
         Ok(run.analysis.results)
     }
 
@@ -140,35 +140,35 @@ impl SimRun {
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn keep(&self, store: &Store) -> io::Result<RunFolder> {
-        let folder = self.analysis.case.create_in(store)?;
-        self.write(&folder)?;
-        layout::list(folder.path())?;
-        Ok(folder)
+    pub fn keep(&self, store: &Store) -> io::Result<RunDirectory> {
+        let directory = self.analysis.case.create_in(store)?;
+        self.write(&directory)?;
+        layout::list(directory.path())?;
+        Ok(directory)
     }
 
-    /// Writes the record, the results and the event logs to `folder`, which has the case already.
+    /// Writes the record, the results and the event logs to `directory`, which has the case already.
     ///
     /// # Errors
     /// When a file cannot be written.
-    pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
-        fs_err::write(folder.journal(), &self.analysis.record.journal)?;
+    pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
+        fs_err::write(directory.journal(), &self.analysis.record.journal)?;
         for (node, events) in &self.events {
-            fs_err::create_dir_all(folder.node(*node))?;
-            fs_err::write(folder.events(*node), events)?;
+            fs_err::create_dir_all(directory.node(*node))?;
+            fs_err::write(directory.events(*node), events)?;
         }
-        self.analysis.write(folder)
+        self.analysis.write(directory)
     }
 
-    /// The first file of `folder` that differs from what this run would write.
+    /// The first file of `directory` that differs from what this run would write.
     ///
     /// # Errors
     /// When the results cannot be serialized.
-    pub fn first_difference(&self, folder: &RunFolder) -> io::Result<Option<PathBuf>> {
+    pub fn first_difference(&self, directory: &RunDirectory) -> io::Result<Option<PathBuf>> {
         let results = files::json(&self.analysis.results)?.into_bytes();
-        let events = self.events.iter().map(|(node, events)| (folder.events(*node), events));
-        let journal = (folder.journal(), &self.analysis.record.journal);
-        let mut files = [journal, (folder.results(), &results)].into_iter().chain(events);
+        let events = self.events.iter().map(|(node, events)| (directory.events(*node), events));
+        let journal = (directory.journal(), &self.analysis.record.journal);
+        let mut files = [journal, (directory.results(), &results)].into_iter().chain(events);
         // A missing file differs, too.
         let differs = files.find(|(path, expected)| std::fs::read(path).ok().as_ref() != Some(*expected));
         Ok(differs.map(|(path, _)| path))

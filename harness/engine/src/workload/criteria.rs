@@ -11,7 +11,7 @@ use histories::transactions::Level;
 use histories::verify::{VerifyError, verify};
 use histories::{Checker, History, Limits, ModelName, Report, Verdict};
 use record::results::Gap;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use serde::Deserialize;
 
 use crate::config;
@@ -148,7 +148,7 @@ impl Recorded {
         let Some(name) = self.workload_file.as_deref().and_then(Path::file_name) else {
             return Err(CriteriaError::Rules("the header names no workload-file".to_owned()));
         };
-        let copy = RunFolder::open(directory).workload().join(name);
+        let copy = RunDirectory::open(directory).workload().join(name);
         if copy.is_file() {
             return CustomWorkload::load(&copy).map_err(|error| CriteriaError::Rules(error.to_string()));
         }

@@ -96,8 +96,8 @@ impl CustomWorkload {
         let text = toml_error::read(path).map_err(unreadable)?;
         let file = File::parse(&name, &text)?;
         let path = path.canonicalize().map_err(unreadable)?;
-        let folder = path.parent().unwrap_or(Path::new("/"));
-        let needed = contract::program_files::needed_files(file.commands(), &file.include, folder)
+        let directory = path.parent().unwrap_or(Path::new("/"));
+        let needed = contract::program_files::needed_files(file.commands(), &file.include, directory)
             .map_err(|error| refused(error.to_string()))?;
         Ok(Self(Arc::new(Source { path, text, file, needed, code: None })))
     }
@@ -168,23 +168,23 @@ impl CustomWorkload {
 
     /// The directory in which its commands run.
     #[must_use]
-    pub fn folder(&self) -> &Path {
+    pub fn directory(&self) -> &Path {
         self.0.path.parent().unwrap_or(Path::new("/"))
     }
 
-    /// Writes the file, and those that its programs need, to `folder`. Returns the copy.
+    /// Writes the file, and those that its programs need, to `directory`. Returns the copy.
     ///
     /// # Errors
     /// When a file cannot be read or written.
-    pub fn save(&self, folder: &Path) -> io::Result<Self> {
-        Self::load(&self.copy_to(folder)?).map_err(io::Error::other)
+    pub fn save(&self, directory: &Path) -> io::Result<Self> {
+        Self::load(&self.copy_to(directory)?).map_err(io::Error::other)
     }
 
     /// The same without loading the copy. Returns its path.
-    pub(crate) fn copy_to(&self, folder: &Path) -> io::Result<PathBuf> {
-        fs_err::create_dir_all(folder)?;
-        contract::program_files::copy(&self.0.needed, self.folder(), folder)?;
-        let path = folder.join(self.0.path.file_name().unwrap_or_default());
+    pub(crate) fn copy_to(&self, directory: &Path) -> io::Result<PathBuf> {
+        fs_err::create_dir_all(directory)?;
+        contract::program_files::copy(&self.0.needed, self.directory(), directory)?;
+        let path = directory.join(self.0.path.file_name().unwrap_or_default());
         fs_err::write(&path, &self.0.text)?;
         Ok(path)
     }
@@ -289,17 +289,25 @@ impl fmt::Display for CustomWorkload {
     }
 }
 
+impl CustomWorkload {
+    #[doc(hidden)]
+    #[deprecated(note = "use `directory`")]
+    pub fn folder(&self) -> &Path {
+        self.directory()
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn the_copy_of_a_workload_has_its_programs_and_what_it_includes() {
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
-        let path = folder.path().join("w.toml");
-        let copy = folder.path().join("copy");
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
+        let path = directory.path().join("w.toml");
+        let copy = directory.path().join("copy");
         let write =
-            |name: &str, text: &str| fs_err::write(folder.path().join(name), text).expect("it is ours");
+            |name: &str, text: &str| fs_err::write(directory.path().join(name), text).expect("it is ours");
         write("w.toml", "program = 'python3 draw.py'\ninclude = ['shared.py']");
         write("draw.py", "import shared");
         let missing = CustomWorkload::load(&path).expect_err("a file is missing").to_string();

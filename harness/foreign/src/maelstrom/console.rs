@@ -15,8 +15,8 @@ use super::settings::Settings;
 /// Time between two reads of the logs.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
-/// Starts a thread that copies the logs of the nodes in `folder` to standard error, each line prefixed with the name of its node.
-pub(crate) fn follow(settings: &Settings, addresses: &Addresses, folder: &Path) {
+/// Starts a thread that copies the logs of the nodes in `directory` to standard error, each line prefixed with the name of its node.
+pub(crate) fn follow(settings: &Settings, addresses: &Addresses, directory: &Path) {
     let mut names = Vec::new();
     if settings.log_stderr {
         names.push("stderr.log");
@@ -29,7 +29,7 @@ pub(crate) fn follow(settings: &Settings, addresses: &Addresses, folder: &Path) 
     }
     let mut tails = Vec::new();
     for node in addresses.0.keys() {
-        tails.extend(names.iter().map(|name| (*node, Tail::new(folder.join(node.as_str()).join(name)))));
+        tails.extend(names.iter().map(|name| (*node, Tail::new(directory.join(node.as_str()).join(name)))));
     }
     thread::spawn(move || -> io::Result<()> {
         loop {

@@ -50,11 +50,11 @@ impl Counter {
     }
 }
 
-/// The sum of what `nodes` have counted in the run in `folder`.
-pub(crate) fn totals(nodes: &[NodeId], folder: &Path) -> MessageTotals {
+/// The sum of what `nodes` have counted in the run in `directory`.
+pub(crate) fn totals(nodes: &[NodeId], directory: &Path) -> MessageTotals {
     let mut totals = MessageTotals::default();
     for node in nodes {
-        let Some(counts) = StateFile::read::<Counts>(&folder.join(node.as_str()).join(FILE)) else {
+        let Some(counts) = StateFile::read::<Counts>(&directory.join(node.as_str()).join(FILE)) else {
             totals
                 .warnings
                 .push(format!("the messages of {node} were not counted: {node}/{FILE} cannot be read"));

@@ -15,7 +15,7 @@ use crate::antithesis::{self, Assertion, Malformed, Outcome};
 use crate::event::Event;
 
 /// The directory in a node's home with the files.
-pub(crate) const FOLDER: &str = "assertions";
+pub(crate) const DIRECTORY: &str = "assertions";
 
 /// Reading ends when this much of a file has been read. From then on the file is truncated.
 const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -37,7 +37,7 @@ pub(super) struct Assertions {
 impl Assertions {
     /// The file of an `incarnation` of the node with this `home`.
     pub(super) fn path(home: &Path, Incarnation(number): Incarnation) -> PathBuf {
-        home.join(FOLDER).join(format!("{number}.jsonl"))
+        home.join(DIRECTORY).join(format!("{number}.jsonl"))
     }
 
     /// Follows that file from `offset` on.
@@ -94,11 +94,11 @@ impl Assertions {
         for parsed in antithesis::parse(line) {
             let event = match parsed {
                 Ok(evaluation) => self.event(evaluation),
-                Err(Malformed::PossibleFailure) => {
-                    Some(Event::UnreadAssertions(format!("a line in its directory `{FOLDER}` is malformed")))
-                }
+                Err(Malformed::PossibleFailure) => Some(Event::UnreadAssertions(format!(
+                    "a line in its directory `{DIRECTORY}` is malformed"
+                ))),
                 Err(Malformed::NoFailure) => Some(Event::Warning(format!(
-                    "a malformed line in its directory `{FOLDER}` was skipped; it is not a failed assertion"
+                    "a malformed line in its directory `{DIRECTORY}` was skipped; it is not a failed assertion"
                 ))),
             };
             events.extend(event.filter(|event| events.last() != Some(event)));
@@ -136,7 +136,7 @@ mod tests {
     /// The events of a file that `write` has made, and its length after one more read.
     fn read(write: impl FnOnce(&Path)) -> (Vec<Event>, u64) {
         let home = tempfile::tempdir().unwrap();
-        fs::create_dir(home.path().join(FOLDER)).unwrap();
+        fs::create_dir(home.path().join(DIRECTORY)).unwrap();
         let mut assertions = Assertions::at(home.path(), Incarnation(1), 0);
         write(&assertions.path);
         let events = assertions.drain();

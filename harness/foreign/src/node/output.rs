@@ -104,7 +104,7 @@ impl<'a> Output<'a> {
         let has_triggers = matches!(manifest.primary, Some(Primary::Log(_)))
             || manifest.election.is_some()
             || manifest.value_patterns().next().is_some();
-        let watched = [LOGS[0].0, LOGS[1].0, assertions::FOLDER].map(|name| home.join(name));
+        let watched = [LOGS[0].0, LOGS[1].0, assertions::DIRECTORY].map(|name| home.join(name));
         let output = Self {
             streams,
             assertions: Assertions::at(home, log.incarnation(), 0),
@@ -324,7 +324,7 @@ mod tests {
         let node = NodeId::replica(1);
         let events = home.join("events.jsonl");
         let mut stderr = OpenOptions::new().create(true).append(true).open(home.join("stderr.log")).unwrap();
-        fs::create_dir(home.join(assertions::FOLDER)).unwrap();
+        fs::create_dir(home.join(assertions::DIRECTORY)).unwrap();
 
         let mut log = EventLog::open(&events, node).unwrap();
         let mut output = Output::open(&manifest, home, home, &log).unwrap();

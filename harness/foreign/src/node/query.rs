@@ -18,7 +18,7 @@ use crate::manifest::{Pattern, ValueCommand};
 use crate::report::{Report, Source};
 
 /// The directory in a node's home with the last output of each command.
-const FOLDER: &str = "values";
+const DIRECTORY: &str = "values";
 
 /// Longer output is not searched.
 const OUTPUT_BYTES_MAX: u64 = 1 << 20;
@@ -42,8 +42,8 @@ impl<'a> Query<'a> {
         shell: Command,
         records: &Path,
     ) -> io::Result<Self> {
-        fs::create_dir_all(records.join(FOLDER))?;
-        let output = records.join(FOLDER).join(format!("{number}.running"));
+        fs::create_dir_all(records.join(DIRECTORY))?;
+        let output = records.join(DIRECTORY).join(format!("{number}.running"));
         let probe = Probe::new(shell, &output, Pace::steady(command.every.0, PROBE_TIME_MAX).slowing());
         Ok(Self { number, pattern: &command.pattern, probe, output, reports: 0 })
     }

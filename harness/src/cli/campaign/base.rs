@@ -10,7 +10,7 @@ use campaign::base::Base;
 use campaign::plan::{Cell, Goals};
 use record::counted;
 use record::results::Results;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use report::terminal;
 use trials::config::test::WorldKind;
 use trials::{Registry, Settings, SystemName};
@@ -155,7 +155,7 @@ impl Repeater<'_> {
         command.arg("--store").arg(&self.store).output().ok()?;
         // A replay that could not start leaves the link at the run before.
         let run = latest().filter(|run| Some(run) != before.as_ref())?;
-        Results::read(&RunFolder::open(self.store.join(run)).results()).ok()
+        Results::read(&RunDirectory::open(self.store.join(run)).results()).ok()
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use campaign::format::Format;
 use campaign::plan::Goals;
-use campaign::{CampaignFolder, Summary};
+use campaign::{CampaignDirectory, Summary};
 use clap::Args;
 use fs_err::OpenOptions;
 use record::store::files;
@@ -46,37 +46,37 @@ impl ResultArgs {
         Ok(Output { junit: self.junit.as_deref(), bases: Bases::of(&self.base, goals, registry)? })
     }
 
-    /// The same for the campaign that was planned in `folder`.
+    /// The same for the campaign that was planned in `directory`.
     pub(super) fn check_planned(
         &self,
-        folder: &CampaignFolder,
+        directory: &CampaignDirectory,
         registry: &Registry,
     ) -> Result<Output<'_>, CliError> {
-        self.check(&folder.plan().map_err(CliError::arguments)?.goals, registry)
+        self.check(&directory.plan().map_err(CliError::arguments)?.goals, registry)
     }
 }
 
 impl Output<'_> {
     /// Merges the shards of a campaign, writes the results, and prints them.
-    pub(super) fn conclude(&self, folder: &CampaignFolder) -> Result<Summary, CliError> {
-        let mut summary = Summary::of(folder).map_err(CliError::arguments)?;
+    pub(super) fn conclude(&self, directory: &CampaignDirectory) -> Result<Summary, CliError> {
+        let mut summary = Summary::of(directory).map_err(CliError::arguments)?;
         if !self.bases.is_empty() {
-            let repeater = Repeater { bases: &self.bases, store: folder.path().join("base") };
+            let repeater = Repeater { bases: &self.bases, store: directory.path().join("base") };
             repeater.announce(&summary)?;
             summary.compare_with(&repeater);
         }
         let markdown = Format::Markdown.of(&summary);
         let xml = Format::JUnit.of(&summary);
-        folder.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
-        folder.write("summary.md", &markdown)?;
-        folder.write("junit.xml", &xml)?;
+        directory.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
+        directory.write("summary.md", &markdown)?;
+        directory.write("junit.xml", &xml)?;
         if std::env::var_os("GITHUB_ACTIONS").is_some() {
             terminal::print_exactly(&Format::Annotations.of(&summary))?;
         }
         terminal::print(&format!(
             "{}  results   {}\n\n",
             Format::Terminal.of(&summary),
-            path(folder.path())
+            path(directory.path())
         ))?;
         // These come after the verdict, because their files may have become unwritable.
         if let Some(path) = self.junit {

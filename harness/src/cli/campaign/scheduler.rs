@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::SystemTime;
 
-use campaign::{CampaignFolder, Summary};
+use campaign::{CampaignDirectory, Summary};
 use clap::{Args, ValueEnum};
 use nemesis::programs::is_installed;
 use record::exit_code::VALID;
@@ -44,7 +44,7 @@ pub(super) struct SchedulerArgs {
     #[arg(value_enum)]
     engine: Scheduler,
     /// Directory of the campaign, which all machines can reach
-    folder: PathBuf,
+    directory: PathBuf,
     /// Number of simulated runs at a time in each shard, which gets as many CPUs
     #[arg(
         long,
@@ -75,7 +75,7 @@ impl SchedulerArgs {
     /// Prints what would be handed to the scheduler.
     pub(super) fn emit(&self) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
-        let unfinished = Summary::of(&CampaignFolder::at(&path))?.unfinished;
+        let unfinished = Summary::of(&CampaignDirectory::at(&path))?.unfinished;
         let text = match self.round(&path, &unfinished) {
             Some(round) => format!("#!/bin/bash\n{round}\n{}\n", merge(&path)),
             None => self.kubernetes(&path, shards)?,
@@ -89,22 +89,22 @@ impl SchedulerArgs {
     pub(super) fn submit(&self, registry: &Registry) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
         self.check(shards)?;
-        let folder = CampaignFolder::at(&path);
-        let output = self.results.check_planned(&folder, registry)?;
+        let directory = CampaignDirectory::at(&path);
+        let output = self.results.check_planned(&directory, registry)?;
         for _ in 0..ROUNDS_MAX {
-            let unfinished = Summary::of(&folder)?.unfinished;
+            let unfinished = Summary::of(&directory)?.unfinished;
             if unfinished.is_empty() {
                 break;
             }
             let round = self.round(&path, &unfinished).ok_or_else(|| {
                 CliError::arguments(
-                    "submit knows Slurm and HyperQueue; for Kubernetes: tribunal campaign emit kubernetes FOLDER | kubectl apply -f -",
+                    "submit knows Slurm and HyperQueue; for Kubernetes: tribunal campaign emit kubernetes DIRECTORY | kubectl apply -f -",
                 )
             })?;
             // It also fails if only one task did. What counts is which shards are finished.
             Command::new("bash").args(["-c", &round]).status()?;
         }
-        Ok(output.conclude(&folder)?.exit_code)
+        Ok(output.conclude(&directory)?.exit_code)
     }
 
     /// Refuses at once what the scheduler would refuse each time.
@@ -129,18 +129,18 @@ impl SchedulerArgs {
 
     /// The directory of the campaign, and the number of its shards.
     fn campaign(&self) -> Result<(PathBuf, u64), CliError> {
-        let path = fs_err::canonicalize(&self.folder).map_err(CliError::arguments)?;
-        let shards = CampaignFolder::at(&path).plan().map_err(CliError::arguments)?.shards;
+        let path = fs_err::canonicalize(&self.directory).map_err(CliError::arguments)?;
+        let shards = CampaignDirectory::at(&path).plan().map_err(CliError::arguments)?.shards;
         Ok((path, shards))
     }
 
     /// The command that has these shards worked on, and waits until they are finished or given up. `None` if the scheduler has no command.
-    fn round(&self, folder: &Path, shards: &[u64]) -> Option<String> {
+    fn round(&self, directory: &Path, shards: &[u64]) -> Option<String> {
         let processors = self.jobs;
         let options = &self.options;
         let shards = ranges(shards);
-        let work = |number| shell(self.work(folder, number));
-        let log = |name| shell(folder.join(name));
+        let work = |number| shell(self.work(directory, number));
+        let log = |name| shell(directory.join(name));
         match self.engine {
             Scheduler::Slurm | Scheduler::Hyperqueue if shards.is_empty() => Some(String::new()),
             Scheduler::Slurm => Some(format!(
@@ -158,13 +158,13 @@ impl SchedulerArgs {
         }
     }
 
-    fn kubernetes(&self, folder: &Path, shards: u64) -> io::Result<String> {
+    fn kubernetes(&self, directory: &Path, shards: u64) -> io::Result<String> {
         let processors = self.jobs.get();
         let command = [
             "tribunal",
             "campaign",
             "work",
-            &folder.display().to_string(),
+            &directory.display().to_string(),
             "--shard",
             "$(JOB_COMPLETION_INDEX)",
             "--jobs",
@@ -172,14 +172,14 @@ impl SchedulerArgs {
             "--progress",
             "plain",
         ];
-        let mut mount = json!({"name": "campaign", "mountPath": folder});
+        let mut mount = json!({"name": "campaign", "mountPath": directory});
         if let Some(sub_path) = &self.sub_path {
             mount["subPath"] = json!(sub_path);
         }
         let job = json!({
             "apiVersion": "batch/v1",
             "kind": "Job",
-            "metadata": {"name": job_name(folder)?},
+            "metadata": {"name": job_name(directory)?},
             "spec": {
                 "completionMode": "Indexed",
                 "completions": shards,
@@ -202,16 +202,18 @@ impl SchedulerArgs {
     }
 
     /// The command that works on a shard. `number` is the scheduler's variable.
-    fn work(&self, folder: &Path, number: &str) -> String {
+    fn work(&self, directory: &Path, number: &str) -> String {
         let program = program();
-        let folder = shell(folder);
+        let directory = shell(directory);
         let processors = self.jobs;
-        format!("exec {program} campaign work {folder} --shard {number} --jobs {processors} --progress plain")
+        format!(
+            "exec {program} campaign work {directory} --shard {number} --jobs {processors} --progress plain"
+        )
     }
 }
 
-fn merge(folder: &Path) -> String {
-    format!("exec {} campaign merge {}", program(), shell(folder))
+fn merge(directory: &Path) -> String {
+    format!("exec {} campaign merge {}", program(), shell(directory))
 }
 
 /// This program, which all machines must be able to reach.
@@ -219,11 +221,11 @@ fn program() -> String {
     std::env::current_exe().map_or_else(|_| "tribunal".to_owned(), |path| shell(&path))
 }
 
-/// A name for the job of the campaign in `folder`, and of no other: Kubernetes refuses a second job of the same name.
-fn job_name(folder: &Path) -> io::Result<String> {
-    let planned = fs_err::metadata(folder.join("plan.json"))?.modified()?;
+/// A name for the job of the campaign in `directory`, and of no other: Kubernetes refuses a second job of the same name.
+fn job_name(directory: &Path) -> io::Result<String> {
+    let planned = fs_err::metadata(directory.join("plan.json"))?.modified()?;
     let planned = planned.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
-    let name = folder.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
+    let name = directory.file_name().unwrap_or_default().to_string_lossy().to_lowercase();
     let name: String = name.chars().filter(char::is_ascii_alphanumeric).take(JOB_NAME_CHARS_MAX).collect();
     Ok(format!("tribunal-{name}-{planned:x}"))
 }

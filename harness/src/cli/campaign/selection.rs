@@ -6,7 +6,7 @@ use std::time::Duration;
 use campaign::canary::Canary;
 use campaign::file::{CampaignFile, CellEntry, Names};
 use campaign::plan::{Goals, Program};
-use campaign::{CampaignFolder, Plan};
+use campaign::{CampaignDirectory, Plan};
 use clap::Args;
 use jiff::Timestamp;
 use record::text::quantity::Count;
@@ -153,10 +153,10 @@ impl Selection {
         }
     }
 
-    /// Plans the campaign in `folder`. The plan is written last, when everything was checked.
+    /// Plans the campaign in `directory`. The plan is written last, when everything was checked.
     pub(super) fn plan(
         &self,
-        folder: &CampaignFolder,
+        directory: &CampaignDirectory,
         machines: Machines,
         registry: &Registry,
     ) -> Result<Plan, CliError> {
@@ -185,7 +185,7 @@ impl Selection {
                 Vec::new()
             }
             Some(cases) => {
-                folder.copy_regressions(&cases, &systems, registry).map_err(CliError::arguments)?
+                directory.copy_regressions(&cases, &systems, registry).map_err(CliError::arguments)?
             }
             None => Vec::new(),
         };
@@ -200,12 +200,12 @@ impl Selection {
         let shards = match machines {
             Machines::This => 1,
             Machines::Others { shards } => {
-                folder.copy_systems(&systems, &mut goals.cells).map_err(CliError::harness)?;
+                directory.copy_systems(&systems, &mut goals.cells).map_err(CliError::harness)?;
                 shards
             }
         };
         let plan = Plan { goals, regressions, first_seed, shards, program: Program::this()?, commits };
-        folder.write_plan(&plan)?;
+        directory.write_plan(&plan)?;
         Ok(plan)
     }
 }

@@ -13,7 +13,7 @@ use histories::format::{ReadSettings, archive_of, read_text};
 use histories::history::Defect;
 use histories::journal::{Header, Reader};
 use histories::{History, HistoryError, Recording, kafka};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use trials::judge::run_log::RunLog;
 use trials::workload::criteria::Criteria;
 use trials::{SystemName, Test};
@@ -136,8 +136,8 @@ impl HistorySource {
     }
 
     /// The directory in which the history is, which may be in an archive.
-    pub(crate) fn run(&self) -> RunFolder {
-        RunFolder::open(self.recording.path.parent().unwrap_or(Path::new("")))
+    pub(crate) fn run(&self) -> RunDirectory {
+        RunDirectory::open(self.recording.path.parent().unwrap_or(Path::new("")))
     }
 
     /// The header of the journal. A run's `history.edn` has none, but is next to the journal.

@@ -14,7 +14,7 @@ use crate::cli::{Cli, CliError};
 #[command(after_help = "Example: tribunal man ~/.local/share/man/man1 && man tribunal-run")]
 pub struct ManArgs {
     /// Directory for the pages, one for each command
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl ManArgs {
@@ -24,11 +24,11 @@ impl ManArgs {
     /// If the directory cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         let write = || {
-            std::fs::create_dir_all(&self.folder)?;
-            generate_to(Cli::command(), &self.folder)
+            std::fs::create_dir_all(&self.directory)?;
+            generate_to(Cli::command(), &self.directory)
         };
-        write().map_err(|error| CliError::harness(format!("{}: {error}", self.folder.display())))?;
-        print(&format!("The pages are in {}: man tribunal\n", path(&self.folder)))?;
+        write().map_err(|error| CliError::harness(format!("{}: {error}", self.directory.display())))?;
+        print(&format!("The pages are in {}: man tribunal\n", path(&self.directory)))?;
         Ok(0)
     }
 }

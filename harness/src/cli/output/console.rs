@@ -71,8 +71,8 @@ impl Reporter for Console {
     fn report(&mut self, event: Event<'_>) -> io::Result<()> {
         let took = self.took();
         match (event, self.form) {
-            (Event::Ran { test, results, folder }, Form::Text) => {
-                summary::verdict(test, results, folder, Some(&next_steps::after(results, folder)))?
+            (Event::Ran { test, results, directory }, Form::Text) => {
+                summary::verdict(test, results, directory, Some(&next_steps::after(results, directory)))?
             }
             (Event::Ran { results, .. }, Form::JsonOfRun) => print_json(results)?,
             (Event::Failed { seed, verdict, failure: failed, record }, Form::Text) => {

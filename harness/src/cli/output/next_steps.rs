@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use record::results::{Results, VerdictKind};
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::text::quoting::shell;
 
 /// Number of runs to propose after a valid run.
@@ -13,20 +13,20 @@ const MORE_RUNS: u64 = 20;
 const REPLACED: [&str; 3] = ["--seed", "--runs", "--test-count"];
 
 /// What to do after the run with these `results`: replay it, or try further seeds.
-pub(crate) fn after(results: &Results, folder: Option<&RunFolder>) -> String {
-    match (results.verdict, folder) {
+pub(crate) fn after(results: &Results, directory: Option<&RunDirectory>) -> String {
+    match (results.verdict, directory) {
         (VerdictKind::Valid, _) => {
             let options = format!("--seed {} --runs {MORE_RUNS}", results.seed.wrapping_add(1));
             with_options(&options, std::env::args().skip(1))
         }
-        (_, Some(folder)) => replay(folder.path()),
+        (_, Some(directory)) => replay(directory.path()),
         (_, None) => same_with_seed(results.seed),
     }
 }
 
-/// Replays the run in `folder`.
-pub(crate) fn replay(folder: &Path) -> String {
-    format!("tribunal replay {}", shell(folder))
+/// Replays the run in `directory`.
+pub(crate) fn replay(directory: &Path) -> String {
+    format!("tribunal replay {}", shell(directory))
 }
 
 /// The current command, for a single run with `seed`.

@@ -41,7 +41,7 @@ pub struct InitArgs {
     workload: Option<String>,
     /// Directory for the files
     #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = ".")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl InitArgs {
@@ -58,18 +58,19 @@ impl InitArgs {
             }
             (None, None) => scaffold::files(&self.answers()?),
         };
-        if let Some(path) = files.iter().map(|(name, _)| self.folder.join(name)).find(|path| path.exists()) {
+        if let Some(path) = files.iter().map(|(name, _)| self.directory.join(name)).find(|path| path.exists())
+        {
             return Err(CliError::arguments(format!(
                 "{} exists already; nothing was written",
                 path.display()
             )));
         }
-        fs::create_dir_all(&self.folder)?;
+        fs::create_dir_all(&self.directory)?;
         for (name, text) in &files {
-            fs::write(self.folder.join(name), text)?;
+            fs::write(self.directory.join(name), text)?;
         }
         let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
-        let manifest = self.folder.join(names[0]);
+        let manifest = self.directory.join(names[0]);
         let manifest = shell(manifest.strip_prefix(".").unwrap_or(&manifest));
         let next = match self.workload {
             Some(_) => format!(

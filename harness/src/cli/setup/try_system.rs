@@ -1,7 +1,7 @@
 //! `tribunal try`: starts a system once, does every operation once, and reports how its answers were understood. It injects no faults and
 //! gives no verdict.
 
-mod folder;
+mod directory;
 mod smoke_test;
 mod values;
 
@@ -42,7 +42,7 @@ pub struct TryArgs {
     workload: Option<PathBuf>,
     /// Where the logs are kept
     #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = "store/try")]
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 /// The same options inside the lab.
@@ -55,7 +55,7 @@ pub struct TryInsideArgs {
     #[arg(long)]
     workload: Option<PathBuf>,
     #[arg(long = "directory")]
-    folder: PathBuf,
+    directory: PathBuf,
     /// What the user has to write to run the system
     #[arg(long)]
     called: String,
@@ -69,19 +69,19 @@ impl TryArgs {
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let system = registry.installed(&self.system).map_err(CliError::arguments)?;
         lab::check().map_err(CliError::harness)?;
-        let _lock = folder::lock(&self.folder)?;
-        let folder = folder::prepare(&self.folder)?;
-        let code = self.start(&system, &folder);
-        layout::list(&folder)?;
+        let _lock = directory::lock(&self.directory)?;
+        let directory = directory::prepare(&self.directory)?;
+        let code = self.start(&system, &directory);
+        layout::list(&directory)?;
         code
     }
 
-    fn start(&self, system: &SystemUnderTest, folder: &Path) -> Result<u8, CliError> {
-        let manifest = system.save(&folder.join("system"))?;
+    fn start(&self, system: &SystemUnderTest, directory: &Path) -> Result<u8, CliError> {
+        let manifest = system.save(&directory.join("system"))?;
         let name = manifest.map_or_else(|| system.name().into(), PathBuf::into_os_string);
         let nodes = self.nodes.map_or(system.claims().servers_default, Count::size).to_string();
         let mut args = vec!["try-inside".into(), name, "--nodes".into(), nodes.into()];
-        args.extend(["--directory".into(), folder.into(), "--called".into(), system.argument().into()]);
+        args.extend(["--directory".into(), directory.into(), "--called".into(), system.argument().into()]);
         args.extend(self.workload.iter().flat_map(|file| ["--workload".into(), file.into()]));
         lab::confine(&EngineCommand { args, env: Vec::new() }).map_err(CliError::harness)
     }
@@ -107,11 +107,11 @@ impl TryInsideArgs {
             ClusterConfig { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
         let disks = Disks::Host;
         let clocks = Clocks::Host;
-        let folder = self.folder.clone();
-        let config = RealConfig { cluster_config, seed: 1, folder, disks, clocks, tcp_rto_max: None };
+        let directory = self.directory.clone();
+        let config = RealConfig { cluster_config, seed: 1, directory, disks, clocks, tcp_rto_max: None };
         let begin = machine_time();
         let refuse = |error: io::Error| {
-            let sentence = format!("{error}; logs are in {}", self.folder.display());
+            let sentence = format!("{error}; logs are in {}", self.directory.display());
             if BrokenProgram::caused(&error) {
                 CliError::arguments(sentence)
             } else {
@@ -127,7 +127,7 @@ impl TryInsideArgs {
         if let Some((custom, file)) = custom.zip(self.workload.as_ref()) {
             let tried = smoke_test::of_workload(&custom, processes, &mut world).map_err(refuse)?;
             let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
-            let tried = tried + &values::of(processes, &mut world, &self.folder, begin).map_err(refuse)?;
+            let tried = tried + &values::of(processes, &mut world, &self.directory, begin).map_err(refuse)?;
             print(&format!("{text}{tried}next: {next}\n"))?;
             return Ok(0);
         }
@@ -142,7 +142,7 @@ impl TryInsideArgs {
                 .map(|smoke_test| row(smoke_test.object.name(), &smoke_test.outcomes.join(", "))),
         );
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
-        text += &values::of(processes, &mut world, &self.folder, begin).map_err(refuse)?;
+        text += &values::of(processes, &mut world, &self.directory, begin).map_err(refuse)?;
         text += &self.next(&smoke_tests);
         print(&text)?;
         Ok(0)

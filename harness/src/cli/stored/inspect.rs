@@ -51,24 +51,24 @@ impl InspectArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         let is_whole =
             self.key.is_none() && self.process.is_none() && self.node.is_none() && self.around.is_none();
-        if is_whole && let Some((folder, results)) = Store::at(&self.store).find_crash_test(&self.run) {
+        if is_whole && let Some((directory, results)) = Store::at(&self.store).find_crash_test(&self.run) {
             if self.json {
                 terminal::print_json(&results)?;
             } else {
-                terminal::print(&report::crash_test::summary(&results, folder.path()))?;
+                terminal::print(&report::crash_test::summary(&results, directory.path()))?;
             }
             return Ok(0);
         }
-        let folder = replay::find(&self.store, &self.run)?;
-        let run = Run::read(folder.path()).map_err(CliError::arguments)?;
+        let directory = replay::find(&self.store, &self.run)?;
+        let run = Run::read(directory.path()).map_err(CliError::arguments)?;
         if self.json {
-            terminal::print_json(&json::of(folder.path(), &run, &run.story()))?;
+            terminal::print_json(&json::of(directory.path(), &run, &run.story()))?;
             return Ok(0);
         }
         if is_whole {
             terminal::print(&terminal::story(run.results.verdict, &run.story()))?;
-            terminal::print(&format!("\n  replay    {}\n", next_steps::replay(folder.path())))?;
-            let smallest = folder.path().join(SHRUNK);
+            terminal::print(&format!("\n  replay    {}\n", next_steps::replay(directory.path())))?;
+            let smallest = directory.path().join(SHRUNK);
             if smallest.exists() {
                 terminal::print(&format!("  smallest  tribunal inspect {}\n", shell(smallest)))?;
             }

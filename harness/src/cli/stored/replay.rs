@@ -78,8 +78,8 @@ impl ReplayArgs {
     /// # Errors
     /// When there is no such run, or it cannot be replayed on this machine.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
-        let folder = find(&self.store, &self.run)?;
-        let mut case = Case::load(&folder, registry).map_err(CliError::arguments)?;
+        let directory = find(&self.store, &self.run)?;
+        let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
         if let Some(system) = &self.system {
             case.test.take_system(
@@ -101,7 +101,7 @@ impl ReplayArgs {
             Execution::InProcess if self.fail_fast => Err(CliError::arguments(
                 "--fail-fast needs a run of real processes; a simulated one always runs to completion",
             )),
-            Execution::InProcess => self.simulated(&folder, &case, registry),
+            Execution::InProcess => self.simulated(&directory, &case, registry),
             Execution::Lab | Execution::Traced => {
                 if self.system.is_none() {
                     self.take_current_system(&mut case, registry)?;
@@ -133,26 +133,26 @@ impl ReplayArgs {
         Ok(terminal::print(&format!("  system      {which}\n"))?)
     }
 
-    fn simulated(&self, folder: &RunFolder, case: &Case, registry: &Registry) -> Result<u8, CliError> {
+    fn simulated(&self, directory: &RunDirectory, case: &Case, registry: &Registry) -> Result<u8, CliError> {
         crate::cli::run::check_for_simulation(self.engine)?;
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
-        let before = Results::read(&folder.results()).ok();
+        let before = Results::read(&directory.results()).ok();
         let mut endings = Outcomes::new(before.as_ref());
         let mut last = None;
         let mut difference = None;
         for _ in 0..self.runs.get() {
             let run = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
             endings.count(&run.analysis.results);
-            difference = difference.or(run.first_difference(folder)?);
+            difference = difference.or(run.first_difference(directory)?);
             last = Some(run.analysis.results);
         }
-        let change = change(folder, case, registry);
+        let change = change(directory, case, registry);
         if let (Some(file), None) = (&difference, &change) {
             return unstable(file);
         }
         let results = last.expect("it was replayed at least once");
-        let next = results.cause.map(|_| format!("tribunal shrink {}", shell(folder.path())));
-        summary::verdict(&case.test, &results, Some(folder), next.as_deref())?;
+        let next = results.cause.map(|_| format!("tribunal shrink {}", shell(directory.path())));
+        summary::verdict(&case.test, &results, Some(directory), next.as_deref())?;
         match difference.and(change) {
             None => {
                 let times = counted(self.runs.get(), "time");
@@ -166,8 +166,8 @@ impl ReplayArgs {
         Ok(endings.code)
     }
 
-    fn real(&self, folder: &RunFolder, mut case: Case) -> Result<u8, CliError> {
-        let before = optional(Results::read(&folder.results()))?;
+    fn real(&self, directory: &RunDirectory, mut case: Case) -> Result<u8, CliError> {
+        let before = optional(Results::read(&directory.results()))?;
         let anomalies = before.iter().flat_map(|before| &before.anomalies);
         case.test.fail_fast = match (self.fail_fast, self.no_fail_fast) {
             (true, _) => FailFast::Any,
@@ -196,16 +196,16 @@ impl ReplayArgs {
     }
 }
 
-/// Why a simulated run may differ from the one in `folder`. `None` if it must be the same.
-fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String> {
+/// Why a simulated run may differ from the one in `directory`. `None` if it must be the same.
+fn change(directory: &RunDirectory, case: &Case, registry: &Registry) -> Option<String> {
     let recorded = &case.test.commit;
-    if *recorded != COMMIT || !folder.journal().exists() {
+    if *recorded != COMMIT || !directory.journal().exists() {
         return Some(format!("by commit {recorded}; this is commit {COMMIT}"));
     }
-    let Ok(Some(written)) = FileList::read(folder.path()) else {
+    let Ok(Some(written)) = FileList::read(directory.path()) else {
         return Some("with settings that may have been edited since".to_owned());
     };
-    let is_edited = |name: &&str| !written.is_unchanged(folder.path(), Path::new(name));
+    let is_edited = |name: &&str| !written.is_unchanged(directory.path(), Path::new(name));
     if let Some(name) = ["test.toml", "schedule.toml"].into_iter().find(is_edited) {
         return Some(format!("before {name} was edited"));
     }
@@ -218,7 +218,7 @@ fn change(folder: &RunFolder, case: &Case, registry: &Registry) -> Option<String
 ///
 /// # Errors
 /// When there is none.
-pub(crate) fn find(store: &Path, name: &str) -> Result<RunFolder, CliError> {
+pub(crate) fn find(store: &Path, name: &str) -> Result<RunDirectory, CliError> {
     Store::at(store).find(name).ok_or_else(|| {
         let crash_test = Store::at(store).find_crash_test(name).and_then(|(_, results)| results.crash_test);
         if let Some(test) = crash_test {

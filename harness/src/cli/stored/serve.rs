@@ -234,8 +234,8 @@ mod tests {
 
     #[test]
     fn runs_are_served_and_nothing_outside_the_store() {
-        let folder = tempfile::tempdir().unwrap();
-        let outside = folder.path().canonicalize().unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let outside = directory.path().canonicalize().unwrap();
         let store = outside.join("store");
         let run = store.join("vr-append/20260101T000000.000Z-7");
         fs::create_dir_all(&run).unwrap();

@@ -20,7 +20,7 @@ use record::exit_code::{INVALID, UNKNOWN};
 use record::results::Results;
 use record::store::files::optional;
 use record::store::tidy::remove_store;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use record::text::quantity::Count;
 use report::shrink::{Confidence, Reduction, Search, Size, SmallestCase, nothing_removed};
 use report::terminal;
@@ -89,11 +89,11 @@ impl ShrinkArgs {
     /// When there is no such run, or it did not fail.
     pub fn execute(self, registry: &trials::Registry) -> Result<u8, CliError> {
         // `latest` will soon be another run.
-        let folder = RunFolder::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
-        let case = Case::load(&folder, registry).map_err(CliError::arguments)?;
+        let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
+        let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         case.test.system.check_installed().map_err(CliError::arguments)?;
-        let StoredRun { folder, results } = match optional(Results::read(&folder.results()))? {
-            Some(results) => StoredRun { folder, results },
+        let StoredRun { folder: directory, results } = match optional(Results::read(&directory.results()))? {
+            Some(results) => StoredRun { folder: directory, results },
             None => self.run_until_failure(&case)?,
         };
         let goal = Goal::of(&results, case.test.execution(), self.anomaly.as_deref())?;
@@ -109,7 +109,7 @@ impl ShrinkArgs {
         terminal::print(&format!("{}{skipped}; {goal}\n", counted(size(&case).faults, "fault")))?;
         let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
         let scratch = Store::at(self.store.join(name));
-        let original = Original { folder, case, failure: goal.failure };
+        let original = Original { directory, case, failure: goal.failure };
         if original.case.test.execution() == Execution::InProcess {
             return Ok(self.simulated(&original, scratch)?);
         }
@@ -187,7 +187,7 @@ impl ShrinkArgs {
 
 /// The run that is shrunk.
 struct Original {
-    folder: RunFolder,
+    directory: RunDirectory,
     case: Case,
     failure: Failure,
 }
@@ -205,11 +205,11 @@ fn conclude(
     kept: &StoredRun,
     confidence: Confidence,
 ) -> io::Result<u8> {
-    original.folder.link_shrunk(&kept.folder)?;
+    original.directory.link_shrunk(&kept.folder)?;
     rewrite_page(&kept.folder)?;
     // The page of a long run takes seconds.
     if shrunk.end != End::Interrupted {
-        rewrite_page(&original.folder)?;
+        rewrite_page(&original.directory)?;
     }
     let Case { test, schedule } = &shrunk.case;
     let smallest = SmallestCase {
@@ -217,7 +217,7 @@ fn conclude(
         fault_ids: schedule.episodes().iter().map(|episode| episode.id.0).collect(),
         conditions: unusual(test),
         results: &kept.results,
-        folder: &kept.folder,
+        directory: &kept.folder,
         replay: next_steps::replay(kept.folder.path()),
         reduction: reduction(&original.case, &shrunk.case),
         search: search(shrunk),

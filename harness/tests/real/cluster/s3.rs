@@ -53,12 +53,12 @@ fn documented(when: &str) -> String {
 
 /// Runs commands in a directory of the site, which stands for a machine.
 fn shell(site: &Site, machine: &str, commands: &str) {
-    let folder = site.workdir.path(machine);
-    fs::create_dir_all(&folder).expect("the folder can be written");
+    let directory = site.workdir.path(machine);
+    fs::create_dir_all(&directory).expect("the directory can be written");
     let program = env!("CARGO_BIN_EXE_tribunal");
     let script = format!("tribunal() {{ {program:?} \"$@\"; }}\n{commands}");
     let mut bash = site.workdir.command("bash");
-    let output = bash.args(["-c", &script]).env_remove("AWS_CA_BUNDLE").current_dir(folder).output();
+    let output = bash.args(["-c", &script]).env_remove("AWS_CA_BUNDLE").current_dir(directory).output();
     let output = output.expect("there is a shell");
     // Merging exits with the verdict.
     assert!(matches!(output.status.code(), Some(0 | 1)), "{commands}: {output:?}");

@@ -29,7 +29,7 @@ fn start(site: &mut Site) -> [i32; 4] {
     let host = host.trim().split('.').next().unwrap_or_default().to_owned();
     site.workdir.write("key", [7; 1_024]);
     site.workdir.set_mode("key", 0o400);
-    fs::create_dir(site.workdir.path("state")).expect("the folder can be written");
+    fs::create_dir(site.workdir.path("state")).expect("the directory can be written");
     // Slurm repeats a job only once the credentials of its first try have expired, which takes two minutes by default.
     let settings = format!(
         "ClusterName=t\nSlurmctldHost={host}(127.0.0.1)\nAuthInfo=socket={path}m.sock,cred_expire=5\nSlurmUser=root\n\

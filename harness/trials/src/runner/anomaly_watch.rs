@@ -20,7 +20,7 @@ use histories::journal::STOPPED_EARLY;
 use histories::{AnomalyKind, History, Limits, Verdict};
 use record::NodeOutput;
 use record::fault::FaultRecord;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::text::duration::nanos;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
@@ -46,7 +46,7 @@ const SHORTAGE_LINGERS: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct AnomalyWatch {
     fail_fast: FailFast,
-    folder: RunFolder,
+    directory: RunDirectory,
     found: BTreeSet<AnomalyKind>,
     /// When the next check is due, by the machine's clock. `None` during a check.
     due: Option<Duration>,
@@ -75,33 +75,37 @@ struct Checked {
 /// The thread that does the checks.
 struct Worker {
     test: Test,
-    folder: RunFolder,
+    directory: RunDirectory,
     began_ns: u64,
     is_over: Arc<AtomicBool>,
 }
 
 impl AnomalyWatch {
-    /// Watches the run in `folder`, whose load began when the machine's clock showed `began_ns`. `None` if `test` never stops early.
-    pub(crate) fn start(test: &Test, folder: &RunFolder, began_ns: u64) -> io::Result<Option<Self>> {
+    /// Watches the run in `directory`, whose load began when the machine's clock showed `began_ns`. `None` if `test` never stops early.
+    pub(crate) fn start(test: &Test, directory: &RunDirectory, began_ns: u64) -> io::Result<Option<Self>> {
         if test.fail_fast.is_never() {
             return Ok(None);
         }
         let (requests, requested) = mpsc::channel();
         let (checked, replies) = mpsc::channel();
         let is_over = Arc::new(AtomicBool::new(false));
-        let worker =
-            Worker { test: test.clone(), folder: folder.clone(), began_ns, is_over: Arc::clone(&is_over) };
+        let worker = Worker {
+            test: test.clone(),
+            directory: directory.clone(),
+            began_ns,
+            is_over: Arc::clone(&is_over),
+        };
         thread::Builder::new()
             .name("anomaly-watch".to_owned())
             .spawn(move || requested.iter().all(|prefix| checked.send(worker.check(&prefix)).is_ok()))?;
         let fail_fast = test.fail_fast.clone();
-        let folder = folder.clone();
+        let directory = directory.clone();
         let due = Some(machine_time());
-        Ok(Some(Self { fail_fast, folder, found: BTreeSet::new(), due, requests, replies, is_over }))
+        Ok(Some(Self { fail_fast, directory, found: BTreeSet::new(), due, requests, replies, is_over }))
     }
 
     fn prefix(&self, world: &dyn World, faults: &[FaultRecord]) -> Prefix {
-        let journal_bytes = std::fs::metadata(self.folder.journal()).map_or(0, |file| file.len());
+        let journal_bytes = std::fs::metadata(self.directory.journal()).map_or(0, |file| file.len());
         let until = machine_time();
         let mut shortages = world.shortages();
         for Shortage { during, .. } in &mut shortages {
@@ -154,7 +158,7 @@ impl Worker {
 
     fn anomalies(&self, prefix: &Prefix) -> io::Result<BTreeSet<AnomalyKind>> {
         let mut journal = Vec::new();
-        fs_err::File::open(self.folder.journal())?.take(prefix.journal_bytes).read_to_end(&mut journal)?;
+        fs_err::File::open(self.directory.journal())?.take(prefix.journal_bytes).read_to_end(&mut journal)?;
         let run_time = prefix.until.saturating_sub(Duration::from_nanos(self.began_ns));
         let history = history_so_far(journal, run_time)?;
         let mut found = self.in_logs(prefix, &history)?;
@@ -165,7 +169,7 @@ impl Worker {
     }
 
     fn in_logs(&self, prefix: &Prefix, history: &History) -> io::Result<BTreeSet<AnomalyKind>> {
-        let mut traces = NodeOutput::read(self.folder.path())?;
+        let mut traces = NodeOutput::read(self.directory.path())?;
         traces.logs.values_mut().for_each(|log| drop_events_after(prefix.until, log));
         let Some(mut log_checker) = log_checker_of(&self.test, &traces, &prefix.shortages, &prefix.faults)
         else {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use record::results::VerdictKind;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::layout::BEFORE_RECOVERY;
 use worlds::DiskState;
 
@@ -13,7 +13,7 @@ use crate::AnalyzedRun;
 const BYTES_MAX: u64 = 256 << 20;
 
 /// Writes the `states` after the faults that the story of the run names, the latest first. A warning names each that is missing.
-pub(super) fn keep(analyzed: &mut AnalyzedRun, states: &[DiskState], folder: &RunFolder) {
+pub(super) fn keep(analyzed: &mut AnalyzedRun, states: &[DiskState], directory: &RunDirectory) {
     let Some(story) = &analyzed.results.story else { return };
     if analyzed.results.verdict == VerdictKind::Valid {
         return;
@@ -25,7 +25,7 @@ pub(super) fn keep(analyzed: &mut AnalyzedRun, states: &[DiskState], folder: &Ru
         for loss in &mut fault.losses {
             let path = Path::new(loss.node.as_str()).join(BEFORE_RECOVERY).join(fault.id.to_string());
             let state = states.iter().find(|state| state.fault.0 == fault.id && state.node == loss.node);
-            match write(state, &folder.path().join(&path), &mut bytes_left) {
+            match write(state, &directory.path().join(&path), &mut bytes_left) {
                 Ok(()) => loss.before_recovery = Some(path),
                 Err(reason) => {
                     analyzed.results.notes.push(format!("{} was not kept: {reason}", path.display()))

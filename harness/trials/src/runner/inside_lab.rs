@@ -9,7 +9,7 @@ use clap::Args;
 use contract::World;
 use engine::runner::execute;
 use histories::journal::Journal;
-use record::store::{RunFolder, files};
+use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
 use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
 
@@ -25,7 +25,7 @@ use crate::{AnalyzedRun, Case, Registry, RunOptions};
 #[derive(Debug, Args)]
 pub(crate) struct Engine {
     /// The directory of the run, with test.toml and schedule.toml
-    folder: PathBuf,
+    directory: PathBuf,
     /// When the program was started, by the machine's monotonic clock
     #[arg(long)]
     started_ns: u64,
@@ -39,44 +39,44 @@ impl Engine {
     /// # Errors
     /// When the directory has no case, or the results cannot be written.
     pub(crate) fn run(self, registry: &Registry) -> io::Result<u8> {
-        let folder = RunFolder::open(&self.folder);
-        let case = Case::load(&folder, registry)?;
-        let (analyzed, network) = match self.attempt(&case, &folder) {
+        let directory = RunDirectory::open(&self.directory);
+        let case = Case::load(&directory, registry)?;
+        let (analyzed, network) = match self.attempt(&case, &directory) {
             Ok((analyzed, network)) => (analyzed, Some(network)),
-            Err(error) => (processes::failed(&case, &folder, &error), None),
+            Err(error) => (processes::failed(&case, &directory, &error), None),
         };
-        processes::write(&analyzed, &folder)?;
+        processes::write(&analyzed, &directory)?;
         if self.options.pcap
             && let Some(network) = network
         {
-            files::write_with(&folder.packets(), |out| network.write_pcap(out))?;
+            files::write_with(&directory.packets(), |out| network.write_pcap(out))?;
         }
         Ok(analyzed.results.exit_code())
     }
 
-    fn attempt(&self, case: &Case, folder: &RunFolder) -> io::Result<(AnalyzedRun, NetworkLog)> {
+    fn attempt(&self, case: &Case, directory: &RunDirectory) -> io::Result<(AnalyzedRun, NetworkLog)> {
         let test = &case.test;
         let interrupted = interrupt::flag()?;
-        let journal = folder.create_journal()?;
+        let journal = directory.create_journal()?;
         // Before the world's clock runs, because a program that draws operations may be slow to start.
         let mut load = test.operations();
         load.prepare(&interrupted);
         if interrupted.load(Ordering::Relaxed) {
             return Err(io::ErrorKind::Interrupted.into());
         }
-        let mut world = RealWorld::open(test.system.processes()?, &config(case, folder))?;
+        let mut world = RealWorld::open(test.system.processes()?, &config(case, directory))?;
         let setup = since(Duration::from_nanos(self.started_ns));
         let began_ns = nanos(machine_time().saturating_sub(world.now()));
         let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
         let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
-        let mut watch = AnomalyWatch::start(test, folder, began_ns)?;
+        let mut watch = AnomalyWatch::start(test, directory, began_ns)?;
         let anomalies = watch.as_mut().map(|watch| watch as _);
         let observations =
             execute(case, &mut load, FaultContext { world: &mut world, recorder }, &mut progress, anomalies)?;
 
         drop(watch);
-        test.system.processes()?.flush_logs(&test.roster(), folder.path())?;
-        let totals = test.system.processes()?.message_totals(&test.roster(), folder.path());
+        test.system.processes()?.flush_logs(&test.roster(), directory.path())?;
+        let totals = test.system.processes()?.message_totals(&test.roster(), directory.path());
         let shortages = world.shortages();
         let disk_states = world.disk_states();
         drop(load);
@@ -84,7 +84,7 @@ impl Engine {
         let network = world.close();
         let teardown = since(ended);
         let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals };
-        let mut analyzed = processes::judge(case, folder, &observations, ended, &interrupted)?;
+        let mut analyzed = processes::judge(case, directory, &observations, ended, &interrupted)?;
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
         Ok((analyzed, network))
@@ -96,11 +96,11 @@ fn since(then: Duration) -> f64 {
     milliseconds(machine_time().saturating_sub(then))
 }
 
-fn config(Case { test, schedule }: &Case, folder: &RunFolder) -> RealConfig {
+fn config(Case { test, schedule }: &Case, directory: &RunDirectory) -> RealConfig {
     RealConfig {
         cluster_config: test.cluster_config(),
         seed: test.seed,
-        folder: folder.path().to_owned(),
+        directory: directory.path().to_owned(),
         disks: if schedule.needs_disks() { Disks::Faulty } else { Disks::Host },
         clocks: if schedule.needs_clocks() { Clocks::Separate } else { Clocks::Host },
         tcp_rto_max: test.tcp_rto_max,

@@ -17,7 +17,7 @@ use record::fault::FaultRecord;
 use record::results::net::Net;
 use record::results::stable_latency::StableLatencies;
 use record::results::{Property, Results};
-use record::store::{RunFolder, files};
+use record::store::{RunDirectory, files};
 use record::{Message, NodeOutput};
 use worlds::DiskState;
 use worlds::real::NetworkLog;
@@ -46,21 +46,21 @@ struct Artifacts<'a> {
     log_checker: OnceCell<Box<dyn LogChecker>>,
 }
 
-/// Judges the run in `folder`. If its faults were drawn during the run, they replace its schedule.
+/// Judges the run in `directory`. If its faults were drawn during the run, they replace its schedule.
 pub(super) fn judge(
     case: &Case,
-    folder: &RunFolder,
+    directory: &RunDirectory,
     observations: &Observations,
     ended: Ended<'_>,
     interrupted: &Arc<AtomicBool>,
 ) -> io::Result<AnalyzedRun> {
     let mut case = case.clone();
     if let Some(schedule) = &observations.drawn {
-        files::write(&folder.schedule(), schedule.to_string())?;
+        files::write(&directory.schedule(), schedule.to_string())?;
         case.schedule = schedule.clone();
     }
-    let record = RunRecord::read(fs_err::read(folder.journal())?)?;
-    let traces = NodeOutput::read(folder.path())?;
+    let record = RunRecord::read(fs_err::read(directory.journal())?)?;
+    let traces = NodeOutput::read(directory.path())?;
     let mut artifacts = Artifacts {
         test: &case.test,
         ended,
@@ -69,20 +69,20 @@ pub(super) fn judge(
         log_checker: OnceCell::new(),
     };
     let mut analyzed = finish(&case, observations.clone(), record, &mut artifacts, interrupted);
-    before_recovery::keep(&mut analyzed, &artifacts.ended.disk_states, folder);
+    before_recovery::keep(&mut analyzed, &artifacts.ended.disk_states, directory);
     Ok(analyzed)
 }
 
-/// The run in `folder`, which `error` has ended.
-pub(super) fn failed(case: &Case, folder: &RunFolder, error: &io::Error) -> AnalyzedRun {
+/// The run in `directory`, which `error` has ended.
+pub(super) fn failed(case: &Case, directory: &RunDirectory, error: &io::Error) -> AnalyzedRun {
     // Without a journal, nothing happened. A defective one adds nothing to the error.
-    let record = fs_err::read(folder.journal()).and_then(RunRecord::read).unwrap_or_default();
+    let record = fs_err::read(directory.journal()).and_then(RunRecord::read).unwrap_or_default();
     AnalyzedRun::failed(case, error, record)
 }
 
 /// Writes the results. An error has the verdict, which would be lost otherwise.
-pub(super) fn write(analyzed: &AnalyzedRun, folder: &RunFolder) -> io::Result<()> {
-    analyzed.write(folder).map_err(|error| {
+pub(super) fn write(analyzed: &AnalyzedRun, directory: &RunDirectory) -> io::Result<()> {
+    analyzed.write(directory).map_err(|error| {
         let results = &analyzed.results;
         let verdict = results.verdict.name().to_uppercase();
         let reason = results.reason.as_ref().map_or_else(String::new, |reason| format!(": {reason}"));

@@ -10,7 +10,7 @@ use nemesis::lab::{self, EngineCommand, LabError};
 use record::results::{Results, VerdictKind};
 use record::store::layout;
 use record::store::tidy::{DATA_BYTES_MAX, Extent, drop_data, tidy};
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use record::text::quoting::shell;
 use worlds::host::machine_time;
 
@@ -57,60 +57,65 @@ impl Executor for Lab {
     fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun> {
         let started = machine_time();
         case.test.system.check_installed().map_err(io::Error::other)?;
-        let folder = case.create_in(store)?;
-        let results = run_in(case, &folder, started, self.options)?;
+        let directory = case.create_in(store)?;
+        let results = run_in(case, &directory, started, self.options)?;
         if case.test.system.is_external() {
             // Databases leave a hundred megabytes a run, and after a valid one nobody looks at them.
             if results.verdict == VerdictKind::Valid {
-                drop_data(&folder);
+                drop_data(&directory);
             }
-            limit_disk_use(store, &folder);
+            limit_disk_use(store, &directory);
         }
-        Ok(StoredRun { folder, results })
+        Ok(StoredRun { folder: directory, results })
     }
 
-    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
-        run_in(case, folder, machine_time(), self.options)
+    fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results> {
+        run_in(case, directory, machine_time(), self.options)
     }
 }
 
-/// Shares the files of the run in `folder` with earlier runs, and removes the data of old ones.
-pub(super) fn limit_disk_use(store: &Store, folder: &RunFolder) {
+/// Shares the files of the run in `directory` with earlier runs, and removes the data of old ones.
+pub(super) fn limit_disk_use(store: &Store, directory: &RunDirectory) {
     // The verdict counts, also if the store cannot be tidied.
-    drop(record::store::dedup::share(folder));
+    drop(record::store::dedup::share(directory));
     drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
 }
 
-/// Runs `case`, which is in `folder` already. Its setup `started` at this time of the machine's clock.
-fn run_in(case: &Case, folder: &RunFolder, started: Duration, options: RunOptions) -> io::Result<Results> {
+/// Runs `case`, which is in `directory` already. Its setup `started` at this time of the machine's clock.
+fn run_in(
+    case: &Case,
+    directory: &RunDirectory,
+    started: Duration,
+    options: RunOptions,
+) -> io::Result<Results> {
     // The processes of the lab have working directories of their own.
-    let engine = command(fs_err::canonicalize(folder.path())?, started, options);
-    let results = results(case, folder, lab::confine(&engine));
+    let engine = command(fs_err::canonicalize(directory.path())?, started, options);
+    let results = results(case, directory, lab::confine(&engine));
     // The verdict counts, also if the list cannot be written. The run is then treated like one of an earlier version.
-    drop(layout::list(folder.path()));
+    drop(layout::list(directory.path()));
     results
 }
 
 /// Collects the results of an engine that `ended` with an exit code, or could not be started.
-fn results(case: &Case, folder: &RunFolder, ended: Result<u8, LabError>) -> io::Result<Results> {
-    if folder.results().is_file() {
-        return Results::read(&folder.results());
+fn results(case: &Case, directory: &RunDirectory, ended: Result<u8, LabError>) -> io::Result<Results> {
+    if directory.results().is_file() {
+        return Results::read(&directory.results());
     }
     if lab::termination_requested() || ended.as_ref().is_ok_and(|code| ENDED_BY_SIGNAL.contains(code)) {
         let analyzed = AnalyzedRun::failed(case, &io::ErrorKind::Interrupted.into(), RunRecord::default());
-        return analyzed.write(folder).map(|()| analyzed.results);
+        return analyzed.write(directory).map(|()| analyzed.results);
     }
     let code = ended.map_err(io::Error::other)?;
-    let journal = shell(folder.journal());
+    let journal = shell(directory.journal());
     Err(io::Error::other(format!(
         "the run ended with exit code {code} and left no results; to judge what was recorded: tribunal check {journal}"
     )))
 }
 
-fn command(folder: PathBuf, started: Duration, options: RunOptions) -> EngineCommand {
+fn command(directory: PathBuf, started: Duration, options: RunOptions) -> EngineCommand {
     let mode = options.progress.to_possible_value().expect("no mode is hidden");
     let started_ns = started.as_nanos().to_string();
-    let mut args = vec!["engine".into(), folder.into()];
+    let mut args = vec!["engine".into(), directory.into()];
     args.extend(["--started-ns", &started_ns, "--progress", mode.get_name()].map(OsString::from));
     args.extend(options.pcap.then(|| "--pcap".into()));
     EngineCommand { args, env: Vec::new() }

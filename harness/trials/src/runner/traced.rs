@@ -19,7 +19,7 @@ use engine::runner::size_limit::SizeLimited;
 use histories::journal::{Header, Journal};
 use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
-use record::store::{RunFolder, Store, layout};
+use record::store::{RunDirectory, Store, layout};
 use record::text::duration::nanos;
 use serde_json::Value;
 use worlds::real::Disks;
@@ -44,7 +44,7 @@ pub use recording::Recorded;
 #[derive(Debug, Clone, Default)]
 pub struct Replay<'a> {
     /// The earlier run. Without one, a run that is invalid is made a second time, and compared with that.
-    pub of: Option<&'a RunFolder>,
+    pub of: Option<&'a RunDirectory>,
     pub log_calls: Option<LoggedCalls>,
 }
 
@@ -79,8 +79,8 @@ impl Executor for Tracer {
         run(case, store, self.options, &Replay::default())
     }
 
-    fn run_in(&self, case: &Case, folder: &RunFolder) -> io::Result<Results> {
-        run_in(case, folder, self.options, &Replay::default())
+    fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results> {
+        run_in(case, directory, self.options, &Replay::default())
     }
 
     /// Repeats the run, so that the results of the new one say whether it was the same.
@@ -99,12 +99,12 @@ impl Executor for Tracer {
 /// When the run cannot be written. Any other failure of the harness is in the results.
 pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>) -> io::Result<StoredRun> {
     case.test.system.check_installed().map_err(io::Error::other)?;
-    let folder = case.create_in(store)?;
+    let directory = case.create_in(store)?;
     // From its copy of the system, like every later replay.
-    let stored = Case::load(&folder, &Registry::new(Vec::new()))?;
-    let results = run_in(&stored, &folder, options, replay)?;
-    real::limit_disk_use(store, &folder);
-    Ok(StoredRun { folder, results })
+    let stored = Case::load(&directory, &Registry::new(Vec::new()))?;
+    let results = run_in(&stored, &directory, options, replay)?;
+    real::limit_disk_use(store, &directory);
+    Ok(StoredRun { folder: directory, results })
 }
 
 /// Runs `case`, which is in `folder` already.
@@ -113,13 +113,13 @@ fn run_in(case: &Case, folder: &RunFolder, options: RunOptions, replay: &Replay<
         .unwrap_or_else(|error| processes::failed(case, folder, &error));
     processes::write(&analyzed, folder)?;
     // The verdict counts, also if the list cannot be written.
-    drop(layout::list(folder.path()));
+    drop(layout::list(directory.path()));
     Ok(analyzed.results)
 }
 
 /// `tribunal clients`: runs the clients of the test in `directory`, inside a simulation.
 pub(super) fn serve_clients(directory: &Path, registry: &Registry) -> io::Result<()> {
-    let test = TestFile::read(&RunFolder::open(directory))?.load(registry)?;
+    let test = TestFile::read(&RunDirectory::open(directory))?.load(registry)?;
     let roster = test.roster();
     let addresses = client_host::addresses(&roster);
     test.system.processes()?.prepare_clients(&addresses);
@@ -128,47 +128,47 @@ pub(super) fn serve_clients(directory: &Path, registry: &Registry) -> io::Result
 
 fn attempt(
     case: &Case,
-    folder: &RunFolder,
+    directory: &RunDirectory,
     options: RunOptions,
     replay: &Replay<'_>,
 ) -> io::Result<AnalyzedRun> {
     let test = &case.test;
     let mut world = new_world(case)?;
-    world.simulation().record_checksums(Box::new(BufWriter::new(File::create(folder.call_checksums())?)));
+    world.simulation().record_checksums(Box::new(BufWriter::new(File::create(directory.call_checksums())?)));
     if let Some(earlier) = replay.of {
         compare_with(&mut world, earlier)?;
     }
     if let Some(LoggedCalls { began, period }) = &replay.log_calls {
         let origin = began.saturating_sub(MONOTONIC_AT_START);
         let start = if period.start.is_zero() { Duration::ZERO } else { origin + period.start };
-        let out = Box::new(BufWriter::new(File::create(folder.call_log())?));
+        let out = Box::new(BufWriter::new(File::create(directory.call_log())?));
         world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
     }
     let mut progress = ProgressLine::new(options.progress.on_terminals(), test.time_limit);
-    let simulated = simulate(case, &mut world, folder.create_journal()?, &mut progress);
+    let simulated = simulate(case, &mut world, directory.create_journal()?, &mut progress);
     drop(progress);
-    world.export_logs(folder.path())?;
+    world.export_logs(directory.path())?;
     let Simulated { observations, trace, journal } = simulated?;
-    Recorded::new(case, &observations, &trace).write(folder)?;
-    test.system.processes()?.flush_logs(&test.roster(), folder.path())?;
+    Recorded::new(case, &observations, &trace).write(directory)?;
+    test.system.processes()?.flush_logs(&test.roster(), directory.path())?;
     let ended = Ended {
         began_ns: nanos(world.began()),
         network: None,
         shortages: world.shortages(),
         disk_states: world.disk_states(),
-        totals: test.system.processes()?.message_totals(&test.roster(), folder.path()),
+        totals: test.system.processes()?.message_totals(&test.roster(), directory.path()),
     };
-    let mut analyzed = processes::judge(case, folder, &observations, ended, &interrupted()?)?;
+    let mut analyzed = processes::judge(case, directory, &observations, ended, &interrupted()?)?;
     let is_valid = analyzed.results.verdict == VerdictKind::Valid;
     if !is_valid {
-        world.export_data(folder.path())?;
+        world.export_data(directory.path())?;
     }
     drop(world);
     let repetition = match replay.of {
         Some(earlier) => Some(recording::compare(earlier, &trace, &journal)?),
         // A case that is being shrunk is repeated at the end.
         None if analyzed.results.verdict == VerdictKind::Invalid && !test.shrunk => {
-            Some(repeat(case, folder))
+            Some(repeat(case, directory))
         }
         None => None,
     };
@@ -177,7 +177,7 @@ fn attempt(
 }
 
 /// Simulates `case` a second time, and compares that with the run in `first`.
-fn repeat(case: &Case, first: &RunFolder) -> Repetition {
+fn repeat(case: &Case, first: &RunDirectory) -> Repetition {
     let second = || {
         let mut world = new_world(case)?;
         compare_with(&mut world, first)?;
@@ -195,13 +195,13 @@ fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
         seed: test.seed,
         // Only a disk stamps files with the time of their node.
         disks: if schedule.needs_disks() || schedule.needs_clocks() { Disks::Faulty } else { Disks::Host },
-        write_client_files: &|directory| test_file::write(&for_clients, &RunFolder::open(directory)),
+        write_client_files: &|directory| test_file::write(&for_clients, &RunDirectory::open(directory)),
         interrupted: interrupted()?,
     };
     TracedWorld::new(test.system.processes()?, &config)
 }
 
-fn compare_with(world: &mut TracedWorld, earlier: &RunFolder) -> io::Result<()> {
+fn compare_with(world: &mut TracedWorld, earlier: &RunDirectory) -> io::Result<()> {
     world
         .simulation()
         .compare_checksums(Box::new(BufReader::new(fs_err::File::open(earlier.call_checksums())?)));

@@ -14,7 +14,7 @@ use engine::shrink::{End, Reproducer, one_by_one};
 use record::aggregate::failure::Failure;
 use record::aggregate::signature::Signature;
 use record::results::Results;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 
 use super::Jobs;
 use crate::config::test::Execution;
@@ -37,7 +37,7 @@ pub struct Attempts {
     pub until: Option<Duration>,
     pub interrupted: Arc<AtomicBool>,
     /// The last real run that failed.
-    pub failed: Option<RunFolder>,
+    pub failed: Option<RunDirectory>,
     /// The real runs that are in progress.
     pub jobs: Jobs,
 }

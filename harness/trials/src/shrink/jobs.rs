@@ -30,7 +30,7 @@ pub struct Jobs {
 #[derive(Debug)]
 struct Job {
     case: Case,
-    folder: RunFolder,
+    directory: RunDirectory,
     process: Child,
 }
 
@@ -56,7 +56,7 @@ impl Jobs {
         command.arg("run-folder").arg(fs_err::canonicalize(folder.path())?);
         // In a group of its own, because Ctrl-C is this process's to handle.
         let process = command.stdin(Stdio::null()).process_group(0).spawn()?;
-        self.running.push(Job { case, folder, process });
+        self.running.push(Job { case, directory, process });
         Ok(())
     }
 
@@ -64,12 +64,12 @@ impl Jobs {
     pub(super) fn poll(&mut self) -> io::Result<Option<(Case, StoredRun)>> {
         std::thread::sleep(POLL_INTERVAL);
         self.cancelled.extract_if(.., Job::has_ended).for_each(Job::remove);
-        let Some(Job { case, folder, .. }) = self.running.extract_if(.., Job::has_ended).next() else {
+        let Some(Job { case, directory, .. }) = self.running.extract_if(.., Job::has_ended).next() else {
             return Ok(None);
         };
-        let results = Results::read(&folder.results())
+        let results = Results::read(&directory.results())
             .map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
-        Ok(Some((case, StoredRun { folder, results })))
+        Ok(Some((case, StoredRun { folder: directory, results })))
     }
 
     /// Ends the runs whose case is `obsolete`, without waiting for them.
@@ -101,8 +101,8 @@ impl Job {
 
     fn remove(mut self) {
         // A run that is cancelled at its very start has not listed its files.
-        if self.process.wait().is_ok() && layout::list(self.folder.path()).is_ok() {
-            remove_run(&self.folder);
+        if self.process.wait().is_ok() && layout::list(self.directory.path()).is_ok() {
+            remove_run(&self.directory);
         }
     }
 }
@@ -132,12 +132,12 @@ mod tests {
             test: Test::new("pb".parse().unwrap(), Workload::Append, WorldKind::Real),
             schedule: Schedule::default(),
         };
-        let folder = case.create_in(&Store::at(store.path())).unwrap();
-        fs_err::create_dir_all(folder.system()).unwrap();
-        fs_err::write(folder.system().join("client.py"), "").unwrap();
-        fs_err::write(folder.path().join(".tmp0123456789abcdef"), "half of the results")
+        let directory = case.create_in(&Store::at(store.path())).unwrap();
+        fs_err::create_dir_all(directory.system()).unwrap();
+        fs_err::write(directory.system().join("client.py"), "").unwrap();
+        fs_err::write(directory.path().join(".tmp0123456789abcdef"), "half of the results")
             .expect("it is writable");
-        Job { case, folder: folder.clone(), process: Command::new("true").spawn().unwrap() }.remove();
-        assert!(!folder.path().exists());
+        Job { case, directory: directory.clone(), process: Command::new("true").spawn().unwrap() }.remove();
+        assert!(!directory.path().exists());
     }
 }

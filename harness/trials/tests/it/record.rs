@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use nemesis::Schedule;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use record::text::quantity::{Count, Rate};
 use trials::Registry;
 use trials::config::test::WorldKind;
@@ -28,14 +28,14 @@ fn case() -> Case {
 }
 
 fn store() -> (tempfile::TempDir, Store) {
-    let folder = tempfile::tempdir().expect("there is room for temporary files");
-    let store = Store::at(folder.path().join("store"));
-    (folder, store)
+    let directory = tempfile::tempdir().expect("there is room for temporary files");
+    let store = Store::at(directory.path().join("store"));
+    (directory, store)
 }
 
 #[test]
 fn a_case_is_read_back_as_it_was_written() {
-    let (_folder, store) = store();
+    let (_directory, store) = store();
     let mut bare = case();
     (bare.test.flaw, bare.test.nemesis, bare.test.seed) = (None, Vec::new(), 1);
     for case in [case(), bare] {
@@ -48,11 +48,11 @@ fn a_case_is_read_back_as_it_was_written() {
 
 /// Replaces a line of test.toml, and returns the error for the case.
 fn refused(line: &str, by: &str) -> String {
-    let (_folder, store) = store();
+    let (_directory, store) = store();
     let run = case().create_in(&store).expect("the store can be written");
     let text = fs::read_to_string(run.test()).expect("it was just written");
     assert!(text.contains(line), "{line:?} is not in {text}");
-    fs::write(run.test(), text.replace(line, by)).expect("the folder can be written");
+    fs::write(run.test(), text.replace(line, by)).expect("the directory can be written");
     let sentence = Case::load(&run, &Registry::builtin()).expect_err(by).to_string();
     assert_eq!(sentence.lines().count(), 1, "{sentence}");
     assert!(sentence.contains("test.toml"), "{sentence}");
@@ -91,7 +91,7 @@ fn a_mistake_in_a_test_is_refused_with_its_file_and_line() {
 
 #[test]
 fn latest_points_to_the_last_run_of_its_kind_and_of_all() {
-    let (_folder, store) = store();
+    let (_directory, store) = store();
     let test = case().test;
     let other = Test { workload: Workload::Register, nemesis: Vec::new(), ..test.clone() };
     let begin = Timestamp::now();
@@ -99,8 +99,8 @@ fn latest_points_to_the_last_run_of_its_kind_and_of_all() {
     let first = store.create(&test.name(), test.seed, begin).expect("the store can be written");
     let second = store.create(&test.name(), test.seed, later).expect("the store can be written");
     let third = store.create(&other.name(), other.seed, later).expect("the store can be written");
-    let leads_to = |folder: &RunFolder, up: usize| {
-        let home = folder.path().ancestors().nth(up).expect("a run is in the store");
+    let leads_to = |directory: &RunDirectory, up: usize| {
+        let home = directory.path().ancestors().nth(up).expect("a run is in the store");
         home.join("latest").canonicalize().expect("the link leads somewhere")
     };
     assert_ne!(first.path(), second.path());
@@ -111,10 +111,10 @@ fn latest_points_to_the_last_run_of_its_kind_and_of_all() {
 
 #[test]
 fn a_store_can_be_moved() {
-    let (folder, store) = store();
+    let (directory, store) = store();
     let run = case().create_in(&store).expect("the store can be written");
-    let moved = folder.path().join("elsewhere");
-    fs::rename(folder.path().join("store"), &moved).expect("it can be renamed");
+    let moved = directory.path().join("elsewhere");
+    fs::rename(directory.path().join("store"), &moved).expect("it can be renamed");
     for latest in [moved.join("latest"), moved.join(case().test.name()).join("latest")] {
         assert!(latest.join("test.toml").is_file(), "{} leads nowhere", latest.display());
     }
@@ -123,10 +123,10 @@ fn a_store_can_be_moved() {
 }
 
 #[test]
-fn a_run_is_found_by_its_folder_its_name_and_as_the_latest() {
-    let (_folder, store) = store();
+fn a_run_is_found_by_its_directory_its_name_and_as_the_latest() {
+    let (_directory, store) = store();
     let run = case().create_in(&store).expect("the store can be written");
-    let whole = run.path().to_str().expect("a temporary folder has a plain name").to_owned();
+    let whole = run.path().to_str().expect("a temporary directory has a plain name").to_owned();
     let last = run.path().file_name().and_then(|name| name.to_str()).expect("a plain name");
     let name = format!("{}/{last}", case().test.name());
     for message in [whole.as_str(), name.as_str(), "latest"] {

@@ -55,7 +55,7 @@ pub struct RealConfig {
     pub cluster_config: ClusterConfig,
     pub seed: u64,
     /// Every node gets a directory in here, with its own name.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     pub disks: Disks,
     pub clocks: Clocks,
     /// The maximum TCP retransmission timeout, if the kernel's default is not to be used.
@@ -122,7 +122,7 @@ impl RealWorld {
             signal_hook::flag::register(signal, Arc::clone(&interrupted))?;
         }
         let mut cluster = RealCluster::open(system, config)?;
-        system.prepare(&cluster.addresses, &config.folder)?;
+        system.prepare(&cluster.addresses, &config.directory)?;
         cluster.form(system.forms_within(), &interrupted)?;
         let clients = system.clients(cluster.roster(), &cluster.addresses, config.cluster_config.clients);
         let clients = ClientThread::start(clients)?;

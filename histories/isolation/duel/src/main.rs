@@ -46,10 +46,10 @@ fn main() -> Result<(), Box<dyn Error>> {
 
 /// Each measurement is a process of its own.
 fn table(count: usize) -> Result<(), Box<dyn Error>> {
-    let folder = std::env::temp_dir().join(format!("isolation-duel-{}", std::process::id()));
-    std::fs::create_dir(&folder)?;
-    let lists = folder.join("lists.jsonl");
-    let registers = folder.join("registers.txt");
+    let directory = std::env::temp_dir().join(format!("isolation-duel-{}", std::process::id()));
+    std::fs::create_dir(&directory)?;
+    let lists = directory.join("lists.jsonl");
+    let registers = directory.join("registers.txt");
     load::lists(&lists, count)?;
     load::registers(&registers, count)?;
     println!("| {count} transactions | read | judged | memory | result |\n|---|---|---|---|---|");
@@ -68,7 +68,7 @@ fn table(count: usize) -> Result<(), Box<dyn Error>> {
         measure(&format!("registers, {level}"), &["ours", level], &registers)?;
     }
     measure("registers, all levels", &["ours"], &registers)?;
-    std::fs::remove_dir_all(&folder)?;
+    std::fs::remove_dir_all(&directory)?;
     Ok(())
 }
 

@@ -30,9 +30,9 @@ enum Finding {
 
 /// Switches on the bugs whose description contains one of `wanted`, or all.
 pub fn run(wanted: &[&str]) -> Result<(), Box<dyn Error>> {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let copy = copied(&folder)?;
-    let all = mutations::all(&folder);
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let copy = copied(&directory)?;
+    let all = mutations::all(&directory);
     for (number, mutation) in all.iter().enumerate() {
         let path = copy.join("isolation").join(&mutation.file);
         let source = std::fs::read_to_string(&path)?;
@@ -63,17 +63,17 @@ std::fs::write(&path, mutation.replace(&source, &switched))?;
     if missed == 0 { Ok(()) } else { Err(format!("{missed} mutations were not found").into()) }
 }
 
-/// A copy of `histories` and of the crate in `folder`, as a workspace of their own.
-fn copied(folder: &Path) -> Result<PathBuf, Box<dyn Error>> {
+/// A copy of `histories` and of the crate in `directory`, as a workspace of their own.
+fn copied(directory: &Path) -> Result<PathBuf, Box<dyn Error>> {
     let copy = std::env::temp_dir().join(format!("isolation-mutants-{}", std::process::id()));
     std::fs::create_dir_all(copy.join("isolation"))?;
     for part in ["src", "benches", "README.md", "isolation/src", "isolation/tests", "isolation/Cargo.toml"] {
-        let from = folder.join("..").join(part);
+        let from = directory.join("..").join(part);
         if !Command::new("cp").arg("-r").arg(from).arg(copy.join(part)).status()?.success() {
             return Err(format!("failed to copy {part}").into());
         }
     }
-    let manifest = std::fs::read_to_string(folder.join("../Cargo.toml"))?;
+    let manifest = std::fs::read_to_string(directory.join("../Cargo.toml"))?;
     std::fs::write(copy.join("Cargo.toml"), manifest + WORKSPACE)?;
     let library = copy.join("src/lib.rs");
     let source = std::fs::read_to_string(&library)?;

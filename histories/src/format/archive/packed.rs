@@ -130,15 +130,15 @@ impl<T> Packed<'_, T> {
         if let Some(index) = names.iter().rposition(|name| !name.is_empty() && name == member) {
             return Ok((index, Selected { name: member.to_owned(), reason: None }));
         }
-        let folder = if member.is_empty() { String::new() } else { format!("{member}/") };
+        let directory = if member.is_empty() { String::new() } else { format!("{member}/") };
         let inner: Vec<String> =
-            names.iter().filter_map(|name| name.strip_prefix(&folder)).map(str::to_owned).collect();
+            names.iter().filter_map(|name| name.strip_prefix(&directory)).map(str::to_owned).collect();
         if inner.is_empty() && !member.is_empty() {
             return Err(self.refuse(&format!("there is no {} in this archive", one_line(member))));
         }
-        let found = select(&inner, &format!("{}/{folder}", self.name));
+        let found = select(&inner, &format!("{}/{directory}", self.name));
         let Selected { name, reason } = found.map_err(|problem| self.refuse(&problem))?;
-        let name = folder + &name;
+        let name = directory + &name;
         let files = names.iter().filter(|name| !name.is_empty() && !name.ends_with('/')).count();
         let reason = reason.or_else(|| (files > 1).then(|| format!("read, of {files} files in the archive")));
         match names.iter().rposition(|other| *other == name) {

@@ -42,14 +42,15 @@ impl Language {
             Self::Python => "python3",
             Self::Rust => return None,
         };
-        let folders = std::env::var_os("PATH").unwrap_or_default();
-        let is_installed = std::env::split_paths(&folders).any(|folder| folder.join(needed).is_file());
+        let directories = std::env::var_os("PATH").unwrap_or_default();
+        let is_installed =
+            std::env::split_paths(&directories).any(|directory| directory.join(needed).is_file());
         (!is_installed).then_some(needed)
     }
 
     /// Builds the reader in this directory, and returns the command that runs it.
-    pub(crate) fn reader(self, folder: &Path) -> Command {
-        let program = folder.join("reader");
+    pub(crate) fn reader(self, directory: &Path) -> Command {
+        let program = directory.join("reader");
         let source = |name| sources().join(name);
         let by = |compiler: &str, options: &[&str]| {
             let mut command = Command::new(compiler);
@@ -69,13 +70,13 @@ impl Language {
                 Command::new(program)
             }
             Self::Java => {
-                compile(Command::new("javac").arg("-d").arg(folder).arg(source("Reader.java")));
+                compile(Command::new("javac").arg("-d").arg(directory).arg(source("Reader.java")));
                 let mut command = Command::new("java");
-                command.arg("-cp").arg(folder).arg("Reader");
+                command.arg("-cp").arg(directory).arg("Reader");
                 command
             }
             Self::Python => {
-                let copy = folder.join("reader.py");
+                let copy = directory.join("reader.py");
                 fs::copy(source("reader.py"), &copy).unwrap();
                 // On many machines `python3` is a script in a directory that others may not read.
                 let path = "import sys; print(sys.executable)";

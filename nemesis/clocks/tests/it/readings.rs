@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use clocks::{Ahead, Clock, Drift, Shift, machine_nanos};
 
 use crate::language::Language;
-use crate::user::{User, shared_folder};
+use crate::user::{User, shared_directory};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
@@ -60,8 +60,8 @@ fn true_nanos() -> i64 {
 
 /// Runs the reader in this language directly, and behind a shell that executes it and one that forks.
 pub(crate) fn check(user: User, language: Language) {
-    let folder = shared_folder();
-    let program = language.reader(folder.path());
+    let directory = shared_directory();
+    let program = language.reader(directory.path());
     check_jumps(user, &program);
     for script in [r#"exec "$0" "$@""#, r#""$0" "$@"; exit $?"#] {
         let mut shell = Command::new("sh");

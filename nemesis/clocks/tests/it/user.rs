@@ -66,6 +66,6 @@ pub(crate) fn this_binary() -> Command {
 }
 
 /// A directory that every user may read.
-pub(crate) fn shared_folder() -> TempDir {
+pub(crate) fn shared_directory() -> TempDir {
     tempfile::Builder::new().permissions(Permissions::from_mode(0o755)).tempdir().unwrap()
 }

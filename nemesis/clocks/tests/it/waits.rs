@@ -9,7 +9,7 @@ use clocks::{Ahead, Clock, Drift, Shift};
 
 use crate::Test;
 use crate::language::{compile, sources};
-use crate::user::{User, shared_folder};
+use crate::user::{User, shared_directory};
 
 pub(crate) const TESTS: [Test; 3] = [
     Test { name: "a_wait_ends_when_the_clock_jumps_past_its_time", run: a_jump_ends_a_wait },
@@ -26,8 +26,8 @@ const MILLIS_MAX: u64 = 60_000;
 const HOUR: Duration = Duration::from_secs(3600);
 
 fn waits_follow_the_clock(user: User) {
-    let folder = shared_folder();
-    let program = compile_waits(folder.path());
+    let directory = shared_directory();
+    let program = compile_waits(directory.path());
     // One clock, so that the later steps find monotonic clocks that have drifted.
     let clock = Clock::new().unwrap();
     let drift = |millionths| Shift::Drift(Drift::millionths(millionths));
@@ -48,8 +48,8 @@ fn waits_follow_the_clock(user: User) {
 
 /// The clock is set while the threads wait.
 fn waits_follow_changes(user: User) {
-    let folder = shared_folder();
-    let program = compile_waits(folder.path());
+    let directory = shared_directory();
+    let program = compile_waits(directory.path());
     for shift in [Shift::Ahead(Ahead::by(HOUR)), Shift::Drift(Drift::millionths(-500_000))] {
         let clock = Clock::new().unwrap();
         let start = |command: &mut Command| command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
@@ -66,8 +66,8 @@ fn waits_follow_changes(user: User) {
     }
 }
 
-fn compile_waits(folder: &Path) -> PathBuf {
-    let program = folder.join("waits");
+fn compile_waits(directory: &Path) -> PathBuf {
+    let program = directory.join("waits");
     compile(Command::new("cc").arg("-o").arg(&program).arg(sources().join("waits.c")).args(["-pthread"]));
     program
 }
@@ -84,8 +84,8 @@ fn waits(output: &[u8]) -> Vec<(String, u64)> {
 
 /// Waits for an hour, which passes at once.
 fn a_jump_ends_a_wait(user: User) {
-    let folder = shared_folder();
-    let program = folder.path().join("hour");
+    let directory = shared_directory();
+    let program = directory.path().join("hour");
     compile(Command::new("cc").arg("-o").arg(&program).arg(sources().join("hour.c")).args(["-pthread"]));
     let clock = Clock::new().unwrap();
     let start = |command: &mut Command| command.stdout(Stdio::piped()).spawn();

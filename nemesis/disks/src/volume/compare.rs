@@ -43,7 +43,7 @@ impl Volume {
         let mut open = vec![(PathBuf::new(), ROOT, ROOT)];
         while let Some((path, ours, theirs)) = open.pop() {
             let (Ok(ours), Ok(theirs)) = (self.file(ours), other.file(theirs)) else { continue };
-            if let (Body::Folder(ours), Body::Folder(theirs)) = (&ours.body, &theirs.body) {
+            if let (Body::Directory(ours), Body::Directory(theirs)) = (&ours.body, &theirs.body) {
                 let ours = ours.entries();
                 let theirs = theirs.entries();
                 let names: BTreeSet<&OsString> = ours.keys().chain(theirs.keys()).copied().collect();
@@ -73,7 +73,7 @@ fn difference(path: &Path, ours: &File, theirs: &File) -> Option<Difference> {
             ranges = ours.differences(theirs);
             ranges.is_empty()
         }
-        (Body::Folder(_), Body::Folder(_)) => true,
+        (Body::Directory(_), Body::Directory(_)) => true,
         (ours, theirs) => body_hash(ours) == body_hash(theirs),
     };
     if is_same && attributes_hash(ours) == attributes_hash(theirs) {
@@ -91,7 +91,7 @@ impl ContentHash for Arc<File> {
 fn body_hash(body: &Body) -> u64 {
     match body {
         Body::File(contents) => hash_of(&("file", contents.content_hash())),
-        Body::Folder(folder) => hash_of(&("directory", folder.content_hash())),
+        Body::Directory(directory) => hash_of(&("directory", directory.content_hash())),
         Body::Link(target) => hash_of(&("link", target)),
         Body::Special { kind, device } => hash_of(&("special", kind, device)),
     }

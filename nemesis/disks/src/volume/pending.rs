@@ -26,7 +26,7 @@ pub(super) struct Change {
 /// An entry, before and after a change.
 #[derive(Debug, Clone)]
 pub(super) struct Slot {
-    pub(super) folder: FileId,
+    pub(super) directory: FileId,
     name: OsString,
     pub(super) before: Option<FileId>,
     pub(super) file: Option<FileId>,
@@ -41,14 +41,14 @@ impl Change {
 
 impl Slot {
     fn entry(&self) -> DirEntry<'_> {
-        DirEntry { folder: self.folder, name: &self.name }
+        DirEntry { directory: self.directory, name: &self.name }
     }
 }
 
 impl Volume {
     /// The entry at `entry`, now and after it names `file`.
     pub(super) fn slot(&self, entry: DirEntry<'_>, file: Option<FileId>) -> Slot {
-        Slot { folder: entry.folder, name: entry.name.to_owned(), before: self.find(entry).ok(), file }
+        Slot { directory: entry.directory, name: entry.name.to_owned(), before: self.find(entry).ok(), file }
     }
 
     /// Applies a change that is not durable yet.
@@ -70,7 +70,7 @@ impl Volume {
     pub(super) fn undo_creation(&mut self, entry: DirEntry<'_>, file: FileId) -> bool {
         let concerns = |change: &Arc<Change>| {
             change.concerned().any(|other| other == file)
-                || change.slots.iter().any(|slot| slot.folder == file)
+                || change.slots.iter().any(|slot| slot.directory == file)
         };
         let Some(index) = self.pending.iter().rposition(concerns) else { return false };
         let last = &self.pending[index];
@@ -152,8 +152,8 @@ impl Volume {
         for (index, change) in self.pending.iter().enumerate() {
             let mut required = BTreeSet::new();
             for slot in &change.slots {
-                required.extend(last_of_entry.entry(slot.folder).or_default().insert(&slot.name, index));
-                required.extend(last_of_file.get(&slot.folder));
+                required.extend(last_of_entry.entry(slot.directory).or_default().insert(&slot.name, index));
+                required.extend(last_of_file.get(&slot.directory));
             }
             for file in change.concerned() {
                 required.extend(last_of_file.insert(file, index));
@@ -163,7 +163,7 @@ impl Volume {
                 }
             }
             let is_move = matches!(change.kind, NameChange::Rename { .. } | NameChange::Exchange { .. });
-            if is_move && change.files.iter().any(|file| self.folder(*file).is_ok()) {
+            if is_move && change.files.iter().any(|file| self.directory(*file).is_ok()) {
                 required.extend(last_directory_move.replace(index));
             }
             required.remove(&index);
@@ -180,12 +180,12 @@ impl Volume {
             file.references += 1;
             file.names += 1;
             entry.name.clone_into(&mut file.name);
-            file.parent = Some(entry.folder);
+            file.parent = Some(entry.directory);
         }
-        let is_directory = |file: Option<FileId>| file.is_some_and(|file| self.folder(file).is_ok());
+        let is_directory = |file: Option<FileId>| file.is_some_and(|file| self.directory(file).is_ok());
         let added = u32::from(is_directory(id));
         let removed = u32::from(is_directory(self.find(entry).ok()));
-        let Ok(directory) = self.folder_mut(entry.folder) else { return };
+        let Ok(directory) = self.directory_mut(entry.directory) else { return };
         directory.subdirectories = directory.subdirectories + added - removed;
         let before = directory.set(entry.name, id);
         if let Some(before) = before {
@@ -197,12 +197,12 @@ impl Volume {
         let Ok(file) = self.file_mut(id) else { return };
         file.names -= 1;
         let needs_another_name =
-            0 < file.names && file.parent == Some(entry.folder) && file.name == entry.name;
+            0 < file.names && file.parent == Some(entry.directory) && file.name == entry.name;
         if needs_another_name
-            && let Some((folder, name)) = self.any_entry_of(id)
+            && let Some((directory, name)) = self.any_entry_of(id)
             && let Ok(file) = self.file_mut(id)
         {
-            file.parent = Some(folder);
+            file.parent = Some(directory);
             file.name = name;
         }
         self.drop_reference(id);
@@ -212,7 +212,7 @@ impl Volume {
     fn any_entry_of(&self, file: FileId) -> Option<(FileId, OsString)> {
         self.files.iter().find_map(|(id, _)| {
             let (name, _) =
-                self.folder(FileId(id)).ok()?.entries().into_iter().find(|(_, other)| *other == file)?;
+                self.directory(FileId(id)).ok()?.entries().into_iter().find(|(_, other)| *other == file)?;
             Some((FileId(id), name.clone()))
         })
     }

@@ -65,7 +65,7 @@ impl Volume {
             Body::File(contents) if sync == Sync::Data => contents.needs_metadata(&WHOLE_FILE),
             // Every write changes the modification time.
             Body::File(contents) => contents.is_unsynced() || file.attributes_synced.is_some(),
-            Body::Folder(_) | Body::Link(_) | Body::Special { .. } => true,
+            Body::Directory(_) | Body::Link(_) | Body::Special { .. } => true,
         };
         self.sync_contents(id);
         if is_inode_changed || self.is_new(id) {
@@ -111,7 +111,7 @@ impl Volume {
     /// to fail at, so its repetition succeeds.
     fn fail_writes(&mut self, scope: &SyncScope) -> bool {
         let (files, range) = match scope {
-            SyncScope::File(file, _) if self.folder(*file).is_ok() => return true,
+            SyncScope::File(file, _) if self.directory(*file).is_ok() => return true,
             SyncScope::File(file, _) => (vec![*file], WHOLE_FILE),
             SyncScope::Range(file, range) => (vec![*file], range.clone()),
             SyncScope::Disk => (self.unsynced_files.iter().copied().collect(), WHOLE_FILE),
@@ -153,7 +153,7 @@ impl Volume {
         let path: BTreeSet<FileId> = self.ancestors(id).collect();
         self.settle(|change: &Change| {
             change.files.iter().any(|file| path.contains(file))
-                || change.slots.iter().any(|slot| slot.folder == id)
+                || change.slots.iter().any(|slot| slot.directory == id)
         });
         if self.path(id).is_some() {
             self.journal_committed = self.op_count;

@@ -14,7 +14,7 @@ fn large_write() -> Volume {
     let attributes = Attributes::new(0o755, Owner { user: 1, group: 1 }, NOW);
     let mut volume = Volume::new(attributes.clone(), 1 << 30);
     let file =
-        volume.make(DirEntry { folder: ROOT, name: OsStr::new("f") }, NewFile::File, attributes).unwrap();
+        volume.make(DirEntry { directory: ROOT, name: OsStr::new("f") }, NewFile::File, attributes).unwrap();
     volume.write(file, 0, &vec![b'o'; 900 * PAGE_BYTES], NOW).unwrap();
     volume.sync_all();
     for page in (0..600).step_by(3) {

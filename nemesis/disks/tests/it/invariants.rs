@@ -47,7 +47,7 @@ struct History {
 
 /// An entry, with its depth.
 struct Found {
-    folder: FileId,
+    directory: FileId,
     name: OsString,
     file: FileId,
     depth: usize,
@@ -61,13 +61,13 @@ fn walk(volume: &Volume) -> Vec<Found> {
     let mut found = Vec::new();
     let mut open = vec![(ROOT, 1)];
     let mut directories = BTreeSet::new();
-    while let Some((folder, depth)) = open.pop() {
-        assert!(directories.insert(folder), "a directory has two names");
-        for (name, file) in volume.entries(folder).unwrap() {
+    while let Some((directory, depth)) = open.pop() {
+        assert!(directories.insert(directory), "a directory has two names");
+        for (name, file) in volume.entries(directory).unwrap() {
             if volume.entries(file).is_ok() {
                 open.push((file, depth + 1));
             }
-            found.push(Found { folder, name, file, depth });
+            found.push(Found { directory, name, file, depth });
         }
     }
     found
@@ -98,28 +98,28 @@ impl Machine {
             |found: &&Found| found.depth <= DEPTH_MAX && self.volume.entries(found.file).is_ok();
         let directories: Vec<FileId> =
             found.iter().filter(is_directory).map(|found| found.file).chain([ROOT]).collect();
-        let free = DirEntry { folder: pick(&directories, rng), name: OsStr::new(pick(&NAMES, rng)) };
+        let free = DirEntry { directory: pick(&directories, rng), name: OsStr::new(pick(&NAMES, rng)) };
         let kind = rng.random_range(0..20);
         if kind < 5 || found.is_empty() {
-            let new = if kind < 2 { NewFile::Folder } else { NewFile::File };
+            let new = if kind < 2 { NewFile::Directory } else { NewFile::File };
             let _ = self.volume.make(free, new, attributes());
             return self.observe();
         }
-        let Found { folder, name, file, .. } = &found[rng.random_range(0..found.len())];
-        let taken = DirEntry { folder: *folder, name };
+        let Found { directory, name, file, .. } = &found[rng.random_range(0..found.len())];
+        let taken = DirEntry { directory: *directory, name };
         let start = rng.random_range(0..CELLS_MAX / 2) * CELL;
         let length = rng.random_range(1..=CELLS_MAX / 2) * CELL;
         let _ = match kind {
             5..8 => self.volume.rename(taken, free, RenameMode::Replace),
             8 => self.volume.rename(taken, free, RenameMode::Exchange),
             9 => self.volume.link(*file, free),
-            10 | 11 => self.volume.unlink(taken).or_else(|_| self.volume.remove_folder(taken)),
+            10 | 11 => self.volume.unlink(taken).or_else(|_| self.volume.remove_directory(taken)),
             12..15 => self.volume.write(*file, start, &vec![byte; length as usize], NOW),
             15 => self.volume.set_length(*file, start, NOW),
             16 => self.volume.clear(*file, start, length, NOW),
             17 => return self.sync_range(*file, start..start + length),
             18 => return self.sync(*file, pick(&[Sync::Data, Sync::Everything], rng)),
-            _ => return self.sync(free.folder, Sync::Everything),
+            _ => return self.sync(free.directory, Sync::Everything),
         };
         self.observe();
     }
@@ -129,8 +129,8 @@ impl Machine {
         let volume = &self.volume;
         let named: BTreeSet<FileId> = walk(volume).into_iter().map(|found| found.file).collect();
         self.synced.retain(|file| named.contains(file));
-        self.entries.retain(|(folder, name), file| {
-            volume.find(DirEntry { folder: *folder, name: OsStr::new(name) }).ok() == *file
+        self.entries.retain(|(directory, name), file| {
+            volume.find(DirEntry { directory: *directory, name: OsStr::new(name) }).ok() == *file
         });
         for file in named {
             let Ok(length) = volume.length(file) else { continue };
@@ -148,7 +148,7 @@ impl Machine {
         self.synced.insert(file);
         if self.volume.entries(file).is_ok() {
             for name in NAMES {
-                let named = self.volume.find(DirEntry { folder: file, name: OsStr::new(name) }).ok();
+                let named = self.volume.find(DirEntry { directory: file, name: OsStr::new(name) }).ok();
                 self.entries.insert((file, name), named);
             }
         }
@@ -181,8 +181,10 @@ impl Machine {
         let found = walk(state);
         let named: BTreeSet<FileId> = found.iter().map(|found| found.file).chain([ROOT]).collect();
         assert!(self.synced.is_subset(&named), "a synced file that nobody unlinked has a name");
-        for ((folder, name), file) in self.entries.iter().filter(|((folder, _), _)| named.contains(folder)) {
-            let entry = DirEntry { folder: *folder, name: OsStr::new(name) };
+        for ((directory, name), file) in
+            self.entries.iter().filter(|((directory, _), _)| named.contains(directory))
+        {
+            let entry = DirEntry { directory: *directory, name: OsStr::new(name) };
             assert_eq!(state.find(entry).ok(), *file, "a synced entry stays");
         }
     }

@@ -24,7 +24,7 @@ struct Machine {
 }
 
 fn entry(name: &str) -> DirEntry<'_> {
-    DirEntry { folder: ROOT, name: OsStr::new(name) }
+    DirEntry { directory: ROOT, name: OsStr::new(name) }
 }
 
 fn attributes() -> Attributes {
@@ -222,9 +222,9 @@ fn an_fdatasync_that_changes_the_length_takes_a_rename_along() {
 fn nested(volume: &mut Volume, names: &[&str]) -> Vec<FileId> {
     let mut made = vec![ROOT];
     for name in names.iter().chain(&["g"]) {
-        let new = if *name == "g" { NewFile::File } else { NewFile::Folder };
-        let folder = made[made.len() - 1];
-        made.push(volume.make(DirEntry { folder, ..entry(name) }, new, attributes()).unwrap());
+        let new = if *name == "g" { NewFile::File } else { NewFile::Directory };
+        let directory = made[made.len() - 1];
+        made.push(volume.make(DirEntry { directory, ..entry(name) }, new, attributes()).unwrap());
     }
     volume.sync_all();
     made.split_off(1)
@@ -237,9 +237,9 @@ fn a_file_that_leaves_a_directory_survives_the_removal_of_that_directory() {
         panic!("three were made")
     };
     let [store, _] = nested(&mut volume, &["store"])[..] else { panic!("two were made") };
-    let to = DirEntry { folder: store, ..entry("moved") };
-    volume.rename(DirEntry { folder: job, ..entry("g") }, to, RenameMode::Replace).unwrap();
-    volume.remove_folder(DirEntry { folder: staging, ..entry("job") }).unwrap();
+    let to = DirEntry { directory: store, ..entry("moved") };
+    volume.rename(DirEntry { directory: job, ..entry("g") }, to, RenameMode::Replace).unwrap();
+    volume.remove_directory(DirEntry { directory: staging, ..entry("job") }).unwrap();
     volume.sync(staging, Sync::Everything).unwrap();
     volume.lose_power(None);
     assert_eq!(volume.find(to), Ok(file));
@@ -249,8 +249,8 @@ fn a_file_that_leaves_a_directory_survives_the_removal_of_that_directory() {
 fn a_directory_never_becomes_its_own_ancestor() {
     let mut volume = Machine::new().volume;
     let [a, x, y, _] = nested(&mut volume, &["a", "x", "y"])[..] else { panic!("four were made") };
-    volume.rename(DirEntry { folder: a, ..entry("x") }, entry("x"), RenameMode::Replace).unwrap();
-    volume.rename(entry("a"), DirEntry { folder: y, ..entry("a") }, RenameMode::Replace).unwrap();
+    volume.rename(DirEntry { directory: a, ..entry("x") }, entry("x"), RenameMode::Replace).unwrap();
+    volume.rename(entry("a"), DirEntry { directory: y, ..entry("a") }, RenameMode::Replace).unwrap();
     let unsynced = volume.unsynced();
     let mut choice = unsynced.all_lost();
     unsynced.set(&mut choice, 1, Fate::Kept);

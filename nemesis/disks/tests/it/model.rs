@@ -5,7 +5,9 @@ use std::time::SystemTime;
 
 use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, Volume};
 
-use crate::specification::{Content, ENTRIES, Entry, FOLDERS, Specification, Step, Tree, WAYS, Way, steps};
+use crate::specification::{
+    Content, DIRECTORIES, ENTRIES, Entry, Specification, Step, Tree, WAYS, Way, steps,
+};
 
 /// All sequences of this many steps are played.
 const STEPS_ALL: u8 = 4;
@@ -19,21 +21,21 @@ const BLOCK: u64 = PAGE_BYTES as u64;
 #[derive(Clone)]
 struct Machine {
     volume: Volume,
-    folders: [FileId; 2],
+    directories: [FileId; 2],
 }
 
 impl Machine {
     fn new() -> Self {
         let attributes = Attributes::new(0o755, Owner { user: 1, group: 1 }, SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes.clone(), 1 << 30);
-        let folder = DirEntry { folder: ROOT, name: OsStr::new(FOLDERS[0].name) };
-        let folder = volume.make(folder, NewFile::Folder, attributes).unwrap();
+        let directory = DirEntry { directory: ROOT, name: OsStr::new(DIRECTORIES[0].name) };
+        let directory = volume.make(directory, NewFile::Directory, attributes).unwrap();
         volume.sync_all();
-        Self { volume, folders: [ROOT, folder] }
+        Self { volume, directories: [ROOT, directory] }
     }
 
     fn entry(&self, entry: Entry) -> DirEntry<'static> {
-        DirEntry { folder: self.folders[entry.folder], name: OsStr::new(entry.name) }
+        DirEntry { directory: self.directories[entry.directory], name: OsStr::new(entry.name) }
     }
 
     fn file(&self, entry: Entry) -> FileId {
@@ -66,9 +68,9 @@ impl Machine {
             Step::Unlink(entry) => self.volume.unlink(self.entry(entry)),
             Step::Sync(entry) => self.volume.sync(self.file(entry), Sync::Everything),
             Step::SyncData(entry) => self.volume.sync(self.file(entry), Sync::Data),
-            Step::SyncFolder(folder) => self.volume.sync(self.folders[folder], Sync::Everything),
-            Step::MoveFolder => {
-                let [from, to] = FOLDERS.map(|entry| self.entry(entry));
+            Step::SyncDirectory(directory) => self.volume.sync(self.directories[directory], Sync::Everything),
+            Step::MoveDirectory => {
+                let [from, to] = DIRECTORIES.map(|entry| self.entry(entry));
                 let is_moved = self.volume.find(from).is_err();
                 let (from, to) = if is_moved { (to, from) } else { (from, to) };
                 self.volume.rename(from, to, RenameMode::Replace)
@@ -82,7 +84,7 @@ impl Machine {
             let file = self.volume.find(self.entry(entry)).ok()?;
             Some((entry, content(&self.volume, file)))
         };
-        ENTRIES.into_iter().chain(FOLDERS).filter_map(read).collect()
+        ENTRIES.into_iter().chain(DIRECTORIES).filter_map(read).collect()
     }
 
     fn after_power_loss(&self) -> Tree {

@@ -8,19 +8,19 @@ use disks::Sync;
 
 /// The entries of the test: two files in the topmost directory, one in another.
 pub(crate) const ENTRIES: [Entry; 3] =
-    [Entry { folder: 0, name: "a" }, Entry { folder: 0, name: "b" }, Entry { folder: 1, name: "a" }];
+    [Entry { directory: 0, name: "a" }, Entry { directory: 0, name: "b" }, Entry { directory: 1, name: "a" }];
 
 /// The names that the other directory has in turn.
-pub(crate) const FOLDERS: [Entry; 2] =
-    [Entry { folder: 0, name: "folder" }, Entry { folder: 0, name: "moved" }];
+pub(crate) const DIRECTORIES: [Entry; 2] =
+    [Entry { directory: 0, name: "folder" }, Entry { directory: 0, name: "moved" }];
 
 /// The number of the other directory among the files.
-const FOLDER: usize = 0;
+const DIRECTORY: usize = 0;
 
 /// A file in one of two directories.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Entry {
-    pub(crate) folder: usize,
+    pub(crate) directory: usize,
     pub(crate) name: &'static str,
 }
 
@@ -40,9 +40,9 @@ pub(crate) enum Step {
     Unlink(Entry),
     Sync(Entry),
     SyncData(Entry),
-    SyncFolder(usize),
+    SyncDirectory(usize),
     /// Gives the other directory its other name.
-    MoveFolder,
+    MoveDirectory,
 }
 
 /// All ways to write. The first two differ for a disk; only the kernel can tell the others from the first.
@@ -119,15 +119,15 @@ pub(crate) fn steps(ways: &[Way]) -> Vec<Step> {
     let pairs = ENTRIES.into_iter().flat_map(|from| ENTRIES.map(|to| (from, to)));
     let pairs = pairs.filter(|(from, to)| from != to);
     steps.extend(pairs.flat_map(|(from, to)| [Step::Link(from, to), Step::Rename(from, to)]));
-    steps.extend([Step::SyncFolder(0), Step::SyncFolder(1), Step::MoveFolder]);
+    steps.extend([Step::SyncDirectory(0), Step::SyncDirectory(1), Step::MoveDirectory]);
     steps
 }
 
 impl Specification {
     /// A disk with an empty directory.
     pub(crate) fn new() -> Self {
-        let entries = vec![(FOLDERS[0], Some(FOLDER))];
-        let change = Change { cause: Cause::Made, file: FOLDER, replaced: None, entries, reached: true };
+        let entries = vec![(DIRECTORIES[0], Some(DIRECTORY))];
+        let change = Change { cause: Cause::Made, file: DIRECTORY, replaced: None, entries, reached: true };
         Self { changes: vec![change], files: vec![File::default()] }
     }
 
@@ -157,15 +157,19 @@ impl Specification {
             Step::Unlink(entry) => {
                 return file(entry).is_some_and(|file| self.change(Cause::Moved, file, vec![(entry, None)]));
             }
-            Step::SyncFolder(folder) => {
-                let is_own = |change: &Change| folder == 1 && change.file == FOLDER;
-                let is_in = |change: &Change| change.entries.iter().any(|(it, _)| it.folder == folder);
+            Step::SyncDirectory(directory) => {
+                let is_own = |change: &Change| directory == 1 && change.file == DIRECTORY;
+                let is_in = |change: &Change| change.entries.iter().any(|(it, _)| it.directory == directory);
                 self.reach(|change| is_own(change) || is_in(change));
                 return true;
             }
-            Step::MoveFolder => {
-                let [from, to] = if file(FOLDERS[0]).is_some() { FOLDERS } else { [FOLDERS[1], FOLDERS[0]] };
-                return self.change(Cause::Moved, FOLDER, vec![(from, None), (to, Some(FOLDER))]);
+            Step::MoveDirectory => {
+                let [from, to] = if file(DIRECTORIES[0]).is_some() {
+                    DIRECTORIES
+                } else {
+                    [DIRECTORIES[1], DIRECTORIES[0]]
+                };
+                return self.change(Cause::Moved, DIRECTORY, vec![(from, None), (to, Some(DIRECTORY))]);
             }
             Step::Append(entry, _)
             | Step::Cut(entry)
@@ -218,8 +222,8 @@ impl Specification {
             | Step::Link(..)
             | Step::Rename(..)
             | Step::Unlink(_)
-            | Step::SyncFolder(_)
-            | Step::MoveFolder => unreachable!("this changes names only"),
+            | Step::SyncDirectory(_)
+            | Step::MoveDirectory => unreachable!("this changes names only"),
         }
     }
 
@@ -262,8 +266,8 @@ impl Specification {
 
     /// The names of a file and of its directory reach the disk.
     fn sync_path(&mut self, file: usize) {
-        let is_in_folder = self.files[file].name.is_some_and(|name| name.folder == 1);
-        self.reach(|change| change.file == file || (is_in_folder && change.file == FOLDER));
+        let is_in_directory = self.files[file].name.is_some_and(|name| name.directory == 1);
+        self.reach(|change| change.file == file || (is_in_directory && change.file == DIRECTORY));
     }
 
     /// Some changes reach the disk, and every earlier one that has an entry or a file in common with one that does, or concerns the
@@ -275,11 +279,11 @@ impl Specification {
             let needs = |later: &Change, earlier: &Change| {
                 let touches = |entry: &Entry| later.entries.iter().any(|(it, _)| it == entry);
                 let names = |file: usize| later.file == file || later.replaced == Some(file);
-                let is_in_folder = later.entries.iter().any(|(it, _)| it.folder == 1);
+                let is_in_directory = later.entries.iter().any(|(it, _)| it.directory == 1);
                 earlier.entries.iter().any(|(entry, _)| touches(entry))
                     || names(earlier.file)
                     || earlier.replaced.is_some_and(names)
-                    || (earlier.file == FOLDER && is_in_folder)
+                    || (earlier.file == DIRECTORY && is_in_directory)
             };
             let is_needed =
                 |at: &usize| due.range(at + 1..).any(|it| needs(&self.changes[*it], &self.changes[*at]));

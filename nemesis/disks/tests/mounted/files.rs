@@ -74,12 +74,12 @@ fn write_directly(path: &Path, page: usize, byte: u8) -> io::Result<()> {
 }
 
 pub(crate) fn a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut machine = Machine::new();
     for seed in 0..FILES {
         println!("seed {seed}");
         let mut rng = fastrand::Rng::with_seed(seed);
-        let paths = [machine.path(&seed.to_string()), folder.path().join(seed.to_string())];
+        let paths = [machine.path(&seed.to_string()), directory.path().join(seed.to_string())];
         let open = |path| File::options().create_new(true).read(true).write(true).open(path).unwrap();
         let files = [open(&paths[0]), open(&paths[1])];
         let mut synced = Vec::new();

@@ -35,7 +35,7 @@ const NOBODY: u32 = 65534;
 const TESTS: &[(&str, fn())] = &[
     ("only_synced_bytes_and_names_survive", only_synced_bytes_and_names_survive),
     ("a_new_file_keeps_its_name_if_it_is_synced", a_new_file_keeps_its_name_if_it_is_synced),
-    ("a_rename_survives_when_its_folder_is_synced", a_rename_survives_when_its_folder_is_synced),
+    ("a_rename_survives_when_its_folder_is_synced", a_rename_survives_when_its_directory_is_synced),
     ("writes_with_o_dsync_and_direct_writes_with_a_sync_survive", synchronous_writes_survive),
     ("a_shared_mapping_survives_as_far_as_it_was_synced", a_shared_mapping_survives_as_far_as_it_was_synced),
     ("sync_file_range_promises_nothing", sync_file_range_promises_nothing),
@@ -72,7 +72,7 @@ const TESTS: &[(&str, fn())] = &[
         only_the_threads_that_serve_a_disk_have_its_device,
     ),
     ("an_earlier_state_comes_back", an_earlier_state_comes_back),
-    ("what_the_disk_has_is_in_the_folder_afterwards", what_the_disk_has_is_in_the_folder_afterwards),
+    ("what_the_disk_has_is_in_the_folder_afterwards", what_the_disk_has_is_in_the_directory_afterwards),
     ("sqlite_keeps_what_its_mode_promises", databases::sqlite_keeps_what_its_mode_promises),
 ];
 
@@ -114,17 +114,17 @@ fn as_nobody() -> io::Result<bool> {
         }
         return Ok(true);
     }
-    let folder = tempfile::tempdir()?;
-    fs::set_permissions(&folder, fs::Permissions::from_mode(0o777))?;
-    open_device(&folder.path().join("fuse"))?;
-    let program = folder.path().join("mounted");
+    let directory = tempfile::tempdir()?;
+    fs::set_permissions(&directory, fs::Permissions::from_mode(0o777))?;
+    open_device(&directory.path().join("fuse"))?;
+    let program = directory.path().join("mounted");
     fs::copy(env::current_exe()?, &program)?;
     println!("again as user {NOBODY}:");
     let mut again = Command::new(program);
     again
         .args(env::args_os().skip(1))
-        .env("TMPDIR", folder.path())
-        .current_dir(&folder)
+        .env("TMPDIR", directory.path())
+        .current_dir(&directory)
         .uid(NOBODY)
         .gid(NOBODY);
     Ok(again.status()?.success())
@@ -142,18 +142,18 @@ fn open_device(path: &Path) -> io::Result<()> {
 /// A disk over a new directory.
 struct Machine {
     disk: Disk,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Machine {
     fn new() -> Self {
-        let folder = tempfile::tempdir().unwrap();
-        let disk = Disk::mount(&[folder.path().to_owned()], 1 << 30).unwrap();
-        Self { disk, folder }
+        let directory = tempfile::tempdir().unwrap();
+        let disk = Disk::mount(&[directory.path().to_owned()], 1 << 30).unwrap();
+        Self { disk, directory }
     }
 
     fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     fn lose_power(&mut self) {
@@ -162,7 +162,7 @@ impl Machine {
 
     fn names(&self) -> Vec<String> {
         let name = |entry: io::Result<fs::DirEntry>| entry.unwrap().file_name().into_string().unwrap();
-        let mut names: Vec<String> = fs::read_dir(&self.folder).unwrap().map(name).collect();
+        let mut names: Vec<String> = fs::read_dir(&self.directory).unwrap().map(name).collect();
         names.sort_unstable();
         names
     }
@@ -200,7 +200,7 @@ fn a_new_file_keeps_its_name_if_it_is_synced() {
     assert!(!machine.path("new/other").exists());
 }
 
-fn a_rename_survives_when_its_folder_is_synced() {
+fn a_rename_survives_when_its_directory_is_synced() {
     let mut machine = Machine::new();
     for name in ["old", "new"] {
         fs::write(machine.path(name), name).unwrap();
@@ -211,7 +211,7 @@ fn a_rename_survives_when_its_folder_is_synced() {
     assert_eq!(fs::read(machine.path("old")).unwrap(), b"old");
     assert_eq!(machine.names(), ["new", "old"]);
     fs::rename(machine.path("new"), machine.path("old")).unwrap();
-    sync(machine.folder.path());
+    sync(machine.directory.path());
     machine.lose_power();
     assert_eq!(fs::read(machine.path("old")).unwrap(), b"new");
     assert_eq!(machine.names(), ["old"]);
@@ -459,16 +459,16 @@ fn an_earlier_state_comes_back() {
     assert_eq!(fs::read(machine.path("file")).unwrap(), b"earlier");
 }
 
-fn what_the_disk_has_is_in_the_folder_afterwards() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::create_dir(folder.path().join("sub")).unwrap();
-    fs::write(folder.path().join("sub/before"), "from before").unwrap();
+fn what_the_disk_has_is_in_the_directory_afterwards() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::create_dir(directory.path().join("sub")).unwrap();
+    fs::write(directory.path().join("sub/before"), "from before").unwrap();
     let other = tempfile::tempdir().unwrap();
-    let disk = Disk::mount(&[folder.path().to_owned(), other.path().to_owned()], 1 << 30).unwrap();
-    assert_eq!(fs::read(folder.path().join("sub/before")).unwrap(), b"from before");
-    fs::write(folder.path().join("sub/before"), "changed").unwrap();
+    let disk = Disk::mount(&[directory.path().to_owned(), other.path().to_owned()], 1 << 30).unwrap();
+    assert_eq!(fs::read(directory.path().join("sub/before")).unwrap(), b"from before");
+    fs::write(directory.path().join("sub/before"), "changed").unwrap();
     fs::write(other.path().join("second"), "part").unwrap();
     drop(disk);
-    assert_eq!(fs::read(folder.path().join("sub/before")).unwrap(), b"changed");
+    assert_eq!(fs::read(directory.path().join("sub/before")).unwrap(), b"changed");
     assert_eq!(fs::read(other.path().join("second")).unwrap(), b"part");
 }

@@ -15,7 +15,7 @@ use nix::unistd::mkfifo;
 use super::Machine;
 
 /// Number of directories, and of steps in each.
-const FOLDERS: u64 = 20;
+const DIRECTORIES: u64 = 20;
 const STEPS: u32 = 100;
 
 /// The names that are used.
@@ -36,11 +36,11 @@ fn long_ago() -> SystemTime {
     SystemTime::UNIX_EPOCH + Duration::from_secs(1_000_000_000)
 }
 
-/// Does a step in `folder`. Returns the error.
-fn step(folder: &Path, rng: &mut fastrand::Rng) -> (String, Option<i32>) {
+/// Does a step in `directory`. Returns the error.
+fn step(directory: &Path, rng: &mut fastrand::Rng) -> (String, Option<i32>) {
     let [one, other] = [PATHS[rng.usize(..PATHS.len())], PATHS[rng.usize(..PATHS.len())]];
-    let from = folder.join(one);
-    let to = folder.join(other);
+    let from = directory.join(one);
+    let to = directory.join(other);
     let kind = rng.u8(..14);
     let mode = [0o700, 0o755, 0o1777, 0o2770, 0o6711][rng.usize(..5)];
     let exchange = |flags| renameat2(AT_FDCWD, &from, AT_FDCWD, &to, flags).map_err(io::Error::from);
@@ -68,10 +68,10 @@ fn step(folder: &Path, rng: &mut fastrand::Rng) -> (String, Option<i32>) {
     )
 }
 
-/// Everything in `folder`, and `folder` itself.
-fn look(folder: &Path) -> BTreeMap<PathBuf, Sight> {
+/// Everything in `directory`, and `directory` itself.
+fn look(directory: &Path) -> BTreeMap<PathBuf, Sight> {
     let mut seen = BTreeMap::new();
-    let mut open = vec![folder.to_owned()];
+    let mut open = vec![directory.to_owned()];
     while let Some(path) = open.pop() {
         let metadata = path.symlink_metadata().unwrap();
         if metadata.is_dir() {
@@ -91,24 +91,24 @@ fn look(folder: &Path) -> BTreeMap<PathBuf, Sight> {
                 .and_then(|file| file.set_times(FileTimes::new().set_modified(long_ago())))
                 .unwrap();
         }
-        seen.insert(path.strip_prefix(folder).unwrap().to_owned(), visibility);
+        seen.insert(path.strip_prefix(directory).unwrap().to_owned(), visibility);
     }
     seen
 }
 
 pub(crate) fn names_behave_as_on_the_machine() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let machine = Machine::new();
-    for seed in 0..FOLDERS {
-        let folders = [machine.path(&seed.to_string()), folder.path().join(seed.to_string())];
-        folders.iter().for_each(|folder| fs::create_dir(folder).unwrap());
+    for seed in 0..DIRECTORIES {
+        let directories = [machine.path(&seed.to_string()), directory.path().join(seed.to_string())];
+        directories.iter().for_each(|directory| fs::create_dir(directory).unwrap());
         let mut rng = fastrand::Rng::with_seed(seed);
         for number in 0..STEPS {
             let drawn = rng.u64(..);
             let [ours, theirs] =
-                folders.each_ref().map(|folder| step(folder, &mut fastrand::Rng::with_seed(drawn)));
+                directories.each_ref().map(|directory| step(directory, &mut fastrand::Rng::with_seed(drawn)));
             assert_eq!(ours, theirs, "seed {seed}, step {number}");
-            let [found, expected] = folders.each_ref().map(|folder| look(folder));
+            let [found, expected] = directories.each_ref().map(|directory| look(directory));
             assert_eq!(found, expected, "seed {seed}, step {number}: {}", ours.0);
         }
     }

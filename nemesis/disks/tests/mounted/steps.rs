@@ -6,7 +6,9 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::PathBuf;
 
 use super::mapping::{self, After};
-use super::specification::{Content, ENTRIES, Entry, FOLDERS, Specification, Step, Tree, WAYS, Way, steps};
+use super::specification::{
+    Content, DIRECTORIES, ENTRIES, Entry, Specification, Step, Tree, WAYS, Way, steps,
+};
 use super::{Machine, Page};
 
 /// Number and length of the sequences. Each ends with a power loss.
@@ -17,9 +19,9 @@ const BLOCK: usize = 4096;
 impl Machine {
     /// The path of an entry, wherever the other directory is now.
     fn entry(&self, entry: Entry) -> PathBuf {
-        let folders = FOLDERS.map(|folder| self.path(folder.name));
-        let other = folders.iter().find(|folder| folder.exists()).expect("it has one of its names");
-        if entry.folder == 0 { self.path(entry.name) } else { other.join(entry.name) }
+        let directories = DIRECTORIES.map(|directory| self.path(directory.name));
+        let other = directories.iter().find(|directory| directory.exists()).expect("it has one of its names");
+        if entry.directory == 0 { self.path(entry.name) } else { other.join(entry.name) }
     }
 
     fn step(&self, step: Step, number: u8) {
@@ -35,12 +37,12 @@ impl Machine {
             Step::Unlink(entry) => fs::remove_file(self.entry(entry)),
             Step::Sync(entry) => sync(self.entry(entry)),
             Step::SyncData(entry) => File::open(self.entry(entry)).and_then(|file| file.sync_data()),
-            Step::SyncFolder(0) => sync(self.folder.path().to_owned()),
-            Step::SyncFolder(_) => {
-                sync(self.entry(ENTRIES[2]).parent().expect("it is in a folder").to_owned())
+            Step::SyncDirectory(0) => sync(self.directory.path().to_owned()),
+            Step::SyncDirectory(_) => {
+                sync(self.entry(ENTRIES[2]).parent().expect("it is in a directory").to_owned())
             }
-            Step::MoveFolder => {
-                let [from, to] = FOLDERS.map(|folder| self.path(folder.name));
+            Step::MoveDirectory => {
+                let [from, to] = DIRECTORIES.map(|directory| self.path(directory.name));
                 if from.exists() { fs::rename(from, to) } else { fs::rename(to, from) }
             }
         };
@@ -48,7 +50,7 @@ impl Machine {
     }
 
     fn tree(&self) -> Tree {
-        let entries = ENTRIES.into_iter().chain(FOLDERS);
+        let entries = ENTRIES.into_iter().chain(DIRECTORIES);
         entries
             .map(|entry| (entry, self.entry(entry)))
             .filter(|(_, path)| path.exists())
@@ -108,7 +110,7 @@ pub(crate) fn programs_keep_and_lose_what_the_specification_says() {
         let mut machine = Machine::new();
         let mut specification = Specification::new();
         let mut played = Vec::new();
-        fs::create_dir(machine.path(FOLDERS[0].name)).unwrap();
+        fs::create_dir(machine.path(DIRECTORIES[0].name)).unwrap();
         machine.disk.sync();
         for number in 1..=length {
             let step = steps[rng.usize(..steps.len())];

@@ -78,7 +78,7 @@ pub(crate) fn a_range_can_be_collapsed() {
 fn forward(machine: &Machine, call: &str, path: &Path) {
     let mut program = Command::new(std::env::current_exe().unwrap());
     program.args([WORD, call]).arg(path);
-    let forwarder = CallForwarder::open(machine.folder.path()).unwrap();
+    let forwarder = CallForwarder::open(machine.directory.path()).unwrap();
     assert!(forwarder.spawn(&mut program).unwrap().wait().unwrap().success());
 }
 

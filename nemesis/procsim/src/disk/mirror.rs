@@ -60,7 +60,7 @@ struct Notification {
 
 impl Notification {
     fn dir_entry(&self) -> DirEntry<'_> {
-        DirEntry { folder: self.directory, name: &self.name }
+        DirEntry { directory: self.directory, name: &self.name }
     }
 }
 
@@ -76,7 +76,7 @@ impl Mirror {
         };
         for (index, path) in directories.iter().enumerate() {
             let name = index.to_string();
-            let dir_entry = DirEntry { folder: ROOT, name: name.as_ref() };
+            let dir_entry = DirEntry { directory: ROOT, name: name.as_ref() };
             mirror.add(dir_entry, path, Time(0))?;
             let shown_as = if index == 0 { PathBuf::new() } else { path.clone() };
             mirror.volume.show_as(mirror.volume.find(dir_entry)?, shown_as);
@@ -218,7 +218,7 @@ impl Mirror {
         let kind = FileType::from_raw_mode(stat.st_mode);
         let new = match kind {
             FileType::RegularFile => NewFile::File,
-            FileType::Directory => NewFile::Folder,
+            FileType::Directory => NewFile::Directory,
             FileType::Symlink => NewFile::Link(fs::read_link(path)?.into()),
             _ => NewFile::Special { kind: kind.as_raw_mode(), device: 0 },
         };
@@ -233,7 +233,7 @@ impl Mirror {
                 self.attach(id, path)?;
                 for entry in fs::read_dir(path)? {
                     let entry = entry?;
-                    self.add(DirEntry { folder: id, name: &entry.file_name() }, &entry.path(), now)?;
+                    self.add(DirEntry { directory: id, name: &entry.file_name() }, &entry.path(), now)?;
                 }
                 Ok(())
             }
@@ -253,7 +253,7 @@ impl Mirror {
     fn remove(&mut self, dir_entry: DirEntry<'_>) -> io::Result<()> {
         let id = self.volume.find(dir_entry)?;
         if self.volume.entries(id).is_ok() {
-            self.volume.remove_folder(dir_entry)
+            self.volume.remove_directory(dir_entry)
         } else {
             self.volume.unlink(dir_entry)
         }?;

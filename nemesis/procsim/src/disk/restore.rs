@@ -15,7 +15,7 @@ impl Mirror {
     pub(super) fn restore(&mut self, directories: &[PathBuf]) -> io::Result<()> {
         self.detach()?;
         for (index, path) in directories.iter().enumerate() {
-            let id = self.volume.find(DirEntry { folder: ROOT, name: index.to_string().as_ref() })?;
+            let id = self.volume.find(DirEntry { directory: ROOT, name: index.to_string().as_ref() })?;
             empty(path)?;
             self.write_directory(id, path, &mut BTreeMap::new())?;
         }
@@ -43,7 +43,7 @@ impl Mirror {
                 self.write_directory(id, &path, written)?;
             } else {
                 // A pipe or a socket means nothing without the program that made it.
-                let dir_entry = DirEntry { folder: directory, name: &name };
+                let dir_entry = DirEntry { directory, name: &name };
                 self.volume.unlink(dir_entry)?;
                 self.volume.sync(directory, disks::Sync::Everything)?;
             }

@@ -44,7 +44,7 @@ impl Disk {
     /// Whether a new file that is synced survives a power loss, on a copy of the disk.
     fn survives_sync(&self) -> Result<bool, Errno> {
         let mut volume = self.volume();
-        let entry = DirEntry { folder: ROOT, name: "test".as_ref() };
+        let entry = DirEntry { directory: ROOT, name: "test".as_ref() };
         let attributes = Attributes::new(0o644, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
         let file = volume.make(entry, NewFile::File, attributes)?;
         volume.write(file, 0, b"test", SystemTime::UNIX_EPOCH)?;
@@ -57,7 +57,7 @@ impl Disk {
     pub(super) fn shows_volume(&self) -> bool {
         let volume = &self.mirror.volume;
         self.directories.iter().enumerate().all(|(index, path)| {
-            let directory = volume.find(DirEntry { folder: ROOT, name: index.to_string().as_ref() });
+            let directory = volume.find(DirEntry { directory: ROOT, name: index.to_string().as_ref() });
             directory.is_ok_and(|directory| is_same(volume, directory, path))
         })
     }

@@ -14,16 +14,16 @@ use super::state::numbered_entries;
 
 /// Makes the kernel forget each connection of the supervisor's processes when they end. It then sends a single reset, which the switch drops.
 pub(super) fn abort_on_close() {
-    for (pid, folder) in processes::others() {
+    for (pid, directory) in processes::others() {
         // A process that has ended meanwhile has no connections.
-        let _ = abort_those_of(pid, &folder);
+        let _ = abort_those_of(pid, &directory);
     }
 }
 
-fn abort_those_of(pid: u32, folder: &Path) -> io::Result<()> {
+fn abort_those_of(pid: u32, directory: &Path) -> io::Result<()> {
     let pid = Pid::from_raw(pid.cast_signed()).ok_or(io::ErrorKind::NotFound)?;
     let process = pidfd_open(pid, PidfdFlags::empty())?;
-    for (number, link) in numbered_entries(&folder.join("fd")) {
+    for (number, link) in numbered_entries(&directory.join("fd")) {
         let is_socket = link.read_link().is_ok_and(|target| target.to_string_lossy().starts_with("socket:"));
         if !is_socket {
             continue;

@@ -30,7 +30,7 @@ impl CpuWaits {
         Self(
             processes::of(supervisor)
                 .into_iter()
-                .flat_map(|(process, folder)| threads(process, &folder))
+                .flat_map(|(process, directory)| threads(process, &directory))
                 .collect(),
         )
     }
@@ -45,9 +45,9 @@ impl CpuWaits {
     }
 }
 
-fn threads(process: u32, folder: &Path) -> impl Iterator<Item = (ThreadId, Duration)> + use<> {
-    numbered_entries(&folder.join("task")).filter_map(move |(thread, folder)| {
-        let wait = parse_wait(&read_process(folder.join("schedstat")).ok()?)?;
+fn threads(process: u32, directory: &Path) -> impl Iterator<Item = (ThreadId, Duration)> + use<> {
+    numbered_entries(&directory.join("task")).filter_map(move |(thread, directory)| {
+        let wait = parse_wait(&read_process(directory.join("schedstat")).ok()?)?;
         Some((ThreadId { process, thread }, wait))
     })
 }

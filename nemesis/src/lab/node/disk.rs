@@ -64,8 +64,8 @@ pub(crate) struct NodeDisk {
 
 impl NodeDisk {
     /// Mounts the disk over these directories.
-    pub(crate) fn mount(folders: &[PathBuf]) -> io::Result<Self> {
-        Ok(Self { disk: Disk::mount(folders, BYTES_MAX)?, failures: Vec::new(), earlier: None })
+    pub(crate) fn mount(directories: &[PathBuf]) -> io::Result<Self> {
+        Ok(Self { disk: Disk::mount(directories, BYTES_MAX)?, failures: Vec::new(), earlier: None })
     }
 
     /// One of the directories that it covers.

@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use caps::{CapSet, Capability};
-use nemesis_policy::node_files::{Access, Files, Folder};
+use nemesis_policy::node_files::{Access, Directory, Files};
 use nix::fcntl::{self, OFlag};
 use nix::mount::{MsFlags, mount};
 use nix::sys::stat::Mode;
@@ -60,9 +60,9 @@ pub trait FileView: Sized {
 
 impl FileView for Files {
     fn to_arguments(&self) -> Vec<OsString> {
-        let Self::Isolated(folders) = self else { return vec!["shared".into()] };
-        let mut arguments = vec![folders.len().to_string().into()];
-        for Folder { path, source, access } in folders {
+        let Self::Isolated(directories) = self else { return vec!["shared".into()] };
+        let mut arguments = vec![directories.len().to_string().into()];
+        for Directory { path, source, access } in directories {
             let access = match access {
                 Access::ReadOnly => "ro",
                 Access::Writable => "rw",
@@ -79,8 +79,8 @@ impl FileView for Files {
             return Some((Self::Shared, rest));
         }
         let count: usize = first.to_str()?.parse().ok()?;
-        let (folders, rest) = rest.split_at_checked(3 * count)?;
-        let folder = |words: &[OsString]| Folder {
+        let (directories, rest) = rest.split_at_checked(3 * count)?;
+        let directory = |words: &[OsString]| Directory {
             access: match words[0].to_str() {
                 Some("rw") => Access::Writable,
                 Some("first") => Access::SupervisorOnly,
@@ -89,32 +89,32 @@ impl FileView for Files {
             path: PathBuf::from(&words[1]),
             source: PathBuf::from(&words[2]),
         };
-        Some((Self::Isolated(folders.chunks_exact(3).map(folder).collect()), rest))
+        Some((Self::Isolated(directories.chunks_exact(3).map(directory).collect()), rest))
     }
 
     fn has_supervisor_only(&self) -> bool {
-        let Self::Isolated(folders) = self else { return false };
-        folders.iter().any(|folder| folder.access == Access::SupervisorOnly)
+        let Self::Isolated(directories) = self else { return false };
+        directories.iter().any(|directory| directory.access == Access::SupervisorOnly)
     }
 
     fn check_shared(&self) -> io::Result<()> {
-        let Self::Isolated(folders) = self else { return Ok(()) };
-        let moved = folders.iter().find(|folder| folder.path != folder.source);
-        let refused = |folder: &Folder| {
-            named(&folder.path)(io::Error::other("a private directory at this path needs user namespaces"))
+        let Self::Isolated(directories) = self else { return Ok(()) };
+        let moved = directories.iter().find(|directory| directory.path != directory.source);
+        let refused = |directory: &Directory| {
+            named(&directory.path)(io::Error::other("a private directory at this path needs user namespaces"))
         };
-        moved.map_or(Ok(()), |folder| Err(refused(folder)))
+        moved.map_or(Ok(()), |directory| Err(refused(directory)))
     }
 
     fn apply(&self, program: &mut Command) -> io::Result<()> {
-        let Self::Isolated(folders) = self else { return Ok(()) };
-        for folder in folders.iter().filter(|folder| folder.access == Access::SupervisorOnly) {
-            pass_mount_fd(&folder.source, program)?;
+        let Self::Isolated(directories) = self else { return Ok(()) };
+        for mount in directories.iter().filter(|mount| mount.access == Access::SupervisorOnly) {
+            pass_mount_fd(&mount.source, program)?;
         }
         let directory = std::env::current_dir()?;
         // Opened first, because the next steps may mount over these directories.
         let sources: Vec<File> =
-            folders.iter().map(|folder| open(&folder.source)).collect::<io::Result<_>>()?;
+            directories.iter().map(|mount| open(&mount.source)).collect::<io::Result<_>>()?;
         // A container may lack some devices.
         let devices = DEVICES.iter().map(|name| Path::new("/dev").join(name)).filter(|path| path.exists());
         let devices: Vec<(PathBuf, File)> =
@@ -130,17 +130,17 @@ impl FileView for Files {
             symlink(target, Path::new("/dev").join(name))?;
         }
         fs::create_dir("/dev/shm")?;
-        for (folder, source) in folders.iter().zip(&sources) {
-            make_folder(&folder.path)?;
-            bind(source, &folder.path)?;
+        for (mount, source) in directories.iter().zip(&sources) {
+            make_directory(&mount.path)?;
+            bind(source, &mount.path)?;
         }
         set_writable(Path::new("/"), Depth::Tree, Access::ReadOnly)?;
         for path in FRESH.map(Path::new) {
             set_writable(path, Depth::Mount, Access::Writable)?;
         }
         // A disk may be mounted in the node's directory.
-        for folder in folders.iter().filter(|folder| folder.access == Access::Writable) {
-            set_writable(&folder.path, Depth::Tree, Access::Writable)?;
+        for mount in directories.iter().filter(|mount| mount.access == Access::Writable) {
+            set_writable(&mount.path, Depth::Tree, Access::Writable)?;
         }
         for capability in [Capability::CAP_SYS_ADMIN, Capability::CAP_SYS_PTRACE] {
             caps::drop(None, CapSet::Bounding, capability).map_err(io::Error::other)?;
@@ -175,7 +175,7 @@ fn bind(source: &File, path: &Path) -> io::Result<()> {
 }
 
 /// Makes a directory as a mount point. This writes only within the node's own directories.
-fn make_folder(path: &Path) -> io::Result<()> {
+fn make_directory(path: &Path) -> io::Result<()> {
     if path.exists() {
         return Ok(());
     }
@@ -250,9 +250,9 @@ mod tests {
 
     #[test]
     fn a_view_passes_through_arguments() {
-        let folder = Folder { path: "/a".into(), source: "/b c".into(), access: Access::Writable };
-        let with = |access| Folder { path: "/d".into(), source: "/d".into(), access };
-        let all = vec![folder, with(Access::ReadOnly), with(Access::SupervisorOnly)];
+        let directory = Directory { path: "/a".into(), source: "/b c".into(), access: Access::Writable };
+        let with = |access| Directory { path: "/d".into(), source: "/d".into(), access };
+        let all = vec![directory, with(Access::ReadOnly), with(Access::SupervisorOnly)];
         for files in [Files::Shared, Files::Isolated(Vec::new()), Files::Isolated(all)] {
             let mut arguments = files.to_arguments();
             arguments.push("program".into());

@@ -21,14 +21,14 @@ const DESCRIPTOR: &str = "TRIBUNAL_ENTRUSTED";
 /// For open_tree(2): a detached copy of the mount.
 const OPEN_TREE_CLONE: libc::c_uint = 1;
 
-/// Lets `program` write to `folder`, although its view of the machine's files will not.
-pub(crate) fn pass_mount_fd(folder: &Path, program: &mut Command) -> io::Result<()> {
-    let name = CString::new(folder.as_os_str().as_bytes())?;
+/// Lets `program` write to `directory`, although its view of the machine's files will not.
+pub(crate) fn pass_mount_fd(directory: &Path, program: &mut Command) -> io::Result<()> {
+    let name = CString::new(directory.as_os_str().as_bytes())?;
     // SAFETY: `name` is a C string that outlives the call.
     let number =
         unsafe { libc::syscall(libc::SYS_open_tree, libc::AT_FDCWD, name.as_ptr(), OPEN_TREE_CLONE) };
     if number < 0 {
-        return Err(named(folder)(io::Error::last_os_error()));
+        return Err(named(directory)(io::Error::last_os_error()));
     }
     // With a fixed length, so that the addresses on the stack of a simulated program do not depend on it.
     program.env(DESCRIPTOR, format!("{number:07}"));
@@ -44,8 +44,8 @@ pub fn private_mount() -> io::Result<Option<PathBuf>> {
         return Ok(None);
     };
     // SAFETY: the supervisor has opened it for this program, which closes it only when it ends.
-    let folder = unsafe { BorrowedFd::borrow_raw(number) };
-    fcntl(folder, FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))?;
+    let directory = unsafe { BorrowedFd::borrow_raw(number) };
+    fcntl(directory, FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))?;
     // Otherwise other programs of the same user could reach the descriptor through /proc, or change this program.
     nix::sys::prctl::set_dumpable(false)?;
     Ok(Some(PathBuf::from(format!("/proc/self/fd/{number}"))))

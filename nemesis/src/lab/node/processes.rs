@@ -62,16 +62,17 @@ pub(crate) fn kill() {
     }
 }
 
-fn without_first(folder: &Path) -> Vec<Process> {
-    numbered_entries(folder).filter(|(pid, _)| *pid != 1).collect()
+fn without_first(directory: &Path) -> Vec<Process> {
+    numbered_entries(directory).filter(|(pid, _)| *pid != 1).collect()
 }
 
 /// The descendants of `ancestor`.
 fn below(ancestor: u32) -> Vec<Process> {
-    let parent = |folder: &Path| parse_parent(&read_process(folder.join("stat")).ok()?);
+    let parent = |directory: &Path| parse_parent(&read_process(directory.join("stat")).ok()?);
     let all = numbered_entries(Path::new("/proc"));
-    let mut others: Vec<(Process, u32)> =
-        all.filter_map(|(pid, folder)| parent(&folder).map(|parent| ((pid, folder), parent))).collect();
+    let mut others: Vec<(Process, u32)> = all
+        .filter_map(|(pid, directory)| parent(&directory).map(|parent| ((pid, directory), parent)))
+        .collect();
     let mut ancestors = BTreeSet::from([ancestor]);
     let mut found = Vec::new();
     loop {

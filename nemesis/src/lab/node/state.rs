@@ -85,8 +85,8 @@ pub(crate) fn read_process(path: impl AsRef<Path>) -> io::Result<String> {
 }
 
 /// The processes or threads in a directory of /proc.
-pub(crate) fn numbered_entries(folder: &Path) -> impl Iterator<Item = (u32, PathBuf)> + use<> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+pub(crate) fn numbered_entries(directory: &Path) -> impl Iterator<Item = (u32, PathBuf)> + use<> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.filter_map(|entry| Some((entry.file_name().to_str()?.parse().ok()?, entry.path())))
 }
 

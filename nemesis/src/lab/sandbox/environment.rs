@@ -13,7 +13,7 @@ pub(crate) fn set(command: &mut Command) {
     for name in PROXIES {
         command.env_remove(name).env_remove(name.to_uppercase());
     }
-    command.env("PATH", env::join_paths(program_folders()).expect("the folders are from PATH"));
+    command.env("PATH", env::join_paths(program_directories()).expect("the directories are from PATH"));
 }
 
 #[cfg(test)]
@@ -29,8 +29,11 @@ mod tests {
         set(&mut command);
         let set: BTreeMap<&OsStr, Option<&OsStr>> = command.get_envs().collect();
         assert!(["http_proxy", "HTTPS_PROXY", "no_proxy"].iter().all(|name| set[OsStr::new(name)].is_none()));
-        let folders = env::split_paths(set[OsStr::new("PATH")].expect("it is set")).collect::<Vec<_>>();
+        let directories = env::split_paths(set[OsStr::new("PATH")].expect("it is set")).collect::<Vec<_>>();
         let own: Vec<PathBuf> = env::split_paths(&env::var_os("PATH").expect("cargo has one")).collect();
-        assert!(folders.starts_with(&own) && folders.contains(&PathBuf::from("/usr/sbin")), "{folders:?}");
+        assert!(
+            directories.starts_with(&own) && directories.contains(&PathBuf::from("/usr/sbin")),
+            "{directories:?}"
+        );
     }
 }

@@ -10,7 +10,8 @@ use crate::results::VerdictKind;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Entry {
     /// Its directory, which has the time of its start as a name.
-    pub folder: PathBuf,
+    #[serde(rename = "folder")]
+    pub directory: PathBuf,
     /// The commit of the system under test.
     pub commit: String,
     pub verdict: VerdictKind,

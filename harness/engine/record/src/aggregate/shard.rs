@@ -132,7 +132,7 @@ impl Shard {
         let found = FailingRun { cell, seed: outcome.seed };
         self.add_group(signature.clone(), Group::of(found, outcome.verdict, failure));
         let kept = &self.failures[&signature].failure.record;
-        [old, new].into_iter().flatten().find(|folder| Some(folder) != kept.as_ref())
+        [old, new].into_iter().flatten().find(|directory| Some(directory) != kept.as_ref())
     }
 
     fn add_group(&mut self, signature: Signature, group: Group) {
@@ -409,12 +409,12 @@ mod tests {
     }
 
     #[test]
-    fn of_each_signature_the_folder_of_the_first_run_is_kept() {
+    fn of_each_signature_the_directory_of_the_first_run_is_kept() {
         let mut shard = Shard::new(2);
         let mut add = |cell: usize, seed: u64| {
             let mut outcome = outcome(seed, "pb/a");
             outcome.failure.as_mut().unwrap().record = Some(format!("{cell}-{seed}").into());
-            shard.add(cell, outcome).map(|folder| folder.display().to_string())
+            shard.add(cell, outcome).map(|directory| directory.display().to_string())
         };
         assert_eq!(add(1, 7), None);
         assert_eq!(add(1, 9).as_deref(), Some("1-9"));

@@ -7,7 +7,7 @@ use std::io::{self, BufRead, BufReader};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use crate::store::RunFolder;
+use crate::store::RunDirectory;
 
 /// Smaller files stay separate, so that users can edit the scripts of one run.
 const LARGE_BYTES: u64 = 1 << 20;
@@ -19,7 +19,7 @@ const CANDIDATES_MAX: usize = 8;
 ///
 /// # Errors
 /// When a file cannot be read, or the file system has no hard links. The run keeps its own copy then.
-pub fn share(run: &RunFolder) -> io::Result<()> {
+pub fn share(run: &RunDirectory) -> io::Result<()> {
     let files = large_files(run);
     if files.is_empty() {
         return Ok(());
@@ -38,7 +38,7 @@ pub fn share(run: &RunFolder) -> io::Result<()> {
 }
 
 /// The large files in the system of `run`, as paths within its directory. No link is followed.
-pub(crate) fn large_files(run: &RunFolder) -> Vec<PathBuf> {
+pub(crate) fn large_files(run: &RunDirectory) -> Vec<PathBuf> {
     let mut files = Vec::new();
     let mut pending = vec![run.system()];
     while let Some(path) = pending.pop() {
@@ -53,12 +53,12 @@ pub(crate) fn large_files(run: &RunFolder) -> Vec<PathBuf> {
 }
 
 /// The other runs of the same kind that have ended, the most recent first.
-fn recent_runs(run: &RunFolder) -> io::Result<Vec<RunFolder>> {
+fn recent_runs(run: &RunDirectory) -> io::Result<Vec<RunDirectory>> {
     let entries = fs::read_dir(run.path().join(".."))?.flatten();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     paths.retain(|path| !path.is_symlink() && path.file_name() != run.path().file_name());
     paths.sort();
-    let runs = paths.into_iter().rev().map(RunFolder::open);
+    let runs = paths.into_iter().rev().map(RunDirectory::open);
     Ok(runs.filter(|other| other.results().is_file()).take(CANDIDATES_MAX).collect())
 }
 
@@ -95,7 +95,7 @@ mod tests {
     use crate::store::tidy::{Extent, tidy};
 
     /// A run that has ended, whose server consists of this `byte`.
-    fn run(root: &Path, second: i64, byte: u8, verdict: &str) -> RunFolder {
+    fn run(root: &Path, second: i64, byte: u8, verdict: &str) -> RunDirectory {
         let run = Store::at(root).create("kv", 0, Timestamp::from_second(second).unwrap()).unwrap();
         fs::create_dir_all(run.system().join("bin")).unwrap();
         fs::write(run.system().join("bin/server"), vec![byte; LARGE_BYTES as usize]).unwrap();

@@ -44,20 +44,20 @@ enum Entry {
 }
 
 impl FileList {
-    /// Lists the entries of `folder` that `is_ours` selects by their path within it. It is not asked about the contents of a directory that
+    /// Lists the entries of `directory` that `is_ours` selects by their path within it. It is not asked about the contents of a directory that
     /// it has rejected. What cannot be read is left out.
-    pub fn of(folder: &Path, is_ours: impl Fn(&Path, &Metadata) -> bool) -> Self {
+    pub fn of(directory: &Path, is_ours: impl Fn(&Path, &Metadata) -> bool) -> Self {
         let mut written = Self::default();
-        written.add(folder, Path::new(""), &is_ours);
+        written.add(directory, Path::new(""), &is_ours);
         written
     }
 
-    /// The list in `folder`; `None` if it has none.
+    /// The list in `directory`; `None` if it has none.
     ///
     /// # Errors
     /// When it cannot be read, or is malformed.
-    pub fn read(folder: &Path) -> io::Result<Option<Self>> {
-        let path = folder.join(LIST);
+    pub fn read(directory: &Path) -> io::Result<Option<Self>> {
+        let path = directory.join(LIST);
         match files::optional(fs_err::symlink_metadata(&path))? {
             Some(found) if found.is_file() => files::read_json(&path).map(Some),
             Some(_) => Err(files::malformed(&path, &"it is not a regular file")),
@@ -65,33 +65,33 @@ impl FileList {
         }
     }
 
-    /// Stores the list in `folder`.
+    /// Stores the list in `directory`.
     ///
     /// # Errors
     /// When it cannot be written.
-    pub fn write(&self, folder: &Path) -> io::Result<()> {
-        files::write(&folder.join(LIST), files::json(self)?)
+    pub fn write(&self, directory: &Path) -> io::Result<()> {
+        files::write(&directory.join(LIST), files::json(self)?)
     }
 
-    /// Whether the entry at `path` within `folder` is listed, and still as it was then.
+    /// Whether the entry at `path` within `directory` is listed, and still as it was then.
     #[must_use]
-    pub fn is_unchanged(&self, folder: &Path, path: &Path) -> bool {
+    pub fn is_unchanged(&self, directory: &Path, path: &Path) -> bool {
         self.entries
             .get(&key(path))
-            .is_some_and(|listed| Entry::at(&folder.join(path)).as_ref() == Some(listed))
+            .is_some_and(|listed| Entry::at(&directory.join(path)).as_ref() == Some(listed))
     }
 
-    /// Removes what is listed and unchanged at and below `path` within `folder`. Returns how many bytes that made free. What cannot be
+    /// Removes what is listed and unchanged at and below `path` within `directory`. Returns how many bytes that made free. What cannot be
     /// removed stays, and so do the directories around it.
-    pub fn remove(&self, folder: &Path, path: &Path) -> u64 {
-        let whole = folder.join(path);
+    pub fn remove(&self, directory: &Path, path: &Path) -> u64 {
+        let whole = directory.join(path);
         let Ok(found) = whole.symlink_metadata() else { return 0 };
-        if !self.is_unchanged(folder, path) {
+        if !self.is_unchanged(directory, path) {
             return 0;
         }
         let mut bytes = 0;
         let removed = if found.is_dir() {
-            bytes = entries(folder, path).iter().map(|inner| self.remove(folder, inner)).sum();
+            bytes = entries(directory, path).iter().map(|inner| self.remove(directory, inner)).sum();
             fs::remove_dir(&whole)
         } else {
             fs::remove_file(&whole)
@@ -100,23 +100,24 @@ impl FileList {
         if removed.is_ok() && !is_shared { bytes + found.blocks() * BLOCK_BYTES } else { bytes }
     }
 
-    /// The same for the whole `folder`, which itself stays. The list is removed last.
-    pub fn remove_all(&self, folder: &Path) -> u64 {
-        let bytes: u64 = entries(folder, Path::new("")).iter().map(|path| self.remove(folder, path)).sum();
-        let list = folder.join(LIST);
+    /// The same for the whole `directory`, which itself stays. The list is removed last.
+    pub fn remove_all(&self, directory: &Path) -> u64 {
+        let bytes: u64 =
+            entries(directory, Path::new("")).iter().map(|path| self.remove(directory, path)).sum();
+        let list = directory.join(LIST);
         let list_bytes = bytes_of(&list);
         if fs::remove_file(list).is_ok() { bytes + list_bytes } else { bytes }
     }
 
-    fn add(&mut self, folder: &Path, directory: &Path, is_ours: &impl Fn(&Path, &Metadata) -> bool) {
-        for path in entries(folder, directory) {
-            let whole = folder.join(&path);
+    fn add(&mut self, root: &Path, directory: &Path, is_ours: &impl Fn(&Path, &Metadata) -> bool) {
+        for path in entries(root, directory) {
+            let whole = root.join(&path);
             if !whole.symlink_metadata().is_ok_and(|found| is_ours(&path, &found)) {
                 continue;
             }
             let Some(entry) = Entry::at(&whole) else { continue };
             if entry == Entry::Directory {
-                self.add(folder, &path, is_ours);
+                self.add(root, &path, is_ours);
             }
             self.entries.insert(key(&path), entry);
         }
@@ -149,9 +150,9 @@ pub(crate) fn bytes_of(path: &Path) -> u64 {
     found.blocks() * BLOCK_BYTES / sharers + inside.iter().map(|name| bytes_of(&path.join(name))).sum::<u64>()
 }
 
-/// The paths within `folder` of the entries of its `directory`. None if that cannot be read.
-fn entries(folder: &Path, directory: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder.join(directory)).into_iter().flatten().flatten();
+/// The paths within `directory` of the entries of its `directory`. None if that cannot be read.
+fn entries(root: &Path, directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(root.join(directory)).into_iter().flatten().flatten();
     entries.map(|entry| directory.join(entry.file_name())).collect()
 }
 
@@ -181,24 +182,24 @@ mod tests {
     #[test]
     fn only_what_is_listed_and_unchanged_is_removed_and_no_link_is_followed() {
         let root = tempfile::tempdir().unwrap();
-        let folder = root.path().join("run");
+        let directory = root.path().join("run");
         let outside = root.path().join("outside");
         for path in ["run/gone/deep/a", "run/kept/a", "run/edited", "run/replaced/a", "outside/a"] {
             let path = root.path().join(path);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, "ours").unwrap();
         }
-        fs::write(folder.join(OsStr::from_bytes(b"gone/\xff\n")), "").unwrap();
-        symlink(&outside, folder.join("gone/link")).unwrap();
-        let mut written = FileList::of(&folder, |_, _| true);
+        fs::write(directory.join(OsStr::from_bytes(b"gone/\xff\n")), "").unwrap();
+        symlink(&outside, directory.join("gone/link")).unwrap();
+        let mut written = FileList::of(&directory, |_, _| true);
         written.entries.insert("../outside/a".to_owned(), Entry::at(&outside.join("a")).unwrap());
-        written.write(&folder).unwrap();
+        written.write(&directory).unwrap();
 
-        fs::write(folder.join("kept/notes"), "mine").unwrap();
-        fs::write(folder.join("edited"), "mine").unwrap();
-        fs::remove_dir_all(folder.join("replaced")).unwrap();
-        symlink(&outside, folder.join("replaced")).unwrap();
-        FileList::read(&folder).unwrap().unwrap().remove_all(&folder);
+        fs::write(directory.join("kept/notes"), "mine").unwrap();
+        fs::write(directory.join("edited"), "mine").unwrap();
+        fs::remove_dir_all(directory.join("replaced")).unwrap();
+        symlink(&outside, directory.join("replaced")).unwrap();
+        FileList::read(&directory).unwrap().unwrap().remove_all(&directory);
 
         let left = FileList::of(root.path(), |_, _| true).entries;
         let expected =

@@ -127,12 +127,12 @@ mod tests {
 
     #[test]
     fn a_failed_write_leaves_the_old_file_and_no_other() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("results.json");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("results.json");
         write(&path, "old").unwrap();
         let failed = write_with(&path, |out| out.write_all(b"new").and(Err(io::Error::other("broken"))));
         assert!(failed.is_err());
         assert_eq!(fs::read_to_string(&path).unwrap(), "old");
-        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }
 }

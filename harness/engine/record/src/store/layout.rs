@@ -14,7 +14,7 @@ use replication_core::NodeId;
 
 use crate::store::file_list::FileList;
 use crate::store::files::is_temporary;
-use crate::store::{NAME_TIME, ORIGINAL, RunFolder, SHRUNK};
+use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
 
 /// The files that users are invited to edit.
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
@@ -104,18 +104,18 @@ impl Role {
     }
 }
 
-/// Lists what a run has written into `folder`. Call it as soon as the run has ended.
+/// Lists what a run has written into `directory`. Call it as soon as the run has ended.
 ///
 /// # Errors
 /// When the list cannot be written.
-pub fn list(folder: &Path) -> io::Result<()> {
-    let nodes = named_nodes(folder);
-    FileList::of(folder, |path, _| Role::with_nodes(path, &nodes).is_some()).write(folder)
+pub fn list(directory: &Path) -> io::Result<()> {
+    let nodes = named_nodes(directory);
+    FileList::of(directory, |path, _| Role::with_nodes(path, &nodes).is_some()).write(directory)
 }
 
-/// The nodes in the `hosts` file of the run in `folder`. Only the run of a system with a manifest has that.
-pub(crate) fn named_nodes(folder: &Path) -> Vec<NodeId> {
-    let hosts = safe_open::read_begin(&folder.join("hosts"), HOSTS_BYTES_MAX).unwrap_or_default();
+/// The nodes in the `hosts` file of the run in `directory`. Only the run of a system with a manifest has that.
+pub(crate) fn named_nodes(directory: &Path) -> Vec<NodeId> {
+    let hosts = safe_open::read_begin(&directory.join("hosts"), HOSTS_BYTES_MAX).unwrap_or_default();
     let hosts = String::from_utf8_lossy(&hosts);
     hosts.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok()).collect()
 }
@@ -127,7 +127,7 @@ pub(crate) fn named_nodes(folder: &Path) -> Vec<NodeId> {
 ///
 /// # Errors
 /// When its list cannot be read.
-pub(crate) fn written(run: &RunFolder) -> io::Result<FileList> {
+pub(crate) fn written(run: &RunDirectory) -> io::Result<FileList> {
     if let Some(written) = FileList::read(run.path())? {
         return Ok(written);
     }
@@ -144,7 +144,7 @@ pub(crate) fn written(run: &RunFolder) -> io::Result<FileList> {
 }
 
 /// Whether the directory was created at the time that its name begins with.
-fn is_original(run: &RunFolder) -> bool {
+fn is_original(run: &RunDirectory) -> bool {
     let age = || {
         let (time, _seed) = run.path().file_name()?.to_str()?.split_once('-')?;
         let named = DateTime::strptime(NAME_TIME, time).ok()?.to_zoned(TimeZone::UTC).ok()?.timestamp();

@@ -34,9 +34,9 @@ impl NodeOutput {
     ///
     /// # Errors
     /// When the directory cannot be read.
-    pub fn read(folder: &Path) -> io::Result<Self> {
+    pub fn read(directory: &Path) -> io::Result<Self> {
         let mut traces = Self::default();
-        for entry in fs::read_dir(folder)? {
+        for entry in fs::read_dir(directory)? {
             let (path, name) = entry.map(|entry| (entry.path(), entry.file_name()))?;
             let name = name.to_string_lossy().into_owned();
             if let Ok(events) = safe_open::read_begin(&path.join("events.jsonl"), EVENTS_BYTES_MAX) {
@@ -46,7 +46,7 @@ impl NodeOutput {
                 traces.stderr.insert(name, end);
             }
         }
-        let messages = fs::read(folder.join("messages.jsonl")).unwrap_or_default();
+        let messages = fs::read(directory.join("messages.jsonl")).unwrap_or_default();
         let lines = messages.split(|byte| *byte == b'\n');
         traces.messages = lines.filter_map(|line| serde_json::from_slice(line).ok()).collect();
         Ok(traces)

@@ -14,7 +14,7 @@ use crate::store::dedup::large_files;
 use crate::store::file_list::bytes_of;
 use crate::store::files::optional;
 use crate::store::layout::{BEFORE_RECOVERY, Role, named_nodes, written};
-use crate::store::{RunFolder, Store};
+use crate::store::{RunDirectory, Store};
 
 /// The most that the data directories of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of
 /// older runs are removed.
@@ -47,7 +47,7 @@ pub struct Tidied {
 /// When a directory cannot be read. What cannot be removed stays.
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     let runs = finished_runs(root)?;
-    let size = |run: &RunFolder| match extent {
+    let size = |run: &RunDirectory| match extent {
         Extent::Data => {
             data_of(run).iter().chain(&copies_of(run)).map(|path| bytes_of(&run.path().join(path))).sum()
         }
@@ -79,12 +79,12 @@ pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
 }
 
 /// Removes the data directories of the nodes of `run`, and returns how many bytes that freed.
-pub fn drop_data(run: &RunFolder) -> u64 {
+pub fn drop_data(run: &RunDirectory) -> u64 {
     drop_listed(run, &data_of(run))
 }
 
 /// Removes what `run` wrote at `paths` within its directory, and returns how many bytes that freed.
-fn drop_listed(run: &RunFolder, paths: &[PathBuf]) -> u64 {
+fn drop_listed(run: &RunDirectory, paths: &[PathBuf]) -> u64 {
     if paths.is_empty() {
         return 0;
     }
@@ -93,13 +93,13 @@ fn drop_listed(run: &RunFolder, paths: &[PathBuf]) -> u64 {
 
 /// Removes what `run` wrote, and returns how many bytes that freed. Its directory stays if it has anything else. Everything stays if its
 /// list cannot be read.
-pub fn remove_run(run: &RunFolder) -> u64 {
-    if !is_folder(run.path()) {
+pub fn remove_run(run: &RunDirectory) -> u64 {
+    if !is_directory(run.path()) {
         return 0;
     }
     let bytes = written(run).map_or(0, |written| written.remove_all(run.path()));
-    let folder_bytes = bytes_of(run.path());
-    if std::fs::remove_dir(run.path()).is_ok() { bytes + folder_bytes } else { bytes }
+    let directory_bytes = bytes_of(run.path());
+    if std::fs::remove_dir(run.path()).is_ok() { bytes + directory_bytes } else { bytes }
 }
 
 /// Removes a `store` that a command has made for itself: all runs in it, their links, and the directories that are empty then.
@@ -107,10 +107,10 @@ pub fn remove_run(run: &RunFolder) -> u64 {
 /// # Errors
 /// When a directory cannot be read.
 pub fn remove_store(store: &Store) -> io::Result<()> {
-    let kinds = folders(store.root())?;
+    let kinds = directories(store.root())?;
     for kind in &kinds {
-        for run in folders(kind)? {
-            remove_run(&RunFolder::open(run));
+        for run in directories(kind)? {
+            remove_run(&RunDirectory::open(run));
         }
     }
     for directory in kinds.iter().map(PathBuf::as_path).chain([store.root()]) {
@@ -133,10 +133,10 @@ impl Tidied {
 }
 
 /// The runs that have ended, the oldest first. Those of campaigns are not among them.
-fn finished_runs(root: &Path) -> io::Result<Vec<RunFolder>> {
+fn finished_runs(root: &Path) -> io::Result<Vec<RunDirectory>> {
     let mut runs = Vec::new();
-    for kind in folders(root)? {
-        runs.extend(folders(&kind)?.into_iter().map(RunFolder::open));
+    for kind in directories(root)? {
+        runs.extend(directories(&kind)?.into_iter().map(RunDirectory::open));
     }
     runs.retain(|run| run.test().is_file() && run.results().is_file());
     // The name of a run begins with its time.
@@ -144,20 +144,20 @@ fn finished_runs(root: &Path) -> io::Result<Vec<RunFolder>> {
     Ok(runs)
 }
 
-/// The directories in `folder`, but no links. None if there is no such directory.
-fn folders(folder: &Path) -> io::Result<Vec<PathBuf>> {
+/// The directories in `directory`, but no links. None if there is no such directory.
+fn directories(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries =
-        optional(fs_err::read_dir(folder))?.into_iter().flatten().collect::<io::Result<Vec<_>>>()?;
-    Ok(entries.iter().map(fs_err::DirEntry::path).filter(|path| is_folder(path)).collect())
+        optional(fs_err::read_dir(directory))?.into_iter().flatten().collect::<io::Result<Vec<_>>>()?;
+    Ok(entries.iter().map(fs_err::DirEntry::path).filter(|path| is_directory(path)).collect())
 }
 
-fn is_folder(path: &Path) -> bool {
+fn is_directory(path: &Path) -> bool {
     path.symlink_metadata().is_ok_and(|found| found.is_dir())
 }
 
 /// The names of the runs to which `latest` links point.
 fn latest(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
-    let kinds = folders(root)?;
+    let kinds = directories(root)?;
     let latest = kinds.iter().filter_map(|kind| {
         Some(Path::new(kind.file_name()?).join(std::fs::read_link(kind.join("latest")).ok()?))
     });
@@ -165,24 +165,24 @@ fn latest(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
 }
 
 /// The data directories of its nodes, as paths within its directory.
-fn data_of(run: &RunFolder) -> Vec<PathBuf> {
-    let folders = folders(run.path()).unwrap_or_default();
-    let names = folders.iter().filter_map(|folder| folder.file_name()).map(Path::new);
+fn data_of(run: &RunDirectory) -> Vec<PathBuf> {
+    let directories = directories(run.path()).unwrap_or_default();
+    let names = directories.iter().filter_map(|directory| directory.file_name()).map(Path::new);
     let named = named_nodes(run.path());
     let nodes = names.filter(|name| Role::with_nodes(name, &named) == Some(Role::Node));
     nodes
         .flat_map(|node| [node.join("data"), node.join(BEFORE_RECOVERY)])
-        .filter(|data| is_folder(&run.path().join(data)))
+        .filter(|data| is_directory(&run.path().join(data)))
         .collect()
 }
 
 /// The large files in its copy of the system, if it is valid. A run that failed needs them to be replayed.
-fn copies_of(run: &RunFolder) -> Vec<PathBuf> {
+fn copies_of(run: &RunDirectory) -> Vec<PathBuf> {
     let files = large_files(run);
     if files.is_empty() || is_valid(run) { files } else { Vec::new() }
 }
 
-fn is_valid(run: &RunFolder) -> bool {
+fn is_valid(run: &RunDirectory) -> bool {
     Results::read(&run.results()).is_ok_and(|results| results.verdict == VerdictKind::Valid)
 }
 
@@ -209,14 +209,14 @@ mod tests {
         "test.toml",
     ];
 
-    fn write(run: &RunFolder, name: &str, text: &str) {
+    fn write(run: &RunDirectory, name: &str, text: &str) {
         let path = run.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
 
     /// A run with a node's data, as versions without a list left it.
-    fn unlisted(root: &Path, started: Timestamp, verdict: &str) -> RunFolder {
+    fn unlisted(root: &Path, started: Timestamp, verdict: &str) -> RunDirectory {
         let run = Store::at(root).create("pb-append-none", 0, started).unwrap();
         for name in ["test.toml", "hosts", "system/kv.toml", "n1/stdout.log"] {
             write(&run, name, "");
@@ -227,14 +227,14 @@ mod tests {
     }
 
     /// A run that started `second` seconds after 1970.
-    fn run(root: &Path, second: i64, verdict: &str) -> RunFolder {
+    fn run(root: &Path, second: i64, verdict: &str) -> RunDirectory {
         let run = unlisted(root, Timestamp::from_second(second).unwrap(), verdict);
         list(run.path()).unwrap();
         run
     }
 
     /// Adds files of the user, removes the run, and checks that only these files and `others` are left.
-    fn check_removal(run: &RunFolder, others: &[&str]) {
+    fn check_removal(run: &RunDirectory, others: &[&str]) {
         let changed = |name: &str| fs::metadata(run.path().join(name)).unwrap().modified().unwrap();
         // The clock of the file system advances in steps.
         while changed("test.toml") <= changed("results.json") {
@@ -285,8 +285,8 @@ mod tests {
         let root = root.path();
         let [old, failed, noted, latest] = [(1, "valid"), (2, "invalid"), (3, "valid"), (4, "valid")]
             .map(|(second, verdict)| run(root, second, verdict));
-        fs::write(noted.path().join("notes.txt"), "mine").expect("the folder can be written");
-        let has_data = |run: &RunFolder| run.path().join("n1/data").exists();
+        fs::write(noted.path().join("notes.txt"), "mine").expect("the directory can be written");
+        let has_data = |run: &RunDirectory| run.path().join("n1/data").exists();
 
         let tidied = tidy(root, 2 * DATA_BYTES as u64 + 100_000, Extent::Data).expect("it can be read");
         assert_eq!((tidied.data, tidied.runs), (2, 0));

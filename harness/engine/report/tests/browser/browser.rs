@@ -39,30 +39,30 @@ pub(crate) struct Browser(PathBuf);
 impl Browser {
     /// Chromium, if it is installed.
     pub(crate) fn find() -> Option<Self> {
-        let folders: Vec<PathBuf> = env::split_paths(&env::var_os("PATH")?).collect();
+        let directories: Vec<PathBuf> = env::split_paths(&env::var_os("PATH")?).collect();
         let names = ["chromium", "chromium-browser", "google-chrome"].into_iter();
-        let mut paths = names.flat_map(|name| folders.iter().map(move |folder| folder.join(name)));
+        let mut paths = names.flat_map(|name| directories.iter().map(move |directory| directory.join(name)));
         paths.find(|path| path.is_file()).map(Self)
     }
 
     /// Opens all pages. Returns what the scripts of each have seen, by its name.
     pub(crate) fn open(&self, visits: &[Visit]) -> Result<Value, Box<dyn Error + Send + Sync>> {
-        let folder = tempfile::tempdir()?;
+        let directory = tempfile::tempdir()?;
         let mut frames = String::new();
         for Visit { name, page, scripts } in visits {
             let scripts: String = scripts.iter().map(|script| format!("<script>{script}</script>")).collect();
             let page = page.replacen("<head>", &format!("<head>{BEFORE}"), 1);
             let page = page.replacen("</body>", &format!("{scripts}</body>"), 1);
-            fs::write(folder.path().join(format!("{name}.html")), page)?;
+            fs::write(directory.path().join(format!("{name}.html")), page)?;
             frames
                 .push_str(&format!("<iframe name={name} src={name}.html width=1200 height=900></iframe>\n"));
         }
-        let document = folder.path().join("all.html");
+        let document = directory.path().join("all.html");
         fs::write(&document, format!("<!doctype html><body>{COLLECT}{frames}</body>"))?;
-        self.text_of(&document, folder.path())
+        self.text_of(&document, directory.path())
     }
 
-    fn text_of(&self, document: &Path, folder: &Path) -> Result<Value, Box<dyn Error + Send + Sync>> {
+    fn text_of(&self, document: &Path, directory: &Path) -> Result<Value, Box<dyn Error + Send + Sync>> {
         let mut command = Command::new(&self.0);
         command.args(["--headless", "--disable-gpu", "--no-first-run", "--disable-background-networking"]);
         command.args(["--disable-component-update", "--disable-sync", "--disable-quic"]);
@@ -72,7 +72,7 @@ impl Browser {
         if fs::metadata("/proc/self").is_ok_and(|own| std::os::unix::fs::MetadataExt::uid(&own) == 0) {
             command.arg("--no-sandbox");
         }
-        command.arg(format!("--user-data-dir={}", folder.join("profile").display()));
+        command.arg(format!("--user-data-dir={}", directory.join("profile").display()));
         let shown = String::from_utf8(command.arg("--dump-dom").arg(document).output()?.stdout)?;
         let body = shown.rsplit_once("<body>").ok_or("the browser showed nothing")?.1;
         let text = body.split("</body>").next().unwrap_or_default().trim();

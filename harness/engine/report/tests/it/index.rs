@@ -8,9 +8,9 @@ use record::aggregate::shard::{Counts, Shard};
 use report::Index;
 use serde_json::{Value, json};
 
-fn write(folder: &Path, name: &str, value: &Value) {
-    fs::create_dir_all(folder).expect("the folder can be made");
-    fs::write(folder.join(name), value.to_string()).expect("the folder can be written");
+fn write(directory: &Path, name: &str, value: &Value) {
+    fs::create_dir_all(directory).expect("the directory can be made");
+    fs::write(directory.join(name), value.to_string()).expect("the directory can be written");
 }
 
 fn judge(run: &Path, results: &Value) {
@@ -62,10 +62,10 @@ fn a_campaign_is_listed_with_its_failed_runs() {
     judge(&store.path().join("vr-append/20260101T000000.000Z-7"), &json!({"verdict": "valid"}));
     let mut index = Index::of(store.path());
     let (_, all) = read(&mut index);
-    let folders: Vec<_> =
+    let directories: Vec<_> =
         all["runs"].as_array().unwrap().iter().map(|run| run["folder"].as_str().unwrap()).collect();
     let failed = "campaigns/20260102T000000.000Z/shard-0/runs/pb-append/20260102T000001.000Z-3";
-    assert_eq!(folders, [failed, "vr-append/20260101T000000.000Z-7"], "the latest first");
+    assert_eq!(directories, [failed, "vr-append/20260101T000000.000Z-7"], "the latest first");
     let expected = json!([{"name": "20260102T000000.000Z", "state": "running", "runs": 18, "valid": 17, "unknown": 0, "invalid": 1}]);
     assert_eq!(all["campaigns"], expected);
     write(&shard, "shard.json", &json!(Shard { cells: vec![cell(1)], finished: true, ..Shard::default() }));

@@ -56,7 +56,7 @@ impl CustomGenerator {
         if let Some(operations) = workload.file().log_operations() {
             load.source = Source::Logs(LogLoad::new(operations, sizes));
         } else if let Some(command) = &workload.file().program {
-            match Program::start(command, workload.folder(), seed) {
+            match Program::start(command, workload.directory(), seed) {
                 Ok(program) => load.source = Source::Program(Box::new(program)),
                 Err(error) => load.failure = Some(error),
             }

@@ -39,8 +39,8 @@ pub(super) enum Drawn {
 }
 
 impl Program {
-    pub(super) fn start(command: &str, folder: &Path, seed: u64) -> Result<Self, String> {
-        let protocol = LineProtocol::start(command, folder)
+    pub(super) fn start(command: &str, directory: &Path, seed: u64) -> Result<Self, String> {
+        let protocol = LineProtocol::start(command, directory)
             .map_err(|error| format!("`{command}` cannot be started: {error}"))?;
         Ok(Self {
             protocol,

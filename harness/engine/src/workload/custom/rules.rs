@@ -108,7 +108,7 @@ impl Rules {
                     "the run stopped early, and a program may need its last operations".to_owned(),
                 );
             }
-            Rule::Program(command) => return program::check(command, self.0.folder(), history, limits),
+            Rule::Program(command) => return program::check(command, self.0.directory(), history, limits),
         };
         findings.verdict(rule.into())
     }

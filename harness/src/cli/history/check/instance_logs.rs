@@ -49,17 +49,17 @@ fn read(path: &Path) -> Result<InstanceLog, CliError> {
     InstanceLog::parse(&text).map_err(|error| failed(&error))
 }
 
-/// The logs in `folder`, by rank.
-fn logs_in(folder: &Path) -> Result<Vec<PathBuf>, CliError> {
-    let failed = |error| CliError::arguments(format!("{}: {error}", folder.display()));
+/// The logs in `directory`, by rank.
+fn logs_in(directory: &Path) -> Result<Vec<PathBuf>, CliError> {
+    let failed = |error| CliError::arguments(format!("{}: {error}", directory.display()));
     let mut ranked = Vec::new();
-    for entry in fs::read_dir(folder).map_err(failed)? {
+    for entry in fs::read_dir(directory).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         ranked.extend(rank(&path).map(|rank| (rank, path)));
     }
     ranked.sort();
     if ranked.is_empty() {
-        return Err(CliError::arguments(format!("{}: there is no {PREFIX}*{SUFFIX}", folder.display())));
+        return Err(CliError::arguments(format!("{}: there is no {PREFIX}*{SUFFIX}", directory.display())));
     }
     Ok(ranked.into_iter().map(|(_, path)| path).collect())
 }

@@ -216,11 +216,11 @@ impl<'a> CheckRequest<'a> {
         let Some(criteria @ Criteria { own: Some(custom), .. }) = &self.criteria else { return Ok(None) };
         for command in custom.judging_programs() {
             let command = plain(command);
-            let folder = quoting::path(custom.folder());
+            let directory = quoting::path(custom.directory());
             // If standard error is closed, the history is still judged.
             drop(writeln!(
                 io::stderr(),
-                "running the judging program of the workload, `{command}`, in {folder}"
+                "running the judging program of the workload, `{command}`, in {directory}"
             ));
         }
         let history = self.found.history()?;

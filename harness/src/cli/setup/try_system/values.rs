@@ -30,11 +30,11 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// The most violations that are shown.
 const VIOLATIONS_MAX: usize = 5;
 
-/// The rows about the cluster in `folder`, which was started when the machine's clock showed `began`.
+/// The rows about the cluster in `directory`, which was started when the machine's clock showed `began`.
 pub(super) fn of(
     system: &dyn ProcessSystem,
     world: &mut RealWorld,
-    folder: &Path,
+    directory: &Path,
     began: Duration,
 ) -> io::Result<String> {
     if system.manifest().is_none() {
@@ -47,7 +47,7 @@ pub(super) fn of(
         #[expect(clippy::disallowed_methods, reason = "real processes write the logs")]
         sleep(CHECK_INTERVAL);
         world.check_running()?;
-        let Some(mut log_checker) = read_logs(system, &roster, folder)? else { return Ok(String::new()) };
+        let Some(mut log_checker) = read_logs(system, &roster, directory)? else { return Ok(String::new()) };
         let values = log_checker.last_values();
         let found: BTreeSet<&str> = values.values().flat_map(BTreeMap::keys).map(String::as_str).collect();
         let missing: Vec<&str> = names.iter().copied().filter(|name| !found.contains(name)).collect();
@@ -63,10 +63,10 @@ pub(super) fn of(
 fn read_logs(
     system: &dyn ProcessSystem,
     roster: &Roster,
-    folder: &Path,
+    directory: &Path,
 ) -> io::Result<Option<Box<dyn LogChecker>>> {
     let Some(mut log_checker) = system.log_checker(roster) else { return Ok(None) };
-    let logs = NodeOutput::read(folder)?.logs;
+    let logs = NodeOutput::read(directory)?.logs;
     for node in &roster.replicas {
         let log = logs.get(node.as_str()).map(|log| String::from_utf8_lossy(log));
         log.unwrap_or_default().lines().for_each(|line| log_checker.read(*node, line));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use histories::journal::Index;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::text::quoting::shell;
 use record::{OperationNaming, Story};
 use report::Run;
@@ -13,19 +13,19 @@ use trials::judge::operation_json::operation_json;
 
 use crate::cli::output::next_steps;
 
-/// What happened in the `run` in `folder`, what proves it, and what to do next.
-pub(super) fn of(folder: &Path, run: &Run, story: &Story) -> Value {
+/// What happened in the `run` in `directory`, what proves it, and what to do next.
+pub(super) fn of(directory: &Path, run: &Run, story: &Story) -> Value {
     let results = &run.results;
     let proof: BTreeSet<Index> =
         story.findings.iter().flat_map(|finding| finding.ops.iter().copied()).collect();
     let operations = run.history.operations().iter().filter(|operation| proof.contains(&operation.index));
-    let naming = if RunFolder::open(folder).workload().is_dir() {
+    let naming = if RunDirectory::open(directory).workload().is_dir() {
         OperationNaming::Key
     } else {
         OperationNaming::Function
     };
     json!({
-        "run": folder,
+        "run": directory,
         "verdict": results.verdict,
         "cause": results.cause,
         "reason": results.reason,
@@ -38,9 +38,9 @@ pub(super) fn of(folder: &Path, run: &Run, story: &Story) -> Value {
         "operations": operations.map(|operation| operation_json(&run.history, &operation, naming)).collect::<Vec<Value>>(),
         "faults": results.faults,
         "next": {
-            "replay": next_steps::replay(folder),
-            "shrink": format!("tribunal shrink {}", shell(folder)),
-            "report": folder.join("report.html"),
+            "replay": next_steps::replay(directory),
+            "shrink": format!("tribunal shrink {}", shell(directory)),
+            "report": directory.join("report.html"),
         },
     })
 }

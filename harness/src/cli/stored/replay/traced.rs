@@ -22,13 +22,13 @@ use crate::summary;
 const CHANGES_SHOWN_MAX: usize = 5;
 
 impl ReplayArgs {
-    pub(super) fn traced(&self, folder: &RunFolder, mut case: Case) -> Result<u8, CliError> {
+    pub(super) fn traced(&self, directory: &RunDirectory, mut case: Case) -> Result<u8, CliError> {
         crate::cli::run::check_for_simulation(self.engine)?;
         trials::check(slice::from_ref(&case), self.engine)?;
         // `latest` will soon be another run.
-        let folder = RunFolder::open(fs_err::canonicalize(folder.path())?);
-        let before = Results::read(&folder.results()).ok();
-        let recorded = Recorded::read(&folder)?;
+        let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
+        let before = Results::read(&directory.results()).ok();
+        let recorded = Recorded::read(&directory)?;
         if let Some(recorded) = &recorded {
             recorded.restore_schedule(&mut case)?;
             terminal::print(&changes(recorded, &case))?;
@@ -36,11 +36,11 @@ impl ReplayArgs {
         let began =
             Duration::from_nanos(before.as_ref().and_then(|results| results.began_ns).unwrap_or_default());
         let log_calls = self.calls.clone().map(|period| LoggedCalls { began, period });
-        let replay = Replay { of: recorded.is_some().then_some(&folder), log_calls };
+        let replay = Replay { of: recorded.is_some().then_some(&directory), log_calls };
         let mut outcomes = Outcomes::new(before.as_ref());
         let mut exact = 0;
         for number in 1..=self.runs.get() {
-            let StoredRun { folder, results } =
+            let StoredRun { folder: directory, results } =
                 traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
             outcomes.count(&results);
             if results.cause == Some(Cause::Interrupted) {
@@ -49,9 +49,9 @@ impl ReplayArgs {
             }
             exact += u64::from(matches!(results.repetition, Some(Repetition::Exact { .. })));
             if number == self.runs.get() {
-                summary::verdict(&case.test, &results, Some(&folder), None)?;
+                summary::verdict(&case.test, &results, Some(&directory), None)?;
                 if self.calls.is_some() {
-                    terminal::print(&format!("  calls     {}\n", path(&folder.call_log())))?;
+                    terminal::print(&format!("  calls     {}\n", path(&directory.call_log())))?;
                 }
             }
         }

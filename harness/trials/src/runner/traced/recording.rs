@@ -7,7 +7,7 @@ use std::path::Path;
 use contract::observations::Observations;
 use procsim::Input;
 use record::results::Repetition;
-use record::store::{RunFolder, files};
+use record::store::{RunDirectory, files};
 use serde::{Deserialize, Serialize};
 use worlds::traced::Trace;
 
@@ -54,16 +54,16 @@ impl Recorded {
         }
     }
 
-    /// Reads that of the run in `folder`. `None` if it has none, because it did not reach its end or is only a case.
+    /// Reads that of the run in `directory`. `None` if it has none, because it did not reach its end or is only a case.
     ///
     /// # Errors
     /// When the file cannot be read.
-    pub fn read(folder: &RunFolder) -> io::Result<Option<Self>> {
-        files::optional(files::read_json(&folder.simulation()))
+    pub fn read(directory: &RunDirectory) -> io::Result<Option<Self>> {
+        files::optional(files::read_json(&directory.simulation()))
     }
 
-    pub(super) fn write(&self, folder: &RunFolder) -> io::Result<()> {
-        files::write(&folder.simulation(), files::json(self)?)
+    pub(super) fn write(&self, directory: &RunDirectory) -> io::Result<()> {
+        files::write(&directory.simulation(), files::json(self)?)
     }
 
     /// Gives `case` the schedule with which the run began, unless the drawn faults have been edited since.
@@ -91,7 +91,7 @@ impl Recorded {
 }
 
 /// How a run with this `trace` and `journal` compares with the one in `earlier`.
-pub(super) fn compare(earlier: &RunFolder, trace: &Trace, journal: &[u8]) -> io::Result<Repetition> {
+pub(super) fn compare(earlier: &RunDirectory, trace: &Trace, journal: &[u8]) -> io::Result<Repetition> {
     let recorded: Recorded = files::read_json(&earlier.simulation())?;
     let first_difference = if let Some(divergence) = &trace.summary.divergence {
         divergence.to_string()

@@ -78,14 +78,14 @@ impl Attempts {
     fn keep_if_failed(
         &mut self,
         case: &Case,
-        StoredRun { folder, results }: StoredRun,
+        StoredRun { folder: directory, results }: StoredRun,
         failure: &Failure,
     ) -> Option<Results> {
         if !self.accepts(case, failure, &results) {
-            remove_run(&folder);
+            remove_run(&directory);
             return None;
         }
-        if let Some(larger) = self.failed.replace(folder) {
+        if let Some(larger) = self.failed.replace(directory) {
             remove_run(&larger);
         }
         Some(results)

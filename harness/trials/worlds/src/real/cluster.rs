@@ -116,7 +116,8 @@ impl RealCluster {
                 added.err().map(|error| format!("file times do not follow the clocks of the nodes: {error}")),
             );
         }
-        let log = |node: &NodeId| (*node, EventLog::new(config.folder.join(node.as_str()).join(EVENT_LOG)));
+        let log =
+            |node: &NodeId| (*node, EventLog::new(config.directory.join(node.as_str()).join(EVENT_LOG)));
         Ok(Self {
             admin: None,
             notes,
@@ -348,9 +349,9 @@ fn addresses(lab: &Lab, nodes: &[NodeId]) -> io::Result<Addresses> {
 
 /// Mounts a separate disk over everything that `node` stores, but not over its logs, which belong to the harness.
 fn add_disk(lab: &mut Lab, node: NodeId, command: &NodeCommand) -> io::Result<()> {
-    let folders = ["data", "private"].map(|name| command.directory.join(name));
-    let folders: Vec<PathBuf> = folders.into_iter().filter(|folder| folder.is_dir()).collect();
-    lab.add_disk(node, &folders).map_err(io::Error::other)
+    let directories = ["data", "private"].map(|name| command.directory.join(name));
+    let directories: Vec<PathBuf> = directories.into_iter().filter(|directory| directory.is_dir()).collect();
+    lab.add_disk(node, &directories).map_err(io::Error::other)
 }
 
 /// The command that starts each node. Creates the nodes' directories.
@@ -362,7 +363,7 @@ fn commands(
 ) -> io::Result<BTreeMap<NodeId, NodeCommand>> {
     let mut seeds = stream(config.seed, Purpose::Nodes);
     let command = |node: NodeId| {
-        let directory = config.folder.join(node.as_str());
+        let directory = config.directory.join(node.as_str());
         let data = directory.join("data");
         std::fs::create_dir_all(&data)?;
         let node_config = NodeConfig {

@@ -16,7 +16,7 @@ use contract::system::{EVENT_LOG, SIMULATED_VARIABLE};
 use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::Roster;
 use nemesis::lab::FileView;
-use nemesis::lab::{Access, Files, Folder, name_hosts, program_folders};
+use nemesis::lab::{Access, Directory, Files, name_hosts, program_directories};
 use procsim::{HostConfig, HostId, Preemption, Program, Role, STORAGE, Simulation};
 use rand::Rng;
 use replication::NodeId;
@@ -49,7 +49,7 @@ pub(super) struct Hosts {
     /// Of each node, with paths as it sees them.
     programs: Vec<NodeProgram>,
     /// What the clients can read beside the machine's files.
-    client_folders: Vec<Folder>,
+    client_directories: Vec<Directory>,
 }
 
 pub(super) fn addresses(nodes: &[NodeId]) -> Addresses {
@@ -82,7 +82,7 @@ impl Hosts {
         let nodes = roster.all_nodes();
         let addresses = addresses(&nodes);
         let names: Vec<NodeId> = nodes.iter().copied().chain([roster.clients]).collect();
-        let mut hosts = Self { names, programs: Vec::new(), client_folders: Vec::new() };
+        let mut hosts = Self { names, programs: Vec::new(), client_directories: Vec::new() };
         let mut seeds = stream(config.seed, Purpose::Nodes);
         let original = system.manifest().and_then(|manifest| Some(manifest.parent()?.to_owned()));
         for node in nodes {
@@ -101,12 +101,12 @@ impl Hosts {
             let paths = Paths { storage: &storage, system: original.as_deref() };
             hosts.programs.push(paths.translate(system.node_program(node, &node_config)?));
         }
-        if let Some(NodeProgram { files: Files::Isolated(folders), .. }) = hosts.programs.first() {
+        if let Some(NodeProgram { files: Files::Isolated(directories), .. }) = hosts.programs.first() {
             hosts
-                .client_folders
-                .extend(folders.iter().filter(|folder| folder.path == folder.source).cloned());
+                .client_directories
+                .extend(directories.iter().filter(|directory| directory.path == directory.source).cloned());
         }
-        hosts.client_folders.push(Folder {
+        hosts.client_directories.push(Directory {
             path: VIEW.into(),
             source: STORAGE.into(),
             access: Access::Writable,
@@ -160,7 +160,7 @@ impl Hosts {
         let stderr = append_to(&self.home(simulation, id).join(OUTPUTS[1]))?;
         let mut command = command(Path::new("/proc/self/exe"));
         command.args(["clients", VIEW]).current_dir(VIEW).stdin(input).stdout(output).stderr(stderr);
-        start(simulation, id, command, &Files::Isolated(self.client_folders.clone()))
+        start(simulation, id, command, &Files::Isolated(self.client_directories.clone()))
     }
 
     fn all(&self) -> impl Iterator<Item = (HostId, NodeId)> {
@@ -177,7 +177,7 @@ struct Paths<'a> {
 
 impl Paths<'_> {
     fn translate(&self, NodeProgram { program, args, files }: NodeProgram) -> NodeProgram {
-        let folder = |Folder { path, source, access }: Folder| Folder {
+        let directory = |Directory { path, source, access }: Directory| Directory {
             path: self.below(VIEW, &path),
             source: self.below(STORAGE, &source),
             access,
@@ -186,7 +186,9 @@ impl Paths<'_> {
             program,
             args: args.iter().map(|arg| self.below(VIEW, Path::new(arg)).into_os_string()).collect(),
             files: match files {
-                Files::Isolated(folders) => Files::Isolated(folders.into_iter().map(folder).collect()),
+                Files::Isolated(directories) => {
+                    Files::Isolated(directories.into_iter().map(directory).collect())
+                }
                 Files::Shared => Files::Shared,
             },
         }
@@ -215,7 +217,7 @@ fn start(simulation: &mut Simulation, id: HostId, command: Command, files: &File
 fn command(program: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear().envs(env::vars_os().filter(|(name, _)| is_inherited(name)));
-    command.env("PATH", env::join_paths(program_folders()).unwrap_or_else(|_| OsString::new()));
+    command.env("PATH", env::join_paths(program_directories()).unwrap_or_else(|_| OsString::new()));
     command.env(SIMULATED_VARIABLE, "1");
     // The home directory is read-only, and compilers refuse to work without a cache.
     command.env("XDG_CACHE_HOME", "/tmp/cache");

@@ -34,8 +34,8 @@ enum Validity {
 }
 
 /// The verdict of `command`. It is unknown if the program gives none.
-pub(super) fn check(command: &str, folder: &Path, history: &History, limits: &Limits<'_>) -> Verdict {
-    let ProgramVerdict { valid, because, operations } = match run(command, folder, history, limits) {
+pub(super) fn check(command: &str, directory: &Path, history: &History, limits: &Limits<'_>) -> Verdict {
+    let ProgramVerdict { valid, because, operations } = match run(command, directory, history, limits) {
         Ok(analyzed) => analyzed,
         Err(reason) => return Verdict::Unknown(reason),
     };
@@ -65,14 +65,14 @@ pub(super) fn check(command: &str, folder: &Path, history: &History, limits: &Li
 
 fn run(
     command: &str,
-    folder: &Path,
+    directory: &Path,
     history: &History,
     limits: &Limits<'_>,
 ) -> Result<ProgramVerdict, String> {
     let operations = history.operations().iter();
     let lines: String =
         operations.map(|it| operation_json(history, &it, OperationNaming::Key).to_string() + "\n").collect();
-    let printed = stdout_of_while(command, folder, lines.as_bytes(), limits.may_go_on)
+    let printed = stdout_of_while(command, directory, lines.as_bytes(), limits.may_go_on)
         .map_err(|error| error.to_string())?;
     let last = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
     // Without the map, a list such as `[true]` would pass for a judgement.

@@ -15,8 +15,8 @@ const KEEPS: &str = "keeps = { added = 'add', read = 'read' }";
 
 /// What a workload with `rule` says of operations that follow each other: name, argument, answer.
 fn judge(rule: &str, operations: &[(&str, Value, Value)]) -> Verdict {
-    let folder = tempfile::tempdir().expect("there is room for temporary files");
-    let path = folder.path().join("w.toml");
+    let directory = tempfile::tempdir().expect("there is room for temporary files");
+    let path = directory.path().join("w.toml");
     let header = if rule.is_empty() { "" } else { "[[rules]]" };
     std::fs::write(
         &path,

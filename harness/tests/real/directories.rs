@@ -34,8 +34,8 @@ fn workdir(alarm: &str, echo: u64) -> Workdir {
     workdir
 }
 
-fn names(folder: PathBuf) -> Vec<String> {
-    let entries = fs::read_dir(folder).expect("it is a folder").flatten();
+fn names(directory: PathBuf) -> Vec<String> {
+    let entries = fs::read_dir(directory).expect("it is a directory").flatten();
     let mut names: Vec<String> =
         entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
     names.sort();
@@ -55,13 +55,13 @@ fn tried_twice() {
 fn tried() {
     let workdir = workdir("calm", 1);
     let try_in =
-        |folder: &str| workdir.call(&format!("try one.toml --workload echo.toml --directory {folder}"));
+        |directory: &str| workdir.call(&format!("try one.toml --workload echo.toml --directory {directory}"));
     workdir.write("jobs/n1/stdout.log", "mine");
     try_in("jobs").exits(254).says(&["not from `tribunal try`"]);
 
     try_in("tries").exits(0);
     workdir.write("tries/notes.txt", "mine");
-    symlink(workdir.path("jobs"), workdir.path("tries/link")).expect("the folder is ours");
+    symlink(workdir.path("jobs"), workdir.path("tries/link")).expect("the directory is ours");
     try_in("tries").exits(0);
     workdir.write("tries/n1/data/dump", "mine");
     try_in("tries").exits(254).says(&["(n1)"]);
@@ -80,7 +80,7 @@ fn tidied() {
     let workdir = workdir("calm", 1);
     workdir.run(&format!("--system one.toml --workload echo.toml {SHORT} --runs 3")).exits(0);
     let [whole, noted, latest] = &workdir.runs()[..] else { panic!("{:?}", workdir.runs()) };
-    fs::write(noted.join("n1/notes.txt"), "mine").expect("the folder is ours");
+    fs::write(noted.join("n1/notes.txt"), "mine").expect("the directory is ours");
     workdir.call("tidy --to 1B").exits(0).says(&["2 valid runs"]);
     assert!(!whole.exists(), "{:?}", names(whole.clone()));
     assert_eq!(

@@ -8,7 +8,7 @@ use std::time::Duration;
 use fs_err::File;
 use jiff::Timestamp;
 use record::aggregate::shard::Shard;
-use record::store::RunFolder;
+use record::store::RunDirectory;
 use record::store::files;
 use rustix::io::Errno;
 use trials::config::test::SystemUnderTest;
@@ -20,7 +20,7 @@ use crate::plan::{Cell, Plan};
 
 /// The directory of a campaign.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct CampaignFolder {
+pub struct CampaignDirectory {
     path: PathBuf,
 }
 
@@ -39,7 +39,7 @@ const SYSTEMS: &str = "systems";
 /// How long the process that holds the lease on a shard may be inactive until another one takes over.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
-impl CampaignFolder {
+impl CampaignDirectory {
     /// The campaign in the directory `path`.
     pub fn at(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
@@ -64,7 +64,7 @@ impl CampaignFolder {
     /// # Panics
     /// When the directory has no name.
     pub fn make_latest(&self) -> io::Result<()> {
-        let name = self.path.file_name().expect("the folder has a name");
+        let name = self.path.file_name().expect("the directory has a name");
         files::point(&self.path.with_file_name("latest"), Path::new(name))
     }
 
@@ -82,8 +82,8 @@ impl CampaignFolder {
     }
 
     /// A recorded case that must not fail again.
-    pub(crate) fn regression(&self, name: &str) -> RunFolder {
-        RunFolder::open(self.path.join("regressions").join(name))
+    pub(crate) fn regression(&self, name: &str) -> RunDirectory {
+        RunDirectory::open(self.path.join("regressions").join(name))
     }
 
     /// Copies the recorded cases in the directory `from`. Returns their names. A case of one of `systems` is for that system as it is now.
@@ -99,7 +99,7 @@ impl CampaignFolder {
         let mut names = Vec::new();
         for entry in fs_err::read_dir(from)? {
             let entry = entry?;
-            let case = RunFolder::open(entry.path());
+            let case = RunDirectory::open(entry.path());
             if case.test().is_file() {
                 let name = entry.file_name().to_string_lossy().into_owned();
                 let copy = self.regression(&name);
@@ -123,9 +123,9 @@ impl CampaignFolder {
     /// When a file cannot be copied.
     pub fn copy_systems(&self, systems: &[SystemUnderTest], cells: &mut [Cell]) -> io::Result<()> {
         for (number, system) in systems.iter().enumerate().filter(|(_, system)| system.manifest().is_some()) {
-            let folder = Path::new(SYSTEMS).join(number.to_string());
-            let Some(copy) = system.save(&self.path.join(&folder))? else { continue };
-            let copy = folder.join(copy.file_name().unwrap_or_default());
+            let directory = Path::new(SYSTEMS).join(number.to_string());
+            let Some(copy) = system.save(&self.path.join(&directory))? else { continue };
+            let copy = directory.join(copy.file_name().unwrap_or_default());
             let original = SystemName::of(&**system);
             for cell in cells.iter_mut().filter(|cell| cell.settings.system == original) {
                 cell.settings.system = copy.as_path().into();
@@ -151,9 +151,9 @@ impl CampaignFolder {
         let workloads = cells.iter_mut().map(|cell| &mut cell.settings.workload);
         for (number, file) in workloads.filter(|name| is_manifest(name)).enumerate() {
             let own = CustomWorkload::load(Path::new(file)).map_err(io::Error::other)?;
-            let folder = Path::new(SYSTEMS).join(format!("workload-{number}"));
-            own.save(&self.path.join(&folder))?;
-            *file = folder.join(Path::new(file).file_name().unwrap_or_default()).display().to_string();
+            let directory = Path::new(SYSTEMS).join(format!("workload-{number}"));
+            own.save(&self.path.join(&directory))?;
+            *file = directory.join(Path::new(file).file_name().unwrap_or_default()).display().to_string();
         }
         Ok(())
     }
@@ -225,9 +225,9 @@ impl CampaignFolder {
     }
 }
 
-/// Gives `settings` the absolute paths of the files that were copied to the campaign in `folder`.
-fn find_copies(settings: &mut Settings, folder: &Path) {
-    let copy = |path: &Path| path.starts_with(SYSTEMS).then(|| folder.join(path));
+/// Gives `settings` the absolute paths of the files that were copied to the campaign in `directory`.
+fn find_copies(settings: &mut Settings, directory: &Path) {
+    let copy = |path: &Path| path.starts_with(SYSTEMS).then(|| directory.join(path));
     if let Some(manifest) = settings.system.manifest().and_then(copy) {
         settings.system = manifest.as_path().into();
     }
