@@ -52,9 +52,9 @@ pub struct Summary {
 /// A failure and its runs.
 #[derive(Debug, Clone, Serialize)]
 pub struct Failure {
-    /// That of most runs.
+    /// The signature of most runs.
     pub signature: Signature,
-    /// Those of other runs with the same cause.
+    /// The signatures of other runs with the same cause.
     pub also: Vec<Signature>,
     pub status: Status,
     /// How it ended with what the campaign is compared with.

@@ -161,8 +161,14 @@ pub trait Clients: Send {
     }
 
     /// Warms up the clients before the load begins, by trying their operations. The error is one sentence for the user.
-    fn warm_up<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
+    fn warm_up(&self) -> Pin<Box<dyn Future<Output = Result<(), String>> + '_>> {
         Box::pin(std::future::ready(Ok(())))
+    }
+
+    #[doc(hidden)]
+    #[deprecated(note = "use `warm_up`")]
+    fn rehearse(&self) -> Pin<Box<dyn Future<Output = Result<(), String>> + '_>> {
+        self.warm_up()
     }
 }
 

@@ -135,7 +135,7 @@ pub mod with_actions {
         )
     }
 
-    /// Reads them.
+    /// Reads faults with their field `action`.
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<FaultRecord>, D::Error> {
         let stored = Vec::<Stored>::deserialize(deserializer)?;
         Ok(stored.into_iter().map(|Stored { fault, action }| FaultRecord { action, ..fault }).collect())

@@ -44,13 +44,13 @@ const rowsOfClients = (() => {
 })();
 
 function paintClient(lanes, row, y) {
-  const places = rowsOfClients[row];
+  const indexes = rowsOfClients[row];
   const colours = OUTCOME_COLOURS.map(colour);
   const { context } = lanes;
   let drawnTo = -1;
   let drawnAs = -1;
-  for (let n = lowerBound(places.length, (n) => ops.end[places[n]], view.from); n < places.length; n += 1) {
-    const i = places[n];
+  for (let n = lowerBound(indexes.length, (n) => ops.end[indexes[n]], view.from); n < indexes.length; n += 1) {
+    const i = indexes[n];
     if (ops.at[i] > view.to) break;
     if (!matches[i]) continue;
     const left = lanes.x(ops.at[i]);
@@ -76,10 +76,10 @@ function markChosen(lanes) {
 }
 
 function hitClient(row, time, tolerance) {
-  const places = rowsOfClients[row];
-  let n = lowerBound(places.length, (n) => ops.end[places[n]], time - tolerance);
-  while (n < places.length && !matches[places[n]]) n += 1;
-  const i = places[n];
+  const indexes = rowsOfClients[row];
+  let n = lowerBound(indexes.length, (n) => ops.end[indexes[n]], time - tolerance);
+  while (n < indexes.length && !matches[indexes[n]]) n += 1;
+  const i = indexes[n];
   if (i === undefined || ops.at[i] > time + tolerance) return null;
   const key = run.keys[ops.key[i]] ?? "";
   const by = ops.node[i] < 0 ? "" : `, answered by ${run.servers[ops.node[i]]}`;

@@ -12,14 +12,14 @@ function numbersOf(text, count) {
   const digits = new Uint8Array(128);
   for (let digit = 0; digit < 64; digit += 1) digits[DIGITS.charCodeAt(digit)] = digit;
   const numbers = new Float64Array(count);
-  let place = 0;
+  let index = 0;
   let unit = 1;
   for (let i = 0; i < text.length; i += 1) {
     const digit = digits[text.charCodeAt(i)];
-    numbers[place] += (digit % 32) * unit;
+    numbers[index] += (digit % 32) * unit;
     if (digit > 31) unit *= 32;
     else {
-      place += 1;
+      index += 1;
       unit = 1;
     }
   }
@@ -50,7 +50,7 @@ const ops = (() => {
 
 const seconds = (micros, digits = 3) => `${(micros / 1e6).toFixed(digits)} s`;
 
-// The first place in a sorted array, or with a sorted key, that is not below `wanted`.
+// The first index in a sorted array, or with a sorted key, that is not below `wanted`.
 function lowerBound(length, keyAt, wanted) {
   let from = 0;
   let to = length;
@@ -63,8 +63,8 @@ function lowerBound(length, keyAt, wanted) {
 }
 
 const operationOfEvent = (event) => {
-  const place = lowerBound(ops.count, (i) => ops.event[i], event);
-  return ops.event[place] === event ? place : -1;
+  const index = lowerBound(ops.count, (i) => ops.event[i], event);
+  return ops.event[index] === event ? index : -1;
 };
 
 // The line of the journal that has the call; of a history without a journal, the number of the event.

@@ -20,7 +20,7 @@ function rowOf(i, state, className = "") {
   const node = run.servers[ops.node[i]] ?? "–";
   const cells = [lineOf(i), `client ${ops.client[i]}`, operationText(i), node, `${seconds(ops.at[i])} to ${seconds(ops.end[i])}`];
   if (state !== null) cells.push(state);
-  const row = element("tr", { "data-place": i, class: className, tabindex: "0" }, ...cells.map((cell) => element("td", {}, String(cell))));
+  const row = element("tr", { "data-index": i, class: className, tabindex: "0" }, ...cells.map((cell) => element("td", {}, String(cell))));
   if (i === view.chosen) row.classList.add("chosen");
   return row;
 }
@@ -47,12 +47,12 @@ function explanation(key) {
 // The operations on a key around a time, in the order of their calls.
 function surroundings(key, time) {
   const number = run.keys.indexOf(key);
-  const places = [];
-  for (let i = 0; i < ops.count; i += 1) if (ops.key[i] === number) places.push(i);
-  const centre = lowerBound(places.length, (n) => ops.at[places[n]], time);
-  const from = Math.max(0, Math.min(centre - ROWS_AROUND / 2, places.length - ROWS_AROUND));
-  const shown = places.slice(from, from + ROWS_AROUND);
-  return [`${shown.length} of ${places.length} operations on ${key}, in the order of their calls.`, tableOf(shown.map((i) => rowOf(i, null)))];
+  const indexes = [];
+  for (let i = 0; i < ops.count; i += 1) if (ops.key[i] === number) indexes.push(i);
+  const centre = lowerBound(indexes.length, (n) => ops.at[indexes[n]], time);
+  const from = Math.max(0, Math.min(centre - ROWS_AROUND / 2, indexes.length - ROWS_AROUND));
+  const shown = indexes.slice(from, from + ROWS_AROUND);
+  return [`${shown.length} of ${indexes.length} operations on ${key}, in the order of their calls.`, tableOf(shown.map((i) => rowOf(i, null)))];
 }
 
 function drawKey() {
@@ -76,12 +76,12 @@ function drawKey() {
     if (hadFocus) box.querySelector("tr.chosen")?.focus();
   };
   box.addEventListener("click", (event) => {
-    const row = event.target.closest("tr[data-place]");
-    if (row) view.choose(Number(row.dataset.place));
+    const row = event.target.closest("tr[data-index]");
+    if (row) view.choose(Number(row.dataset.index));
   });
   box.addEventListener("keydown", (event) => {
-    const row = event.target.closest("tr[data-place]");
-    if (row && event.key === "Enter") view.choose(Number(row.dataset.place));
+    const row = event.target.closest("tr[data-index]");
+    if (row && event.key === "Enter") view.choose(Number(row.dataset.index));
   });
   view.onChange(show);
 }

@@ -136,18 +136,18 @@ class Lanes {
 
   listen() {
     let start = null;
-    const place = (event) => event.clientX - this.canvas.getBoundingClientRect().left;
+    const offsetOf = (event) => event.clientX - this.canvas.getBoundingClientRect().left;
     const at = (event) => {
       const box = this.canvas.getBoundingClientRect();
       const row = Math.floor((event.clientY - box.top + this.scrolled) / this.height);
       const tolerance = ((view.to - view.from) / this.width) * 4;
-      return row >= 0 && row < this.rows.length ? this.hit(row, this.time(place(event)), tolerance) : null;
+      return row >= 0 && row < this.rows.length ? this.hit(row, this.time(offsetOf(event)), tolerance) : null;
     };
     this.canvas.addEventListener("pointerdown", (event) => {
-      start = place(event);
+      start = offsetOf(event);
     });
     this.canvas.addEventListener("pointerup", (event) => {
-      const end = place(event);
+      const end = offsetOf(event);
       if (start !== null && Math.abs(end - start) > 6) {
         view.show(this.time(Math.min(start, end)), this.time(Math.max(start, end)));
       } else {

@@ -19,7 +19,7 @@ function drawValues() {
   if (others.length > 0) section.append(element("div", { class: "wide" }, lastValues(others)));
 }
 
-// The place of the last change up to `time`, or -1.
+// The index of the last change up to `time`, or -1.
 const changeAt = (changes, time) => lowerBound(changes.length, (n) => changes[n][0], time) - 1;
 
 function drawNumbers(box, name) {

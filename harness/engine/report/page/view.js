@@ -48,9 +48,9 @@ const view = {
     this.show(this.from + step, this.to + step);
   },
 
-  choose(place) {
-    this.chosen = place;
-    if (place >= 0) this.moment = ops.end[place];
+  choose(index) {
+    this.chosen = index;
+    if (index >= 0) this.moment = ops.end[index];
     this.changed();
   },
 

@@ -13,13 +13,13 @@ pub struct GeneratorVersion(u32);
 pub struct UnknownVersion(u32);
 
 impl GeneratorVersion {
-    /// That of cases which name none.
+    /// The version of cases that name none.
     pub const FIRST: Self = Self(1);
 
     /// Some compare-and-sets are meant to be refused, and a client asks on purpose for a lock that another one holds.
     pub const PROVOKES_CONFLICTS: Self = Self(2);
 
-    /// That of new cases.
+    /// The version of new cases.
     pub const CURRENT: Self = Self::PROVOKES_CONFLICTS;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.

@@ -53,10 +53,10 @@ pub struct WrongCertificate(#[source] VerifyError);
 /// When it does not hold.
 pub fn certificate(
     history: &transactions::History,
-    analyzed: &Judgement,
+    judgement: &Judgement,
     level: Level,
 ) -> Result<Option<Certificate>, WrongCertificate> {
-    let certificate = transactions::certify(history, analyzed, level);
+    let certificate = transactions::certify(history, judgement, level);
     match certificate.as_ref().map(|certificate| transactions::verify(history, certificate)) {
         None | Some(Err(VerifyError::TooLarge)) => Ok(None),
         Some(Ok(())) => Ok(certificate),
@@ -77,17 +77,17 @@ pub(crate) fn certificate_while(
     should_continue: &dyn Fn() -> bool,
 ) -> Option<Certificate> {
     let history = of_history(history, Start::Empty).ok()?;
-    let analyzed = transactions::judge_while(&history, level, should_continue).ok()?;
+    let judgement = transactions::judge_while(&history, level, should_continue).ok()?;
     if !should_continue() {
         return None;
     }
-    certificate(&history, &analyzed, level).ok().flatten()
+    certificate(&history, &judgement, level).ok().flatten()
 }
 
 /// What a judgement says about one level.
 #[must_use]
-pub fn decided(history: &transactions::History, analyzed: &Judgement, level: Level) -> Verdict {
-    analyzed.verdict(history, level)
+pub fn decided(history: &transactions::History, judgement: &Judgement, level: Level) -> Verdict {
+    judgement.verdict(history, level)
 }
 
 /// So many findings are drawn.
@@ -107,33 +107,33 @@ pub(crate) fn cycles_while(
 ) -> Vec<Cycle> {
     let Ok(history) = of_history(history, Start::Empty) else { return Vec::new() };
     transactions::judge_while(&history, level, should_continue)
-        .map(|analyzed| cycles(&history, &analyzed, level))
+        .map(|judgement| cycles(&history, &judgement, level))
         .unwrap_or_default()
 }
 
 /// The findings that break `level`; if none does, those that break a stronger one.
 #[must_use]
-pub fn notable(analyzed: &Judgement, level: Level) -> Vec<&Finding> {
-    analyzed.notable(level)
+pub fn notable(judgement: &Judgement, level: Level) -> Vec<&Finding> {
+    judgement.notable(level)
 }
 
 /// The cycles of the first [`notable`] findings.
 #[must_use]
-pub fn cycles(history: &transactions::History, analyzed: &Judgement, level: Level) -> Vec<Cycle> {
+pub fn cycles(history: &transactions::History, judgement: &Judgement, level: Level) -> Vec<Cycle> {
     let drawn = |finding: &Finding| {
         let meaning = Explanation::of(history, finding).headline;
         let headline = format!("{}{}: {meaning}", finding.phenomenon, finding.reach.suffix());
         Drawing::all(history, finding).into_iter().map(move |drawing| cycle(&headline, drawing))
     };
-    notable(analyzed, level).into_iter().take(DRAWN_MAX).flat_map(drawn).collect()
+    notable(judgement, level).into_iter().take(DRAWN_MAX).flat_map(drawn).collect()
 }
 
 fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
-    let description = |DrawnAccess { text, part }| MicroOp { text, proof: part == Relevance::Proof };
+    let micro_op = |DrawnAccess { text, part }| MicroOp { text, proof: part == Relevance::Proof };
     let transaction = |DrawnTxn { name, place, accesses, hidden, reason }| Transaction {
         name,
         place,
-        operations: accesses.into_iter().map(description).collect(),
+        operations: accesses.into_iter().map(micro_op).collect(),
         hidden,
         reason,
     };

@@ -131,15 +131,15 @@ impl TxnGenerator {
     }
 
     fn long_running(&mut self, now: Duration, process: Process) -> Vec<Value> {
-        let custom = Key::from(format!("{OWN}{}", process.0).as_str());
-        if !self.own.contains(&custom) {
-            return vec![self.change(&custom)];
+        let own_key = Key::from(format!("{OWN}{}", process.0).as_str());
+        if !self.own.contains(&own_key) {
+            return vec![self.change(&own_key)];
         }
         let read = self.keys.draw_skewed(&mut self.rng);
         let wait = json!([WAIT, self.rng.random_range(OPEN_MS), null]);
         self.conflicting =
-            Some(ConflictingTxn { reads: custom.clone(), changes: read.clone(), due: now + CONFLICT_AFTER });
-        vec![Self::read(&read), wait, self.change(&custom)]
+            Some(ConflictingTxn { reads: own_key.clone(), changes: read.clone(), due: now + CONFLICT_AFTER });
+        vec![Self::read(&read), wait, self.change(&own_key)]
     }
 
     fn usual(&mut self, process: Process) -> Vec<Value> {

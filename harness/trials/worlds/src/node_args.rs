@@ -92,3 +92,8 @@ impl FromStr for Peer {
         Ok(Self { name, address })
     }
 }
+
+/// The former name of [`NodeConfigArgs`].
+#[doc(hidden)]
+#[deprecated(note = "use `NodeConfigArgs`")]
+pub type PlaceArgs = NodeConfigArgs;

@@ -5,7 +5,7 @@
 #[deprecated(note = "use `node_command` of the crate `trials`, which takes a registry")]
 pub mod command {
     use clap::Subcommand;
-    pub use worlds::node_args::{NodeConfigArgs, NodeError, log_to_stderr};
+    pub use worlds::node_args::{NodeConfigArgs as PlaceArgs, NodeError, log_to_stderr};
 
     /// The words after `tribunal node`.
     #[derive(Debug, Subcommand)]
@@ -15,7 +15,7 @@ pub mod command {
             /// Name of the system
             system: String,
             #[command(flatten)]
-            place: NodeConfigArgs,
+            place: PlaceArgs,
         },
         /// A node of a system that a manifest describes
         #[cfg(target_os = "linux")]
@@ -24,11 +24,11 @@ pub mod command {
             #[arg(long)]
             manifest: std::path::PathBuf,
             #[command(flatten)]
-            place: NodeConfigArgs,
+            place: PlaceArgs,
         },
         /// The earlier name of `own vr`
         #[command(hide = true)]
-        Vr(NodeConfigArgs),
+        Vr(PlaceArgs),
     }
 
     impl NodeCommand {

@@ -43,10 +43,10 @@ fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
         ((at, words), 1) => format!("{at}  {words}"),
         ((at, words), count) => format!("{at}  {words} ({count} times)"),
     };
-    let mut describe: Vec<String> =
+    let mut descriptions: Vec<String> =
         events.chunk_by(|one, other| one.1 == other.1).take(EVENTS_MAX).map(tell).collect();
-    describe.reverse();
-    describe
+    descriptions.reverse();
+    descriptions
 }
 
 /// The nodes that considered themselves primary or leader at `at`, and could answer.

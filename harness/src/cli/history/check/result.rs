@@ -163,8 +163,8 @@ impl CheckResult {
         let recorded = || history.unwrap_or_else(|| History::builder().finish());
         let (history, cycles) = match evidence {
             Evidence::Operations(history) => (history, Vec::new()),
-            Evidence::Transactions(Cycles { history, judgement: analyzed, level, .. }) => {
-                (recorded(), trials::judge::transactions::cycles(&history, &analyzed, level))
+            Evidence::Transactions(Cycles { history, judgement, level, .. }) => {
+                (recorded(), trials::judge::transactions::cycles(&history, &judgement, level))
             }
             Evidence::Answers { .. } => (recorded(), Vec::new()),
         };
@@ -190,12 +190,12 @@ fn explanation(cycles: &Cycles, finding: &Finding) -> String {
 }
 
 /// The names of the levels that are kept, broken and undecided.
-fn levels(Cycles { judgement: analyzed, .. }: &Cycles) -> [(&'static str, Vec<&'static str>); 3] {
+fn levels(Cycles { judgement, .. }: &Cycles) -> [(&'static str, Vec<&'static str>); 3] {
     let names = |levels: &[Level]| levels.iter().map(|level| level.name()).collect();
     [
-        ("keeps", names(&analyzed.strongest_kept())),
-        ("breaks", names(&analyzed.weakest_broken())),
-        ("undecided", names(&analyzed.undecided)),
+        ("keeps", names(&judgement.strongest_kept())),
+        ("breaks", names(&judgement.weakest_broken())),
+        ("undecided", names(&judgement.undecided)),
     ]
 }
 

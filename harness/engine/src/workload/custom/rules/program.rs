@@ -36,7 +36,7 @@ enum Validity {
 /// The verdict of `command`. It is unknown if the program gives none.
 pub(super) fn check(command: &str, directory: &Path, history: &History, limits: &Limits<'_>) -> Verdict {
     let ProgramVerdict { valid, because, operations } = match run(command, directory, history, limits) {
-        Ok(analyzed) => analyzed,
+        Ok(parsed) => parsed,
         Err(reason) => return Verdict::Unknown(reason),
     };
     let sentence =
@@ -76,8 +76,8 @@ fn run(
         .map_err(|error| error.to_string())?;
     let last = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
     // Without the map, a list such as `[true]` would pass for a judgement.
-    let analyzed = serde_json::from_str::<Map<String, Value>>(last).and_then(ProgramVerdict::deserialize);
-    analyzed.map_err(|_| {
+    let parsed = serde_json::from_str::<Map<String, Value>>(last).and_then(ProgramVerdict::deserialize);
+    parsed.map_err(|_| {
         format!(
             "`{command}` printed {} instead of a verdict such as {{\"valid\": true}}",
             shown(&json!(last))
