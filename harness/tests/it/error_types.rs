@@ -27,7 +27,8 @@ fn string_errors(source: &str) -> Vec<String> {
 fn no_public_function_returns_a_string_as_its_error() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     for directory in ["harness", "histories", "nemesis", "systems"] {
-        let sources = ending_in("rs", &root.join(directory));
+        let directory = root.join(directory);
+        let sources = ending_in("rs", &directory);
         for path in sources.filter(|path| path.iter().any(|part| part == "src")) {
             let found = string_errors(&fs::read_to_string(&path).expect("a source file is text"));
             assert_eq!(found, Vec::<String>::new(), "in {}", path.display());

@@ -24,9 +24,7 @@ use nemesis::lab::{
 };
 use nemesis::machine::LinkState;
 use nemesis::machine::{DesiredState, Machine, Membership, Resources};
-use nemesis::{
-    Cluster, Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift,
-};
+use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
 use rand::Rng;
 use replication::NodeId;
 

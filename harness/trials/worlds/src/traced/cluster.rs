@@ -14,7 +14,7 @@ use contract::{BrokenProgram, ClusterObserver, LogObserver, ProcessSystem};
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::machine::LinkState;
 use nemesis::machine::{DesiredState, Machine};
-use nemesis::{Cluster, Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
+use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Simulation};
 use replication::NodeId;
 
