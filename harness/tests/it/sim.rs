@@ -192,9 +192,9 @@ fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
         case.test.rate = Rate::new(20.0);
         case.test.concurrency = Count::new(3);
     }
-    let trial = hold(&case, Recording::Events);
-    assert_eq!(trial.judgement.results.verdict, VerdictKind::Valid, "{:?}", trial.judgement.results.reason);
-    has_logged(&trial, "read-locally")
+    let run = hold(&case, Recording::Events);
+    assert_eq!(run.analysis.results.verdict, VerdictKind::Valid, "{:?}", run.analysis.results.reason);
+    has_logged(&run, "read-locally")
 }
 
 #[test]

@@ -320,7 +320,7 @@ fn confinement(workdir: &Workdir) {
 fn endless_checks(workdir: &Workdir) {
     let workload = "mkdir {data}/lock; rmdir {data}/lock";
     let check = |endless: &str| format!("! test -d {{data}}/lock || {endless}");
-    let waiting = start(place, workload, &check("sleep 600"), &["--check-timeout", "5s", "--fail-fast"]);
+    let waiting = start(workdir, workload, &check("sleep 600"), &["--check-timeout", "5s", "--fail-fast"]);
     let mark = waiting.mark.clone();
     waiting.end().exits(1).says(&["did not end within 5.0 s"]);
     assert_eq!(mark.processes(), []);
@@ -347,7 +347,7 @@ fn budget(workdir: &Workdir) {
     let earlier = workdir.runs();
     let running = start(workdir, workload, check, &[]);
     let has_begun =
-        || place.runs().iter().any(|run| !earlier.contains(run) && run.join("operations.log").exists());
+        || workdir.runs().iter().any(|run| !earlier.contains(run) && run.join("operations.log").exists());
     assert!(await_that(LIMIT, has_begun));
     running.signal(Signal::INT);
     running.end().exits(2).says(&["UNKNOWN (interrupted)"]);

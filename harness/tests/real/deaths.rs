@@ -10,7 +10,7 @@ use rand_chacha::ChaCha8Rng;
 use rustix::process::{Signal, kill_process};
 
 use crate::marks::{MARK, Mark, Process, foreign_namespaces, holders, processes, surroundings};
-use crate::program::{Ended, Place, Running};
+use crate::program::{Ended, Running, Workdir};
 use crate::results::{recorded, results};
 use crate::runner::Test;
 use crate::wait::{LIMIT, await_some, await_that, sleep};
@@ -59,7 +59,7 @@ fn kill_at_all_moments(victim: Victim) {
     for part in [Part::Setup, Part::Load, Part::FinalPhase] {
         for _ in 0..skipped::by_size(1, KILLS_EACH) {
             let moment = Duration::from_millis(rng.random_range(0..part.span_ms()));
-            if let Err(problem) = kill_at(&Place::new(), victim, part, moment) {
+            if let Err(problem) = kill_at(&Workdir::new(), victim, part, moment) {
                 panic!("{victim:?} killed {moment:?} into {part:?}: {problem}");
             }
         }
@@ -78,19 +78,19 @@ impl Part {
     }
 
     /// Starts a run, and waits until it has reached this part. It does not end by itself, so no kill comes too late.
-    fn reach(self, place: &Place) -> Running {
+    fn reach(self, workdir: &Workdir) -> Running {
         let options = match self {
             Self::Setup | Self::Load => {
                 "--time-limit 2m --nemesis partition,pause,kill --nemesis-interval 300ms".to_owned()
             }
             Self::FinalPhase => format!("--time-limit {LOAD_S}s --recovery 1h"),
         };
-        let run = place.start("run", &format!("--system pb --workload append --rate 100 {options}"));
+        let run = workdir.start("run", &format!("--system pb --workload append --rate 100 {options}"));
         if self == Self::Setup {
             return run;
         }
         assert!(
-            await_that(LIMIT, || last_time_ns(place).is_some()),
+            await_that(LIMIT, || last_time_ns(workdir).is_some()),
             "the load did not begin: {:?}",
             run.end()
         );
@@ -100,17 +100,17 @@ impl Part {
                 // On a busy machine, the final kill of the primary may come first.
                 _ = kill_process(node, Signal::STOP);
             }
-            let has_begun = || Some(LOAD_S * 1_000_000_000) <= last_time_ns(place);
+            let has_begun = || Some(LOAD_S * 1_000_000_000) <= last_time_ns(workdir);
             assert!(await_that(LIMIT, has_begun), "the load did not end: {:?}", run.end());
         }
         run
     }
 }
 
-fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Result<(), String> {
-    let run = part.reach(place);
+fn kill_at(workdir: &Workdir, victim: Victim, part: Part, moment: Duration) -> Result<(), String> {
+    let run = part.reach(workdir);
     sleep(moment);
-    let leftovers = Leftovers::of(&run, place);
+    let leftovers = Leftovers::of(&run, workdir);
     match victim {
         Victim::Outer => {
             run.signal(Signal::KILL);
@@ -136,11 +136,11 @@ fn kill_at(place: &Place, victim: Victim, part: Part, moment: Duration) -> Resul
 fn kill_during_slow_syncs() {
     let schedule = "[[fault]]\nfrom = '100ms'\nuntil = '4m'\nevery = '300ms'\nlasts = '250ms'\nfault = 'slow-sync'\ntarget = 'all'\n";
     for signals in [&[Signal::KILL][..], &[Signal::INT, Signal::TERM]] {
-        let place = Place::new();
-        place.write("slow.toml", schedule);
-        let mut run = place
+        let workdir = Workdir::new();
+        workdir.write("slow.toml", schedule);
+        let mut run = workdir
             .start("run", "--system vr --workload append --schedule slow.toml --rate 100 --time-limit 5m");
-        let journal = || newest(&place).and_then(|run| fs::read_to_string(run.join("journal.jsonl")).ok());
+        let journal = || newest(&workdir).and_then(|run| fs::read_to_string(run.join("journal.jsonl")).ok());
         let is_slow =
             || journal().is_some_and(|text| text.lines().skip(1).any(|line| line.contains("slow-sync")));
         assert!(await_that(LIMIT, || is_slow() || run.is_over()), "the fault did not begin: {:?}", run.end());
@@ -169,7 +169,7 @@ impl Leftovers {
         let mut holders = holders(&namespaces);
         // A namespace may just have ended, and another test may have got its number.
         holders.retain(|process| process.variable(MARK).is_none_or(|mark| mark == run.mark.0));
-        let store = place.path("store").to_string_lossy().into_owned();
+        let store = workdir.path("store").to_string_lossy().into_owned();
         Self { mark: run.mark.clone(), store, namespaces, holders }
     }
 
@@ -231,7 +231,7 @@ fn interrupt() {
         let results = results(&workdir.latest());
         assert_eq!(results["verdict"], "unknown", "{results:#}");
         assert!(results["reason"].as_str().is_some_and(|why| why.contains("interrupted")), "{results:#}");
-        let recorded = recorded(&place.latest()).expect("it has a journal");
+        let recorded = recorded(&workdir.latest()).expect("it has a journal");
         assert_ne!(recorded, 0);
         assert_eq!(results["ops"]["invoked"], recorded);
     }

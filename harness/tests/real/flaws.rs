@@ -1,6 +1,6 @@
 //! Flaws are found in real runs, and the same runs of the correct system are valid.
 
-use crate::program::{Place, Running};
+use crate::program::{Running, Workdir};
 use crate::results::{expect_fields, expect_messages, list, results};
 use crate::runner::Test;
 
@@ -43,7 +43,7 @@ target = "backups"
 
 /// Checks that clients see the flaw, and that a sentence names the operation.
 fn found(flaw: &str, options: &str) {
-    let [flawed, correct] = [Place::new(), Place::new()];
+    let [flawed, correct] = [Workdir::new(), Workdir::new()];
     let flaws = serde_json::from_str(&flawed.call("list flaws --json").printed).expect("--json gives JSON");
     assert!(list(&flaws).iter().any(|note| note["name"] == flaw), "{flaw} is not listed: {flaws}");
     let running = [start(&flawed, &format!("{options} --flaw {flaw}")), start(&correct, options)];
@@ -66,8 +66,8 @@ fn found(flaw: &str, options: &str) {
     assert!(anomaly["key"].as_str().is_some_and(|key| key.starts_with('k')), "no key: {anomaly}");
 }
 
-fn start(place: &Place, options: &str) -> Running {
-    place.write("restarts.toml", RESTARTS);
-    place.write("service.toml", include_str!("service.toml"));
-    place.start("run", &format!("--system pb --time-limit 8s --rate 100 --seed 1 {options}"))
+fn start(workdir: &Workdir, options: &str) -> Running {
+    workdir.write("restarts.toml", RESTARTS);
+    workdir.write("service.toml", include_str!("service.toml"));
+    workdir.start("run", &format!("--system pb --time-limit 8s --rate 100 --seed 1 {options}"))
 }

@@ -67,11 +67,11 @@ fault = 'partition.majority'
 target = ['n1', 'n2']
 ";
 
-/// A place with the files that `tribunal init` writes for these options.
-fn init(options: &str) -> Place {
-    let place = Place::new();
-    place.call(&format!("init {options}")).exits(0);
-    place
+/// A working directory with the files that `tribunal init` writes for these options.
+fn init(options: &str) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.call(&format!("init {options}")).exits(0);
+    workdir
 }
 
 fn tried() {
@@ -82,18 +82,18 @@ fn tried() {
 fn tutorial() {
     let page = include_str!("../../../docs/tutorial/your-system.md").replace("\n    ", "\n");
     assert!(page.contains(FIX), "the tutorial tells what is tested here");
-    let place = init("");
+    let workdir = init("");
     let options = "--system kv.toml --workload register --rate 50 --seed 1";
     // It depends on chance when a client reads at the wrong moment, so the partition comes back until one does.
-    place.write("partitions.toml", PARTITIONS);
-    let found = place.run(&format!("{options} --schedule partitions.toml --time-limit 5m --fail-fast"));
+    workdir.write("partitions.toml", PARTITIONS);
+    let found = workdir.run(&format!("{options} --schedule partitions.toml --time-limit 5m --fail-fast"));
     found.exits(1).says(&["A read returned an old value"]);
-    assert!(place.latest().join("n1/data").is_dir(), "the data of an invalid run is kept");
+    assert!(workdir.latest().join("n1/data").is_dir(), "the data of an invalid run is kept");
 
-    place.write("server.py", place.read("server.py").replacen(BUG, FIX, 1));
-    place.run(&format!("{options} --schedule '{SCHEDULES}/foreign.toml' --time-limit 8s")).exits(0);
-    assert!(place.latest().join("system/kv.toml").is_file(), "a run can be repeated from its folder");
-    assert!(!place.latest().join("n1/data").exists(), "nobody needs the data of a valid run");
+    workdir.write("server.py", workdir.read("server.py").replacen(BUG, FIX, 1));
+    workdir.run(&format!("{options} --schedule '{SCHEDULES}/foreign.toml' --time-limit 8s")).exits(0);
+    assert!(workdir.latest().join("system/kv.toml").is_file(), "a run can be repeated from its directory");
+    assert!(!workdir.latest().join("n1/data").exists(), "nobody needs the data of a valid run");
 }
 
 /// A system whose clients confirm every write, and find nothing.

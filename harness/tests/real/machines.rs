@@ -130,10 +130,10 @@ seed = 1
 ";
 
 fn clocks(world: &str) {
-    let place = Place::new();
-    place.write("faults.toml", CLOCK_FAULTS);
+    let workdir = Workdir::new();
+    workdir.write("faults.toml", CLOCK_FAULTS);
     let options = format!("--world {world} --schedule faults.toml --time-limit 10s");
-    let Some(ended) = run(&place, "clocks", &options) else { return };
+    let Some(ended) = run(&workdir, "clocks", &options) else { return };
     ended.exits(0);
     let output = of_run(&workdir, "n1/stderr.log");
     let samples: Vec<Value> = output.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();

@@ -55,9 +55,9 @@ pub(crate) struct Ended {
 
 impl Workdir {
     pub(crate) fn new() -> Self {
-        let folder = tempfile::tempdir().expect("there is room for temporary files");
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
         let variables = vec![("PATH", python::search_path())];
-        Self { folder, program: env!("CARGO_BIN_EXE_tribunal").into(), user: None, variables }
+        Self { directory, program: env!("CARGO_BIN_EXE_tribunal").into(), user: None, variables }
     }
 
     /// A working directory of a user without privileges, with a copy of the program that this user may run. Only root can make it.

@@ -24,10 +24,10 @@ pub(crate) const TESTS: &[Test] = &[
         assert_eq!(schedule.matches("[[fault]]").count(), faults.len(), "{schedule}");
     }),
     ("a_stale_read_from_a_deposed_leader_is_found_and_a_replay_injects_the_recorded_faults", || {
-        let place = raft(Some(Bug::ReadWithoutQuorum));
-        place.run("-s raft.toml -w append -r 100 --nemesis primaries --time-limit 5m --fail-fast").exits(1);
-        let original = place.latest();
-        let schedule = place.read("store/latest/schedule.toml");
+        let workdir = raft(Some(Bug::ReadWithoutQuorum));
+        workdir.run("-s raft.toml -w append -r 100 --nemesis primaries --time-limit 5m --fail-fast").exits(1);
+        let original = workdir.latest();
+        let schedule = workdir.read("store/latest/schedule.toml");
         // Whether a client asks the old leader in time is left to chance, so the verdict may differ.
         workdir.call("replay latest");
         assert!(workdir.latest() != original && workdir.read("store/latest/schedule.toml") == schedule);

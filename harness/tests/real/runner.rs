@@ -8,7 +8,7 @@ use rustix::process::geteuid;
 
 use crate::turns::Kind;
 use crate::{
-    DOCTOR, cases, cluster, coverage, crash, deaths, fail_fast, faulty_systems, flaws, folders, foreign,
+    DOCTOR, cases, cluster, coverage, crash, deaths, directories, fail_fast, faulty_systems, flaws, foreign,
     foreign_logs, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, runs,
     scenario, traced,
 };
@@ -52,7 +52,7 @@ const WAITING: &[&[Test]] = &[
     faulty_systems::TESTS,
     maelstrom::TESTS,
     maelstrom_protocol::TESTS,
-    folders::TESTS,
+    directories::TESTS,
     coverage::TESTS,
     foreign_logs::TESTS,
     invariants::TESTS,

@@ -58,12 +58,12 @@ runs = 1
 "#;
 
 fn reduced() {
-    let place = Place::new();
-    place.write("campaign.toml", ONE_RUN);
-    place.write("alarmed.toml", ALARMED);
-    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
-    place.start("campaign campaign.toml", "").end().exits(1);
-    let failure = &place.json("store/latest/summary.json")["failures"][0];
+    let workdir = Workdir::new();
+    workdir.write("campaign.toml", ONE_RUN);
+    workdir.write("alarmed.toml", ALARMED);
+    workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    workdir.start("campaign campaign.toml", "").end().exits(1);
+    let failure = &workdir.json("store/latest/summary.json")["failures"][0];
     let size = |run: &Value| {
         let path = run.as_str().unwrap_or_else(|| panic!("no run was kept: {failure:#}"));
         let case = Case::load(&RunDirectory::open(Path::new(path)), &tribunal::registry())
@@ -99,10 +99,10 @@ fn all_faults(workdir: &Workdir) {
 
 /// There are no other faults, so every membership change takes place.
 fn changing_members() {
-    let place = Place::new();
+    let workdir = Workdir::new();
     let options = "--system vr --workload append --rate 50 --time-limit 9s --seed 5";
-    let ended = place.run(&format!("{options} --schedule '{SCHEDULES}/members.toml'"));
-    let faults = &expect_valid(ended, &place.latest())["faults"];
+    let ended = workdir.run(&format!("{options} --schedule '{SCHEDULES}/members.toml'"));
+    let faults = &expect_valid(ended, &workdir.latest())["faults"];
     let changes = || list(faults).iter().filter(|fault| fault["family"] == "membership");
     assert_eq!(changes().count(), 3, "{faults}");
     assert!(changes().all(|change| change["verified"] == true && change["skipped"].is_null()), "{faults}");
@@ -163,11 +163,11 @@ fn side_by_side() {
 }
 
 fn run_again() {
-    let place = Place::new();
+    let workdir = Workdir::new();
     let options = "--system pb --workload register --rate 50 --time-limit 2s --seed 31";
-    let first = place.run(&format!("{options} --schedule '{SCHEDULES}/repeated.toml' --pcap"));
-    let folder = place.latest();
-    let packets = fs::read(folder.join("packets.pcapng")).expect("--pcap writes the packets");
+    let first = workdir.run(&format!("{options} --schedule '{SCHEDULES}/repeated.toml' --pcap"));
+    let location = workdir.latest();
+    let packets = fs::read(location.join("packets.pcapng")).expect("--pcap writes the packets");
     assert_eq!(packets.first_chunk(), Some(&[0x0a, 0x0d, 0x0d, 0x0a]), "a file in the format pcapng");
     let first = expect_valid(first, &directory);
     let journal = workdir.read("store/latest/journal.jsonl");

@@ -28,8 +28,8 @@ pub(crate) const ALL: &[Test] = &[
 
 /// Runs a scenario in its own outer process.
 pub(crate) fn confined(name: &str) {
-    let place = Place::new();
-    place.spawn(this_binary().args([OUTER, name]).env(SCRATCH, place.path(""))).end().exits(0);
+    let workdir = Workdir::new();
+    workdir.spawn(this_binary().args([OUTER, name]).env(SCRATCH, workdir.path(""))).end().exits(0);
 }
 
 /// The outer process of a scenario.

@@ -181,7 +181,7 @@ fn sigkill() {
     one_node(&workdir, "setsid sleep 100000 &", "");
     let running = workdir.begin("run --world sim --system one.toml --workload register --time-limit 10h");
     let has_begun =
-        || fs::metadata(place.path("store/latest/journal.jsonl")).is_ok_and(|file| 0 < file.len());
+        || fs::metadata(workdir.path("store/latest/journal.jsonl")).is_ok_and(|file| 0 < file.len());
     assert!(await_that(LIMIT, has_begun));
     // Two processes of tribunal, the server, its daemon, and at least one client.
     let traced = await_some(LIMIT, || Some(tracees(running.id())).filter(|found| 5 <= found.len()));

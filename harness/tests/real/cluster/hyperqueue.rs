@@ -58,17 +58,17 @@ fn is_possible() -> bool {
 
 fn campaign() {
     let mut site = Site::new();
-    fs::create_dir(site.place.path("server")).expect("the folder can be written");
+    fs::create_dir(site.workdir.path("server")).expect("the directory can be written");
     // The first Python of this path has the module.
     let path = std::env::var("PATH").expect("there is a path");
-    site.place.variables.push(("PATH", format!("{}:{path}", site.place.path("").display())));
-    let mut python = site.place.command("python3");
+    site.workdir.variables.push(("PATH", format!("{}:{path}", site.workdir.path("").display())));
+    let mut python = site.workdir.command("python3");
     python.args(["-c", CLUSTER]).stdin(Stdio::piped()).stdout(Stdio::piped());
     let cluster = site.daemons.push_mut(python.spawn().expect("it is installed"));
     let message = BufReader::new(cluster.stdout.take().expect("it is piped")).lines();
     assert!(message.map_while(Result::ok).any(|line| line == "ready"), "HyperQueue does not start");
 
-    site.place.write("hq", HQ);
-    site.place.set_mode("hq", 0o755);
+    site.workdir.write("hq", HQ);
+    site.workdir.set_mode("hq", 0o755);
     site.submit("hyperqueue", |worker| kill(worker.pid));
 }

@@ -149,7 +149,7 @@ pub(crate) enum Wait {
 
 impl ToySession {
     /// A session that gives up its first operation after `timeout`.
-    pub(crate) fn with_patience(timeout: Duration) -> Self {
+    pub(crate) fn with_timeout(timeout: Duration) -> Self {
         Self { timeout: Some(timeout), ..Self::default() }
     }
 
