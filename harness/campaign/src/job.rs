@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use trials::Settings;
 use trials::config::test_file::TestFile;
 
-use crate::expected_flaw::ExpectedFlaw;
+use crate::canary::Canary;
 
 /// What all jobs of a worker have in common. It is the first line of its input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

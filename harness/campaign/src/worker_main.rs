@@ -13,7 +13,7 @@ use record::aggregate::shard::{Finding, Shrunk};
 use record::aggregate::signature::Signature;
 use record::results::{Cause, Results};
 use record::store::tidy::remove_run;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use rustix::time::{ClockId, clock_gettime};
 use trials::config::template::CaseTemplate;
 use trials::config::test::Execution;

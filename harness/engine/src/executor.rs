@@ -29,9 +29,9 @@ pub trait Executor {
     }
 
     /// Makes a run in `store` of an `earlier` one that was only a trial.
-    fn adopt(&self, earlier: &RunFolder, store: &Store) -> io::Result<StoredRun> {
-        let folder = store.take(earlier)?;
-        Ok(StoredRun { results: Results::read(&folder.results())?, folder })
+    fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
+        let directory = store.take(earlier)?;
+        Ok(StoredRun { results: Results::read(&directory.results())?, directory })
     }
 }
 

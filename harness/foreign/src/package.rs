@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use contract::program_files::{SEPARATORS, copy_file, create_parent, inside};
-use nemesis::programs::program_folders;
+use nemesis::programs::program_directories;
 use nemesis::toml_error;
 
 use crate::{Manifest, ManifestError};

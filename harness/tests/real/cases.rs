@@ -36,15 +36,15 @@ fn shrunk() {
     assert_eq!(workdir.runs().len(), 2, "only the original and the smallest run stay");
 }
 
-/// A place with an invalid run of two nodes that execute `prelude` at every start.
-fn failed(prelude: &str, faults: &str) -> Place {
-    let place = Place::new();
-    place.write("two.toml", manifest(prelude));
-    place.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
-    place.write("faults.toml", format!("format = 2\n{faults}"));
+/// A working directory with an invalid run of two nodes that execute `prelude` at every start.
+fn failed(prelude: &str, faults: &str) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("two.toml", manifest(prelude));
+    workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    workdir.write("faults.toml", format!("format = 2\n{faults}"));
     let options = "--system two.toml --workload echo.toml --schedule faults.toml -c 2 -r 20";
-    place.run(&format!("{options} --time-limit 4s")).exits(1);
-    place
+    workdir.run(&format!("{options} --time-limit 4s")).exits(1);
+    workdir
 }
 
 fn manifest(prelude: &str) -> String {

@@ -46,9 +46,9 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_program_that_draws_may_start_slowly_and_need_not_read", || {
         let workdir = with_manifest("none", 1);
         let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
-        place.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
-        place.run("--system liar.toml --workload w.toml --rate 300 --time-limit 8s --seed 1").exits(0);
-        assert!(place.read("store/latest/journal.jsonl").contains(r#""value":"{text}""#));
+        workdir.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
+        workdir.run("--system liar.toml --workload w.toml --rate 300 --time-limit 8s --seed 1").exits(0);
+        assert!(workdir.read("store/latest/journal.jsonl").contains(r#""value":"{text}""#));
     }),
     ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
         let workdir = with_manifest("none", 1);

@@ -55,10 +55,10 @@ fn unsynced() {
     let faults = "format = 2
         [[fault]]\nfrom = '0s'\nuntil = '3s'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
         [[fault]]\nfrom = '3100ms'\nuntil = '7s'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'\nseed = 7";
-    place.write("faults.toml", faults.replace("change term", "change trem"));
-    place.run(RUN).exits(254).says(&["waits for a change of \"trem\""]);
-    place.write("faults.toml", faults);
-    let ended = place.run(&format!("{RUN} --time-limit 10s"));
+    workdir.write("faults.toml", faults.replace("change term", "change trem"));
+    workdir.run(RUN).exits(254).says(&["waits for a change of \"trem\""]);
+    workdir.write("faults.toml", faults);
+    let ended = workdir.run(&format!("{RUN} --time-limit 10s"));
     if ended.said.contains("nemesis power and disk: ") {
         return skipped::because("fuse", ended.said);
     }

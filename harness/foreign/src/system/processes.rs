@@ -14,7 +14,7 @@ use contract::{
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
 use nemesis::Roster;
-use nemesis::lab::{Access, Files, Folder, name_hosts};
+use nemesis::lab::{Access, Directory, Files, name_hosts};
 use replication::NodeId;
 
 use super::ExternalSystem;
@@ -30,21 +30,22 @@ use crate::observer::{Durability, ExternalObserver, Leadership};
 impl ExternalSystem {
     /// A node's view of the machine's files: it can write to its data, its assertions and its private directories. Beside its data lie
     /// logs, which its servers can only read.
-    fn files(&self, place: &NodeConfig) -> io::Result<Files> {
-        let home = place.data.parent().unwrap_or(&place.data);
-        let folder = |path: PathBuf, access| Folder { path: path.clone(), source: path, access };
-        let readable = self.package.manifest.readable.iter().cloned().chain([self.folder()]);
-        let mut folders: Vec<Folder> = readable.map(|path| folder(path, Access::ReadOnly)).collect();
-        folders.push(folder(home.to_owned(), Access::Entrusted));
-        folders.push(folder(place.data.clone(), Access::Writable));
-        fs::create_dir_all(home.join(assertions::FOLDER))?;
-        folders.push(folder(home.join(assertions::FOLDER), Access::Writable));
+    fn files(&self, config: &NodeConfig) -> io::Result<Files> {
+        let home = config.data.parent().unwrap_or(&config.data);
+        let directory = |path: PathBuf, access| Directory { path: path.clone(), source: path, access };
+        let readable = self.package.manifest.readable.iter().cloned().chain([self.directory()]);
+        let mut directories: Vec<Directory> =
+            readable.map(|path| directory(path, Access::ReadOnly)).collect();
+        directories.push(directory(home.to_owned(), Access::SupervisorOnly));
+        directories.push(directory(config.data.clone(), Access::Writable));
+        fs::create_dir_all(home.join(assertions::DIRECTORY))?;
+        directories.push(directory(home.join(assertions::DIRECTORY), Access::Writable));
         for path in &self.package.manifest.private {
             let source = home.join("private").join(path.strip_prefix("/").unwrap_or(path));
             fs::create_dir_all(&source)?;
-            folders.push(Folder { path: path.clone(), source, access: Access::Writable });
+            directories.push(Directory { path: path.clone(), source, access: Access::Writable });
         }
-        Ok(Files::Isolated(folders))
+        Ok(Files::Isolated(directories))
     }
 }
 
@@ -54,13 +55,13 @@ impl ProcessSystem for ExternalSystem {
     }
 
     /// Makes the names of all nodes resolve, for nodes and clients alike.
-    fn prepare(&self, addresses: &Addresses, folder: &Path) -> io::Result<()> {
-        let hosts = folder.join("hosts");
+    fn prepare(&self, addresses: &Addresses, directory: &Path) -> io::Result<()> {
+        let hosts = directory.join("hosts");
         fs::write(&hosts, addresses.hosts_file())?;
         self.prepare_clients(addresses);
         #[cfg(feature = "maelstrom")]
         if let Some(Protocol::Maelstrom) = self.package.manifest.protocol {
-            console::follow(&self.package.manifest.maelstrom, addresses, folder);
+            console::follow(&self.package.manifest.maelstrom, addresses, directory);
         }
         name_hosts(&hosts)
     }
@@ -76,11 +77,11 @@ impl ProcessSystem for ExternalSystem {
         self.package.manifest.preempt_one_in
     }
 
-    fn node_program(&self, node: NodeId, place: &NodeConfig) -> io::Result<NodeProgram> {
+    fn node_program(&self, node: NodeId, config: &NodeConfig) -> io::Result<NodeProgram> {
         let manifest = self.package.path.clone().unwrap_or_default();
-        let args = place.arguments(vec!["foreign".into(), "--manifest".into(), manifest.into()], node);
+        let args = config.arguments(vec!["foreign".into(), "--manifest".into(), manifest.into()], node);
         // The node may have a private directory in the place where this program lies.
-        Ok(NodeProgram { program: "/proc/self/exe".into(), args, files: self.files(place)? })
+        Ok(NodeProgram { program: "/proc/self/exe".into(), args, files: self.files(config)? })
     }
 
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
@@ -90,7 +91,7 @@ impl ProcessSystem for ExternalSystem {
         if let Some(router) = self.router.get().cloned() {
             return Box::new(MaelstromClients { router, nodes, config, timeout: manifest.timeout.0 });
         }
-        let pool = Arc::new(Pool::new(manifest.clone(), addresses.clone(), self.folder()));
+        let pool = Arc::new(Pool::new(manifest.clone(), addresses.clone(), self.directory()));
         Box::new(ExternalClients { config, nodes, pool })
     }
 
@@ -118,18 +119,18 @@ impl ProcessSystem for ExternalSystem {
     }
 
     #[cfg(feature = "maelstrom")]
-    fn message_totals(&self, roster: &Roster, folder: &Path) -> Option<MessageTotals> {
-        self.package.manifest.protocol.map(|Protocol::Maelstrom| counter::totals(&roster.replicas, folder))
+    fn message_totals(&self, roster: &Roster, directory: &Path) -> Option<MessageTotals> {
+        self.package.manifest.protocol.map(|Protocol::Maelstrom| counter::totals(&roster.replicas, directory))
     }
 
-    fn flush_logs(&self, roster: &Roster, folder: &Path) -> io::Result<()> {
+    fn flush_logs(&self, roster: &Roster, directory: &Path) -> io::Result<()> {
         for node in &roster.replicas {
-            catch_up(&self.package.manifest, *node, &folder.join(node.as_str()).join(EVENT_LOG))?;
+            catch_up(&self.package.manifest, *node, &directory.join(node.as_str()).join(EVENT_LOG))?;
         }
         Ok(())
     }
 
     fn client_logs(&self) -> Option<PathBuf> {
-        Some(self.package.folder.as_ref()?.join(CLIENT_LOGS))
+        Some(self.package.directory.as_ref()?.join(CLIENT_LOGS))
     }
 }

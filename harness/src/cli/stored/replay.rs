@@ -18,7 +18,7 @@ use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
 use record::results::{Cause, Results};
 use record::store::file_list::FileList;
 use record::store::files::optional;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use record::text::duration;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
@@ -109,9 +109,9 @@ impl ReplayArgs {
                 case.test.system.check_installed().map_err(CliError::arguments)?;
                 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
                 if execution == Execution::Traced {
-                    return self.traced(&folder, case);
+                    return self.traced(&location, case);
                 }
-                self.real(&folder, case)
+                self.real(&location, case)
             }
         }
     }

@@ -11,17 +11,18 @@ use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 
 use crate::Registry;
 use crate::runner::node_command::{NodeCommand, NodeError};
-use crate::shrink::run_folder;
+use crate::shrink::run_directory;
 
 #[derive(Parser)]
 enum Role {
     #[cfg(target_os = "linux")]
     Engine(super::inside_lab::Engine),
     /// Waits for one of several labs.
-    RunFolder { folder: PathBuf },
+    #[command(name = "run-folder")]
+    RunDirectory { directory: PathBuf },
     /// Runs the clients inside a simulation.
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    Clients { folder: PathBuf },
+    Clients { directory: PathBuf },
     #[command(subcommand)]
     Node(NodeCommand),
 }
@@ -37,9 +38,9 @@ pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
     let ended = match Role::try_parse().ok()? {
         #[cfg(target_os = "linux")]
         Role::Engine(engine) => engine.run(registry),
-        Role::RunFolder { folder } => run_folder(&folder, registry),
+        Role::RunDirectory { directory } => run_directory(&directory, registry),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        Role::Clients { folder } => super::traced::serve_clients(&folder, registry).map(|()| 0),
+        Role::Clients { directory } => super::traced::serve_clients(&directory, registry).map(|()| 0),
         Role::Node(command) => Ok(node(command, registry)),
     };
     Some(ExitCode::from(ended.unwrap_or_else(|error| refuse(HARNESS_FAILURE, &error))))

@@ -44,8 +44,8 @@ impl NodeCommand {
                 Ok(0)
             }
             #[cfg(target_os = "linux")]
-            Self::Foreign { manifest, place } => {
-                Ok(foreign::node::run(&manifest, place.name, &place.checked()?)?)
+            Self::Foreign { manifest, index } => {
+                Ok(foreign::node::run(&manifest, index.name, &index.checked()?)?)
             }
         }
     }

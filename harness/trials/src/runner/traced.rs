@@ -84,7 +84,7 @@ impl Executor for Tracer {
     }
 
     /// Repeats the run, so that the results of the new one say whether it was the same.
-    fn adopt(&self, earlier: &RunFolder, store: &Store) -> io::Result<StoredRun> {
+    fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
         let mut case = Case::load(earlier, &Registry::new(Vec::new()))?;
         if let Some(recorded) = Recorded::read(earlier)? {
             recorded.restore_schedule(&mut case)?;
@@ -107,11 +107,16 @@ pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>)
     Ok(StoredRun { folder: directory, results })
 }
 
-/// Runs `case`, which is in `folder` already.
-fn run_in(case: &Case, folder: &RunFolder, options: RunOptions, replay: &Replay<'_>) -> io::Result<Results> {
-    let analyzed = attempt(case, folder, options, replay)
-        .unwrap_or_else(|error| processes::failed(case, folder, &error));
-    processes::write(&analyzed, folder)?;
+/// Runs `case`, which is in `directory` already.
+fn run_in(
+    case: &Case,
+    location: &RunDirectory,
+    options: RunOptions,
+    replay: &Replay<'_>,
+) -> io::Result<Results> {
+    let analyzed = attempt(case, location, options, replay)
+        .unwrap_or_else(|error| processes::failed(case, location, &error));
+    processes::write(&analyzed, location)?;
     // The verdict counts, also if the list cannot be written.
     drop(layout::list(directory.path()));
     Ok(analyzed.results)

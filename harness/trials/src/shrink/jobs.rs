@@ -10,7 +10,7 @@ use std::time::Duration;
 use record::results::Results;
 use record::store::layout;
 use record::store::tidy::remove_run;
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::{Case, Registry, RunOptions, StoredRun, executor};
@@ -51,9 +51,9 @@ impl Jobs {
 
     /// Starts a run of `case` in `store`.
     pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
-        let folder = case.create_in(store)?;
+        let location = case.create_in(store)?;
         let mut command = Command::new(worlds::host::this_program()?);
-        command.arg("run-folder").arg(fs_err::canonicalize(folder.path())?);
+        command.arg("run-folder").arg(fs_err::canonicalize(location.path())?);
         // In a group of its own, because Ctrl-C is this process's to handle.
         let process = command.stdin(Stdio::null()).process_group(0).spawn()?;
         self.running.push(Job { case, directory, process });
@@ -107,12 +107,12 @@ impl Job {
     }
 }
 
-/// The process of a job: runs the case in `folder`, and returns its exit code.
-pub(crate) fn run_folder(folder: &Path, registry: &Registry) -> io::Result<u8> {
+/// The process of a job: runs the case in `directory`, and returns its exit code.
+pub(crate) fn run_directory(directory: &Path, registry: &Registry) -> io::Result<u8> {
     worlds::host::end_with_parent()?;
-    let folder = RunFolder::open(folder);
-    let case = Case::load(&folder, registry)?;
-    let results = executor(case.test.execution(), RunOptions::SILENT)?.run_in(&case, &folder)?;
+    let directory = RunDirectory::open(directory);
+    let case = Case::load(&directory, registry)?;
+    let results = executor(case.test.execution(), RunOptions::SILENT)?.run_in(&case, &directory)?;
     Ok(results.exit_code())
 }
 

@@ -3,7 +3,7 @@
 use std::env;
 use std::process::Command;
 
-pub use crate::programs::{is_installed, program_folders};
+pub use crate::programs::{is_installed, program_directories};
 
 /// Variables that name a proxy. It is outside the lab, so a client that asked it would never reach a node.
 const PROXIES: [&str; 5] = ["http_proxy", "https_proxy", "ftp_proxy", "all_proxy", "no_proxy"];

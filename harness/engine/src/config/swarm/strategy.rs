@@ -124,7 +124,7 @@ fn narrowed(nemesis: &'static Nemesis, roster: &Roster, rng: &mut ChaCha12Rng) -
     let singles: Vec<&'static Nemesis> = catalogue()
         .iter()
         .filter(|single| single.family == nemesis.family && !single.is_family())
-        .filter(|single| single.rhythm == Cadence::Apart && !ONLY_BY_NAME.contains(&single.name))
+        .filter(|single| single.cadence == Cadence::Apart && !ONLY_BY_NAME.contains(&single.name))
         .filter(|single| single.is_usual() && single.can_strike(roster))
         .collect();
     singles.choose(rng).copied().unwrap_or(nemesis)

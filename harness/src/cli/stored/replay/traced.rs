@@ -6,7 +6,7 @@ use std::time::Duration;
 use histories::plain;
 use record::exit_code::UNKNOWN;
 use record::results::{Cause, Repetition, Results};
-use record::store::{RunFolder, Store};
+use record::store::{RunDirectory, Store};
 use record::text::quoting::path;
 use report::terminal;
 use trials::config::test::COMMIT;
