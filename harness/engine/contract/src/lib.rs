@@ -22,6 +22,7 @@ mod not_simulated;
 pub mod observations;
 pub mod observer;
 pub mod oracle;
+mod os;
 mod process_system;
 pub mod program_files;
 pub mod replica_states;

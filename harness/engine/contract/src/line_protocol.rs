@@ -8,12 +8,12 @@ use std::io::{self, Read, Seek, Write};
 use std::os::fd::AsFd;
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout, ExitStatus, Stdio};
+use std::thread;
 use std::time::{Duration, Instant};
 
-use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::io::ioctl_fionbio;
 use serde_json::Value;
 
+use crate::os::{await_readable, set_nonblocking, unnamed_file};
 use crate::shell::{end, shell};
 
 /// How long a program may take for an answer.
@@ -36,6 +36,9 @@ const ANSWER_BYTES_MAX: usize = 1 << 20;
 
 /// Time between two checks whether to stop waiting for a program.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Time between two checks whether a program has judged a history.
+const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// A program that answers each line with a line.
 #[derive(Debug)]
@@ -92,7 +95,7 @@ impl LineProtocol {
         let mut child = shell(command, directory).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let requests = child.stdin.take().expect("its standard input is a pipe");
         let answers = child.stdout.take().expect("its standard output is a pipe");
-        ioctl_fionbio(&requests, true)?;
+        set_nonblocking(requests.as_fd())?;
         let requests = Some(requests);
         Ok(Self {
             child,
@@ -141,7 +144,7 @@ impl LineProtocol {
                 return Err(GeneratorError::Interrupted);
             }
             let wait = if self.unsent.is_empty() { POLL_INTERVAL } else { RESEND_INTERVAL };
-            if await_readable(&self.answers, wait).unwrap_or(false) {
+            if await_readable(self.answers.as_fd(), wait).unwrap_or(false) {
                 let mut part = [0; 4096];
                 match self.answers.read(&mut part)? {
                     0 => return Err(GeneratorError::Ended),
@@ -197,9 +200,9 @@ pub fn stdout_of_while(
 ) -> Result<String, JudgeError> {
     let failed = |error| JudgeError::Io(command.to_owned(), error);
     // Files, because two pipes could deadlock.
-    let mut given = file().map_err(failed)?;
+    let mut given = unnamed_file().map_err(failed)?;
     given.write_all(input).and_then(|()| given.rewind()).map_err(failed)?;
-    let mut printed = file().map_err(failed)?;
+    let mut printed = unnamed_file().map_err(failed)?;
     let output = printed.try_clone().map_err(failed)?;
     let mut child = shell(command, directory).stdin(given).stdout(output).spawn().map_err(failed)?;
     let give_up = Instant::now() + JUDGE_TIME_MAX;
@@ -218,7 +221,7 @@ pub fn stdout_of_while(
             end(&mut child);
             return Err(JudgeError::Interrupted(command.to_owned()));
         }
-        await_exit(&child).map_err(failed)?;
+        thread::sleep(EXIT_POLL_INTERVAL);
     };
     end(&mut child);
     if !status.success() {
@@ -228,36 +231,6 @@ pub fn stdout_of_while(
     printed.rewind().map_err(failed)?;
     printed.take(ANSWER_BYTES_MAX as u64).read_to_end(&mut text).map_err(failed)?;
     String::from_utf8(text).map_err(|_| JudgeError::NotText(command.to_owned()))
-}
-
-/// Waits at most for `limit` until a pipe has something to read, or a process has ended. Returns whether that is so.
-fn await_readable(source: impl AsFd, limit: Duration) -> io::Result<bool> {
-    let limit = Timespec::try_from(limit).expect("it is a few seconds");
-    match poll(&mut [PollFd::new(&source, PollFlags::IN)], Some(&limit)) {
-        Err(rustix::io::Errno::INTR) => Ok(false),
-        ready => Ok(0 < ready?),
-    }
-}
-
-/// Waits for a moment, or until `child` has ended.
-#[cfg(target_os = "linux")]
-fn await_exit(child: &Child) -> io::Result<()> {
-    use rustix::process::{Pid, PidfdFlags, pidfd_open};
-    await_readable(pidfd_open(Pid::from_child(child), PidfdFlags::empty())?, POLL_INTERVAL).map(drop)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn await_exit(_: &Child) -> io::Result<()> {
-    std::thread::sleep(POLL_INTERVAL);
-    Ok(())
-}
-
-/// An empty file without a name.
-fn file() -> io::Result<File> {
-    #[cfg(target_os = "linux")]
-    return Ok(rustix::fs::memfd_create("tribunal", rustix::fs::MemfdFlags::CLOEXEC)?.into());
-    #[cfg(not(target_os = "linux"))]
-    return tempfile::tempfile();
 }
 
 fn has_too_much(printed: &File) -> bool {

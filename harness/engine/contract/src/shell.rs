@@ -4,7 +4,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command};
 
-use rustix::process::{Pid, Signal, kill_process_group};
+use crate::os::kill_group;
 
 /// A shell that runs `command` in `directory`.
 #[must_use]
@@ -16,12 +16,7 @@ pub fn shell(command: &str, directory: &Path) -> Command {
 
 /// Ends a shell and everything that it has started.
 pub fn end(shell: &mut Child) {
-    signal(Pid::from_child(shell), Signal::KILL);
-    let _ = shell.wait();
-}
-
-/// Sends `signal` to a shell and everything that it has started.
-pub fn signal(group: Pid, signal: Signal) {
     // This fails only if all of them have ended.
-    let _ = kill_process_group(group, signal);
+    let _ = kill_group(shell.id());
+    let _ = shell.wait();
 }

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use contract::Pause;
-use contract::shell::signal;
 use histories::Process;
-use rustix::process::{Pid, Signal};
+use rustix::process::{Pid, Signal, kill_process_group};
 
 #[derive(Debug, Default)]
 pub(super) struct Pauses {
@@ -35,6 +34,12 @@ impl Pauses {
             None => Ok(()),
         }
     }
+}
+
+/// Sends `signal` to a client program and everything that it has started.
+pub(super) fn signal(group: Pid, signal: Signal) {
+    // This fails only if all of them have ended.
+    let _ = kill_process_group(group, signal);
 }
 
 /// Whether a process group was not seen to be stopped. Only Linux shows that.

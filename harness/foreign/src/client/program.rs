@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use contract::shell::{shell, signal};
+use contract::shell::shell;
 use nemesis::safe_open;
 use replication::NodeId;
 use rustix::io::ioctl_fionread;
@@ -14,6 +14,8 @@ use rustix::process::{Pid, Signal};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::time::{Instant, sleep};
+
+use super::pauses::signal;
 
 /// The longest time from a program's start until it reads its first line.
 const START_TIME_MAX: Duration = Duration::from_secs(30);
