@@ -31,7 +31,7 @@ pub trait Executor {
     /// Makes a run in `store` of an `earlier` one that was only a trial.
     fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
         let directory = store.take(earlier)?;
-        Ok(StoredRun { results: Results::read(&directory.results())?, directory })
+        Ok(StoredRun { results: Results::read(&directory.results())?, folder: directory })
     }
 }
 

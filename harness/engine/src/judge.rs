@@ -28,12 +28,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
-use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
 use record::results::{Cause, Results, VerdictKind};
 use report::wording::Inconclusive;
+
+use crate::config::consistency::Consistency;
 
 pub(crate) use self::budget::Budget;
 pub(crate) use self::checkers::quiet;

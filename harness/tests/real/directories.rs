@@ -43,12 +43,13 @@ fn names(directory: PathBuf) -> Vec<String> {
 }
 
 fn tried_twice() {
-    let place = place("calm", 1);
-    place.write("gated.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nready = 'test -e go'\n{CLIENT}"));
-    let first = place.begin("try gated.toml --workload echo.toml");
-    assert!(await_that(LIMIT, || place.path("store/try/n1/ready.log").exists()));
-    place.call("try one.toml --workload echo.toml").exits(254).says(&["another `tribunal try` is using"]);
-    place.write("store/try/n1/data/go", "");
+    let workdir = workdir("calm", 1);
+    workdir
+        .write("gated.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nready = 'test -e go'\n{CLIENT}"));
+    let first = workdir.begin("try gated.toml --workload echo.toml");
+    assert!(await_that(LIMIT, || workdir.path("store/try/n1/ready.log").exists()));
+    workdir.call("try one.toml --workload echo.toml").exits(254).says(&["another `tribunal try` is using"]);
+    workdir.write("store/try/n1/data/go", "");
     first.end().exits(0);
 }
 

@@ -166,8 +166,8 @@ fn run_again() {
     let workdir = Workdir::new();
     let options = "--system pb --workload register --rate 50 --time-limit 2s --seed 31";
     let first = workdir.run(&format!("{options} --schedule '{SCHEDULES}/repeated.toml' --pcap"));
-    let location = workdir.latest();
-    let packets = fs::read(location.join("packets.pcapng")).expect("--pcap writes the packets");
+    let directory = workdir.latest();
+    let packets = fs::read(directory.join("packets.pcapng")).expect("--pcap writes the packets");
     assert_eq!(packets.first_chunk(), Some(&[0x0a, 0x0d, 0x0d, 0x0a]), "a file in the format pcapng");
     let first = expect_valid(first, &directory);
     let journal = workdir.read("store/latest/journal.jsonl");

@@ -13,7 +13,6 @@ use strum::{Display, IntoStaticStr, VariantArray};
 
 use crate::workload::checkers;
 
-#[doc(hidden)]
 pub use crate::workload::checkers::queue_checker;
 
 /// A promise about answers.
@@ -73,7 +72,7 @@ impl Consistency {
     /// The checker for objects that behave like `model`. Their initial values are those that the history states, or else empty.
     #[must_use]
     pub fn checker(self, model: ModelName) -> Box<dyn Checker> {
-        checkers::for_consistency(self.into(), model)
+        checkers::for_consistency(self, model)
     }
 
     /// The isolation level, if it is one.

@@ -279,7 +279,7 @@ impl Test {
     /// Why the history of the workload cannot be judged for the consistency, if it cannot.
     fn consistency_refusal(&self) -> Option<String> {
         let workload = self.workload;
-        let consistency = self.consistency.into();
+        let consistency = self.consistency;
         if self.own.as_ref().is_some_and(CustomWorkload::is_code) {
             return (!CODE_CONSISTENCIES.contains(&consistency)).then(|| {
                 format!(

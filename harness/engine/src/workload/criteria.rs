@@ -6,15 +6,14 @@ use std::path::{Path, PathBuf};
 use contract::{Delivery, Object};
 use histories::format::read_text;
 use histories::journal::Header;
-use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::verify::{VerifyError, verify};
-use histories::{Checker, History, Limits, ModelName, Report, Verdict};
+use histories::{Checker, History, Limits, ModelName, Report, Verdict, promise};
 use record::results::Gap;
 use record::store::RunDirectory;
 use serde::Deserialize;
 
-use crate::config;
+use crate::config::consistency::Consistency;
 use crate::generator::GeneratorVersion;
 use crate::workload::Workload;
 use crate::workload::coverage::{self, Coverage};
@@ -63,7 +62,7 @@ struct Recorded {
     workload_file: Option<PathBuf>,
     workload_text: Option<String>,
     #[serde(default)]
-    consistency: config::consistency::Consistency,
+    consistency: Consistency,
     #[serde(default)]
     delivery: Delivery,
     #[serde(default = "GeneratorVersion::first")]
@@ -83,8 +82,7 @@ impl Criteria {
             return Ok(None);
         }
         let recorded = Recorded::deserialize(&header.test)?;
-        let Recorded { workload, delivery, .. } = recorded;
-        let consistency = recorded.consistency.into();
+        let Recorded { workload, consistency, delivery, .. } = recorded;
         if !(workload.definition().can_show)(consistency) {
             return Err(CriteriaError::Consistency { workload, consistency });
         }
@@ -124,7 +122,8 @@ impl Criteria {
 
     /// The same criteria with another `consistency`. `None` if the workload cannot be judged for it.
     #[must_use]
-    pub fn with_consistency(self, consistency: Consistency) -> Option<Self> {
+    pub fn with_consistency(self, consistency: promise::Consistency) -> Option<Self> {
+        let consistency = Consistency::of(consistency)?;
         (self.workload.definition().can_show)(consistency).then_some(Self { consistency, ..self })
     }
 

@@ -24,11 +24,11 @@ use std::{fmt, io};
 use contract::Object;
 use contract::user_file::{ManifestError, is_manifest};
 use histories::ModelName;
-use histories::promise::Consistency;
 use nemesis_policy::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
 use self::kafka::Sizes;
+use crate::config::consistency::Consistency;
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};
 

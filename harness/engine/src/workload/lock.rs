@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use contract::Object;
 use histories::history::PRECONDITION_FAILED;
-use histories::promise::Consistency;
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process, ProtectedCounter};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
@@ -23,6 +22,7 @@ use super::Keys;
 use super::definition::{Definition, Recovered, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
+use crate::config::consistency::Consistency;
 use crate::generator::{Generator, Next, Op};
 use crate::workload::Params;
 use crate::workload::coverage::Situation;

@@ -109,9 +109,9 @@ impl ReplayArgs {
                 case.test.system.check_installed().map_err(CliError::arguments)?;
                 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
                 if execution == Execution::Traced {
-                    return self.traced(&location, case);
+                    return self.traced(&directory, case);
                 }
-                self.real(&location, case)
+                self.real(&directory, case)
             }
         }
     }

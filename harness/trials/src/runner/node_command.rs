@@ -44,8 +44,8 @@ impl NodeCommand {
                 Ok(0)
             }
             #[cfg(target_os = "linux")]
-            Self::Foreign { manifest, index } => {
-                Ok(foreign::node::run(&manifest, index.name, &index.checked()?)?)
+            Self::Foreign { manifest, config } => {
+                Ok(foreign::node::run(&manifest, config.name, &config.checked()?)?)
             }
         }
     }

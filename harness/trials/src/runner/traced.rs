@@ -110,13 +110,13 @@ pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>)
 /// Runs `case`, which is in `directory` already.
 fn run_in(
     case: &Case,
-    location: &RunDirectory,
+    directory: &RunDirectory,
     options: RunOptions,
     replay: &Replay<'_>,
 ) -> io::Result<Results> {
-    let analyzed = attempt(case, location, options, replay)
-        .unwrap_or_else(|error| processes::failed(case, location, &error));
-    processes::write(&analyzed, location)?;
+    let analyzed = attempt(case, directory, options, replay)
+        .unwrap_or_else(|error| processes::failed(case, directory, &error));
+    processes::write(&analyzed, directory)?;
     // The verdict counts, also if the list cannot be written.
     drop(layout::list(directory.path()));
     Ok(analyzed.results)

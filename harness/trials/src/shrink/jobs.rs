@@ -51,9 +51,9 @@ impl Jobs {
 
     /// Starts a run of `case` in `store`.
     pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
-        let location = case.create_in(store)?;
+        let directory = case.create_in(store)?;
         let mut command = Command::new(worlds::host::this_program()?);
-        command.arg("run-folder").arg(fs_err::canonicalize(location.path())?);
+        command.arg("run-folder").arg(fs_err::canonicalize(directory.path())?);
         // In a group of its own, because Ctrl-C is this process's to handle.
         let process = command.stdin(Stdio::null()).process_group(0).spawn()?;
         self.running.push(Job { case, directory, process });

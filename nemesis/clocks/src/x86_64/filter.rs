@@ -7,7 +7,7 @@ use libc::sock_filter;
 
 use crate::setting::{MONOTONIC_CLOCKS, WALL_CLOCKS};
 use crate::x86_64::code::{ASK, CODE, CODE_BYTES, REMAINING};
-use crate::x86_64::timeout::{FUTEX_LOCATION, Format, Place, TIMED_CALLS, TIMED_FUTEX_OPERATIONS};
+use crate::x86_64::timeout::{FUTEX_LOCATION, Format, Location, TIMED_CALLS, TIMED_FUTEX_OPERATIONS};
 
 /// The architectures of system calls, from `linux/audit.h`.
 const ARCH_64: u32 = 0xC000_003E;

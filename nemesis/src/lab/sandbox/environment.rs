@@ -20,6 +20,7 @@ pub(crate) fn set(command: &mut Command) {
 mod tests {
     use std::collections::BTreeMap;
     use std::ffi::OsStr;
+    use std::path::PathBuf;
 
     use super::*;
 

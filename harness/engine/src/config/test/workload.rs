@@ -30,7 +30,7 @@ impl<S: Display> Test<S> {
         Criteria {
             workload: self.workload,
             own: self.own.clone(),
-            consistency: self.consistency.into(),
+            consistency: self.consistency,
             delivery: self.delivery,
             needs_coverage: self.needs_coverage(),
         }

@@ -6,8 +6,8 @@ use std::str::FromStr;
 
 use contract::Delivery;
 use contract::user_file::{ManifestError, is_manifest};
-use histories::promise::Consistency;
 use nemesis::UnknownName;
+use trials::config::consistency::Consistency;
 use trials::workload::Workload;
 use trials::workload::criteria::Criteria;
 use trials::workload::custom::{CustomWorkload, Shipped};
