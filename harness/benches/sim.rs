@@ -34,7 +34,7 @@ fn measure(workload: Workload, rate: f64, randomized: Option<Randomized>) {
     let test = Test { concurrency: Count::new(5), rate: Rate::new(rate), time_limit: TIME_LIMIT, ..test };
     let families = trials::config::test::families(&*test.system);
     let nemeses = Selection::within("all", &families).expect("all is a selection");
-    let template = CaseTemplate { test, nemeses, randomized, schedule: None };
+    let template = CaseTemplate { test, nemeses, free: randomized, schedule: None };
     let options = SimRunOptions::recording(Recording::Nothing);
     let begin = Instant::now();
     let mut runs = 0_u32;
@@ -43,7 +43,7 @@ fn measure(workload: Workload, rate: f64, randomized: Option<Randomized>) {
     while begin.elapsed() < RUN_FOR {
         let run =
             template.run(u64::from(runs), &options, &mut NoProgress).expect("the template makes a case");
-        let results = run.run.analysis.results;
+        let results = run.trial.judgement.results;
         runs += 1;
         operations += results.ops.invoked;
         simulated_s += results.duration().as_secs_f64();

@@ -90,9 +90,9 @@ impl Series {
         let options = SimRunOptions { recording: Recording::Events, interrupted: interrupt::flag()? };
         let progress =
             || ProgressLine::new(self.options.progress.on_terminals(), self.template.test.time_limit);
-        let run = self.template.run(totals.seed(0), &options, &mut progress())?.run;
-        let test = &run.analysis.case.test;
-        let results = &run.analysis.results;
+        let run = self.template.run(totals.seed(0), &options, &mut progress())?.trial;
+        let test = &run.judgement.case.test;
+        let results = &run.judgement.results;
         totals.add(&Outcome::of(results, None));
         let kept = (results.cause != Some(Cause::Interrupted)).then(|| run.keep(&self.store));
         reporter.report(Event::Ran { test, results, directory: kept.iter().flatten().next() })?;

@@ -99,7 +99,7 @@ impl Worker<'_> {
         }
         let before = cpu_s();
         let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)?;
-        let analyzed = &run.run.analysis;
+        let analyzed = &run.trial.judgement;
         let outcome = Outcome::of(&beyond(&self.known, &analyzed.results), Some(&analyzed.record.history));
         Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
     }
@@ -148,8 +148,8 @@ impl Worker<'_> {
             return Ok(Answer::Kept(run.folder.path().to_owned()));
         }
         let simulated =
-            template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.run;
-        if digest.is_some_and(|before| before != digest_of(&simulated.analysis.record.history)) {
+            template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.trial;
+        if digest.is_some_and(|before| before != digest_of(&simulated.judgement.record.history)) {
             return Err(io::Error::other(format!(
                 "seed {seed} gave two different runs; this is a bug in the simulation, please report it"
             )));

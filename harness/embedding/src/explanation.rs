@@ -70,7 +70,7 @@ fn confirm(
     let first = run(case);
     let mut second = run(case);
     if first.has(expected)
-        && first.run.analysis.record.journal == second.run.analysis.record.journal
+        && first.run.judgement.record.journal == second.run.judgement.record.journal
         && second.has(expected)
     {
         return Ok(first);
@@ -108,16 +108,16 @@ impl Transcribed {
 
     /// Sentences are not compared, because they may contain the `Debug` output of a `HashMap`.
     fn has(&self, expected: &Results) -> bool {
-        let results = &self.run.analysis.results;
+        let results = &self.run.judgement.results;
         results.verdict == expected.verdict && results.cause == expected.cause && results.ops == expected.ops
     }
 
     fn excerpt(&self) -> Excerpt<'_> {
-        Excerpt { lines: &self.lines, began_ns: self.run.analysis.results.began_ns.unwrap_or_default() }
+        Excerpt { lines: &self.lines, began_ns: self.run.judgement.results.began_ns.unwrap_or_default() }
     }
 
     fn story(&self, repeat: &str) -> String {
-        let results = &self.run.analysis.results;
+        let results = &self.run.judgement.results;
         let mut text = match &results.story {
             Some(story) => format!("{story}{}", self.excerpt().around(story)),
             None => results.reason.clone().unwrap_or_default(),

@@ -187,7 +187,7 @@ impl<O: Operation> TestPlan<O> {
         if nodes.is_some() || schedule.is_some() {
             randomized.nodes = Choice::Given;
         }
-        let template = CaseTemplate { test, nemeses, randomized: Some(randomized), schedule };
+        let template = CaseTemplate { test, nemeses, free: Some(randomized), schedule };
         template.case(self.first_seed, 0).map_err(|error| error.to_string())?;
         Ok(template)
     }

@@ -87,7 +87,7 @@ pub(crate) fn in_threads<T: Send>(count: usize, work: impl Fn() -> T + Sync) -> 
 fn simulate(template: &CaseTemplate, number: u64, seed: u64) -> Ended {
     let options = SimRunOptions::recording(Recording::Nothing);
     let run = template.run(seed, &options, &mut NoProgress);
-    let run = run.unwrap_or_else(|error| panic!("{error}")).run.analysis;
+    let run = run.unwrap_or_else(|error| panic!("{error}")).trial.judgement;
     let verdict = run.results.verdict;
     let cause = run.results.cause;
     let reason = run.results.reason.clone();

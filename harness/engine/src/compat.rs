@@ -1,9 +1,10 @@
-//! Functions of earlier releases that find a system without being given a registry.
+//! Functions of earlier releases.
 //!
-//! Rust allows them only in the crate of their types, and that crate knows no system. So `trials`, which has always provided them, registers
+//! Some find a system without being given a registry. Rust allows them only in the crate of their types, and that crate knows no system. So `trials`, which has always provided them, registers
 //! its systems when it is linked.
 
 use std::io;
+use std::iter::once;
 use std::path::Path;
 use std::str::FromStr;
 
@@ -12,6 +13,7 @@ use nemesis_policy::UnknownName;
 use record::store::RunDirectory;
 use serde::{Deserialize, Deserializer, de};
 
+use crate::config::template::{CaseTemplate, TemplateError};
 use crate::config::test::{SystemError, SystemUnderTest};
 use crate::{Case, SystemLookup, SystemName};
 
@@ -49,6 +51,34 @@ impl Case {
     #[deprecated(note = "use `Case::load` with the registry of the program")]
     pub fn read(directory: &RunDirectory) -> io::Result<Self> {
         Self::load(directory, &Registered)
+    }
+}
+
+impl CaseTemplate {
+    /// The seed whose run has the most faults for its rate of operations, or `fallback` if there are no `others`.
+    ///
+    /// # Errors
+    /// When no case can be made.
+    #[doc(hidden)]
+    #[deprecated(note = "every seed is worth running")]
+    pub fn most_promising(
+        &self,
+        fallback: u64,
+        others: impl Iterator<Item = u64>,
+    ) -> Result<u64, TemplateError> {
+        /// A run without operations costs as much CPU time as this many operations a second.
+        const BASE_RATE: f64 = 100.0;
+
+        let mut best = fallback;
+        let mut promise_max = -1.0;
+        for seed in once(fallback).chain(others) {
+            let Case { test, schedule } = self.case(seed, 0)?;
+            let promise = schedule.episodes().len() as f64 / (BASE_RATE + test.rate.get());
+            if promise_max < promise {
+                (best, promise_max) = (seed, promise);
+            }
+        }
+        Ok(best)
     }
 }
 

@@ -149,7 +149,7 @@ fn an_interrupted_run_took_as_long_as_it_ran() {
     let mut interruption =
         Interruption { at: Duration::from_secs(2), flag: Arc::clone(&options.interrupted) };
     let case = template.case(1, 0).expect("the template makes a case");
-    let results = SimRun::run(&case, &options, &mut interruption).analysis.results;
+    let results = SimRun::run(&case, &options, &mut interruption).judgement.results;
     assert_eq!(results.cause, Some(Cause::Interrupted));
     let took = results.duration().as_secs_f64();
     assert!((1.9..2.2).contains(&took), "{took} s");

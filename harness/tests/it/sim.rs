@@ -43,13 +43,13 @@ fn test(system: &SystemUnderTest, workload: Workload, seed: u64) -> Test {
 /// Cases of `test` whose faults are drawn from `nemeses`.
 pub(crate) fn template(test: Test, nemeses: &str) -> CaseTemplate {
     let nemeses = Selection::within(nemeses, &families(&*test.system)).expect("it is a selection");
-    CaseTemplate { test, nemeses, randomized: None, schedule: None }
+    CaseTemplate { test, nemeses, free: None, schedule: None }
 }
 
 /// The case that a swarm draws from `seed` for `system`.
 fn drawn_of(system: &SystemUnderTest, workload: Workload, seed: u64) -> Case {
     let template =
-        CaseTemplate { randomized: Some(Randomized::ALL), ..template(test(system, workload, seed), "all") };
+        CaseTemplate { free: Some(Randomized::ALL), ..template(test(system, workload, seed), "all") };
     template.case(seed, 0).expect("the template makes a case")
 }
 
@@ -61,7 +61,7 @@ fn drawn(seed: u64, flaw: Option<&str>) -> Case {
 }
 
 fn judged(case: &Case) -> Results {
-    hold(case, Recording::Nothing).analysis.results
+    hold(case, Recording::Nothing).judgement.results
 }
 
 /// Whether any node has logged an `event` of this name.
@@ -75,7 +75,7 @@ fn hold(case: &Case, recording: Recording) -> SimRun {
 
 #[test]
 fn every_answer_names_the_node_that_gave_it() {
-    let history = hold(&drawn(1, None), Recording::Events).analysis.record.history;
+    let history = hold(&drawn(1, None), Recording::Events).judgement.record.history;
     let answers = history.operations().iter().filter(|operation| operation.answer().is_some());
     let nodes: BTreeSet<Option<&str>> = answers.map(|operation| operation.node).collect();
     assert!(!nodes.is_empty() && !nodes.contains(&None), "{nodes:?}");
@@ -104,16 +104,16 @@ fn the_same_seed_gives_the_same_bytes() {
         assert_eq!(case, drawn(seed, None));
         let [one, other] = [(); 2].map(|()| hold(&case, Recording::Events));
         assert!(!one.events.is_empty());
-        assert_eq!(one.analysis.record.journal, other.analysis.record.journal, "seed {seed}");
+        assert_eq!(one.judgement.record.journal, other.judgement.record.journal, "seed {seed}");
         assert_eq!(one.events, other.events, "seed {seed}");
-        let text = |run: &SimRun| serde_json::to_string(&run.analysis.results).unwrap();
+        let text = |run: &SimRun| serde_json::to_string(&run.judgement.results).unwrap();
         assert_eq!(text(&one), text(&other), "seed {seed}");
     }
 }
 
 #[test]
 fn a_node_that_gave_up_before_the_load_is_told_with_its_reason_and_time() {
-    let run = |seed| hold(&drawn(seed, Some("pb-exit-on-sync-failure")), Recording::Events).analysis.results;
+    let run = |seed| hold(&drawn(seed, Some("pb-exit-on-sync-failure")), Recording::Events).judgement.results;
     let silent = (0..20).map(run).find(|results| results.ops.ok == 0);
     let story = silent.and_then(|results| results.story).expect("one of the runs never begins to answer");
     let sentence = &story.findings[0].sentence;
@@ -127,7 +127,7 @@ fn recording_event_logs_does_not_change_a_run() {
         let case = drawn_of(&system("pb"), workload, 3);
         let [with, without] = [Recording::Events, Recording::Nothing].map(|recording| hold(&case, recording));
         assert!(without.events.is_empty());
-        let [with, without] = [&with, &without].map(|run| &run.analysis.record.history);
+        let [with, without] = [&with, &without].map(|run| &run.judgement.record.history);
         assert!(with.operations().iter().eq(without.operations().iter()), "{workload}");
         assert!(with.nemesis().eq(without.nemesis()), "{workload}");
     }
@@ -135,7 +135,8 @@ fn recording_event_logs_does_not_change_a_run() {
 
 #[test]
 fn different_seeds_give_different_runs() {
-    let [one, other] = [1, 2].map(|seed| hold(&drawn(seed, None), Recording::Events).analysis.record.journal);
+    let [one, other] =
+        [1, 2].map(|seed| hold(&drawn(seed, None), Recording::Events).judgement.record.journal);
     assert_ne!(one, other);
 }
 
@@ -193,7 +194,7 @@ fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
         case.test.concurrency = Count::new(3);
     }
     let run = hold(&case, Recording::Events);
-    assert_eq!(run.analysis.results.verdict, VerdictKind::Valid, "{:?}", run.analysis.results.reason);
+    assert_eq!(run.judgement.results.verdict, VerdictKind::Valid, "{:?}", run.judgement.results.reason);
     has_logged(&run, "read-locally")
 }
 
@@ -220,7 +221,7 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
         [3, 5].into_iter().flat_map(|nodes| skipped::seeds(0..10).map(move |seed| (nodes, seed)))
     {
         let run = hold(&changing("membership", nodes, seed), Recording::Events);
-        let results = &run.analysis.results;
+        let results = &run.judgement.results;
         assert_eq!(results.verdict, VerdictKind::Valid, "seed {seed}: {:?}", results.reason);
         let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis::Family::Membership));
         let (seen, others): (Vec<_>, Vec<_>) = changes.partition(|fault| fault.verified);
@@ -278,13 +279,13 @@ fn one_follower_after_another_is_killed_and_cut_off_and_a_recorded_schedule_repe
             (schedule.to_string(), hold(&Case { test: test.clone(), schedule }, Recording::Events))
         };
         let (recorded, first) = run(&faults.concat());
-        let results = &first.analysis.results;
+        let results = &first.judgement.results;
         assert_eq!(results.verdict, VerdictKind::Valid, "{name}: {:?}", results.reason);
         let begun = results.faults.iter().filter(|fault| fault.target == "backups");
         assert!(begun.clone().all(|fault| fault.verified && fault.nodes.len() == 1), "{:?}", results.faults);
         assert_eq!(begun.count(), 6);
         let (_, again) = run(&recorded);
-        assert_eq!(again.analysis.results.faults, results.faults, "{name}");
+        assert_eq!(again.judgement.results.faults, results.faults, "{name}");
     }
 }
 
@@ -462,10 +463,10 @@ fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
 fn correct_systems_survive_what_seeds_draw_of_power_disks_clocks_and_resources() {
     for system in SystemUnderTest::all() {
         let template = template(test(&system, Workload::Append, 0), "power,disk,clock,resource");
-        let template = CaseTemplate { randomized: Some(Randomized::ALL), ..template };
+        let template = CaseTemplate { free: Some(Randomized::ALL), ..template };
         for seed in skipped::by_size(0..2, 0..25) {
             let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress);
-            let Results { verdict, nemesis, reason, .. } = run.expect("it is a case").run.analysis.results;
+            let Results { verdict, nemesis, reason, .. } = run.expect("it is a case").trial.judgement.results;
             assert_eq!(verdict, VerdictKind::Valid, "{system}, seed {seed}, {nemesis:?}: {reason:?}");
         }
     }

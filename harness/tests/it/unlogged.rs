@@ -47,7 +47,7 @@ fn no_oracle_blames_a_correct_system_for_lines_that_a_kill_has_lost() {
     ];
     for (name, nodes, target) in clusters {
         for seed in skipped::seeds(0..10) {
-            let results = run(name, nodes, target, seed).analysis.results;
+            let results = run(name, nodes, target, seed).judgement.results;
             let is_wrong = results.verdict == VerdictKind::Invalid || results.cause == Some(Cause::Harness);
             assert!(!is_wrong, "{name}, {nodes} nodes, seed {seed}: {:?}", results.reason);
         }

@@ -26,7 +26,7 @@ pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> 
         test: Test { time_limit, ..Test::new(system.clone(), workload, WorldKind::Sim) },
         nemeses: Selection::within(Selection::ALL, &families(&**system))
             .expect("all is a selection in every world"),
-        randomized: Some(Randomized::ALL),
+        free: Some(Randomized::ALL),
         schedule: None,
     };
     Workload::that_show(flaw).iter().copied().map(template).collect()
@@ -92,7 +92,7 @@ fn noticed_with(case: &Case, flaw: Option<&str>) -> Option<DetectedBy> {
     let mut case = case.clone();
     case.test.flaw = flaw.map(str::to_owned);
     noticed_by(
-        &SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress).analysis.results,
+        &SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress).judgement.results,
     )
 }
 

@@ -108,7 +108,7 @@ fn run<S: Service>(workload: Workload<S::Op>, seed: u64) -> u64 {
     };
     let schedule = Schedule::new(Vec::new(), &test.roster()).expect("there is no fault");
     let options = SimRunOptions::recording(Recording::Nothing);
-    let results = SimRun::run(&Case { test, schedule }, &options, &mut NoProgress).analysis.results;
+    let results = SimRun::run(&Case { test, schedule }, &options, &mut NoProgress).judgement.results;
     assert_eq!(results.verdict, VerdictKind::Valid, "{:?}", results.reason);
     // A compare-and-set that finds another value is answered, too.
     results.ops.ok + results.ops.fail

@@ -301,7 +301,7 @@ mod tests {
             let template = CaseTemplate {
                 test: Test { time_limit, ..test("vr", Workload::Append) },
                 nemeses: "all,power,disk,clock,resource".parse().expect("it is a selection"),
-                randomized: Some(Randomized::ALL),
+                free: Some(Randomized::ALL),
                 schedule: None,
             };
             for seed in 0..50 {

@@ -23,7 +23,7 @@ pub struct CaseTemplate {
     pub test: Test,
     pub nemeses: Selection,
     /// The settings that each seed draws. `None`: only the faults.
-    pub randomized: Option<Randomized>,
+    pub free: Option<Randomized>,
     /// The faults of all cases. `None`: each seed draws its own.
     pub schedule: Option<Schedule>,
 }
@@ -31,7 +31,7 @@ pub struct CaseTemplate {
 /// A simulated run of a series.
 #[derive(Debug)]
 pub struct SeedRun {
-    pub run: SimRun,
+    pub trial: SimRun,
     /// Number of settings drawn before these, whose runs were vacuous.
     pub redrawn: u32,
 }
@@ -52,7 +52,7 @@ impl CaseTemplate {
     /// When the times contradict each other, or a nemesis cannot affect the system.
     pub fn case(&self, seed: u64, redrawn: u32) -> Result<Case, TemplateError> {
         let test = Test { seed, ..self.test.clone() };
-        let (test, nemeses) = match self.randomized {
+        let (test, nemeses) = match self.free {
             Some(randomized) => draw(&test, randomized, &self.nemeses, redrawn),
             None => (test, self.nemeses.clone()),
         };
@@ -75,9 +75,9 @@ impl CaseTemplate {
         loop {
             let case = self.case(seed, redrawn)?;
             let run = SimRun::run(&case, options, progress);
-            let vacuous = run.analysis.results.cause == Some(Cause::Vacuous);
-            if !vacuous || self.randomized.is_none() || redrawn == REDRAWN_MAX {
-                return Ok(SeedRun { run, redrawn });
+            let vacuous = run.judgement.results.cause == Some(Cause::Vacuous);
+            if !vacuous || self.free.is_none() || redrawn == REDRAWN_MAX {
+                return Ok(SeedRun { trial: run, redrawn });
             }
             redrawn += 1;
         }

@@ -30,7 +30,7 @@ use crate::{Executor, StoredRun};
 /// A simulated run. The same case always gives the same bytes.
 #[derive(Debug)]
 pub struct SimRun {
-    pub analysis: AnalyzedRun,
+    pub judgement: AnalyzedRun,
     /// The event log of each node; empty unless they were recorded.
     pub events: BTreeMap<NodeId, Vec<u8>>,
 }
@@ -57,18 +57,18 @@ impl Executor for Simulator {
 
     fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun> {
         let run = self.simulate(case, Recording::Events);
-        Ok(StoredRun { folder: run.keep(store)?, results: run.analysis.results })
+        Ok(StoredRun { folder: run.keep(store)?, results: run.judgement.results })
     }
 
     fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results> {
         let run = self.simulate(case, Recording::Events);
         run.write(directory)?;
         layout::list(directory.path())?;
-        Ok(run.analysis.results)
+        Ok(run.judgement.results)
     }
 
     fn attempt(&self, case: &Case, _: &Store) -> io::Result<Results> {
-        Ok(self.simulate(case, Recording::Nothing).analysis.results)
+        Ok(self.simulate(case, Recording::Nothing).judgement.results)
     }
 }
 
@@ -84,7 +84,7 @@ impl SimRun {
     pub fn run(case: &Case, options: &SimRunOptions, progress: &mut dyn Progress) -> Self {
         let mut record = RunRecord::default();
         Self::attempt(case, options, progress, &mut record).unwrap_or_else(|error| Self {
-            analysis: AnalyzedRun::failed(case, &error, record),
+            judgement: AnalyzedRun::failed(case, &error, record),
             events: BTreeMap::new(),
         })
     }
@@ -133,7 +133,7 @@ impl SimRun {
         let traces = (recording == Recording::Events).then(|| NodeOutput { logs, ..NodeOutput::default() });
         let mut ended = Ended { world, traces };
         let analyzed = finish(case, observations, std::mem::take(record), &mut ended, &options.interrupted);
-        Ok(Self { analysis: analyzed, events })
+        Ok(Self { judgement: analyzed, events })
     }
 
     /// Writes the run to a new directory in `store`.
@@ -141,7 +141,7 @@ impl SimRun {
     /// # Errors
     /// When a file cannot be written.
     pub fn keep(&self, store: &Store) -> io::Result<RunDirectory> {
-        let directory = self.analysis.case.create_in(store)?;
+        let directory = self.judgement.case.create_in(store)?;
         self.write(&directory)?;
         layout::list(directory.path())?;
         Ok(directory)
@@ -152,12 +152,12 @@ impl SimRun {
     /// # Errors
     /// When a file cannot be written.
     pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
-        fs_err::write(directory.journal(), &self.analysis.record.journal)?;
+        fs_err::write(directory.journal(), &self.judgement.record.journal)?;
         for (node, events) in &self.events {
             fs_err::create_dir_all(directory.node(*node))?;
             fs_err::write(directory.events(*node), events)?;
         }
-        self.analysis.write(directory)
+        self.judgement.write(directory)
     }
 
     /// The first file of `directory` that differs from what this run would write.
@@ -165,9 +165,9 @@ impl SimRun {
     /// # Errors
     /// When the results cannot be serialized.
     pub fn first_difference(&self, directory: &RunDirectory) -> io::Result<Option<PathBuf>> {
-        let results = files::json(&self.analysis.results)?.into_bytes();
+        let results = files::json(&self.judgement.results)?.into_bytes();
         let events = self.events.iter().map(|(node, events)| (directory.events(*node), events));
-        let journal = (directory.journal(), &self.analysis.record.journal);
+        let journal = (directory.journal(), &self.judgement.record.journal);
         let mut files = [journal, (directory.results(), &results)].into_iter().chain(events);
         // A missing file differs, too.
         let differs = files.find(|(path, expected)| std::fs::read(path).ok().as_ref() != Some(*expected));

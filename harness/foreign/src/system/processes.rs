@@ -8,9 +8,7 @@ use std::{fs, io};
 
 use contract::log_checker::LogChecker;
 use contract::system::EVENT_LOG;
-use contract::{
-    Addresses, Clients, ClientsConfig, LogObserver, NodeConfig, NodeProgram, ProcessSystem, System,
-};
+use contract::{Addresses, Clients, ClientsConfig, LogObserver, NodeConfig, NodeProgram, ProcessSystem};
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
 use nemesis::Roster;

@@ -142,9 +142,9 @@ impl ReplayArgs {
         let mut difference = None;
         for _ in 0..self.runs.get() {
             let run = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
-            endings.count(&run.analysis.results);
+            endings.count(&run.judgement.results);
             difference = difference.or(run.first_difference(directory)?);
-            last = Some(run.analysis.results);
+            last = Some(run.judgement.results);
         }
         let change = change(directory, case, registry);
         if let (Some(file), None) = (&difference, &change) {

@@ -286,7 +286,7 @@ impl Settings {
         let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
         let randomized =
             (execution == Execution::InProcess && self.draws_settings()).then(|| self.randomized(&workload));
-        Ok(CaseTemplate { test, nemeses, randomized, schedule })
+        Ok(CaseTemplate { test, nemeses, free: randomized, schedule })
     }
 
     fn chosen_workload(&self) -> Result<WorkloadChoice, SettingsError> {

@@ -29,7 +29,7 @@ fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
         test,
         nemeses: Selection::within("all", &trials::config::test::families(&**system))
             .expect("all is a selection"),
-        randomized: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
+        free: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
         schedule: None,
     };
     template.case(seed, 0).expect("the template makes a case")
@@ -57,7 +57,7 @@ fn check_logs(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
         quiet: None,
         traffic: None,
     });
-    let judges = &run.analysis.results.checkers;
+    let judges = &run.judgement.results.checkers;
     let oracles = judges.iter().find(|judge| judge.name == "oracles").expect("the oracles judge every run");
     assert_eq!(log_report.events, oracles.checked_keys);
     let found: Vec<String> = log_report.anomalies.iter().map(ToString::to_string).collect();

@@ -29,7 +29,7 @@ fn run(seed: u64) -> AnalyzedRun {
     };
     let template = settings.template(&Registry::builtin()).expect("they go together");
     let case = template.case(seed, 0).expect("it can be drawn");
-    SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress).analysis
+    SimRun::run(&case, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress).judgement
 }
 
 /// The results of `run` with the `stored` log, unless that is refused.
