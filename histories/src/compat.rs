@@ -18,12 +18,14 @@ pub(crate) mod verify {
 }
 
 impl Builder {
+    /// The former name of [`Self::invoke_with`].
     #[doc(hidden)]
     #[deprecated(note = "use `invoke_with`")]
     pub fn ask(&mut self, t: Time, process: u64, f: Function, key: &str, value: Value) -> Result<(), Defect> {
         self.invoke_with(t, process, f, key, value)
     }
 
+    /// The former name of [`Self::complete_with`].
     #[doc(hidden)]
     #[deprecated(note = "use `complete_with`")]
     pub fn answer(&mut self, t: Time, process: u64, outcome: Outcome) -> Result<(), Defect> {

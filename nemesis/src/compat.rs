@@ -49,6 +49,7 @@ pub(crate) mod in_lab {
 }
 
 impl crate::lab::Lab {
+    /// The former name of `file_events`.
     #[doc(hidden)]
     #[deprecated(note = "use `file_events`")]
     pub fn file_notices(&self) -> Vec<crate::lab::NodeFileEvent> {

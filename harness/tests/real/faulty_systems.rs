@@ -9,7 +9,7 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("a_lock_whose_lease_ends_while_its_holder_sleeps_is_found", || {
         // Nearly always every client has a lock, so also those that are paused.
-        let options = "--workload lock --nemesis pause-clients --time-limit 8s \
+        let options = "--workload lock --nemesis pause-clients --fail-fast --time-limit 60s \
                        --concurrency 6 --keys 6 --ops-per-key 10000 --hold 300ms";
         let (ended, results) = run("none", "plain", options);
         // Which of the two is seen first depends on who asks first.

@@ -8,7 +8,10 @@ use std::thread;
 use rustix::process::nice;
 
 /// Number of waiting tests at a time for each CPU.
-const WAITING_PER_CPU: usize = 5;
+const WAITING_PER_CPU: usize = 4;
+
+/// The same in the full suite, which has heavier tests.
+const WAITING_PER_CPU_IN_FULL_SUITE: usize = 2;
 
 /// No more CPUs are counted, because memory and the kernel's locks do not grow with them.
 const CPUS_MAX: usize = 4;
@@ -43,7 +46,9 @@ impl Kind {
     pub(crate) fn in_turn(self, test: impl FnOnce() + Send) {
         let cpus = thread::available_parallelism().map_or(1, NonZero::get).min(CPUS_MAX);
         match self {
-            Self::Waiting => WAITING.run(WAITING_PER_CPU * cpus, test),
+            Self::Waiting => {
+                WAITING.run(skipped::by_size(WAITING_PER_CPU, WAITING_PER_CPU_IN_FULL_SUITE) * cpus, test)
+            }
             Self::Computing => COMPUTING.run(cpus, || {
                 // On Linux this applies to the calling thread, and to the processes that it starts.
                 nice(NICENESS).expect("every thread may lower its priority");

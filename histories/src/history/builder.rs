@@ -43,7 +43,7 @@ use pairs::{Evidence, Named};
 /// builder.complete_with(Time(19), 1, Outcome::Info { error: "timeout".to_owned() })?;
 /// let history = builder.finish();
 /// assert_eq!(history.operations().len(), 2);
-/// let [write, read] = [0, 1].map(|place| history.operations().get(index).unwrap());
+/// let [write, read] = [0, 1].map(|index| history.operations().get(index).unwrap());
 /// assert_eq!(write.ret, Some(Time(15)));
 /// assert_eq!(read.ret, None, "it may happen at any later time");
 /// # Ok::<(), histories::history::Defect>(())

@@ -25,12 +25,14 @@ pub(crate) mod in_root {
 }
 
 impl crate::Disk {
+    /// The former name of `file_events`.
     #[doc(hidden)]
     #[deprecated(note = "use `file_events`")]
     pub fn notices(&self) -> Vec<crate::FileEvent> {
         self.file_events()
     }
 
+    /// The former name of `durable_state`.
     #[doc(hidden)]
     #[deprecated(note = "use `durable_state`")]
     pub fn remember(&self) -> crate::Volume {
@@ -39,6 +41,7 @@ impl crate::Disk {
 }
 
 impl crate::Volume {
+    /// The former name of `remove_directory`.
     #[doc(hidden)]
     #[deprecated(note = "use `remove_directory`")]
     pub fn remove_folder(&mut self, entry: crate::DirEntry<'_>) -> Result<(), nix::errno::Errno> {
@@ -47,6 +50,7 @@ impl crate::Volume {
 }
 
 impl crate::Owner {
+    /// The former name of `in_directory`.
     #[doc(hidden)]
     #[deprecated(note = "use `in_directory`")]
     pub fn in_folder(self, directory: &crate::Attributes) -> Self {
@@ -55,6 +59,7 @@ impl crate::Owner {
 }
 
 impl crate::NewFile {
+    /// The former name of `Directory`.
     #[doc(hidden)]
     #[deprecated(note = "use `Directory`")]
     #[expect(non_upper_case_globals, reason = "it was a variant")]

@@ -135,6 +135,7 @@ impl crate::Event {
 }
 
 impl crate::Failure {
+    /// The former name of `corrupt`.
     #[doc(hidden)]
     #[deprecated(note = "use `corrupt`")]
     pub fn spoil(self, file: u64, offset: u64, bytes: &mut [u8]) {

@@ -32,6 +32,7 @@ pub enum Access {
 }
 
 impl Access {
+    /// The former name of `SupervisorOnly`.
     #[doc(hidden)]
     #[deprecated(note = "use `SupervisorOnly`")]
     #[expect(non_upper_case_globals, reason = "it was a variant")]

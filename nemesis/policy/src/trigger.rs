@@ -301,6 +301,7 @@ fn location(detail: &str) -> Result<(&str, Spot), TriggerError> {
 }
 
 impl Visibility {
+    /// The former name of `WhiteBox`.
     #[doc(hidden)]
     #[deprecated(note = "use `WhiteBox`")]
     #[expect(non_upper_case_globals, reason = "it was a variant")]
@@ -308,6 +309,7 @@ impl Visibility {
 }
 
 impl Visibility {
+    /// The former name of `BlackBox`.
     #[doc(hidden)]
     #[deprecated(note = "use `BlackBox`")]
     #[expect(non_upper_case_globals, reason = "it was a variant")]

@@ -14,6 +14,7 @@ pub(crate) mod in_root {
 }
 
 impl crate::Run {
+    /// The former name of `in_progress`.
     #[doc(hidden)]
     #[deprecated(note = "use `in_progress`")]
     pub fn going_on(self) -> Self {

@@ -664,6 +664,7 @@ impl WorldKind {
 }
 
 impl Test {
+    /// The former name of `cluster_config`.
     #[doc(hidden)]
     #[deprecated(note = "use `cluster_config`")]
     pub fn setting(&self) -> ClusterConfig {

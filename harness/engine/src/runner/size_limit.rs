@@ -19,6 +19,7 @@ pub struct SizeLimited<'a> {
 }
 
 impl<'a> SizeLimited<'a> {
+    /// Limits what is passed on to `recorder`.
     pub const fn new(recorder: &'a mut dyn Recorder) -> Self {
         Self { recorder, bytes_left: BYTES_MAX }
     }

@@ -290,6 +290,7 @@ impl fmt::Display for CustomWorkload {
 }
 
 impl CustomWorkload {
+    /// The former name of `directory`.
     #[doc(hidden)]
     #[deprecated(note = "use `directory`")]
     pub fn folder(&self) -> &Path {

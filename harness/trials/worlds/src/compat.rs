@@ -41,10 +41,12 @@ impl crate::real::RealWorld {
 #[cfg(target_os = "linux")]
 #[expect(non_upper_case_globals, reason = "they were variants")]
 impl crate::real::Disks {
+    /// The former name of `Host`.
     #[doc(hidden)]
     #[deprecated(note = "use `Host`")]
     pub const OfTheMachine: Self = Self::Host;
 
+    /// The former name of `Faulty`.
     #[doc(hidden)]
     #[deprecated(note = "use `Faulty`")]
     pub const ThatFail: Self = Self::Faulty;
@@ -53,6 +55,7 @@ impl crate::real::Disks {
 #[cfg(target_os = "linux")]
 #[expect(non_upper_case_globals, reason = "they were variants")]
 impl crate::real::Clocks {
+    /// The former name of `Host`.
     #[doc(hidden)]
     #[deprecated(note = "use `Host`")]
     pub const OfTheMachine: Self = Self::Host;

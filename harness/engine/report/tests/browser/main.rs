@@ -53,7 +53,7 @@ seen.images = document.querySelectorAll("main img").length;
 /// The index asks its server for the runs.
 const SERVE: &str = r#"<script>
 const run = (number) => ({
-  directory: `vr-append/20260101T000000.000Z-${number}`, system: "vr", workload: "append", nemesis: ["kill"], world: "sim", seed: number,
+  folder: `vr-append/20260101T000000.000Z-${number}`, system: "vr", workload: "append", nemesis: ["kill"], world: "sim", seed: number,
   flaw: null, commit: "c1", verdict: number % 1000 ? "valid" : "invalid", reason: null, ops: { ok: 7 }, story: null, p99_ms: number % 7,
 });
 const campaigns = [{ name: "20260101T000000.000Z", state: "running", runs: 9, valid: 8, unknown: 0, invalid: 1 }];
