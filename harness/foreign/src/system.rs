@@ -6,9 +6,8 @@ mod processes;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
 #[cfg(feature = "maelstrom")]
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use contract::{Delivery, FlawNote, System};

@@ -20,6 +20,7 @@ use crate::client::{CLIENT_LOGS, ExternalClients, Pool};
 use crate::log_checker::ExternalLogChecker;
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::{MaelstromClients, Router, console, counter, message};
+#[cfg(feature = "maelstrom")]
 use crate::manifest::Protocol;
 use crate::node::assertions;
 use crate::node::output::catch_up;
