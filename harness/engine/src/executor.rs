@@ -1,4 +1,4 @@
-//! What runs a case. Shrinking, campaigns and `tribunal-test` know a world only through it.
+//! What runs a case. A series of simulated runs, which needs their histories in memory, uses `SimRun` directly.
 
 use std::io;
 
