@@ -53,3 +53,11 @@ pub(crate) mod in_system {
     #[deprecated(note = "use `foreign::system::ExternalSystem`")]
     pub type Foreign = crate::system::ExternalSystem;
 }
+
+/// Re-exported by `foreign::manifest`.
+pub(crate) mod in_manifest {
+    /// The former name of [`crate::manifest::ValueProbe`].
+    #[doc(hidden)]
+    #[deprecated(note = "use `foreign::manifest::ValueProbe`")]
+    pub type ValueCommand = crate::manifest::ValueProbe;
+}

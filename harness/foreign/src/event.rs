@@ -95,25 +95,35 @@ impl EventLog {
         self.incarnation
     }
 
-    /// Writes `event`, unless it names the role that the node has already, repeats a warning, or exceeds a limit.
-    pub(crate) fn write_change(&mut self, event: Event) -> io::Result<()> {
-        self.write_change_at(machine_ns(), event)
+    /// Writes `events`, except those that name the role that the node has already, repeat a warning, or exceed a limit.
+    pub(crate) fn write_changes(&mut self, events: impl IntoIterator<Item = Event>) -> io::Result<()> {
+        self.write_changes_at(machine_ns, events)
     }
 
-    /// The same for an `event` that happened when the monotonic clock showed `t`.
-    pub(crate) fn write_change_at(&mut self, t: u64, event: Event) -> io::Result<()> {
+    /// The same with the time that `clock` returns. It is read only if there is a change, because that may take a system call.
+    pub(crate) fn write_changes_at(
+        &mut self,
+        clock: impl FnOnce() -> u64,
+        events: impl IntoIterator<Item = Event>,
+    ) -> io::Result<()> {
+        let changes: Vec<Event> = events.into_iter().filter_map(|event| self.change(event)).collect();
+        if changes.is_empty() { Ok(()) } else { self.write_at(clock(), changes) }
+    }
+
+    /// What is written for `event`.
+    fn change(&mut self, event: Event) -> Option<Event> {
         let event = if let Event::Reported(report) = event { self.within_limits(report) } else { event };
         let is_repeated = match &event {
             Event::Warning(text) | Event::UnreadAssertions(text) => !self.warnings.insert(text.clone()),
             other => *other == self.role,
         };
         if is_repeated {
-            return Ok(());
+            return None;
         }
         if matches!(event, Event::BecamePrimary | Event::LostPrimary) {
             self.role = event.clone();
         }
-        self.write_at(t, event)
+        Some(event)
     }
 
     /// The event of `report`, or a warning instead.
@@ -135,22 +145,20 @@ impl EventLog {
     /// # Errors
     /// When the log cannot be written.
     pub fn write(&mut self, event: Event) -> io::Result<()> {
-        self.write_at(machine_ns(), event)
+        self.write_at(machine_ns(), vec![event])
     }
 
-    /// Writes an `event` that happened when the monotonic clock showed `t`.
-    fn write_at(&mut self, t: u64, event: Event) -> io::Result<()> {
+    /// Writes `events` that happened when the monotonic clock showed `t`.
+    fn write_at(&mut self, t: u64, events: Vec<Event>) -> io::Result<()> {
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        let line = EventLine {
-            t,
-            wall: u64::try_from(wall.as_nanos()).unwrap_or(u64::MAX),
-            node: self.node,
-            incarnation: self.incarnation,
-            event,
-        };
-        let mut line = serde_json::to_vec(&line)?;
-        line.push(b'\n');
-        self.file.write_all(&line)
+        let wall = u64::try_from(wall.as_nanos()).unwrap_or(u64::MAX);
+        let mut lines = Vec::new();
+        for event in events {
+            let line = EventLine { t, wall, node: self.node, incarnation: self.incarnation, event };
+            serde_json::to_writer(&mut lines, &line)?;
+            lines.push(b'\n');
+        }
+        self.file.write_all(&lines)
     }
 }
 

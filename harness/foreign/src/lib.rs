@@ -46,6 +46,11 @@ pub use system::ExternalSystem;
 #[doc(hidden)]
 pub use crate::compat::in_root::*;
 
+/// Whether this process runs inside a simulation.
+fn is_simulated() -> bool {
+    std::env::var_os(contract::system::SIMULATED_VARIABLE).is_some()
+}
+
 /// Locks `mutex`, also after a panic of another thread.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)

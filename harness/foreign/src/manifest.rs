@@ -3,8 +3,11 @@
 //! `docs/reference/any-system.md` is the reference of its keys; `manifest.schema.json` describes them to editors.
 
 mod invariant;
+mod probe;
+mod request;
 mod value_source;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU32;
 use std::path::PathBuf;
@@ -23,9 +26,15 @@ pub use contract::system::NODES_MAX;
 pub use contract::user_file::ManifestError;
 
 pub use self::invariant::{Condition, Invariant, InvariantError, NodeValue, Rule, Survives};
-pub use self::value_source::{ValueCommand, ValueSource};
+pub use self::probe::{Check, Probe};
+pub(crate) use self::request::Prepared;
+pub use self::request::Request;
+pub use self::value_source::{ValueProbe, ValueSource};
 use crate::maelstrom::{Settings, check_names};
-use crate::template;
+use crate::template::{self, Template};
+
+#[doc(hidden)]
+pub use crate::compat::in_manifest::*;
 
 /// Describes the keys to editors, as a JSON schema.
 pub const SCHEMA: &str = include_str!("../manifest.schema.json");
@@ -84,8 +93,8 @@ pub struct Manifest {
     pub readable: Vec<PathBuf>,
     /// Shell command that the first node runs until it succeeds once, to set the cluster up.
     pub setup: Option<String>,
-    /// Shell command that succeeds when a node can serve.
-    pub ready: Option<String>,
+    /// Succeeds when a node can serve.
+    pub ready: Option<Check>,
     pub primary: Option<Primary>,
     /// Pattern of the log line with which a node stands for election.
     pub election: Option<Pattern>,
@@ -142,18 +151,16 @@ pub enum Protocol {
 }
 
 /// How to find out whether a node is the primary.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(untagged)]
+#[derive(Debug, Clone)]
 pub enum Primary {
-    /// A shell command, run on the node, that succeeds there.
-    Command(String),
+    /// A probe that succeeds there.
+    Check(Check),
     /// Lines of its log.
     Log(LogRoles),
 }
 
 /// The log lines that report that a node became primary, or lost that role.
-#[derive(Debug, Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[derive(Debug, Clone)]
 pub struct LogRoles {
     pub gained: Pattern,
     pub lost: Pattern,
@@ -186,6 +193,9 @@ impl Manifest {
             let message = format!("{{{word}}} is not a known placeholder, did you mean {{{name}}}?");
             return refuse(line.map(|index| index + 1), message);
         }
+        if let Some((key, message)) = manifest.first_invalid_probe() {
+            return refuse(line_of_key(text, key), message);
+        }
         Ok(manifest)
     }
 
@@ -193,7 +203,14 @@ impl Manifest {
     fn misspelt(&self) -> Option<(&str, &str)> {
         let lists = self.lists.keys().map(String::as_str);
         let names: Vec<&str> = template::NAMES.into_iter().chain(lists).collect();
-        let texts = self.commands().chain(self.env.values()).chain(self.lists.values());
+        let requests = self.probes().filter_map(|(_, probe)| probe.request()).flat_map(Request::texts);
+        let patterns = self.checks().filter_map(|(_, check)| check.pattern.as_ref());
+        let texts = self
+            .commands()
+            .chain(requests)
+            .chain(patterns)
+            .chain(self.env.values())
+            .chain(self.lists.values());
         texts.map(String::as_str).find_map(|text| template::misspelt(text, &names))
     }
 
@@ -209,9 +226,20 @@ impl Manifest {
     }
 
     fn commands(&self) -> impl Iterator<Item = &String> {
-        let optional = [&self.setup, &self.ready, &self.version].into_iter().flatten();
-        let of_values = self.value_commands().map(|value| &value.command);
-        [&self.run, &self.client].into_iter().chain(optional).chain(self.primary_command()).chain(of_values)
+        let optional = [&self.setup, &self.version].into_iter().flatten();
+        let of_probes = self.probes().filter_map(|(_, probe)| probe.command());
+        [&self.run, &self.client].into_iter().chain(optional).chain(of_probes)
+    }
+
+    /// Every probe, with its key.
+    fn probes(&self) -> impl Iterator<Item = (&'static str, &Probe)> {
+        let of_values = self.value_probes().map(|values| ("values", &values.probe));
+        self.checks().map(|(key, check)| (key, &check.probe)).chain(of_values)
+    }
+
+    fn checks(&self) -> impl Iterator<Item = (&'static str, &Check)> {
+        let checks = [("ready", self.ready.as_ref()), ("primary", self.primary_check())];
+        checks.into_iter().filter_map(|(key, check)| Some((key, check?)))
     }
 
     /// The names of all values that nodes report.
@@ -220,18 +248,18 @@ impl Manifest {
         self.values.iter().flat_map(ValueSource::names).collect()
     }
 
-    pub(crate) fn value_commands(&self) -> impl Iterator<Item = &ValueCommand> {
-        self.values.iter().filter_map(ValueSource::command)
+    pub(crate) fn value_probes(&self) -> impl Iterator<Item = &ValueProbe> {
+        self.values.iter().filter_map(ValueSource::probe)
     }
 
     pub(crate) fn value_patterns(&self) -> impl Iterator<Item = &Pattern> {
         self.values.iter().filter_map(ValueSource::log_pattern)
     }
 
-    /// The command that succeeds on the primary, if there is one.
-    pub(crate) const fn primary_command(&self) -> Option<&String> {
+    /// The probe that succeeds on the primary, if there is one.
+    pub(crate) const fn primary_check(&self) -> Option<&Check> {
         match &self.primary {
-            Some(Primary::Command(command)) => Some(command),
+            Some(Primary::Check(check)) => Some(check),
             Some(Primary::Log(_)) | None => None,
         }
     }
@@ -268,6 +296,16 @@ impl Manifest {
         } else {
             return self.time_out_of_bounds().or_else(|| self.relative_directory());
         })
+    }
+
+    /// The first probe with an address or a pattern that is invalid once its placeholders are replaced.
+    fn first_invalid_probe(&self) -> Option<(&'static str, String)> {
+        let example = LazyCell::new(|| Template::example(self));
+        let of_request = |(key, probe): (_, &Probe)| Some((key, probe.request()?.prepare(&example).err()?));
+        let mut with_patterns = self.checks().filter(|(_, check)| check.pattern.is_some());
+        self.probes()
+            .find_map(of_request)
+            .or_else(|| with_patterns.find_map(|(key, check)| Some((key, check.pattern_on(&example).err()?))))
     }
 
     fn relative_directory(&self) -> Option<(&'static str, String)> {
@@ -328,10 +366,6 @@ fn explain(file: &str, text: &str, error: &toml::de::Error) -> ManifestError {
         UnknownName::new("key", name, keys()).to_string()
     } else if output.starts_with("missing field") {
         missing(name)
-    } else if output.contains("untagged enum Primary") {
-        "write a command, such as primary = \"redis-cli role | grep master\", or two patterns of log lines, such as \
-         primary = { gained = \"became leader\", lost = \"became follower\" }"
-            .to_owned()
     } else {
         problem.message
     };
@@ -345,8 +379,7 @@ fn missing(key: &str) -> String {
         "client" => "the command that runs a client, such as client = \"python3 client.py {ip}\"",
         "gained" => "the log line with which a node becomes the primary, such as gained = \"became leader\"",
         "lost" => "the log line with which it stops being the primary, such as lost = \"became follower\"",
-        "command" => "the command that prints values, such as command = \"redis-cli info\"",
-        "pattern" => r"what to find in the command's output, such as pattern = 'offset:(?<offset>\d+)'",
+        "pattern" => r"what to find in the probe's output, such as pattern = 'offset:(?<offset>\d+)'",
         _ => "see: tribunal help manifest",
     };
     format!("the key {key:?} is missing: {example}")
@@ -361,11 +394,15 @@ fn line_of_key(text: &str, key: &str) -> Option<usize> {
     text.lines().position(gives).map(|index| index + 1)
 }
 
+impl Pattern {
+    fn new(text: &str) -> Result<Self, String> {
+        Regex::new(text).map(Self).map_err(|error| format!("{text:?} is not a regular expression: {error}"))
+    }
+}
+
 impl<'de> Deserialize<'de> for Pattern {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let text = String::deserialize(deserializer)?;
-        let refuse = |error| Error::custom(format!("{text:?} is not a regular expression: {error}"));
-        Regex::new(&text).map(Self).map_err(refuse)
+        Self::new(&String::deserialize(deserializer)?).map_err(Error::custom)
     }
 }
 
@@ -422,7 +459,19 @@ mod tests {
             ("values = ['term (.)']", "the pattern names no value"),
             ("values = [{ command = 'c', pattern = '(?<a>.)', every = '1ms' }]", "1ms is out of range"),
             ("[[invariants]]\nequal = 'a'", "invariants need values"),
-            ("primary = 3", "write a command"),
+            ("primary = 3", "invalid type: integer `3`, expected a command, a table"),
+            ("primary = { gained = 'a' }", "the key \"lost\" is missing"),
+            ("primary = { http = 'http://{ip}', lost = 'a' }", "`gained` and `lost` belong to"),
+            ("primary = { tcp = '{ip}:1', pattern = '({name}' }", "\"({name}\" is not a regular expression"),
+            ("ready = { tcp = '{ip}:1', http = 'http://{ip}' }", "a probe has exactly one of the keys"),
+            ("ready = { tcp = '{ip}:1', body = 'a' }", "`body` belongs to `http`"),
+            ("ready = { tcp = '{ip}:1', every = '1s' }", "`every` belongs to"),
+            ("ready = { tcp = '{ip}' }", "\"{ip}\" has no valid port"),
+            ("ready = { tcp = '{nmae}:1' }", "{nmae} is not a known placeholder"),
+            ("ready = { http = 'https://{ip}' }", "\"https://{ip}\" does not begin with http://"),
+            ("ready = { http = 'http://{ip}/a b' }", "\"http://{ip}/a b\" has a character that must be"),
+            ("values = [{ http = 'http://db', pattern = '(?<a>.)' }]", "\"http://db\" has an unknown host"),
+            ("values = [{ http = 'http://{ip}' }]", "the key \"pattern\" is missing"),
             ("private = ['var']", "\"var\" is not a directory of the machine"),
             ("protocol = 'http'", "unknown variant `http`"),
             ("availability = nan", "NaN is not a fraction from 0 to 1"),

@@ -5,8 +5,10 @@
 #![expect(clippy::disallowed_methods, reason = "it watches real processes, with a clock")]
 
 pub(crate) mod assertions;
+mod daemons;
 pub(crate) mod output;
 mod probe;
+mod probes;
 mod query;
 mod wakeup;
 
@@ -20,45 +22,34 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use contract::NodeConfig;
+use contract::system::SUPERVISOR_ERROR;
 use nemesis::lab::private_mount;
 use nix::unistd::User;
 use replication::NodeId;
 use signal_hook::consts::SIGTERM;
 
 use self::assertions::Assertions;
-use self::output::{Output, catch_up, shortened};
-use self::probe::{Pace, Probe};
-use self::query::Query;
-use self::wakeup::POLL_INTERVAL;
+use self::daemons::Daemons;
+use self::output::{Output, catch_up};
+use self::probes::{Context, Probes};
+use self::wakeup::{Wakeup, Watcher, Woken, Written};
 use crate::event::{Event, EventLog};
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::relay::Relay;
 #[cfg(feature = "maelstrom")]
 use crate::manifest::Protocol;
 use crate::template::Template;
-use crate::{Manifest, Package, antithesis};
+use crate::{Manifest, Package, antithesis, is_simulated};
 use contract::program_files::create_parent;
 
-/// The longest time between two checks of a server that prints nothing.
-const IDLE_TIME_MAX: Duration = Duration::from_millis(250);
+/// Time between two checks of what causes no event, such as the end of a daemon.
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Time limit for one run of `ready`, `primary` or a command of `values`.
-const PROBE_TIME_MAX: Duration = Duration::from_secs(5);
-
-const READY: Pace = Pace::steady(Duration::from_millis(100), PROBE_TIME_MAX);
-const PRIMARY: Pace = Pace::steady(Duration::from_millis(300), PROBE_TIME_MAX);
-
-/// Time between two attempts of `setup`.
-const SETUP_INTERVAL: Duration = Duration::from_millis(250);
-
-/// The file in a node's home that says that `setup` has succeeded.
-const SETUP_DONE: &str = "setup.done";
-
-/// The file in a node's home with the output of the manifest's version command.
-const VERSION: &str = "version.log";
+/// The same for the daemons of a node that was asked to end.
+const STOPPING_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The exit code of a node whose program has broken its protocol: `EX_PROTOCOL` of `sysexits.h`.
 #[cfg(feature = "maelstrom")]
@@ -96,6 +87,14 @@ pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8>
     catch_up(manifest, node, &events)?;
     let mut log = EventLog::open(&events, node)?;
     let output = Output::open(manifest, home, &records, &log)?;
+    let wakeup = Wakeup::new(watcher(home, &records)?, output::spacing(manifest))?;
+    let context = Context {
+        template: &template,
+        shell: &|text| command(text, manifest, &template, data),
+        records: &records,
+        is_first: config.addresses.0.keys().next() == Some(&node),
+    };
+    let probes = Probes::new(manifest, &context)?;
     // Only the server gets the file, because another program with the same SDK could truncate it.
     if !manifest.env.contains_key(antithesis::OUTPUT_VARIABLE) {
         server.env(antithesis::OUTPUT_VARIABLE, Assertions::path(&named, log.incarnation()));
@@ -106,33 +105,34 @@ pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8>
     #[cfg_attr(not(feature = "maelstrom"), expect(unused_mut, reason = "only a relay takes its pipes"))]
     let mut server = server.spawn().map_err(without_shell)?;
     #[cfg(feature = "maelstrom")]
-    let relay = manifest
-        .protocol
-        .map(|Protocol::Maelstrom| Relay::start(&mut server, node, config, &manifest.maelstrom, &records));
-    let probe = |text: Option<&String>, name: &str, pace| {
-        text.map(|text| Probe::new(command(text, manifest, &template, data), &records.join(name), pace))
-    };
-    let queries = manifest.value_commands().zip(1..).map(|(values, number)| {
-        Query::new(number, values, command(&values.command, manifest, &template, data), &records)
+    let relay = manifest.protocol.map(|Protocol::Maelstrom| {
+        Relay::start(&mut server, node, config, &manifest.maelstrom, &records, wakeup.sender()?)
     });
-    // The first node sets the cluster up.
-    let is_first = config.addresses.0.keys().next() == Some(&node);
-    let needs_setup = is_first && !home.join(SETUP_DONE).exists();
-    let setup = if needs_setup { manifest.setup.as_ref() } else { None };
     let watch = Watch {
         #[cfg(feature = "maelstrom")]
         relay: relay.transpose()?,
-        setup: probe(setup, "setup.log", Pace::steady(SETUP_INTERVAL, manifest.starts_within.0)),
-        ready: probe(manifest.ready.as_ref(), "ready.log", READY.slowing()),
-        primary: probe(manifest.primary_command(), "primary.log", PRIMARY.slowing()),
-        version: probe(if is_first { manifest.version.as_ref() } else { None }, VERSION, READY),
-        queries: queries.collect::<io::Result<_>>()?,
-        records: &records,
+        probes,
         output,
+        wakeup,
+        daemons: Daemons::default(),
         is_stopping,
         log,
     };
     watch.until_end(server)
+}
+
+/// Watches the files of the server. `None` if the machine has no inotify instance left, so that they must be polled. A simulation ends
+/// instead, because its calls would depend on other processes.
+fn watcher(home: &Path, records: &Path) -> io::Result<Option<Watcher>> {
+    match Watcher::new(&output::logs(home), &home.join(assertions::DIRECTORY)) {
+        Err(error) if is_simulated() => {
+            let advice = "make fewer runs at a time, or raise fs.inotify.max_user_instances";
+            let message = format!("cannot watch its logs with inotify: {error}; {advice}");
+            fs::write(records.join(SUPERVISOR_ERROR), &message)?;
+            Err(io::Error::other(message))
+        }
+        watcher => Ok(watcher.ok()),
+    }
 }
 
 /// A name for the node's home that commands can use without quotes, even if the store is in a directory with a space.
@@ -195,21 +195,13 @@ fn change_owner(path: &Path, user: &User) -> io::Result<()> {
 
 /// What is monitored of a running server.
 struct Watch<'a> {
-    /// The directory of its logs, and of what it remembers.
-    records: &'a Path,
     /// Carries the messages of a program that speaks a protocol, and knows whether it is ready.
     #[cfg(feature = "maelstrom")]
     relay: Option<Arc<Relay>>,
-    /// Runs until it has succeeded once, before `ready`.
-    setup: Option<Probe>,
-    /// Runs until it has succeeded once.
-    ready: Option<Probe>,
-    primary: Option<Probe>,
-    /// Runs once.
-    version: Option<Probe>,
-    /// Run once the node is ready.
-    queries: Vec<Query<'a>>,
+    probes: Probes<'a>,
     output: Output<'a>,
+    wakeup: Wakeup,
+    daemons: Daemons,
     /// Whether the node got SIGTERM, like every process in it. This one waits for the others.
     is_stopping: Arc<AtomicBool>,
     log: EventLog,
@@ -217,10 +209,22 @@ struct Watch<'a> {
 
 impl Watch<'_> {
     fn until_end(mut self, mut server: Child) -> io::Result<u8> {
-        let mut is_silent = self.setup.is_none() && self.ready.is_none();
+        let mut woken = Woken::default();
+        let mut status = None;
+        // A real node is killed at an unknown time, so it regularly records that it still runs. A simulation records that for it.
+        let mut next_check = (!is_simulated()).then(Instant::now);
         loop {
-            self.output.read(&mut self.log)?;
-            let ended = server.try_wait()?.filter(|status| self.has_ended(*status));
+            if next_check.is_some_and(|due| due <= Instant::now()) {
+                next_check = Some(Instant::now() + CHECK_INTERVAL);
+                woken.written = Written::ALL;
+                woken.has_signal = true;
+                self.output.save_cursor(&self.log)?;
+            }
+            self.output.read(woken.written, &mut self.log)?;
+            if woken.has_signal {
+                status = server.try_wait()?;
+            }
+            let ended = status.filter(|status| self.has_ended(*status));
             #[cfg(feature = "maelstrom")]
             if let Some(relay) = &self.relay {
                 if ended.is_some() {
@@ -243,107 +247,23 @@ impl Watch<'_> {
             let has_answered_init = self.relay.as_deref().is_none_or(Relay::is_ready);
             #[cfg(not(feature = "maelstrom"))]
             let has_answered_init = true;
-            if is_silent && has_answered_init {
-                self.log.write(Event::Ready)?;
-                is_silent = false;
-            }
-            self.probe()?;
-            if !is_silent {
-                self.query()?;
-            }
-            self.note_version()?;
-            let has_printed = self.output.wait(if is_silent { POLL_INTERVAL } else { self.idle_time() });
-            if has_printed {
-                self.ready.iter_mut().chain(&mut self.primary).for_each(Probe::reset_interval);
-                self.queries.iter_mut().for_each(Query::reset_interval);
-            }
+            self.probes.poll(&woken, has_answered_init, &mut self.log)?;
+            let daemons_due = status.map(|_| Instant::now() + self.daemon_interval());
+            let output_due = self.output.is_behind().then(Instant::now);
+            let due = [next_check, daemons_due, output_due, self.probes.due()].into_iter().flatten().min();
+            woken = self.wakeup.wait(due, self.probes.sockets());
         }
-    }
-
-    /// How long nothing needs to be checked, unless the server prints something or a child process ends.
-    fn idle_time(&self) -> Duration {
-        if self.is_stopping.load(Ordering::Relaxed) {
-            return POLL_INTERVAL;
-        }
-        let idle_times: Vec<Duration> = match self.setup.as_ref().or(self.ready.as_ref()) {
-            Some(starting) => vec![starting.idle_time()],
-            None => self
-                .primary
-                .iter()
-                .map(Probe::idle_time)
-                .chain(self.queries.iter().map(Query::idle_time))
-                .collect(),
-        };
-        idle_times
-            .into_iter()
-            .chain(self.version.as_ref().map(Probe::idle_time))
-            .fold(IDLE_TIME_MAX, Duration::min)
     }
 
     /// Whether the node ends, given that its command has ended. A shell that got SIGTERM leaves its server alone for a moment.
-    fn has_ended(&self, status: ExitStatus) -> bool {
+    fn has_ended(&mut self, status: ExitStatus) -> bool {
         let has_failed = !status.success() && !self.is_stopping.load(Ordering::Relaxed);
-        has_failed || !leaves_daemons()
+        has_failed || !self.daemons.any_is_running()
     }
 
-    fn probe(&mut self) -> io::Result<()> {
-        if let Some(setup) = &mut self.setup {
-            if setup.poll()? == Some(true) {
-                self.setup = None;
-                fs::write(self.records.join(SETUP_DONE), "")?;
-                if self.ready.is_none() {
-                    self.log.write(Event::Ready)?;
-                }
-            }
-        } else if let Some(ready) = &mut self.ready {
-            if ready.poll()? == Some(true) {
-                self.ready = None;
-                self.log.write(Event::Ready)?;
-            }
-        } else if let Some(primary) = &mut self.primary
-            && let Some(is_primary) = primary.poll()?
-        {
-            self.log.write_change(if is_primary { Event::BecamePrimary } else { Event::LostPrimary })?;
-        }
-        Ok(())
+    fn daemon_interval(&self) -> Duration {
+        if self.is_stopping.load(Ordering::Relaxed) { STOPPING_INTERVAL } else { CHECK_INTERVAL }
     }
-
-    /// Logs the values that commands have printed. A server that is still starting may show values that it has not loaded yet.
-    fn query(&mut self) -> io::Result<()> {
-        if self.setup.is_some() || self.ready.is_some() {
-            return Ok(());
-        }
-        self.queries.iter_mut().flat_map(Query::poll).try_for_each(|event| self.log.write_change(event))
-    }
-
-    /// Logs the first line that the version command prints.
-    fn note_version(&mut self) -> io::Result<()> {
-        let Some(true | false) = self.version.as_mut().map(Probe::poll).transpose()?.flatten() else {
-            return Ok(());
-        };
-        self.version = None;
-        let printed = fs::read(self.records.join(VERSION))?;
-        let printed = String::from_utf8_lossy(&printed);
-        let line = printed.lines().map(str::trim).find(|line| !line.is_empty());
-        line.map_or(Ok(()), |line| self.log.write(Event::Version(shortened(line))))
-    }
-}
-
-/// Whether the server has left background processes: those that process 1 of the node has adopted.
-fn leaves_daemons() -> bool {
-    let me = std::process::id();
-    let Ok(processes) = fs::read_dir("/proc") else { return false };
-    let pids = processes.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<u32>().ok());
-    pids.filter(|pid| *pid != me && *pid != 1).any(is_adopted)
-}
-
-fn is_adopted(pid: u32) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // The name is in parentheses and may contain any character; state and parent follow it.
-    let mut fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
-    let state = fields.next();
-    let parent = fields.next();
-    state != Some("Z") && parent == Some("1")
 }
 
 /// The exit code that a shell would report: 128 and the signal's number for a process that was killed.

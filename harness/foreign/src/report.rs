@@ -31,7 +31,7 @@ pub struct Report {
 pub enum Source {
     Stdout,
     Stderr,
-    /// The command of the manifest with this number, counted from 1.
+    /// The probe of `values` with this number, counted from 1.
     Command(usize),
 }
 

@@ -32,9 +32,9 @@ const OWN_SERVER: &str = r#"# {name}, {names}, {ip}, {data} and {n1.ip} are repl
 # lists.peers = "{name}=http://{ip}:7000,"
 run = COMMAND
 # Succeeds when a node can serve:
-# ready = "curl -sf http://{ip}:7000/health"
+# ready = { http = "http://{ip}:7000/health" }
 # Succeeds on the primary:
-# primary = "curl -sf http://{ip}:7000/role | grep leader""#;
+# primary = { http = "http://{ip}:7000/role", pattern = "leader" }"#;
 
 impl Language {
     /// All languages, in the order in which they are offered.

@@ -18,8 +18,8 @@ macro_rules! shipped {
 
 /// All shipped systems.
 pub const ALL: [Shipped; 13] = [
-    shipped!("etcd", ["etcd.py"]),
-    shipped!("etcd-lease" in "etcd", ["lease.py"]),
+    shipped!("etcd", ["etcd.py", "gateway.py"]),
+    shipped!("etcd-lease" in "etcd", ["gateway.py", "lease.py"]),
     shipped!("redis-sentinel", ["redis.py"]),
     shipped!("postgres", ["postgres.py"]),
     shipped!("postgres-sync" in "postgres", ["postgres.py"]),

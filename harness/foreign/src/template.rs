@@ -3,6 +3,7 @@
 //! Only known names are replaced, because shell and JSON use braces too; `${name}` belongs to the shell.
 
 use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -11,6 +12,7 @@ use regex_lite::{Captures, Regex};
 use replication::NodeId;
 
 use crate::Manifest;
+use crate::manifest::NODES_MAX;
 
 /// The names that always have a value. `n1.ip` and similar names also do.
 pub(crate) const NAMES: [&str; 7] = ["name", "names", "ip", "number", "nodes", "data", "log"];
@@ -46,6 +48,18 @@ impl Template {
         Self { values }
     }
 
+    /// The names on the first node of the largest cluster, to check texts before any node has an address.
+    pub(crate) fn example(manifest: &Manifest) -> Self {
+        // Maelstrom's nodes are counted from 0, or have names of their own.
+        let others = [NodeId::replica(0)].into_iter().chain(manifest.maelstrom.names.iter().copied());
+        let address = |last: usize| SocketAddr::new(Ipv4Addr::new(10, 0, 0, last as u8).into(), 0);
+        let addresses =
+            Addresses((1..=NODES_MAX).map(|number| (NodeId::replica(number), address(number))).collect());
+        let mut example = Self::new(manifest, NodeId::replica(1), &addresses);
+        example.values.extend(others.map(|node| (format!("{node}.ip"), address(1).ip().to_string())));
+        example.with_paths(Path::new("/n1"), Path::new("/n1/data"))
+    }
+
     /// Adds the names of paths, which exist only on the node.
     pub(crate) fn with_paths(mut self, home: &Path, data: &Path) -> Self {
         let log = format!("{} {}", home.join("stdout.log").display(), home.join("stderr.log").display());
@@ -56,9 +70,23 @@ impl Template {
 
     /// `text` with every known name replaced.
     pub(crate) fn fill(&self, text: &str) -> String {
+        self.fill_with(text, str::to_owned)
+    }
+
+    /// The same for a regular expression, in which each value matches only itself.
+    pub(crate) fn fill_pattern(&self, text: &str) -> String {
+        self.fill_with(text, regex_lite::escape)
+    }
+
+    /// The address of the node with this name.
+    pub(crate) fn ip_of(&self, node: &str) -> Option<IpAddr> {
+        self.values.get(&format!("{node}.ip"))?.parse().ok()
+    }
+
+    fn fill_with(&self, text: &str, quote: fn(&str) -> String) -> String {
         let fill = |braced: &Captures<'_>| {
             let value = name_in(braced).and_then(|name| self.values.get(name));
-            value.map_or(&braced[0], String::as_str).to_owned()
+            value.map_or_else(|| braced[0].to_owned(), |value| quote(value))
         };
         BRACED.replace_all(text, fill).into_owned()
     }

@@ -9,6 +9,7 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
     ("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
+    ("built_in_probes_find_readiness_the_primary_and_values", || crate::probes::check("real")),
     ("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
     ("an_assertion_that_cannot_be_read_makes_the_run_unknown", unreadable),
 ];

@@ -26,6 +26,7 @@ mod maelstrom;
 mod maelstrom_protocol;
 mod marks;
 mod partitions;
+mod probes;
 mod program;
 mod python;
 mod reactive;

@@ -21,6 +21,10 @@ pub(crate) const TESTS: &[Test] = &[
     ("no_simulated_program_survives_sigkill", sigkill),
     ("a_program_for_maelstrom_can_be_simulated", maelstrom),
     ("a_series_and_a_campaign_simulate_a_system_with_a_manifest", many_runs),
+    ("simulated_built_in_probes_find_readiness_the_primary_and_values", || crate::probes::check("sim")),
+    ("an_idle_simulated_node_makes_no_calls_and_no_spare_client_is_started", idle),
+    ("a_line_just_before_a_simulated_kill_has_the_time_of_the_kill", last_line),
+    ("a_simulation_without_inotify_is_not_blamed_on_the_system", without_inotify),
     ("what_a_simulation_cannot_do_is_refused", refusals),
 ];
 
@@ -50,6 +54,16 @@ fn one_node(workdir: &Workdir, command: &str, more: &str) {
          client = 'exec python3 faulty_client.py {{name}} plain'\noffers = ['read', 'write']\n{more}"
     );
     workdir.write("one.toml", manifest);
+}
+
+/// A system of [`shell_node`], under a light load.
+const SHELL_NODE: &str = "--world sim --system shell.toml --workload echo.toml -c 1 -r 5 --seed 1";
+
+/// Writes the manifest of one node that runs `command`, and whose client is always right. It is much cheaper than [`one_node`].
+fn shell_node(workdir: &Workdir, command: &str, more: &str) {
+    let client = r#"while read -r line; do echo '{"ok": 1}'; done"#;
+    workdir.write("shell.toml", format!("nodes = 1\nrun = '''{command}'''\nclient = '''{client}'''\n{more}"));
+    workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
 }
 
 /// Simulated programs compute more slowly than real ones, and a busy machine delays them without limit.
@@ -247,4 +261,46 @@ fn refusals() {
     run(&workdir, "--world sim --system vr --workload register --time-limit 1s").exits(0);
     workdir.call("replay latest --system register").exits(254).says(&["real processes"]);
     workdir.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
+}
+
+fn idle() {
+    let workdir = Workdir::new();
+    shell_node(&workdir, "echo serving; exec sleep 1000", "alarms = ['PANIC']\nready = 'sleep 0.1'");
+    run(&workdir, &format!("{SHELL_NODE} --time-limit 5s")).exits(0);
+    assert_eq!(
+        fs::read_dir(workdir.path("store/latest/system/clients")).expect("clients have logs").count(),
+        1
+    );
+    workdir.call("replay latest --calls 1s..4s").exits(0);
+    let calls = workdir.read("store/latest/calls.log");
+    assert!(calls.contains(" clients ") && !calls.contains(" n1 "), "{calls}");
+}
+
+fn last_line() {
+    let workdir = Workdir::new();
+    let server = "[ -e started ] || { touch started; sleep 3; echo last words; }; exec sleep 1000";
+    shell_node(&workdir, server, "alarms = ['last words']");
+    workdir.write("kill.toml", "format = 2\n[[fault]]\nfrom = '0s'\nuntil = '4s'\non = 'log last words'\nfault = 'kill'\ntarget = 'that-node'");
+    run(&workdir, &format!("{SHELL_NODE} --schedule kill.toml --time-limit 5s")).exits(1);
+    let results = workdir.json("store/latest/results.json");
+    let alarm = results["anomalies"][0]["at_ns"].as_u64().expect("the alarm has a time");
+    let kill = results["faults"][0]["begin_ns"].as_u64().expect("the kill has a time");
+    assert!(2_000_000_000 < kill && (kill - 1_000_000..kill).contains(&alarm), "{alarm} {kill}");
+}
+
+fn without_inotify() {
+    let workdir = Workdir::new();
+    shell_node(&workdir, "exec sleep 1000", "");
+    // The limit belongs to the new user namespace.
+    let script =
+        format!("echo 0 > /proc/sys/user/max_inotify_instances || exit 9; exec \"$0\" run {SHELL_NODE}");
+    let mut unshare = workdir.command("unshare");
+    unshare.args(["-Ur", "sh", "-c", &script, env!("CARGO_BIN_EXE_tribunal")]);
+    let output = unshare.output().expect("unshare is installed");
+    if output.status.code() == Some(9) {
+        return skipped::because("lab", "the limits of a user namespace cannot be set");
+    }
+    let results = workdir.json("store/latest/results.json");
+    assert_eq!(results["cause"], "harness");
+    assert!(results["reason"].as_str().is_some_and(|reason| reason.contains("inotify")), "{results}");
 }

@@ -1,7 +1,8 @@
 //! Reads a node's event log, or what the node prints, while it grows.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Seek, SeekFrom};
+use std::io::{self, Seek, SeekFrom};
+use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 
 use nemesis_policy::safe_open;
@@ -20,8 +21,8 @@ const LINE_BYTES_MAX: usize = 16 << 20;
 pub struct EventLog {
     path: PathBuf,
     file: Option<File>,
-    /// Where reading begins.
-    start: u64,
+    /// The offset of the first byte that has not been read.
+    position: u64,
     line_bytes_max: usize,
     partial: Vec<u8>,
 }
@@ -46,7 +47,7 @@ impl EventLog {
     /// Opens the file at `path` as soon as it exists.
     #[must_use]
     pub const fn new(path: PathBuf) -> Self {
-        Self { path, file: None, start: 0, line_bytes_max: LINE_BYTES_MAX, partial: Vec::new() }
+        Self { path, file: None, position: 0, line_bytes_max: LINE_BYTES_MAX, partial: Vec::new() }
     }
 
     /// Begins at the current end of the file at `path`. An incomplete line counts as complete when it is longer than `line_bytes_max`.
@@ -59,7 +60,7 @@ impl EventLog {
     /// The same, but begins at the offset `start`.
     #[must_use]
     pub fn at(path: PathBuf, start: u64, line_bytes_max: usize) -> Self {
-        Self { start, line_bytes_max, ..Self::new(path) }
+        Self { position: start, line_bytes_max, ..Self::new(path) }
     }
 
     /// The offset of the first byte that has not been returned.
@@ -70,8 +71,8 @@ impl EventLog {
 
     /// The offset of the first byte that has not been read.
     #[must_use]
-    pub fn position(&self) -> u64 {
-        self.file.as_ref().and_then(|mut file| file.stream_position().ok()).unwrap_or(self.start)
+    pub const fn position(&self) -> u64 {
+        self.position
     }
 
     /// Passes the lines up to the current end of the file to `consume`, also a last one that has no newline.
@@ -127,24 +128,25 @@ impl EventLog {
     fn read(&mut self, bytes_max: u64) -> io::Result<Batch> {
         let file = match &mut self.file {
             Some(file) => file,
-            None => {
-                let mut file = match safe_open::open_with(&self.path, OpenOptions::new().read(true)) {
-                    Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Batch::default()),
-                    opened => opened?,
-                };
-                file.seek(SeekFrom::Start(self.start))?;
-                self.file.insert(file)
-            }
+            None => match safe_open::open_with(&self.path, OpenOptions::new().read(true)) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Batch::default()),
+                opened => self.file.insert(opened?),
+            },
         };
+        // In a simulation, a seek is much cheaper than a stat.
+        let length = file.seek(SeekFrom::End(0))?;
         // A log that grew too long was truncated.
-        if file.metadata()?.len() < file.stream_position()? {
-            file.rewind()?;
+        if length < self.position {
+            self.position = 0;
             self.partial.clear();
         }
-        let read = file.take(bytes_max).read_to_end(&mut self.partial)?;
-        if read == 0 {
+        if length == self.position {
             return Ok(Batch::default());
         }
+        let mut fresh = vec![0; bytes_max.min(length - self.position) as usize];
+        let read = file.read_at(&mut fresh, self.position)?;
+        self.partial.extend_from_slice(&fresh[..read]);
+        self.position += read as u64;
         let end = self.partial.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
         let mut lines: Vec<String> =
             String::from_utf8_lossy(&self.partial[..end]).lines().map(str::to_owned).collect();
@@ -152,7 +154,7 @@ impl EventLog {
         if self.line_bytes_max < self.partial.len() {
             lines.extend(self.take_rest());
         }
-        Ok(Batch { lines, is_last: (read as u64) < bytes_max })
+        Ok(Batch { lines, is_last: self.position == length })
     }
 }
 

@@ -22,8 +22,22 @@ pub const NODES_MAX: usize = 50;
 /// File name of a node's event log in the node's directory.
 pub const EVENT_LOG: &str = "events.jsonl";
 
+/// The file in the directory of a simulated node with its [`NodeLifetime`].
+pub const LIFETIME: &str = "lifetime.json";
+
+/// The file in the directory of a simulated node that says why its supervisor has ended through no fault of the system.
+pub const SUPERVISOR_ERROR: &str = "supervisor.error";
+
 /// The environment variable that the programs of a simulated run have, with the value 1.
 pub const SIMULATED_VARIABLE: &str = "TRIBUNAL_SIMULATED";
+
+/// When a simulated node ran last, by the clock of the event logs.
+#[derive(Debug, Clone, Copy, serde::Serialize, serde::Deserialize)]
+pub struct NodeLifetime {
+    pub started_ns: u64,
+    /// Before the fault that ended it.
+    pub last_running_ns: u64,
+}
 
 /// A system under test: what it is called, what it promises, and in which ways its nodes can run.
 pub trait System: fmt::Debug + Send + Sync {

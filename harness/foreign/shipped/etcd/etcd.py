@@ -1,14 +1,10 @@
 """etcd through its HTTP gateway: a register is a value; a list is a value that is replaced if no other client has changed it meanwhile."""
-import base64, http.client, json, sys
+import base64, json, sys
+from gateway import Gateway
 
-node = http.client.HTTPConnection(sys.argv[1], 2379, timeout=10)
+node = Gateway(sys.argv[1], timeout_s=10)
 
-def call(path, **body):
-    node.request("POST", f"/v3/kv/{path}", json.dumps(body))
-    reply = node.getresponse()
-    said = json.loads(reply.read())
-    if reply.status != 200: raise OSError(said.get("error", reply.reason))
-    return said
+def call(path, **body): return node.call(f"kv/{path}", **body)
 
 def encode(value): return base64.b64encode(json.dumps(value).encode()).decode()
 
@@ -53,6 +49,6 @@ def do(f, key, value, object, alone=False, **_):
 for line in sys.stdin:
     try: answer = do(**json.loads(line))
     except ConnectionRefusedError: answer = {"fail": "connection-refused"}
-    except (OSError, http.client.HTTPException) as error: answer = {"info": str(error) or type(error).__name__}
-    if "ok" not in answer: node.close()
+    except OSError as error: answer = {"info": str(error) or type(error).__name__}
+    if "info" in answer: node.close()
     print(json.dumps(answer), flush=True)

@@ -1,28 +1,19 @@
 """Locks of etcd with a lease: a lock ends 2 s after its client was last heard of. A thread keeps the lease alive, as the libraries of etcd do."""
-import base64, http.client, json, sys, threading, time
+import base64, json, sys, threading, time
+from gateway import Gateway
 
 TTL_S = 2
 leases = {}                       # key -> lease of the lock that this client has
 
-class Node:
-    def __init__(self): self.connection = http.client.HTTPConnection(sys.argv[1], 2379, timeout=5)
-
-    def call(self, path, **body):
-        self.connection.request("POST", f"/v3/{path}", json.dumps(body))
-        reply = self.connection.getresponse()
-        said = json.loads(reply.read().splitlines()[0])
-        if reply.status != 200: raise OSError(said.get("error", reply.reason))
-        return said
-
 def encode(text): return base64.b64encode(text.encode()).decode()
 
 def keep_alive():
-    node = Node()
+    node = Gateway(sys.argv[1], timeout_s=5)
     while True:
         time.sleep(TTL_S / 4)
         for lease in list(leases.values()):
             try: node.call("lease/keepalive", ID=lease)
-            except (OSError, http.client.HTTPException): node.connection.close()
+            except OSError: node.close()
 
 def acquire(node, key, value):
     lease = node.call("lease/grant", TTL=TTL_S)["ID"]
@@ -40,12 +31,12 @@ def release(node, key, value):
     return {"ok": None} if said.get("succeeded") else {"fail": "precondition-failed"}
 
 threading.Thread(target=keep_alive, daemon=True).start()
-node = Node()
+node = Gateway(sys.argv[1], timeout_s=5)
 for line in sys.stdin:
     question = json.loads(line)
     do = {"acquire": acquire, "release": release}.get(question["f"])
     try: answer = do(node, question["key"], question["value"]) if do else {"fail": "not-offered"}
     except ConnectionRefusedError: answer = {"fail": "connection-refused"}
-    except (OSError, http.client.HTTPException) as error: answer = {"info": str(error) or type(error).__name__}
-    if "info" in answer: node.connection.close()
+    except OSError as error: answer = {"info": str(error) or type(error).__name__}
+    if "info" in answer: node.close()
     print(json.dumps(answer | {"id": question["id"]}), flush=True)

@@ -6,7 +6,10 @@ import json, socket, sys
 
 class Redis:
     def __init__(self, host, port):
-        self.file = socket.create_connection((host, port), timeout=5).makefile("rwb")
+        connection = socket.socket()
+        connection.settimeout(5)
+        connection.connect((host, port))
+        self.file = connection.makefile("rwb")
 
     def __call__(self, *words):
         words = [str(word).encode() for word in words]

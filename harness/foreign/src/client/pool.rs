@@ -1,6 +1,7 @@
 //! The idle client programs.
 //!
-//! Each node has one spare program, because starting a program can take longer than a whole fault.
+//! Each node has one spare program, because starting a program can take longer than a whole fault. In a simulation, a start takes
+//! almost no virtual time but much real time, so there are no spares.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -16,7 +17,7 @@ use super::CLIENT_LOGS;
 use super::pauses::Pauses;
 use super::program::Program;
 use crate::template::Template;
-use crate::{Manifest, lock};
+use crate::{Manifest, is_simulated, lock};
 
 /// How long a program that exceeded the timeout may still take before it is killed. Its library may be waiting for a timeout of its own.
 const LATE_ANSWER_MAX: Duration = Duration::from_secs(10);
@@ -46,13 +47,13 @@ impl Pool {
         lock(&self.pauses)
     }
 
-    /// Returns a program for `node`: an idle one, or else a new one. Keeps a spare one ready.
+    /// Returns a program for `node`: an idle one, or else a new one. In a real run, keeps a spare one ready.
     pub(super) fn take(&self, node: NodeId) -> io::Result<Program> {
         let Idle { programs, started } = &mut *lock(&self.idle);
         let waiting = programs.entry(node).or_default();
         waiting.retain(|program| !program.has_extra_output());
         let program = waiting.pop().map_or_else(|| self.start(node, started), Ok)?;
-        if waiting.is_empty() {
+        if waiting.is_empty() && !is_simulated() {
             waiting.push(self.start(node, started)?);
         }
         Ok(program)

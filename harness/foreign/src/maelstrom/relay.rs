@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
+use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::process::{Child, ChildStdin, ChildStdout};
 use std::sync::mpsc::{Sender, channel};
@@ -55,6 +56,8 @@ pub(crate) struct Relay {
     initialized: OnceLock<()>,
     /// Set when the program has closed its output, or has broken the protocol; then it says how.
     end: OnceLock<Result<(), String>>,
+    /// Gets a byte when one of the two is set.
+    supervisor: UnixStream,
 }
 
 impl Relay {
@@ -66,6 +69,7 @@ impl Relay {
         config: &NodeConfig,
         settings: &Settings,
         home: &Path,
+        supervisor: UnixStream,
     ) -> io::Result<Arc<Self>> {
         let (input, output) = program.stdin.take().zip(program.stdout.take()).expect("both are pipes");
         let (inbox, arrivals) = channel();
@@ -80,6 +84,7 @@ impl Relay {
             log: NetLog::open(settings, home)?,
             initialized: OnceLock::new(),
             end: OnceLock::new(),
+            supervisor,
         });
         relay.send_init(config);
         let inbox = Inbox::new(settings.clone(), config.seed);
@@ -108,6 +113,11 @@ impl Relay {
         }
     }
 
+    fn wake_supervisor(&self) {
+        // The other end is open as long as this process runs.
+        let _ = (&self.supervisor).write(&[0]);
+    }
+
     fn send_init(&self, config: &NodeConfig) {
         let nodes: Vec<&str> = config.addresses.0.keys().map(NodeId::as_str).collect();
         let init = json!({"type": "init", "msg_id": 1, "node_id": self.node, "node_ids": nodes});
@@ -126,6 +136,7 @@ impl Relay {
         let mut output = BufReader::new(output);
         let end = self.carry(&mut output);
         self.end.get_or_init(|| end);
+        self.wake_supervisor();
         // The program's error about a closed pipe would hide its protocol violation.
         let _ = io::copy(&mut output, &mut io::sink());
     }
@@ -169,7 +180,10 @@ impl Relay {
         lock(&self.counter).count(&message);
         // A channel is closed only if its thread has ended, and then this process ends, too.
         if message.dest == INIT_CLIENT {
-            self.initialized.get_or_init(|| ());
+            let is_first_answer = self.initialized.set(()).is_ok();
+            if is_first_answer {
+                self.wake_supervisor();
+            }
             let _ = self.inbox.send(Incoming::OpenAt(Instant::now()));
         } else if message.dest == self.node.as_str() {
             let _ = self.inbox.send(Incoming::Own(message));

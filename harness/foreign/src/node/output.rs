@@ -4,16 +4,17 @@
 //! [`catch_up`] searches the rest for alarms, values and assertions: at the next start of the node, and at the end of the run.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use contract::event_log::{Batch, EventLog as Tail};
+use contract::system::{LIFETIME, NodeLifetime};
 use replication::NodeId;
 use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
 
-use super::assertions::{self, Assertions};
-use super::wakeup::{POLL_INTERVAL, Wakeup};
+use super::assertions::Assertions;
+use super::wakeup::Written;
 use crate::Manifest;
 use crate::event::{Event, EventLog, REPORTS_MAX, machine_ns};
 use crate::manifest::Primary;
@@ -27,7 +28,8 @@ const LOGS: [(&str, Source); 2] = [("stdout.log", Source::Stdout), ("stderr.log"
 /// The file in a node's home with the [`Cursor`].
 const CURSOR: &str = "cursor.json";
 
-/// How long a line for which a fault may wait stays unread at most.
+/// How long a line stays unread at most, and the same if a fault may wait for it.
+const SPACING: Duration = Duration::from_millis(20);
 const TRIGGER_SPACING: Duration = Duration::from_millis(2);
 
 /// The most batches of a log that are read at a time, so that a flood does not keep the supervisor from its other work.
@@ -51,7 +53,8 @@ pub(super) struct Output<'a> {
     assertions: Assertions,
     cursor: StateFile,
     reader: Reader<'a>,
-    wakeup: Wakeup,
+    /// Whether the last read has left lines in a log.
+    is_behind: bool,
 }
 
 /// One of the logs of a server.
@@ -101,66 +104,79 @@ impl<'a> Output<'a> {
             tail: Tail::at_end(home.join(name), LINE_BYTES_MAX),
             lines: LineCount { source, read: 0 },
         });
-        let has_triggers = matches!(manifest.primary, Some(Primary::Log(_)))
-            || manifest.election.is_some()
-            || manifest.value_patterns().next().is_some();
-        let watched = [LOGS[0].0, LOGS[1].0, assertions::DIRECTORY].map(|name| home.join(name));
         let output = Self {
             streams,
             assertions: Assertions::at(home, log.incarnation(), 0),
             cursor: StateFile::open(&records.join(CURSOR))?,
             reader: Reader::new(manifest),
-            wakeup: Wakeup::new(&watched, if has_triggers { TRIGGER_SPACING } else { POLL_INTERVAL })?,
+            is_behind: false,
         };
         output.save_cursor(log)?;
         Ok(output)
     }
 
-    /// Waits for `limit`, or less if the server prints something or a child process ends. Returns whether it has printed.
-    pub(super) fn wait(&mut self, limit: Duration) -> bool {
-        self.wakeup.wait(limit)
+    /// Whether [`Self::read`] has more to do, although nothing has been written since.
+    pub(super) const fn is_behind(&self) -> bool {
+        self.is_behind
     }
 
-    /// Logs the events of the complete lines that were printed since the last call.
-    pub(super) fn read(&mut self, log: &mut EventLog) -> io::Result<()> {
-        let mut write = |events: Vec<Event>| events.into_iter().try_for_each(|event| log.write_change(event));
-        for Stream { tail, lines: count } in &mut self.streams {
-            for _ in 0..BATCHES_MAX {
-                // Without a free file descriptor, the lines are read later.
-                let Batch { lines, is_last, .. } = tail.next_batch().unwrap_or_default();
-                write(self.reader.complete_lines(&lines, count))?;
-                if is_last {
-                    break;
-                }
+    /// Logs the events of the complete lines that were `written` since the last call.
+    pub(super) fn read(&mut self, written: Written, log: &mut EventLog) -> io::Result<()> {
+        let before = self.offsets();
+        if written.logs || self.is_behind {
+            self.is_behind = false;
+            for stream in &mut self.streams {
+                self.is_behind |= stream.read(&mut self.reader, log)?;
             }
         }
-        write(self.assertions.read())?;
-        self.save_cursor(log)
+        if written.assertions {
+            log.write_changes(self.assertions.read())?;
+        }
+        if self.offsets() == before { Ok(()) } else { self.save_cursor(log) }
     }
 
     /// Logs the events of everything that a server has printed before it ended.
     pub(super) fn drain(&mut self, log: &mut EventLog) -> io::Result<()> {
-        let mut write = |events: Vec<Event>| events.into_iter().try_for_each(|event| log.write_change(event));
         for stream in &mut self.streams {
-            stream.drain(&mut self.reader, &mut write)?;
+            stream.drain(&mut self.reader, |events| log.write_changes(events))?;
         }
-        write(self.assertions.drain())?;
+        log.write_changes(self.assertions.drain())?;
         self.save_cursor(log)
     }
 
-    fn save_cursor(&self, log: &EventLog) -> io::Result<()> {
+    /// Records how far it has read, and that it has run until now.
+    pub(super) fn save_cursor(&self, log: &EventLog) -> io::Result<()> {
+        let [stdout, stderr, assertions] = self.offsets();
         self.cursor.write(&Cursor {
             incarnation: log.incarnation(),
             t: machine_ns(),
-            offsets: self.streams.each_ref().map(|stream| stream.tail.offset()),
+            offsets: [stdout, stderr],
             lines: self.streams.each_ref().map(|stream| stream.lines.read),
-            assertions: self.assertions.offset(),
+            assertions,
         })
+    }
+
+    fn offsets(&self) -> [u64; 3] {
+        let [stdout, stderr] = self.streams.each_ref().map(|stream| stream.tail.offset());
+        [stdout, stderr, self.assertions.offset()]
     }
 }
 
+/// The paths of the logs of the server with this `home`.
+pub(super) fn logs(home: &Path) -> [PathBuf; 2] {
+    LOGS.map(|(name, _)| home.join(name))
+}
+
+/// The shortest time between two reads of the logs.
+pub(super) fn spacing(manifest: &Manifest) -> Duration {
+    let has_triggers = matches!(manifest.primary, Some(Primary::Log(_)))
+        || manifest.election.is_some()
+        || manifest.value_patterns().next().is_some();
+    if has_triggers { TRIGGER_SPACING } else { SPACING }
+}
+
 /// Appends the evidence that the last incarnation of `node` has not read to the event log at `events`, which lies beside the server's logs.
-/// It gets the time at which that incarnation last read.
+/// It gets the last time at which that incarnation is known to have run.
 pub(crate) fn catch_up(manifest: &Manifest, node: NodeId, events: &Path) -> io::Result<()> {
     let Some(cursor) = StateFile::read::<Cursor>(&events.with_file_name(CURSOR)) else { return Ok(()) };
     let home = events.parent().unwrap_or(events);
@@ -185,11 +201,27 @@ pub(crate) fn catch_up(manifest: &Manifest, node: NodeId, events: &Path) -> io::
     if evidence.is_empty() {
         return Ok(());
     }
-    let mut log = EventLog::resume(events, node, cursor.incarnation)?;
-    evidence.into_iter().try_for_each(|event| log.write_change_at(cursor.t, event))
+    // A later incarnation may have been killed before it wrote a cursor.
+    let lifetime = StateFile::read::<NodeLifetime>(&home.join(LIFETIME))
+        .filter(|lifetime| lifetime.started_ns <= cursor.incarnation.0);
+    let t = lifetime.map_or(cursor.t, |lifetime| lifetime.last_running_ns.max(cursor.t));
+    EventLog::resume(events, node, cursor.incarnation)?.write_changes_at(|| t, evidence)
 }
 
 impl Stream {
+    /// Logs the events of new complete lines. Returns whether there are more.
+    fn read(&mut self, reader: &mut Reader<'_>, log: &mut EventLog) -> io::Result<bool> {
+        for _ in 0..BATCHES_MAX {
+            // Without a free file descriptor, the lines are read later.
+            let Batch { lines, is_last, .. } = self.tail.next_batch().unwrap_or_default();
+            log.write_changes(reader.complete_lines(&lines, &mut self.lines))?;
+            if is_last {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
     /// Passes the events of all remaining lines to `consume`. A last line without a newline has no values: `term 1` may be the beginning of
     /// `term 12`.
     fn drain(
@@ -289,7 +321,7 @@ mod tests {
         let mut log = EventLog::open(&events, node).unwrap();
         let mut output = Output::open(&manifest, home, home, &log).unwrap();
         write!(stderr, "PANIC first\nleads\nPANIC be").unwrap();
-        output.read(&mut log).unwrap();
+        output.read(Written::ALL, &mut log).unwrap();
         write!(stderr, "fore the kill").unwrap();
         drop(output);
 
@@ -329,7 +361,7 @@ mod tests {
         let mut log = EventLog::open(&events, node).unwrap();
         let mut output = Output::open(&manifest, home, home, &log).unwrap();
         write!(stderr, "stands in term 9\nterm 1").unwrap();
-        output.read(&mut log).unwrap();
+        output.read(Written::ALL, &mut log).unwrap();
         write!(stderr, "0\nterm {}\nterm 1", "1".repeat(300)).unwrap();
         fs::write(Assertions::path(home, log.incarnation()), line(AssertionKind::Always, "a", Some(false)))
             .unwrap();

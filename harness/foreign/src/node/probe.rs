@@ -1,29 +1,34 @@
-//! A command of the manifest that is run repeatedly for its exit code.
+//! Runs a probe of the manifest repeatedly, without waiting for it.
 
-use std::fs::{File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+mod http;
+mod request;
+mod shell;
+
+use std::fmt::Debug;
+use std::io;
 use std::time::{Duration, Instant};
 
-use contract::shell::end;
-use contract::system::SIMULATED_VARIABLE;
+use rustix::event::PollFd;
 
-use super::wakeup::POLL_INTERVAL;
+pub(super) use self::request::{Reply, Requester};
+pub(super) use self::shell::Shell;
+use super::wakeup::Woken;
+use crate::is_simulated;
+use crate::manifest::Pattern;
+use crate::printed::Printed;
 
-/// By how much a command may slow down in a simulation.
+/// By how much a probe may slow down in a simulation.
 const SLOWDOWN_MAX: u32 = 5;
 
-/// Longer output of one run is discarded.
-const OUTPUT_BYTES_MAX: u64 = 16 << 20;
+/// Longer output is not searched.
+pub(super) const OUTPUT_BYTES_MAX: usize = 1 << 20;
 
-/// A command that is run repeatedly.
+/// A command or a request that is repeated.
 #[derive(Debug)]
-pub(super) struct Probe {
-    command: Command,
-    /// Receives the output of the latest run.
-    output: PathBuf,
+pub(super) struct Prober {
+    method: Box<dyn Method>,
+    /// What the output of a successful run contains.
+    pattern: Option<Pattern>,
     pace: Pace,
     /// The current time between two runs.
     pause: Duration,
@@ -32,15 +37,46 @@ pub(super) struct Probe {
     state: State,
 }
 
-/// How often a command runs, and for how long.
+/// A way to ask a server. No method waits.
+pub(super) trait Method: Debug {
+    /// Begins a run. If it has ended already, returns whether it succeeded.
+    fn begin(&mut self) -> io::Result<Option<bool>>;
+
+    /// Continues the run. If it has ended, returns whether it succeeded.
+    fn advance(&mut self, woken: &Woken) -> io::Result<Option<bool>>;
+
+    /// Ends a run that has taken longer than `limit`.
+    fn abort(&mut self, limit: Duration) -> io::Result<()>;
+
+    /// The socket for which the run waits.
+    fn socket(&self) -> Option<PollFd<'_>> {
+        None
+    }
+
+    /// When the run must be continued although nothing has happened.
+    fn due(&self) -> Option<Instant> {
+        None
+    }
+
+    /// The output of the last run. It is cut off after one byte more than [`OUTPUT_BYTES_MAX`].
+    fn output(&self) -> io::Result<Vec<u8>>;
+}
+
+/// How often a probe runs, and for how long.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Pace {
     /// Time between two runs.
-    pub(super) every: Duration,
+    every: Duration,
     /// While the server prints nothing and the result stays the same, that time doubles up to this.
-    pub(super) every_max: Duration,
+    every_max: Duration,
     /// Time limit for one run.
-    pub(super) limit: Duration,
+    limit: Duration,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum State {
+    Waiting { until: Instant },
+    Running { deadline: Instant },
 }
 
 impl Pace {
@@ -48,29 +84,16 @@ impl Pace {
         Self { every, every_max: every, limit }
     }
 
-    /// Starting programs is most of the work of a simulation. So there, a command slows down while nothing happens.
+    /// Probes can be most of the work of a simulation. So there, they slow down while nothing happens.
     pub(super) fn slowing(self) -> Self {
-        let is_simulated = std::env::var_os(SIMULATED_VARIABLE).is_some();
-        if is_simulated { Self { every_max: SLOWDOWN_MAX * self.every, ..self } } else { self }
+        if is_simulated() { Self { every_max: SLOWDOWN_MAX * self.every, ..self } } else { self }
     }
 }
 
-#[derive(Debug)]
-enum State {
-    Waiting { until: Instant },
-    Running { child: Child, since: Instant, output: File },
-}
-
-impl Probe {
-    pub(super) fn new(command: Command, output: &Path, pace: Pace) -> Self {
-        Self {
-            command,
-            output: output.to_owned(),
-            pace,
-            pause: pace.every,
-            result: None,
-            state: State::Waiting { until: Instant::now() },
-        }
+impl Prober {
+    pub(super) fn new(method: Box<dyn Method>, pattern: Option<Pattern>, pace: Pace) -> Self {
+        let state = State::Waiting { until: Instant::now() };
+        Self { method, pattern, pace, pause: pace.every, result: None, state }
     }
 
     /// Returns to the shortest time between two runs, because the result may have changed.
@@ -81,46 +104,60 @@ impl Probe {
         }
     }
 
-    /// How long it need not be polled.
-    pub(super) fn idle_time(&self) -> Duration {
+    /// When it must be polled, unless a child process ends or its socket is ready before.
+    pub(super) fn due(&self) -> Instant {
         match self.state {
-            State::Waiting { until } => until.saturating_duration_since(Instant::now()),
-            State::Running { .. } => POLL_INTERVAL,
+            State::Waiting { until } => until,
+            State::Running { deadline } => self.method.due().map_or(deadline, |due| due.min(deadline)),
         }
     }
 
-    /// Starts a run, or checks the current one, without waiting. When a run has ended, returns whether it succeeded.
-    pub(super) fn poll(&mut self) -> io::Result<Option<bool>> {
-        match &mut self.state {
-            State::Waiting { until } if Instant::now() < *until => Ok(None),
-            State::Waiting { .. } => {
-                let output = OpenOptions::new().create(true).append(true).open(&self.output)?;
-                output.set_len(0)?;
-                self.command.stdout(output.try_clone()?).stderr(output.try_clone()?);
-                let child = self.command.process_group(0).spawn()?;
-                self.state = State::Running { child, since: Instant::now(), output };
-                Ok(None)
-            }
-            State::Running { child, since, output } => {
-                if OUTPUT_BYTES_MAX < output.metadata()?.len() {
-                    output.set_len(0)?;
-                    let mib = OUTPUT_BYTES_MAX >> 20;
-                    writeln!(output, "tribunal: this log was longer than {mib} MiB and was truncated")?;
-                }
-                let overdue = self.pace.limit < since.elapsed();
-                if overdue {
-                    end(child);
-                }
-                let Some(status) = child.try_wait()? else { return Ok(None) };
-                let result = Some(status.success() && !overdue);
-                if result != self.result {
-                    self.pause = self.pace.every;
-                }
-                self.result = result;
-                self.state = State::Waiting { until: Instant::now() + self.pause };
-                self.pause = self.pace.every_max.min(2 * self.pause);
-                Ok(result)
-            }
-        }
+    pub(super) fn socket(&self) -> Option<PollFd<'_>> {
+        self.method.socket()
     }
+
+    /// See [`Method::output`].
+    pub(super) fn output(&self) -> io::Result<Vec<u8>> {
+        self.method.output()
+    }
+
+    /// Begins a run, or continues the current one. When a run has ended, returns whether it succeeded.
+    pub(super) fn poll(&mut self, woken: &Woken) -> io::Result<Option<bool>> {
+        let now = Instant::now();
+        let ended = match self.state {
+            State::Waiting { until } if now < until => None,
+            State::Waiting { .. } => {
+                // A run that cannot begin is not tried again at once.
+                self.state = State::Waiting { until: now + self.pause };
+                let ended = self.method.begin()?;
+                self.state = State::Running { deadline: now + self.pace.limit };
+                ended
+            }
+            State::Running { deadline } if now < deadline => self.method.advance(woken)?,
+            State::Running { .. } => {
+                self.state = State::Waiting { until: now + self.pause };
+                self.method.abort(self.pace.limit)?;
+                Some(false)
+            }
+        };
+        let Some(has_succeeded) = ended else { return Ok(None) };
+        let result = Some(has_succeeded && self.output_matches());
+        if result != self.result {
+            self.pause = self.pace.every;
+        }
+        self.result = result;
+        self.state = State::Waiting { until: Instant::now() + self.pause };
+        self.pause = self.pace.every_max.min(2 * self.pause);
+        Ok(result)
+    }
+
+    fn output_matches(&self) -> bool {
+        self.pattern
+            .as_ref()
+            .is_none_or(|pattern| self.output().is_ok_and(|output| matches(&output, pattern)))
+    }
+}
+
+fn matches(output: &[u8], pattern: &Pattern) -> bool {
+    Printed::new(&String::from_utf8_lossy(output)).matches(pattern)
 }

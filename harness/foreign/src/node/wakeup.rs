@@ -1,65 +1,143 @@
-//! Waits until a server prints something or a child process ends, so that a fault can follow at once and an idle node costs nothing.
+//! Waits until a server prints something, a child process ends or a probe gets a reply. So a fault can follow at once, and an idle node
+//! costs nothing.
 
 use std::io;
-use std::os::fd::OwnedFd;
+use std::mem::MaybeUninit;
+use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixStream;
-use std::path::PathBuf;
-use std::thread::sleep;
-use std::time::Duration;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
-use signal_hook::consts::SIGCHLD;
+use signal_hook::consts::{SIGCHLD, SIGTERM};
+use signal_hook::low_level::pipe;
 
-/// Time between two checks of anything that causes no event.
-pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// Time between two reads of files that cannot be watched.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 #[derive(Debug)]
 pub(super) struct Wakeup {
     /// `None` if the machine's limit of inotify instances is reached.
-    writes: Option<OwnedFd>,
-    /// Gets a byte for each SIGCHLD.
-    exits: UnixStream,
+    watcher: Option<Watcher>,
+    /// Gets a byte for each SIGCHLD and SIGTERM, and from other threads.
+    signals: UnixStream,
+    sender: UnixStream,
     /// The shortest time between two writes that are reported, so that a server that prints without a pause costs little.
     spacing: Duration,
-    /// Whether a write has ended the last wait.
-    was_written: bool,
+    /// No write is reported before this.
+    quiet_until: Instant,
+}
+
+/// An inotify instance that watches the files of a server.
+#[derive(Debug)]
+pub(super) struct Watcher {
+    inotify: OwnedFd,
+    /// The watch descriptors of its logs.
+    logs: Vec<i32>,
+}
+
+/// What has happened during a wait.
+#[derive(Debug, Default)]
+pub(super) struct Woken {
+    pub(super) written: Written,
+    /// Whether a child process may have ended.
+    pub(super) has_signal: bool,
+    sockets: Vec<RawFd>,
+}
+
+/// Which files of a server may have been written.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Written {
+    pub(super) logs: bool,
+    pub(super) assertions: bool,
 }
 
 impl Wakeup {
-    /// Watches `paths`, each a file or a directory with files, and the children of this process.
-    pub(super) fn new(paths: &[PathBuf], spacing: Duration) -> io::Result<Self> {
-        let watch = || {
-            let watcher = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
-            for path in paths {
-                inotify::add_watch(&watcher, path, WatchFlags::MODIFY)?;
-            }
-            rustix::io::Result::Ok(watcher)
-        };
-        let (exits, signals) = UnixStream::pair()?;
-        signal_hook::low_level::pipe::register(SIGCHLD, signals)?;
-        Ok(Self { writes: watch().ok(), exits, spacing, was_written: false })
+    pub(super) fn new(watcher: Option<Watcher>, spacing: Duration) -> io::Result<Self> {
+        let (signals, sender) = UnixStream::pair()?;
+        for signal in [SIGCHLD, SIGTERM] {
+            pipe::register(signal, sender.try_clone()?)?;
+        }
+        Ok(Self { watcher, signals, sender, spacing, quiet_until: Instant::now() })
     }
 
-    /// Waits for at most `limit`. Returns whether a file may have been written.
-    pub(super) fn wait(&mut self, mut limit: Duration) -> bool {
-        let Some(writes) = &self.writes else {
-            sleep(limit.min(POLL_INTERVAL));
-            return true;
-        };
-        if self.was_written {
-            sleep(self.spacing.min(limit));
-            limit = limit.saturating_sub(self.spacing);
-        }
-        let limit = Timespec::try_from(limit).expect("the limit is short");
-        let mut sources = [PollFd::new(writes, PollFlags::IN), PollFd::new(&self.exits, PollFlags::IN)];
-        // After a signal, everything is checked as after a timeout.
-        let _ = poll(&mut sources, Some(&limit));
-        self.was_written = !sources[0].revents().is_empty();
-        for source in sources.iter().filter(|source| !source.revents().is_empty()) {
-            // Which file was written, or which child has ended, does not matter.
-            let _ = rustix::io::read(source, &mut [0; 4096]);
-        }
-        self.was_written
+    /// A byte that is written to this stream ends a wait.
+    #[cfg_attr(not(feature = "maelstrom"), expect(dead_code, reason = "only a relay has threads"))]
+    pub(super) fn sender(&self) -> io::Result<UnixStream> {
+        self.sender.try_clone()
     }
+
+    /// Waits until something happens, also on one of the `sockets`, or `until` has come. It may return earlier.
+    pub(super) fn wait(&mut self, until: Option<Instant>, sockets: Vec<PollFd<'_>>) -> Woken {
+        let now = Instant::now();
+        let (watcher, limit) = match &self.watcher {
+            Some(watcher) if self.quiet_until <= now => (Some(watcher), None),
+            Some(_) => (None, Some(self.quiet_until)),
+            None => (None, Some(now + POLL_INTERVAL)),
+        };
+        let timeout = until.into_iter().chain(limit).min().map(|end| end.saturating_duration_since(now));
+        let timeout = timeout.map(|timeout| Timespec::try_from(timeout).expect("it is at most a day"));
+        let mut sources = sockets;
+        sources.push(PollFd::new(&self.signals, PollFlags::IN));
+        sources.extend(watcher.map(|watcher| PollFd::new(&watcher.inotify, PollFlags::IN)));
+        // A signal that interrupts this ends the next wait too.
+        let _ = poll(&mut sources, timeout.as_ref());
+        let ready = sources.iter().filter(|source| !source.revents().is_empty());
+        let mut woken =
+            Woken { sockets: ready.map(|source| source.as_fd().as_raw_fd()).collect(), ..Woken::default() };
+        if woken.is_ready(&self.signals) {
+            // Which signal it was does not matter.
+            let _ = rustix::io::read(&self.signals, &mut [0; 256]);
+            woken.has_signal = true;
+        }
+        match &self.watcher {
+            Some(watcher) if woken.is_ready(&watcher.inotify) => {
+                woken.written = watcher.read();
+                self.quiet_until = Instant::now() + self.spacing;
+            }
+            Some(_) => {}
+            None => woken.written = Written::ALL,
+        }
+        woken
+    }
+}
+
+impl Watcher {
+    /// Watches the `logs`, and the files in the directory `assertions`.
+    pub(super) fn new(logs: &[PathBuf], assertions: &Path) -> io::Result<Self> {
+        let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
+        inotify::add_watch(&inotify, assertions, WatchFlags::MODIFY | WatchFlags::MOVED_TO)?;
+        let logs = logs.iter().map(|log| inotify::add_watch(&inotify, log, WatchFlags::MODIFY));
+        Ok(Self { logs: logs.collect::<Result<_, _>>()?, inotify })
+    }
+
+    /// Takes the events that one read returns.
+    fn read(&self) -> Written {
+        let mut buffer = [MaybeUninit::uninit(); 4096];
+        let mut events = inotify::Reader::new(&self.inotify, &mut buffer);
+        let mut written = Written::default();
+        while let Ok(event) = events.next() {
+            if self.logs.contains(&event.wd()) {
+                written.logs = true;
+            } else {
+                // This may also be the event that says that others were lost.
+                written = Written::ALL;
+            }
+            if events.is_buffer_empty() {
+                break;
+            }
+        }
+        written
+    }
+}
+
+impl Woken {
+    pub(super) fn is_ready(&self, socket: impl AsFd) -> bool {
+        self.sockets.contains(&socket.as_fd().as_raw_fd())
+    }
+}
+
+impl Written {
+    pub(super) const ALL: Self = Self { logs: true, assertions: true };
 }

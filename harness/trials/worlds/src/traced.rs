@@ -8,6 +8,7 @@ mod clients;
 mod cluster;
 mod export;
 mod hosts;
+mod lifetimes;
 mod protocol;
 
 use std::collections::BTreeMap;
@@ -143,6 +144,7 @@ impl TracedWorld {
     /// # Errors
     /// When a file cannot be copied.
     pub fn export_logs(&self, run: &Path) -> io::Result<()> {
+        self.cluster.hosts.nodes().try_for_each(|(_, node)| self.cluster.write_lifetime(node))?;
         export::logs(&self.cluster.simulation, &self.cluster.hosts, run)
     }
 
@@ -182,9 +184,10 @@ impl TracedWorld {
                         "the host of the clients ended: {status}{last_line}"
                     )));
                 }
-                event => self.cluster.handle(event),
+                event => self.cluster.handle(event)?,
             }
         }
+        self.cluster.note_running();
         self.cluster.report_first_messages();
         Ok(())
     }

@@ -41,7 +41,7 @@ const FILES: [&str; 14] = [
 const TREES: [&str; 3] = ["system", "workload", "clients"];
 
 /// The files in the directory of a node.
-const NODE_FILES: [&str; 11] = [
+const NODE_FILES: [&str; 13] = [
     "stdout.log",
     "stderr.log",
     "events.jsonl",
@@ -52,6 +52,8 @@ const NODE_FILES: [&str; 11] = [
     "version.log",
     "net.log",
     "cursor.json",
+    "lifetime.json",
+    "supervisor.error",
     "message-counts.json",
 ];
 

@@ -9,7 +9,7 @@ use std::time::Duration;
 use contract::event_log::EventLog;
 use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
-use contract::system::EVENT_LOG;
+use contract::system::{EVENT_LOG, SUPERVISOR_ERROR};
 use contract::{BrokenProgram, ClusterObserver, LogObserver, ProcessSystem};
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::machine::LinkState;
@@ -20,6 +20,7 @@ use replication::NodeId;
 
 use super::TracedConfig;
 use super::hosts::{self, DATA, Hosts, OUTPUTS, append_to};
+use super::lifetimes::Lifetimes;
 use crate::disk_states::DiskStates;
 use crate::real::Disks;
 use crate::real::cluster::last_line;
@@ -42,6 +43,7 @@ pub(super) struct TracedCluster {
     silent: BTreeMap<NodeId, u64>,
     /// The nodes that were asked to end.
     stopping: BTreeSet<NodeId>,
+    lifetimes: Lifetimes,
     pub(super) disk_states: DiskStates,
     /// When disks failed. Their nodes may exit on their own meanwhile.
     without_disk: Shortages,
@@ -83,6 +85,7 @@ impl TracedCluster {
             outputs: Vec::new(),
             silent: BTreeMap::new(),
             stopping: BTreeSet::new(),
+            lifetimes: Lifetimes::default(),
             disk_states: DiskStates::default(),
             without_disk: Shortages::default(),
             exits: Vec::new(),
@@ -108,7 +111,7 @@ impl TracedCluster {
         line.map_or_else(String::new, |line| format!("; its last log line: {}", histories::plain(&line)))
     }
 
-    pub(super) fn handle(&mut self, event: procsim::Event) {
+    pub(super) fn handle(&mut self, event: procsim::Event) -> io::Result<()> {
         match event {
             procsim::Event::Wrote { host } => self.read_logs(self.hosts.name(host)),
             procsim::Event::AboutTo { host, operation, name } => {
@@ -116,6 +119,11 @@ impl TracedCluster {
             }
             procsim::Event::Exited { host, status } => {
                 let node = self.hosts.name(host);
+                if let Some(error) =
+                    last_line(&self.hosts.home(&self.simulation, host).join(SUPERVISOR_ERROR))
+                {
+                    return Err(io::Error::other(format!("{node} {error}")));
+                }
                 self.read_logs(node);
                 if !self.stopping.contains(&node) && !self.without_disk.lasts(node) {
                     self.exits.push((node, status));
@@ -123,6 +131,19 @@ impl TracedCluster {
                 }
             }
         }
+        Ok(())
+    }
+
+    /// Call this whenever the simulation has run.
+    pub(super) fn note_running(&mut self) {
+        for node in self.running() {
+            self.lifetimes.note_running(node, self.time());
+        }
+    }
+
+    /// Tells whoever reads the last lines of a node that has ended when it was printing them.
+    pub(super) fn write_lifetime(&self, node: NodeId) -> io::Result<()> {
+        self.lifetimes.write(node, &self.hosts.home(&self.simulation, self.hosts.id(node)))
     }
 
     pub(super) fn report_first_messages(&mut self) {
@@ -156,6 +177,8 @@ impl TracedCluster {
 
     fn start(&mut self, node: NodeId) -> io::Result<()> {
         self.stopping.remove(&node);
+        self.write_lifetime(node)?;
+        self.lifetimes.note_start(node, self.time());
         self.disk_states.note_start(node, || self.simulation.disk_volume(self.hosts.id(node)));
         self.silent.insert(node, self.packets_to_nodes(node));
         self.hosts.start_node(&mut self.simulation, self.hosts.id(node))

@@ -1,0 +1,190 @@
+//! All probes of a node: which of them run when, and the events that they cause.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use rustix::event::PollFd;
+
+use super::output::shortened;
+use super::probe::{Method, Pace, Prober, Reply, Requester, Shell};
+use super::query::Query;
+use super::wakeup::Woken;
+use crate::Manifest;
+use crate::event::{Event, EventLog};
+use crate::manifest::{Check, Probe, Request, ValueProbe};
+use crate::template::Template;
+
+/// Time limit for one run of a probe of `ready`, `primary` or `values`.
+const TIME_MAX: Duration = Duration::from_secs(5);
+
+const READY: Pace = Pace::steady(Duration::from_millis(100), TIME_MAX);
+const PRIMARY: Pace = Pace::steady(Duration::from_millis(300), TIME_MAX);
+
+/// Time between two attempts of `setup`.
+const SETUP_INTERVAL: Duration = Duration::from_millis(250);
+
+/// The file in a node's home that says that `setup` has succeeded.
+const SETUP_DONE: &str = "setup.done";
+
+/// The directory in a node's home with the last output of each probe of `values`.
+const VALUES: &str = "values";
+
+pub(super) struct Probes<'a> {
+    /// Runs until it has succeeded once, before `ready`.
+    setup: Option<Prober>,
+    /// Runs until it has succeeded once.
+    ready: Option<Prober>,
+    /// Runs once the node is ready.
+    primary: Option<Prober>,
+    /// Run once the node is ready. A server that is still starting may show values that it has not loaded yet.
+    queries: Vec<Query<'a>>,
+    /// Runs once.
+    version: Option<Prober>,
+    /// Whether the event log says that the node is ready.
+    is_ready: bool,
+    setup_done: PathBuf,
+}
+
+/// The node on which probes run.
+pub(super) struct Context<'a> {
+    pub(super) template: &'a Template,
+    /// The shell that runs a command there.
+    pub(super) shell: &'a dyn Fn(&str) -> Command,
+    /// Its home, writable.
+    pub(super) records: &'a Path,
+    /// The first node sets the cluster up, and records the version.
+    pub(super) is_first: bool,
+}
+
+impl<'a> Probes<'a> {
+    pub(super) fn new(manifest: &'a Manifest, context: &Context<'_>) -> io::Result<Self> {
+        let on_first = |command: Option<&String>, log: &str, pace| {
+            let shell = context.shell(command?, &context.records.join(log));
+            context.is_first.then(|| Prober::new(Box::new(shell), None, pace))
+        };
+        let check = |check: Option<&Check>, log: &str, pace: Pace| {
+            check.map(|check| context.check(check, log, pace.slowing())).transpose()
+        };
+        let setup_done = context.records.join(SETUP_DONE);
+        let setup = if setup_done.exists() { None } else { manifest.setup.as_ref() };
+        let queries = manifest.value_probes().zip(1..).map(|(values, number)| context.query(values, number));
+        Ok(Self {
+            setup: on_first(setup, "setup.log", Pace::steady(SETUP_INTERVAL, manifest.starts_within.0)),
+            ready: check(manifest.ready.as_ref(), "ready.log", READY)?,
+            primary: check(manifest.primary_check(), "primary.log", PRIMARY)?,
+            queries: queries.collect::<io::Result<_>>()?,
+            version: on_first(manifest.version.as_ref(), "version.log", READY),
+            is_ready: false,
+            setup_done,
+        })
+    }
+
+    /// Begins or continues the probes whose turn it is, and logs what they show. A node without `setup` and `ready` is ready as soon as
+    /// it `can_be_ready`.
+    pub(super) fn poll(&mut self, woken: &Woken, can_be_ready: bool, log: &mut EventLog) -> io::Result<()> {
+        if woken.written.logs {
+            self.ready.iter_mut().chain(&mut self.primary).for_each(Prober::reset_interval);
+            self.queries.iter_mut().for_each(|query| query.prober.reset_interval());
+        }
+        self.note_version(woken, log)?;
+        if !self.is_ready {
+            self.is_ready = self.has_become_ready(woken, can_be_ready)?;
+            if !self.is_ready {
+                return Ok(());
+            }
+            log.write(Event::Ready)?;
+        }
+        if let Some(primary) = &mut self.primary
+            && let Some(is_primary) = primary.poll(woken)?
+        {
+            log.write_changes([if is_primary { Event::BecamePrimary } else { Event::LostPrimary }])?;
+        }
+        log.write_changes(self.queries.iter_mut().flat_map(|query| query.poll(woken)))
+    }
+
+    /// When they must be polled again, unless something happens before.
+    pub(super) fn due(&self) -> Option<Instant> {
+        self.active().map(Prober::due).min()
+    }
+
+    pub(super) fn sockets(&self) -> Vec<PollFd<'_>> {
+        self.active().filter_map(Prober::socket).collect()
+    }
+
+    fn active(&self) -> impl Iterator<Item = &Prober> {
+        let probers: Vec<&Prober> = if self.is_ready {
+            self.primary.iter().chain(self.queries.iter().map(|query| &query.prober)).collect()
+        } else {
+            self.setup.iter().chain(&self.ready).take(1).collect()
+        };
+        probers.into_iter().chain(&self.version)
+    }
+
+    fn has_become_ready(&mut self, woken: &Woken, can_be_ready: bool) -> io::Result<bool> {
+        if self.setup.is_none() && self.ready.is_none() {
+            return Ok(can_be_ready);
+        }
+        if let Some(setup) = &mut self.setup {
+            if setup.poll(woken)? != Some(true) {
+                return Ok(false);
+            }
+            self.setup = None;
+            fs::write(&self.setup_done, "")?;
+        }
+        self.ready.as_mut().map_or(Ok(true), |ready| Ok(ready.poll(woken)? == Some(true)))
+    }
+
+    /// Logs the first line that the version command prints.
+    fn note_version(&mut self, woken: &Woken, log: &mut EventLog) -> io::Result<()> {
+        let Some(version) = &mut self.version else { return Ok(()) };
+        if version.poll(woken)?.is_none() {
+            return Ok(());
+        }
+        let printed = version.output()?;
+        self.version = None;
+        let printed = String::from_utf8_lossy(&printed);
+        let line = printed.lines().map(str::trim).find(|line| !line.is_empty());
+        line.map_or(Ok(()), |line| log.write(Event::Version(shortened(line))))
+    }
+}
+
+impl Context<'_> {
+    fn check(&self, check: &Check, log: &str, pace: Pace) -> io::Result<Prober> {
+        let log = self.records.join(log);
+        let pattern = check.pattern_on(self.template).map_err(io::Error::other)?;
+        let method: Box<dyn Method> = match &check.probe {
+            Probe::Command(command) => Box::new(self.shell(command, &log)),
+            Probe::Request(request) => {
+                Box::new(self.requester(request, pattern.clone().map_or(Reply::None, Reply::Until), &log)?)
+            }
+        };
+        Ok(Prober::new(method, pattern, pace))
+    }
+
+    fn query<'a>(&self, values: &'a ValueProbe, number: usize) -> io::Result<Query<'a>> {
+        fs::create_dir_all(self.records.join(VALUES))?;
+        let log = self.records.join(VALUES).join(format!("{number}.log"));
+        let method: Box<dyn Method> = match &values.probe {
+            Probe::Command(command) => Box::new(self.shell(command, &log).with_new_files()),
+            Probe::Request(request) => {
+                Box::new(self.requester(request, Reply::LinesUntil(values.pattern.clone()), &log)?)
+            }
+        };
+        let pace = Pace::steady(values.every.0, TIME_MAX).slowing();
+        Ok(Query::new(Prober::new(method, None, pace), number, &values.pattern))
+    }
+
+    fn shell(&self, command: &str, log: &Path) -> Shell {
+        Shell::new((self.shell)(command), log)
+    }
+
+    fn requester(&self, request: &Request, over_tcp: Reply, log: &Path) -> io::Result<Requester> {
+        let reply = match request {
+            Request::Tcp { .. } => over_tcp,
+            Request::Http { .. } => Reply::Http,
+        };
+        Requester::new(request.prepare(self.template).map_err(io::Error::other)?, reply, log)
+    }
+}
