@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::script::Script;
-use crate::fault::{Family, Fault};
+use crate::fault::Fault;
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
 
@@ -61,8 +61,7 @@ pub(super) async fn catch_up(script: &Script) -> Option<()> {
 /// nodes that know less.
 pub(super) async fn service_restart(script: &Script) -> Option<()> {
     script.writes(script.number(1..=5)).await;
-    let fault = if script.allows(Family::Power) { Fault::Power } else { Fault::Kill };
-    let crash = script.begin(fault, Target::Services).await?;
+    let crash = script.begin(script.kind_of_crash(), Target::Services).await?;
     let isolates_primary = script.one_in(2);
     if isolates_primary && let Some(primary) = script.primary() {
         script.cut_off(&[primary]).await;

@@ -126,9 +126,14 @@ impl Script {
         if !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy)) {
             return None;
         }
-        // A power loss shows everything that a kill shows.
-        let fault = if self.allows(Family::Power) { Fault::Power } else { Fault::Kill };
-        self.inject(fault, nodes).await
+        self.inject(self.kind_of_crash(), nodes).await
+    }
+
+    /// A kill or a power loss. Only a power loss takes unsynced data. Only a kill closes connections, and lets a recovery read data that
+    /// is not on the disk yet.
+    pub(super) fn kind_of_crash(&self) -> Fault {
+        let kills = !self.allows(Family::Power) || self.allows(Family::Kill) && self.one_in(3);
+        if kills { Fault::Kill } else { Fault::Power }
     }
 
     /// Takes `nodes` out of the cluster in some way. Returns no fault if there is none.

@@ -207,6 +207,18 @@ fn only_faults_happen_that_were_asked_for() {
 }
 
 #[test]
+fn scenarios_both_kill_and_cut_the_power_if_both_were_asked_for() {
+    let schedules = [1, 2, 3].map(|seed| Model::new("kill,power", 3, seed).run());
+    // Only the scenarios of elections crash a node at this event.
+    let is_at_election = |episode: &&Episode| {
+        episode.triggers.on.as_ref().is_some_and(|trigger| trigger.event == Event::NewPrimary)
+    };
+    let episodes = schedules.iter().flat_map(Schedule::episodes).filter(is_at_election);
+    let families: BTreeSet<Family> = episodes.map(|episode| episode.fault.family()).collect();
+    assert_eq!(families, [Family::Kill, Family::Power].into());
+}
+
+#[test]
 fn the_record_is_a_schedule_file_with_the_events_and_roles_of_the_run() {
     for (nodes, seed) in [(1, 1), (2, 2), (3, 3), (4, 4), (5, 5)] {
         let mut model = Model::new("pause,kill,packet,power,clock", nodes, seed);
