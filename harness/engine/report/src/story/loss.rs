@@ -29,6 +29,16 @@ pub(super) struct Reads<'a> {
     by_key: BTreeMap<&'a str, Vec<Operation<'a>>>,
 }
 
+impl Loss {
+    /// The loss that transactions prove, or the operations of a log. The first of them wrote or saw what the last one lacks.
+    fn across(proof: &[Operation<'_>]) -> Option<Self> {
+        let first = proof.iter().min_by_key(|operation| operation.call)?;
+        let until = proof.iter().filter_map(|operation| operation.completed).max()?;
+        let called = first.call.into();
+        Some(Self { called, acknowledged: first.completed?.into(), from: called, until: until.into() })
+    }
+}
+
 impl<'a> Reads<'a> {
     /// The reads of the keys on which `run` has a read that lacks a write.
     pub(super) fn of(run: &'a Run) -> Self {
@@ -50,8 +60,11 @@ impl<'a> Reads<'a> {
         if !lacks_a_write(anomaly.kind) {
             return None;
         }
-        let reads = self.by_key.get(anomaly.key.as_deref()?)?;
         let proof = || anomaly.ops.iter().filter_map(|index| self.run.operation(*index));
+        if is_permanent(anomaly.kind) && proof().all(|operation| operation.f == Function::Txn) {
+            return Loss::across(&Vec::from_iter(proof()));
+        }
+        let reads = self.by_key.get(anomaly.key.as_deref()?)?;
         let last = proof().filter(is_read).max_by_key(|read| read.call)?;
         let writes =
             proof().filter(|write| write.precedes(&last)).filter_map(|write| Some((write, written(&write)?)));

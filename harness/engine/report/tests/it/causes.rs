@@ -11,7 +11,8 @@ use crate::{log, n1};
 
 const SECOND: u64 = 1_000_000_000;
 
-/// A run with one operation on one list at each of these seconds: an append of a text, a read of a list, or a refused read (null).
+/// A run with one operation on one list at each of these seconds: an append of a text, a read of a list, a refused read (null), or an
+/// operation of a custom workload (an object).
 fn run(
     operations: &[(u64, Value)],
     faults: &[Value],
@@ -20,7 +21,11 @@ fn run(
 ) -> Run {
     let mut journal = String::new();
     for (second, value) in operations {
-        let (f, asked) = if value.is_string() { ("append", value) } else { ("read", &Value::Null) };
+        let (f, asked) = match value {
+            Value::String(_) => ("append", value),
+            Value::Object(_) => ("txn", value),
+            _ => ("read", &Value::Null),
+        };
         let t = second * SECOND;
         let end = if value.is_null() { "fail" } else { "ok" };
         for (t, edge, value) in [(t, "invoke", asked), (t + 1_000_000, end, value)] {
@@ -82,6 +87,14 @@ fn without_reads_in_between_the_first_faults_after_the_write_are_blamed() {
         (1..=20).map(|second| fault(if second % 8 == 0 { "kill" } else { "pause" }, second)).collect();
     let story = run(&[(2, json!("a")), (30, json!([]))], &faults, &[lost(1)], two_nodes()).story();
     assert_eq!(story.fault_ids, [2, 3, 4, 8]);
+}
+
+#[test]
+fn a_lost_message_is_blamed_on_a_fault_near_its_send_and_not_near_the_poll() {
+    let operations = [(2, json!({"send": 1})), (60, json!({"poll": []}))];
+    let faults: Vec<Value> = [2, 10, 20, 30, 40, 59].map(|second| fault("kill", second)).into();
+    let story = run(&operations, &faults, &[lost(1)], two_nodes()).story();
+    assert!(story.fault_ids.contains(&2) && !story.fault_ids.contains(&59), "{:?}", story.fault_ids);
 }
 
 #[test]
