@@ -80,6 +80,7 @@ pub use node::FileView;
 pub use node::boot_id::{draw_boot_id, set_boot_id};
 pub use node::cpu_waits::CpuWaits;
 pub use node::disk::{FileTriggers, NodeFileEvent};
+pub use node::logs::shorten_log;
 pub use node::mounts::{KernelTooOld, can_isolate};
 pub use node::private_mount::private_mount;
 pub use node::state::group_state;

@@ -11,6 +11,7 @@ use record::aggregate::failure::Failure;
 use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::{Finding, Shrunk};
 use record::aggregate::signature::Signature;
+use record::aggregate::symptoms::Symptoms;
 use record::results::{Cause, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
@@ -164,7 +165,8 @@ impl Worker<'_> {
         let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
         // Beside a known anomaly, a smaller case only has to show the new one.
         let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
-        let mut tries = Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) };
+        let symptoms = Some(Symptoms::of(&results, Some(directory)));
+        let mut tries = Attempts { signature, symptoms, ..Attempts::new(self.store.clone(), Some(within)) };
         let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
         let shrunk = shrinker.shrink_failing(Case::load(directory, self.registry)?, results, |_, _| {})?;
         let StoredRun { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;

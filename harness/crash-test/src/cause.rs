@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use disks::{NameChange, Operation, OperationKind};
 use record::crash_test::FailureKind;
+use record::text::without_numbers;
 
 use crate::point::PowerCut;
 
@@ -57,29 +58,5 @@ const fn name(kind: &OperationKind) -> &'static str {
         OperationKind::Truncate { .. } | OperationKind::Extend { .. } => "truncate",
         OperationKind::Write { .. } | OperationKind::Append { .. } | OperationKind::Grow { .. } => "write",
         OperationKind::Attributes => "setattr",
-    }
-}
-
-/// `path` with `#` for each word that has a digit, such as a sequence number or a hash.
-fn without_numbers(path: &str) -> String {
-    let mut pattern = String::new();
-    for part in path.split_inclusive(|char: char| !char.is_alphanumeric()) {
-        let word = part.trim_end_matches(|char: char| !char.is_alphanumeric());
-        pattern += if word.contains(|char: char| char.is_ascii_digit()) { "#" } else { word };
-        pattern += &part[word.len()..];
-    }
-    pattern
-}
-
-#[cfg(test)]
-mod tests {
-    use super::without_numbers;
-
-    #[test]
-    fn numbered_files_are_of_one_class() {
-        assert_eq!(without_numbers("db/000012.log"), "db/#.log");
-        assert_eq!(without_numbers("MANIFEST-000004"), "MANIFEST-#");
-        assert_eq!(without_numbers("objects/3f/a9c0é.tmp"), "objects/#/#.tmp");
-        assert_eq!(without_numbers("kv.db-wal"), "kv.db-wal");
     }
 }

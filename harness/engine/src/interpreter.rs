@@ -35,6 +35,7 @@ use crate::interpreter::latest_primary::LatestPrimary;
 use crate::interpreter::primary_watch::PrimaryWatch;
 use crate::interpreter::process_pool::ProcessPool;
 use crate::interpreter::used_keys::UsedKeys;
+use crate::runner::Aborted;
 use crate::runner::progress::{Phase, Progress};
 use crate::runner::stop_condition::StopCondition;
 use crate::workload::Recovered;
@@ -124,7 +125,32 @@ impl<'run> Interpreter<'run> {
     /// # Errors
     /// When an event cannot be recorded, a fault cannot be injected or healed, or a client never reports an outcome. What was recorded
     /// until then stays recorded.
-    pub fn run(mut self, load: &mut dyn Generator) -> io::Result<Observations> {
+    pub fn run(self, load: &mut dyn Generator) -> io::Result<Observations> {
+        Ok(self.run_or_abort(load)?)
+    }
+
+    /// The same, but an error comes with what was observed until then.
+    pub(crate) fn run_or_abort(mut self, load: &mut dyn Generator) -> Result<Observations, Aborted> {
+        let result = self.run_phases(load).and_then(|()| self.context.recorder.flush());
+        if result.is_err() {
+            if self.observations.load.is_zero() {
+                self.observations.load = self.now();
+            }
+            self.faults.abort(self.now());
+        }
+        self.observations.recover = self.since(self.observations.load);
+        self.observations.unexpected_exits.extend(self.context.world.unexpected_exits());
+        self.observations.starvations = self.context.world.starvations();
+        self.observations.notes = self.context.world.notes();
+        self.observations.drawn = self.faults.take_drawn();
+        self.observations.faults = self.faults.into_records();
+        match result {
+            Ok(()) => Ok(self.observations),
+            Err(error) => Err(Aborted { error, observations: Box::new(self.observations) }),
+        }
+    }
+
+    fn run_phases(&mut self, load: &mut dyn Generator) -> io::Result<()> {
         self.load(load)?;
         self.observations.load = self.now();
         let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
@@ -136,14 +162,7 @@ impl<'run> Interpreter<'run> {
         if self.observations.stopped_early.is_some() {
             self.context.recorder.note(nanos(self.context.world.now()), STOPPED_EARLY, &Value::Null)?;
         }
-        self.observations.recover = self.since(self.observations.load);
-        self.observations.unexpected_exits.extend(self.context.world.unexpected_exits());
-        self.observations.starvations = self.context.world.starvations();
-        self.observations.notes = self.context.world.notes();
-        self.observations.drawn = self.faults.take_drawn();
-        self.observations.faults = self.faults.into_records();
-        self.context.recorder.flush()?;
-        Ok(self.observations)
+        Ok(())
     }
 
     fn now(&self) -> Duration {

@@ -23,6 +23,27 @@ use crate::runner::progress::Progress;
 use crate::runner::stop_condition::StopCondition;
 use crate::{AnalyzedRun, Case};
 
+/// A run that an error has ended.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Aborted {
+    pub error: io::Error,
+    /// What was observed until then.
+    pub observations: Box<Observations>,
+}
+
+impl From<io::Error> for Aborted {
+    fn from(error: io::Error) -> Self {
+        Self { error, observations: Box::default() }
+    }
+}
+
+impl From<Aborted> for io::Error {
+    fn from(aborted: Aborted) -> Self {
+        aborted.error
+    }
+}
+
 /// Executes a run in the world of `context`. An [`Executor`](crate::Executor) does the first and the last step:
 ///
 /// 1. Start the nodes, and wait until the cluster has formed.
@@ -40,8 +61,8 @@ pub fn execute<'a>(
     context: FaultContext<'a>,
     progress: &'a mut dyn Progress,
     anomalies: Option<&'a mut dyn StopCondition>,
-) -> io::Result<Observations> {
-    Interpreter::new(case, context, progress).stopped_by(anomalies).run(load)
+) -> Result<Observations, Aborted> {
+    Interpreter::new(case, context, progress).stopped_by(anomalies).run_or_abort(load)
 }
 
 /// Judges the run, and explains what went wrong.

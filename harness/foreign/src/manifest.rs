@@ -225,10 +225,16 @@ impl Manifest {
         self.commands().chain(self.files.values()).chain(self.env.values()).map(String::as_str)
     }
 
+    /// Every shell command that runs on a node or as a client, with its key.
+    pub(crate) fn keyed_commands(&self) -> impl Iterator<Item = (&'static str, &String)> {
+        let optional = [("setup", &self.setup), ("version", &self.version)];
+        let optional = optional.into_iter().filter_map(|(key, command)| Some((key, command.as_ref()?)));
+        let of_probes = self.probes().filter_map(|(key, probe)| Some((key, probe.command()?)));
+        [("run", &self.run), ("client", &self.client)].into_iter().chain(optional).chain(of_probes)
+    }
+
     fn commands(&self) -> impl Iterator<Item = &String> {
-        let optional = [&self.setup, &self.version].into_iter().flatten();
-        let of_probes = self.probes().filter_map(|(_, probe)| probe.command());
-        [&self.run, &self.client].into_iter().chain(optional).chain(of_probes)
+        self.keyed_commands().map(|(_, command)| command)
     }
 
     /// Every probe, with its key.

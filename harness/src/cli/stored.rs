@@ -1,5 +1,7 @@
 //! The commands that work on stored runs: `inspect`, `replay`, `shrink`, `serve` and `tidy`.
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod environment;
 pub mod inspect;
 pub mod replay;
 #[cfg(feature = "serve")]

@@ -182,6 +182,11 @@ impl Running {
         self.outer.try_wait().expect("it is our child").is_some()
     }
 
+    /// What it has written to standard error so far.
+    pub(crate) fn errors(&self) -> String {
+        fs::read_to_string(&self.outputs[1]).unwrap_or_default()
+    }
+
     /// Of the process that was started.
     pub(crate) fn id(&self) -> u32 {
         self.outer.id()

@@ -21,6 +21,7 @@ const LONG: &[&str] = &[
     "redis_without_persistence_loses_messages",
     "a_program_for_maelstrom_may_return_few_messages_in_each_poll",
     "a_simulated_failure_shrinks_to_a_case_that_replays_exactly",
+    "a_slow_simulation_shows_its_phase_and_what_takes_the_time",
     "a_series_and_a_campaign_simulate_a_system_with_a_manifest",
     "a_simulated_power_loss_takes_only_what_was_not_synced",
     "a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described",

@@ -25,6 +25,12 @@ pub(crate) const TESTS: &[Test] = &[
     ("an_idle_simulated_node_makes_no_calls_and_no_spare_client_is_started", idle),
     ("a_line_just_before_a_simulated_kill_has_the_time_of_the_kill", last_line),
     ("a_simulation_without_inotify_is_not_blamed_on_the_system", without_inotify),
+    ("a_simulated_replay_has_the_recorded_variables_unless_they_lead_nowhere", variables),
+    ("a_simulated_replay_with_another_alarm_is_neither_exact_nor_a_reproduction", another_alarm),
+    ("a_simulated_log_is_truncated_at_the_same_moment_each_time", long_log),
+    ("an_unsupported_restart_keeps_the_faults_and_the_data", unsupported_restart),
+    ("an_interrupted_second_run_is_not_called_different", interrupted_second_run),
+    ("a_slow_simulation_shows_its_phase_and_what_takes_the_time", slow_start),
     ("what_a_simulation_cannot_do_is_refused", refusals),
 ];
 
@@ -303,4 +309,93 @@ fn without_inotify() {
     let results = workdir.json("store/latest/results.json");
     assert_eq!(results["cause"], "harness");
     assert!(results["reason"].as_str().is_some_and(|reason| reason.contains("inotify")), "{results}");
+}
+
+fn variables() {
+    let workdir = Workdir::new();
+    let outside = Workdir::new();
+    outside.write("old/serve", "#!/bin/sh\necho \"$PROJECT_ROOT\"; exec sleep 1000");
+    outside.set_mode("old/serve", 0o755);
+    shell_node(&workdir, "exec serve", &format!("readable = [{:?}]", outside.path("")));
+    let call = |directory: &str, root: &str, line: &str| {
+        let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
+        command
+            .env("PATH", format!("{}:/usr/bin:/bin", outside.path(directory).display()))
+            .env("PROJECT_ROOT", root);
+        workdir.spawn(command.args(line.split(' '))).end().exits(0)
+    };
+    call("old", "recorded", &format!("run {SHELL_NODE} --time-limit 1s"));
+    call("elsewhere", "another", "replay latest")
+        .says(&["the recorded PATH, PROJECT_ROOT", "exact       1 of 1"])
+        .omits(&["changed"]);
+    assert_eq!(workdir.read("store/latest/n1/stdout.log"), "recorded\n");
+
+    fs::rename(outside.path("old"), outside.path("new")).expect("it can be renamed");
+    call("new", "moved", "replay latest")
+        .says(&["the recorded PATH no longer finds serve", "exact       0 of 1"]);
+    assert_eq!(workdir.read("store/latest/n1/stdout.log"), "moved\n");
+
+    let mut old = workdir.json("store/latest/simulation.json");
+    old.as_object_mut()
+        .expect("it has fields")
+        .retain(|key, _| !["environment", "programs", "logs"].contains(&key.as_str()));
+    workdir.write("store/latest/simulation.json", old.to_string());
+    call("new", "moved", "replay latest").says(&["exact       1 of 1"]);
+}
+
+fn another_alarm() {
+    let workdir = Workdir::new();
+    let outside = Workdir::new();
+    let line = outside.write("line", "PANIC: no disk\n");
+    let keys = format!("alarms = ['PANIC']\nreadable = [{:?}]", outside.path(""));
+    shell_node(&workdir, &format!("read -r line < {line:?}; echo $line; exec sleep 1000"), &keys);
+    run(&workdir, &format!("{SHELL_NODE} --time-limit 1s")).exits(1).says(&["it replays exactly"]);
+    outside.write("line", "PANIC: no peer\n");
+    workdir.call("replay latest").exits(1).says(&["exact       0 of 1", "reproduced  0 of 1"]);
+}
+
+fn long_log() {
+    let workdir = Workdir::new();
+    shell_node(
+        &workdir,
+        "echo first; truncate -s 300M /dev/stdout; echo second; echo third; exec sleep 1000",
+        "",
+    );
+    run(&workdir, &format!("{SHELL_NODE} --time-limit 1s"))
+        .exits(0)
+        .says(&["n1/stdout.log was longer than 256 MiB"]);
+    let log = workdir.read("store/latest/n1/stdout.log");
+    assert!(log.starts_with("tribunal: this log was longer") && log.ends_with("third\n"), "{log}");
+    workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+}
+
+fn unsupported_restart() {
+    let workdir = Workdir::new();
+    shell_node(&workdir, "if [ -e started ]; then ipcmk -Q; fi; touch started; exec sleep 1000", "");
+    run(&workdir, &format!("{SHELL_NODE} --nemesis kill --time-limit 5s"))
+        .exits(2)
+        .says(&["(unsupported)", "1 fault, 1 verified"]);
+    assert_eq!(workdir.json("store/latest/results.json")["faults"][0]["family"], "kill");
+    assert!(workdir.read("store/latest/schedule.toml").contains("[[fault]]"));
+    assert!(workdir.path("store/latest/n1/data/started").exists());
+    workdir.call("replay latest").exits(2).says(&["exact       1 of 1"]);
+}
+
+fn interrupted_second_run() {
+    let workdir = Workdir::new();
+    shell_node(&workdir, "echo PANIC; exec sleep 1000", "alarms = ['PANIC']");
+    let running = workdir.begin(&format!("run {SHELL_NODE} --time-limit 1m"));
+    // It is written when the first run has ended.
+    assert!(await_that(LIMIT, || workdir.path("store/latest/simulation.json").exists()));
+    running.signal(Signal::TERM);
+    running.end().says(&["PANIC"]).omits(&["does not replay"]);
+}
+
+fn slow_start() {
+    let workdir = Workdir::new();
+    shell_node(&workdir, "exec sleep 100000", "ready = 'ls /missing'\nstarts-within = '24h'");
+    let running = workdir.begin(&format!("run {SHELL_NODE}"));
+    assert!(await_that(LIMIT, || running.errors().contains(" s, starting the cluster")));
+    running.signal(Signal::INT);
+    running.end().exits(2).says(&["(interrupted)", " ls ", "`ready`", "built-in probe"]);
 }

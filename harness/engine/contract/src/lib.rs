@@ -43,7 +43,7 @@ pub use message::{Framed, Message, MessageTotals};
 pub use node_config::{NodeConfig, NodeOptions};
 pub use not_simulated::NotSimulated;
 pub use observer::{ClusterObserver, EventObserver, Health, LogObserver};
-pub use process_system::ProcessSystem;
+pub use process_system::{ManifestCommand, ProcessSystem};
 pub use record::crash::error_line;
 pub use replica_states::ReplicaStates;
 pub use simulation::{Recording, SimConfig, SimulatedSystem, Simulation};

@@ -92,6 +92,11 @@ pub trait ProcessSystem: System {
         None
     }
 
+    /// The shell commands of its manifest.
+    fn commands(&self) -> Vec<ManifestCommand<'_>> {
+        Vec::new()
+    }
+
     #[doc(hidden)]
     #[deprecated(note = "use `observer`")]
     fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
@@ -102,6 +107,21 @@ pub trait ProcessSystem: System {
     #[deprecated(note = "use `log_checker`")]
     fn examiner(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {
         self.log_checker(roster)
+    }
+}
+
+/// A shell command in a manifest.
+#[derive(Debug, Clone, Copy)]
+pub struct ManifestCommand<'a> {
+    /// Such as `run` or `ready`.
+    pub key: &'static str,
+    pub text: &'a str,
+}
+
+impl<'a> ManifestCommand<'a> {
+    /// Its words. Some of them name programs.
+    pub fn words(self) -> impl Iterator<Item = &'a str> {
+        self.text.split(crate::program_files::SEPARATORS).filter(|word| !word.is_empty())
     }
 }
 

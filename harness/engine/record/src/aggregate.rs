@@ -5,4 +5,5 @@ pub mod history;
 pub mod outcome;
 pub mod shard;
 pub mod signature;
+pub mod symptoms;
 pub mod tally;

@@ -2,5 +2,8 @@
 
 pub(crate) mod counted;
 pub mod duration;
+mod numbers;
 pub mod quantity;
 pub mod quoting;
+
+pub use numbers::without_numbers;

@@ -238,6 +238,15 @@ impl Faults {
         }
     }
 
+    /// Completes the records of a run that an error has ended at `now`.
+    pub(crate) fn abort(&mut self, now: Duration) {
+        for record in self.records.iter_mut().filter(|record| record.skipped.is_none() && record.end_ns == 0)
+        {
+            record.end_ns = nanos(now);
+        }
+        self.skip_remaining(now);
+    }
+
     /// Kills a primary permanently as soon as the system claims to survive that. Returns false if that does not happen within `bound`.
     pub(crate) fn kill_primary(
         &mut self,

@@ -25,6 +25,7 @@ use serde_json::Value;
 
 use crate::config::case::Case;
 use crate::judge::run_log::RunLog;
+use crate::judge::validity::under_fault;
 use crate::judge::{Budget, transactions};
 
 /// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
@@ -83,6 +84,11 @@ impl RunRecord {
 impl AnalyzedRun {
     /// A run of `case` that could not be judged because of `error`, with the `record` until then.
     pub fn failed(case: &Case, error: &io::Error, record: RunRecord) -> Self {
+        Self::aborted(case, error, record, &Observations::default())
+    }
+
+    /// The same with the faults and the warnings among the `observations` until then.
+    pub fn aborted(case: &Case, error: &io::Error, record: RunRecord, observations: &Observations) -> Self {
         let (cause, reason) = match error.kind() {
             io::ErrorKind::Interrupted => (Cause::Interrupted, "the run was interrupted".to_owned()),
             _ if BrokenProgram::caused(error) => (Cause::BrokenProgram, error.to_string()),
@@ -91,9 +97,10 @@ impl AnalyzedRun {
         };
         // It lasted at least until the last call.
         let last = record.history.operations().iter().next_back().map_or(0, |operation| operation.call.0);
-        let mut results =
-            case.test.results(&Observations { load: Duration::from_nanos(last), ..Observations::default() });
+        let load = observations.load.max(Duration::from_nanos(last));
+        let mut results = case.test.results(&Observations { load, ..observations.clone() });
         results.count(&record.history);
+        results.under_fault = under_fault(&record.history, observations);
         Self::new(case, record, Results { cause: Some(cause), reason: Some(reason), ..results })
     }
 

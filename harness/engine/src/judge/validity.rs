@@ -1,6 +1,9 @@
 //! Whether a run shows anything: faults were injected and took effect, and the run was not interrupted.
 
+use std::collections::BTreeMap;
+
 use contract::observations::Observations;
+use histories::History;
 use histories::Verdict;
 use histories::checker::progress::{Progress, Window, WindowSet};
 use histories::history::Time;
@@ -21,10 +24,9 @@ use crate::judge::run_log::SystemFacts;
 /// While all replicas are down, paused or without a working disk, nothing can succeed. What such a fault has done shows afterwards, so
 /// for the verdict it counts until the end of the load.
 pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results: &mut Results) -> Check {
-    let Progress { under_any, mut verdict, .. } =
-        Progress::of(history, &[windows(observations, |fault| fault.end_ns)]);
-    results.under_fault =
-        under_any.iter().map(|(f, tally)| (f.name().to_owned(), OkCount { ok: tally.ok })).collect();
+    let progress = Progress::of(history, &[windows(observations, |fault| fault.end_ns)]);
+    results.under_fault = ok_counts(&progress);
+    let mut verdict = progress.verdict;
     if verdict != Verdict::Valid {
         let replicas = &test.system.roster.replicas;
         let load_ns = nanos(observations.load);
@@ -34,6 +36,15 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
         verdict = Progress::of(history, &[windows(observations, shown_until)]).verdict;
     }
     Check { verdict, cause: Cause::Vacuous }
+}
+
+/// Only counts what succeeded while faults were active.
+pub(super) fn under_fault(history: &History, observations: &Observations) -> BTreeMap<String, OkCount> {
+    ok_counts(&Progress::of(history, &[windows(observations, |fault| fault.end_ns)]))
+}
+
+fn ok_counts(progress: &Progress) -> BTreeMap<String, OkCount> {
+    progress.under_any.iter().map(|(f, tally)| (f.name().to_owned(), OkCount { ok: tally.ok })).collect()
 }
 
 fn windows(observations: &Observations, end_ns: impl Fn(&FaultRecord) -> u64) -> WindowSet {

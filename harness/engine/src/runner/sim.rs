@@ -111,7 +111,7 @@ impl SimRun {
         let header = test.header(world.began_ns());
         let mut run = |recorder: &mut dyn Recorder| {
             let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(recorder) };
-            execute(case, &mut test.operations(), context, progress, None)
+            execute(case, &mut test.operations(), context, progress, None).map_err(io::Error::from)
         };
         // A journal is written only if the run may be kept, because writing and reading it takes longer than judging.
         let observations = if recording == Recording::Events {

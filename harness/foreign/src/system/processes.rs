@@ -8,7 +8,9 @@ use std::{fs, io};
 
 use contract::log_checker::LogChecker;
 use contract::system::EVENT_LOG;
-use contract::{Addresses, Clients, ClientsConfig, LogObserver, NodeConfig, NodeProgram, ProcessSystem};
+use contract::{
+    Addresses, Clients, ClientsConfig, LogObserver, ManifestCommand, NodeConfig, NodeProgram, ProcessSystem,
+};
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
 use nemesis::Roster;
@@ -127,6 +129,12 @@ impl ProcessSystem for ExternalSystem {
             catch_up(&self.package.manifest, *node, &directory.join(node.as_str()).join(EVENT_LOG))?;
         }
         Ok(())
+    }
+
+    fn commands(&self) -> Vec<ManifestCommand<'_>> {
+        let manifest = &self.package.manifest;
+        let needs = manifest.needs.keys().map(|needed| ("needs", needed));
+        manifest.keyed_commands().chain(needs).map(|(key, text)| ManifestCommand { key, text }).collect()
     }
 
     fn client_logs(&self) -> Option<PathBuf> {

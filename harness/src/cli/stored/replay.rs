@@ -29,7 +29,7 @@ use trials::config::test::{COMMIT, Execution};
 use trials::runner::interrupt;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::{Case, Registry, RunOptions, SystemName};
+use trials::{Case, Registry, RunOptions, StoredRun, SystemName};
 
 use self::outcomes::{Outcomes, ending};
 use crate::cli::CliError;
@@ -81,6 +81,11 @@ impl ReplayArgs {
         let directory = find(&self.store, &self.run)?;
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
+        // Another build may be installed elsewhere.
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        if recorded == Execution::Traced && self.system.is_none() {
+            super::environment::restore(&directory)?;
+        }
         if let Some(system) = &self.system {
             case.test.take_system(
                 registry.installed(system).map_err(|error| SettingsError::of_system(system, &error))?,
@@ -137,12 +142,12 @@ impl ReplayArgs {
         crate::cli::run::check_for_simulation(self.engine)?;
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
         let before = Results::read(&directory.results()).ok();
-        let mut endings = Outcomes::new(before.as_ref());
+        let mut endings = Outcomes::new(before.as_ref(), None);
         let mut last = None;
         let mut difference = None;
         for _ in 0..self.runs.get() {
             let run = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
-            endings.count(&run.judgement.results);
+            endings.count(&run.judgement.results, None);
             difference = difference.or(run.first_difference(directory)?);
             last = Some(run.judgement.results);
         }
@@ -180,10 +185,11 @@ impl ReplayArgs {
         {
             case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
         }
-        let mut endings = Outcomes::new(before.as_ref());
+        let mut endings = Outcomes::new(before.as_ref(), Some(directory));
         for _ in 0..self.runs.get() {
-            let results = trials::run(&case, &Store::at(&self.store), self.engine)?.results;
-            endings.count(&results);
+            let StoredRun { folder: directory, results } =
+                trials::run(&case, &Store::at(&self.store), self.engine)?;
+            endings.count(&results, Some(&directory));
             terminal::print(&format!("{}\n", ending(&results)))?;
             if results.cause == Some(Cause::Interrupted) || interrupt::came_during_a_real_run() {
                 endings.code = worse(endings.code, UNKNOWN);

@@ -15,6 +15,7 @@ use campaign::pool::processors;
 use clap::Args;
 use jiff::Timestamp;
 use record::aggregate::failure::Failure;
+use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::results::Results;
@@ -91,6 +92,10 @@ impl ShrinkArgs {
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        if case.test.execution() == Execution::Traced {
+            super::environment::restore(&directory)?;
+        }
         case.test.system.check_installed().map_err(CliError::arguments)?;
         let StoredRun { folder: directory, results } = match optional(Results::read(&directory.results()))? {
             Some(results) => StoredRun { folder: directory, results },
@@ -167,6 +172,7 @@ impl ShrinkArgs {
             repetitions: self.repetitions.get(),
             interrupted: interrupt::flag()?,
             jobs: Jobs::new(jobs),
+            symptoms: Some(Symptoms::of(&results, Some(&original.directory))),
             ..Attempts::new(scratch, Some(within - for_repetitions))
         };
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 use contract::World;
-use engine::runner::execute;
+use engine::runner::{Aborted, execute};
 use histories::journal::Journal;
 use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
@@ -43,7 +43,9 @@ impl Engine {
         let case = Case::load(&directory, registry)?;
         let (analyzed, network) = match self.attempt(&case, &directory) {
             Ok((analyzed, network)) => (analyzed, Some(network)),
-            Err(error) => (processes::failed(&case, &directory, &error), None),
+            Err(Aborted { error, observations, .. }) => {
+                (processes::failed(&case, &directory, &error, &observations), None)
+            }
         };
         processes::write(&analyzed, &directory)?;
         if self.options.pcap
@@ -54,7 +56,7 @@ impl Engine {
         Ok(analyzed.results.exit_code())
     }
 
-    fn attempt(&self, case: &Case, directory: &RunDirectory) -> io::Result<(AnalyzedRun, NetworkLog)> {
+    fn attempt(&self, case: &Case, directory: &RunDirectory) -> Result<(AnalyzedRun, NetworkLog), Aborted> {
         let test = &case.test;
         let interrupted = interrupt::flag()?;
         let journal = directory.create_journal()?;
@@ -62,7 +64,7 @@ impl Engine {
         let mut load = test.operations();
         load.prepare(&interrupted);
         if interrupted.load(Ordering::Relaxed) {
-            return Err(io::ErrorKind::Interrupted.into());
+            return Err(io::Error::from(io::ErrorKind::Interrupted).into());
         }
         let mut world = RealWorld::open(test.system.processes()?, &config(case, directory))?;
         let setup = since(Duration::from_nanos(self.started_ns));

@@ -54,11 +54,7 @@ pub(super) fn judge(
     ended: Ended<'_>,
     interrupted: &Arc<AtomicBool>,
 ) -> io::Result<AnalyzedRun> {
-    let mut case = case.clone();
-    if let Some(schedule) = &observations.drawn {
-        files::write(&directory.schedule(), schedule.to_string())?;
-        case.schedule = schedule.clone();
-    }
+    let case = with_drawn_faults(case, directory, observations)?;
     let record = RunRecord::read(fs_err::read(directory.journal())?)?;
     let traces = NodeOutput::read(directory.path())?;
     let mut artifacts = Artifacts {
@@ -73,11 +69,24 @@ pub(super) fn judge(
     Ok(analyzed)
 }
 
-/// The run in `directory`, which `error` has ended.
-pub(super) fn failed(case: &Case, directory: &RunDirectory, error: &io::Error) -> AnalyzedRun {
-    // Without a journal, nothing happened. A defective one adds nothing to the error.
+/// The run in `directory`, which `error` has ended after these `observations`.
+pub(super) fn failed(
+    case: &Case,
+    directory: &RunDirectory,
+    error: &io::Error,
+    observations: &Observations,
+) -> AnalyzedRun {
+    // Without a journal, nothing happened. A defective one adds nothing to the error, nor does a schedule that cannot be written.
     let record = fs_err::read(directory.journal()).and_then(RunRecord::read).unwrap_or_default();
-    AnalyzedRun::failed(case, error, record)
+    let case = with_drawn_faults(case, directory, observations).unwrap_or_else(|_| case.clone());
+    AnalyzedRun::aborted(&case, error, record, observations)
+}
+
+/// Replaces the schedule of `case`, also in its `directory`, if the faults were drawn during the run.
+fn with_drawn_faults(case: &Case, directory: &RunDirectory, observations: &Observations) -> io::Result<Case> {
+    let Some(schedule) = &observations.drawn else { return Ok(case.clone()) };
+    files::write(&directory.schedule(), schedule.to_string())?;
+    Ok(Case { schedule: schedule.clone(), ..case.clone() })
 }
 
 /// Writes the results. An error has the verdict, which would be lost otherwise.

@@ -16,6 +16,12 @@ const RATE_INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub struct ProgressLine {
     display: ProgressDisplay,
+    status: Status,
+}
+
+/// The text of such a line.
+#[derive(Debug)]
+pub(super) struct Status {
     time_limit: Duration,
     rate: Rate,
 }
@@ -32,31 +38,38 @@ impl ProgressLine {
     /// A line in `mode` for a load of `time_limit`.
     #[must_use]
     pub fn new(mode: ProgressMode, time_limit: Duration) -> Self {
-        Self { display: ProgressDisplay::new(mode), time_limit, rate: Rate::default() }
+        Self { display: ProgressDisplay::new(mode), status: Status::new(time_limit) }
     }
 }
 
 impl Progress for ProgressLine {
-    fn tick(
-        &mut self,
-        phase: Phase,
-        now: Duration,
-        OpCounts { ok, fail, info, .. }: OpCounts,
-        faults: &Faults,
-    ) {
-        self.rate.note(now, ok);
-        self.display.show(now, || {
-            let phase = match phase {
-                Phase::Load => format!("of {:.0} s", self.time_limit.as_secs_f64()),
-                Phase::LastReads => "s, last reads".to_owned(),
-                Phase::AfterPrimary => "s, reads after the final kill".to_owned(),
-            };
-            let now = now.as_secs_f64();
-            let rate = self.rate.per_second;
-            let faults = faults.active();
-            let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" + ") };
-            format!("{now:5.1} {phase}  {rate:5.0} ok/s  ok {ok}  fail {fail}  info {info}  [{faults}]")
-        });
+    fn tick(&mut self, phase: Phase, now: Duration, tally: OpCounts, faults: &Faults) {
+        self.status.note(now, tally);
+        self.display.show(now, || self.status.text(phase, now, tally, faults));
+    }
+}
+
+impl Status {
+    pub(super) fn new(time_limit: Duration) -> Self {
+        Self { time_limit, rate: Rate::default() }
+    }
+
+    pub(super) fn note(&mut self, now: Duration, tally: OpCounts) {
+        self.rate.note(now, tally.ok);
+    }
+
+    pub(super) fn text(&self, phase: Phase, now: Duration, tally: OpCounts, faults: &Faults) -> String {
+        let OpCounts { ok, fail, info, .. } = tally;
+        let phase = match phase {
+            Phase::Load => format!("of {:.0} s", self.time_limit.as_secs_f64()),
+            Phase::LastReads => "s, last reads".to_owned(),
+            Phase::AfterPrimary => "s, reads after the final kill".to_owned(),
+        };
+        let now = now.as_secs_f64();
+        let rate = self.rate.per_second;
+        let faults = faults.active();
+        let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" + ") };
+        format!("{now:5.1} {phase}  {rate:5.0} ok/s  ok {ok}  fail {fail}  info {info}  [{faults}]")
     }
 }
 

@@ -1,6 +1,7 @@
 //! A simulated run of an external system. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
 
 mod periodic_check;
+mod progress;
 mod recording;
 
 use std::cell::RefCell;
@@ -8,14 +9,15 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use contract::World;
 use contract::observations::Observations;
-use engine::runner::execute;
 use engine::runner::size_limit::SizeLimited;
+use engine::runner::{Aborted, execute};
 use histories::journal::{Header, Journal};
 use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
@@ -26,6 +28,7 @@ use worlds::real::Disks;
 use worlds::traced::{Trace, TracedConfig, TracedWorld, client_host};
 
 use self::periodic_check::{PeriodicCheck, Tee};
+use self::progress::SimulationProgress;
 use crate::Registry;
 use crate::config::case::Case;
 use crate::config::test::Test;
@@ -34,7 +37,6 @@ use crate::generator::Generator;
 use crate::interpreter::faults::FaultContext;
 use crate::judge::analyzed_run::AnalyzedRun;
 use crate::runner::processes::{self, Ended};
-use crate::runner::progress::{NoProgress, Progress, ProgressLine};
 use crate::runner::{interrupt, real};
 use crate::{Executor, RunOptions, StoredRun};
 
@@ -57,8 +59,10 @@ pub struct LoggedCalls {
     pub period: Range<Duration>,
 }
 
-/// A simulation that has reached its end.
+/// A simulation that has ended.
 struct Simulated {
+    /// What has ended it early.
+    error: Option<io::Error>,
     observations: Observations,
     trace: Trace,
     journal: Vec<u8>,
@@ -68,6 +72,12 @@ struct Simulated {
 #[derive(Debug)]
 pub(crate) struct Tracer {
     pub(crate) options: RunOptions,
+}
+
+impl Simulated {
+    fn was_interrupted(&self) -> bool {
+        self.error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::Interrupted)
+    }
 }
 
 impl Executor for Tracer {
@@ -115,7 +125,7 @@ fn run_in(
     replay: &Replay<'_>,
 ) -> io::Result<Results> {
     let analyzed = attempt(case, directory, options, replay)
-        .unwrap_or_else(|error| processes::failed(case, directory, &error));
+        .unwrap_or_else(|error| processes::failed(case, directory, &error, &Observations::default()));
     processes::write(&analyzed, directory)?;
     // The verdict counts, also if the list cannot be written.
     drop(layout::list(directory.path()));
@@ -138,7 +148,8 @@ fn attempt(
     replay: &Replay<'_>,
 ) -> io::Result<AnalyzedRun> {
     let test = &case.test;
-    let mut world = new_world(case)?;
+    let progress = SimulationProgress::new(options.progress, "simulated", test.time_limit);
+    let mut world = new_world(case, &progress)?;
     world.simulation().record_checksums(Box::new(BufWriter::new(File::create(directory.call_checksums())?)));
     if let Some(earlier) = replay.of {
         compare_with(&mut world, earlier)?;
@@ -149,31 +160,28 @@ fn attempt(
         let out = Box::new(BufWriter::new(File::create(directory.call_log())?));
         world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
     }
-    let mut progress = ProgressLine::new(options.progress.on_terminals(), test.time_limit);
-    let simulated = simulate(case, &mut world, directory.create_journal()?, &mut progress);
-    drop(progress);
+    let simulated = simulate(case, &mut world, directory.create_journal()?, progress);
     world.export_logs(directory.path())?;
-    let Simulated { observations, trace, journal } = simulated?;
-    Recorded::new(case, &observations, &trace).write(directory)?;
-    test.system.processes()?.flush_logs(&test.roster(), directory.path())?;
-    let ended = Ended {
-        began_ns: nanos(world.began()),
-        network: None,
-        shortages: world.shortages(),
-        disk_states: world.disk_states(),
-        totals: test.system.processes()?.message_totals(&test.roster(), directory.path()),
-    };
-    let mut analyzed = processes::judge(case, directory, &observations, ended, &interrupted()?)?;
-    let is_valid = analyzed.results.verdict == VerdictKind::Valid;
-    if !is_valid {
-        world.export_data(directory.path())?;
+    let simulated = simulated?;
+    if !simulated.was_interrupted() {
+        Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
+    }
+    let mut analyzed = judge(case, directory, &world, &simulated)?;
+    if analyzed.results.verdict != VerdictKind::Valid
+        && let Err(error) = world.export_data(directory.path(), &*interrupted()?)
+    {
+        analyzed
+            .results
+            .notes
+            .push(format!("the data directories of the nodes were not kept completely: {error}"));
     }
     drop(world);
     let repetition = match replay.of {
-        Some(earlier) => Some(recording::compare(earlier, &trace, &journal)?),
+        _ if simulated.was_interrupted() => None,
+        Some(earlier) => Some(recording::compare(earlier, &simulated.trace, &simulated.journal)?),
         // A case that is being shrunk is repeated at the end.
         None if analyzed.results.verdict == VerdictKind::Invalid && !test.shrunk => {
-            Some(repeat(case, directory))
+            repeat(case, directory, options)
         }
         None => None,
     };
@@ -181,18 +189,51 @@ fn attempt(
     Ok(analyzed)
 }
 
-/// Simulates `case` a second time, and compares that with the run in `first`.
-fn repeat(case: &Case, first: &RunDirectory) -> Repetition {
-    let second = || {
-        let mut world = new_world(case)?;
-        compare_with(&mut world, first)?;
-        let simulated = simulate(case, &mut world, io::sink(), &mut NoProgress)?;
-        recording::compare(first, &simulated.trace, &simulated.journal)
+/// Judges a run whose logs are in `directory`.
+fn judge(
+    case: &Case,
+    directory: &RunDirectory,
+    world: &TracedWorld,
+    simulated: &Simulated,
+) -> io::Result<AnalyzedRun> {
+    if let Some(error) = &simulated.error {
+        return Ok(processes::failed(case, directory, error, &simulated.observations));
+    }
+    let system = case.test.system.processes()?;
+    let roster = case.test.roster();
+    system.flush_logs(&roster, directory.path())?;
+    let ended = Ended {
+        began_ns: nanos(world.began()),
+        network: None,
+        shortages: world.shortages(),
+        disk_states: world.disk_states(),
+        totals: system.message_totals(&roster, directory.path()),
     };
-    second().unwrap_or_else(|error| Repetition::Differs { first_difference: format!("its end: {error}") })
+    processes::judge(case, directory, &simulated.observations, ended, &interrupted()?)
 }
 
-fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
+/// Simulates `case` a second time, and compares that with the run in `first`. `None` if the user interrupts it.
+fn repeat(case: &Case, first: &RunDirectory, options: RunOptions) -> Option<Repetition> {
+    let second = || {
+        let progress =
+            SimulationProgress::new(options.progress, "second run, simulated", case.test.time_limit);
+        let mut world = new_world(case, &progress)?;
+        compare_with(&mut world, first)?;
+        let simulated = simulate(case, &mut world, io::sink(), progress)?;
+        match simulated.error {
+            Some(error) => Err(error),
+            None => recording::compare(first, &simulated.trace, &simulated.journal),
+        }
+    };
+    match second() {
+        Ok(repetition) => Some(repetition),
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => None,
+        Err(error) => Some(Repetition::Differs { first_difference: format!("its end: {error}") }),
+    }
+}
+
+fn new_world(Case { test, schedule }: &Case, progress: &SimulationProgress) -> io::Result<TracedWorld> {
+    let progress = progress.clone();
     // Where the system came from is nothing that a program may see.
     let for_clients = Test { origin: Some(PathBuf::new()), system_commit: None, ..test.clone() };
     let config = TracedConfig {
@@ -202,6 +243,7 @@ fn new_world(Case { test, schedule }: &Case) -> io::Result<TracedWorld> {
         disks: if schedule.needs_disks() || schedule.needs_clocks() { Disks::Faulty } else { Disks::Host },
         write_client_files: &|directory| test_file::write(&for_clients, &RunDirectory::open(directory)),
         interrupted: interrupted()?,
+        progress: Rc::new(move |stage, now| progress.show(stage, now)),
     };
     TracedWorld::new(test.system.processes()?, &config)
 }
@@ -218,11 +260,11 @@ fn simulate(
     case: &Case,
     world: &mut TracedWorld,
     file: impl Write,
-    progress: &mut dyn Progress,
+    mut progress: SimulationProgress,
 ) -> io::Result<Simulated> {
     let test = &case.test;
     let copy = RefCell::default();
-    let run = || {
+    let run = || -> Result<Observations, Aborted> {
         let mut load = test.operations();
         load.prepare(&interrupted()?);
         world.start(test.system.processes()?)?;
@@ -230,12 +272,16 @@ fn simulate(
         let mut journal = Journal::create(Tee { file, copy: &copy }, &header)?;
         let mut check = PeriodicCheck::new(test, &copy);
         let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(&mut journal) };
-        execute(case, &mut load, context, progress, check.as_mut().map(|check| check as _))
+        execute(case, &mut load, context, &mut progress, check.as_mut().map(|check| check as _))
     };
-    let observations = run();
+    let (observations, error) = match run() {
+        Ok(observations) => (observations, None),
+        Err(Aborted { error, observations, .. }) => (*observations, Some(error)),
+    };
+    progress.end();
     // If the simulation could not go on, that is the cause of any other error.
-    let trace = world.finish()?;
-    Ok(Simulated { observations: observations?, trace, journal: copy.take() })
+    let error = world.take_failure().or(error);
+    Ok(Simulated { error, observations, trace: world.finish()?, journal: copy.take() })
 }
 
 /// Without the paths of this run's files, so that the journal of a replay has the same bytes.

@@ -13,6 +13,7 @@ use std::time::Duration;
 use engine::shrink::{End, Reproducer, one_by_one};
 use record::aggregate::failure::Failure;
 use record::aggregate::signature::Signature;
+use record::aggregate::symptoms::Symptoms;
 use record::results::Results;
 use record::store::{RunDirectory, Store};
 
@@ -33,6 +34,8 @@ pub struct Attempts {
     pub seeds: u64,
     /// The signature that a smaller case must have, too.
     pub signature: Option<Signature>,
+    /// Those of the original run. A smaller run of processes must show the same alarm, exit, invariant or assertion.
+    pub symptoms: Option<Symptoms>,
     /// The time of the machine's clock at which the attempts end.
     pub until: Option<Duration>,
     pub interrupted: Arc<AtomicBool>,
@@ -61,6 +64,7 @@ impl Attempts {
             repetitions: 1,
             seeds: 13,
             signature: None,
+            symptoms: None,
             until,
             interrupted,
             failed: None,

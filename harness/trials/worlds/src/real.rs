@@ -7,7 +7,7 @@
 mod admin;
 pub mod clients;
 pub(crate) mod cluster;
-mod log_limit;
+pub(crate) mod log_limit;
 mod network_log;
 pub(crate) mod packets;
 mod pcap;
@@ -261,6 +261,6 @@ impl World for RealWorld {
     }
 }
 
-fn continue_unless(interrupted: &AtomicBool) -> io::Result<()> {
+pub(crate) fn continue_unless(interrupted: &AtomicBool) -> io::Result<()> {
     if interrupted.load(Ordering::Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
 }

@@ -6,14 +6,17 @@
 pub mod client_host;
 mod clients;
 mod cluster;
+mod environment;
 mod export;
 mod hosts;
 mod lifetimes;
+mod logs;
 mod protocol;
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
+use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -29,11 +32,17 @@ use replication::NodeId;
 
 use self::clients::ClientChannel;
 use self::cluster::TracedCluster;
+use self::logs::Logs;
 use self::protocol::{Reply, Request};
 use crate::DiskState;
 use crate::real::Disks;
 
 pub use contract::NotSimulated;
+
+pub use self::environment::Environment;
+
+/// The longest virtual time for which the simulation runs at once, so that logs are measured and progress is shown.
+const ADVANCE_MAX: Duration = Duration::from_millis(100);
 
 /// While the clients' host has not taken all requests, the simulation is interrupted this often to pass more.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(1);
@@ -52,12 +61,26 @@ pub struct TracedConfig<'a> {
     /// Writes to a directory what `tribunal clients` reads there.
     pub write_client_files: &'a dyn Fn(&Path) -> io::Result<()>,
     pub interrupted: Arc<AtomicBool>,
+    /// Is told the virtual time regularly while the interpreter waits for a [`Stage`].
+    pub progress: Rc<dyn Fn(Stage, Duration)>,
+}
+
+/// What the world does by itself, before and after the load.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    Starting,
+    WarmingUp,
+    ReadingReplicas,
 }
 
 /// A simulated cluster of an external system, and its clients.
 pub struct TracedWorld {
     cluster: TracedCluster,
     clients: ClientChannel,
+    logs: Logs,
+    /// `None` while the interpreter leads.
+    stage: Option<Stage>,
+    progress: Rc<dyn Fn(Stage, Duration)>,
     /// The virtual time at which the load began.
     start: Duration,
     /// Why the simulation cannot go on. The run then ends as if it had been interrupted.
@@ -71,6 +94,8 @@ pub struct TracedWorld {
 pub struct Trace {
     pub summary: Summary,
     pub inputs: Vec<Input>,
+    /// The checksum of each log of each node, by its path in the directory of the run.
+    pub logs: BTreeMap<String, String>,
 }
 
 impl TracedWorld {
@@ -79,8 +104,12 @@ impl TracedWorld {
     /// # Errors
     /// When the machine cannot run simulations, or a file cannot be written.
     pub fn new(system: &dyn ProcessSystem, config: &TracedConfig<'_>) -> io::Result<Self> {
+        let mut cluster = TracedCluster::new(system, config)?;
         Ok(Self {
-            cluster: TracedCluster::new(system, config)?,
+            logs: Logs::open(&mut cluster.simulation, &cluster.hosts)?,
+            stage: Some(Stage::Starting),
+            progress: Rc::clone(&config.progress),
+            cluster,
             clients: ClientChannel::new()?,
             start: Duration::ZERO,
             failure: None,
@@ -111,6 +140,7 @@ impl TracedWorld {
             self.advance(limit)?;
             self.cluster.check_running()?;
         }
+        self.stage = Some(Stage::WarmingUp);
         self.clients.start(&mut self.cluster)?;
         let warmed_up = self.request(&Request::WarmUp, TracedCluster::check_running)?;
         if let Reply::Checked(Err(reason)) = warmed_up {
@@ -119,6 +149,7 @@ impl TracedWorld {
         // How the nodes are installed is not under test.
         self.cluster.simulation.sync_disks()?;
         self.start = self.cluster.simulation.now();
+        self.stage = None;
         Ok(())
     }
 
@@ -128,15 +159,20 @@ impl TracedWorld {
         MONOTONIC_AT_START + self.start
     }
 
+    /// What has kept the simulation from going on since the load began.
+    pub const fn take_failure(&mut self) -> Option<io::Error> {
+        self.failure.take()
+    }
+
     /// Kills all programs.
     ///
     /// # Errors
-    /// What has kept the simulation from going on.
+    /// When the trace cannot be written, or a log cannot be read.
     pub fn finish(&mut self) -> io::Result<Trace> {
-        let summary = self.cluster.simulation.finish()?;
-        self.failure
-            .take()
-            .map_or_else(|| Ok(Trace { summary, inputs: self.cluster.simulation.inputs() }), Err)
+        let TracedCluster { simulation, hosts, .. } = &mut self.cluster;
+        let summary = simulation.finish()?;
+        self.logs.limit_all();
+        Ok(Trace { summary, inputs: simulation.inputs(), logs: logs::checksums(simulation, hosts)? })
     }
 
     /// Copies the logs of the nodes and the clients to the directory of the run. No program may run any more.
@@ -151,9 +187,9 @@ impl TracedWorld {
     /// The same for the data of the nodes.
     ///
     /// # Errors
-    /// When a file cannot be copied.
-    pub fn export_data(&self, run: &Path) -> io::Result<()> {
-        export::data(&self.cluster.simulation, &self.cluster.hosts, run)
+    /// When a file cannot be copied, or the run is `interrupted`.
+    pub fn export_data(&self, run: &Path, interrupted: &AtomicBool) -> io::Result<()> {
+        export::data(&self.cluster.simulation, &self.cluster.hosts, run, interrupted)
     }
 
     /// The disks as nodes found them after power losses, as far as memory allows.
@@ -164,6 +200,7 @@ impl TracedWorld {
 
     /// Runs the simulation until something happens, at the latest until the virtual time `until`.
     fn advance(&mut self, mut until: Duration) -> io::Result<()> {
+        until = until.min(self.cluster.simulation.now() + ADVANCE_MAX);
         let clients = self.cluster.hosts.clients();
         if self.clients.flush()? {
             self.cluster.simulation.notify(clients)?;
@@ -184,12 +221,38 @@ impl TracedWorld {
                         "the host of the clients ended: {status}{last_line}"
                     )));
                 }
+                event @ procsim::Event::Wrote { host } => {
+                    self.cluster.handle(event)?;
+                    self.logs.limit_host(host);
+                }
                 event => self.cluster.handle(event)?,
             }
+        }
+        self.logs.poll(self.cluster.simulation.now());
+        if let Some(stage) = self.stage {
+            (self.progress)(stage, self.now());
         }
         self.cluster.note_running();
         self.cluster.report_first_messages();
         Ok(())
+    }
+
+    /// Reads the replicas until they agree, at most for the time `within`.
+    fn read_replicas(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
+        let deadline = self.now() + within;
+        let request =
+            Request::ReadReplicas { nodes: self.cluster.roster().replicas.clone(), keys: keys.to_vec() };
+        loop {
+            let Reply::Replicas(states) = self.try_request(&request)? else { return None };
+            let states = states?;
+            if states.agree() || deadline < self.now() {
+                return Some(states);
+            }
+            let next = self.cluster.simulation.now() + REPLICA_POLL_INTERVAL;
+            while self.failure.is_none() && self.cluster.simulation.now() < next {
+                self.failure = self.advance(next).err();
+            }
+        }
     }
 
     /// Sends a request to the clients, and runs the simulation until they reply or `check` fails.
@@ -277,20 +340,14 @@ impl World for TracedWorld {
     }
 
     fn copies(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
-        let deadline = self.now() + within;
-        let request =
-            Request::ReadReplicas { nodes: self.cluster.roster().replicas.clone(), keys: keys.to_vec() };
-        loop {
-            let Reply::Replicas(states) = self.try_request(&request)? else { return None };
-            let states = states?;
-            if states.agree() || deadline < self.now() {
-                return Some(states);
-            }
-            let next = self.cluster.simulation.now() + REPLICA_POLL_INTERVAL;
-            while self.failure.is_none() && self.cluster.simulation.now() < next {
-                self.failure = self.advance(next).err();
-            }
-        }
+        self.stage = Some(Stage::ReadingReplicas);
+        let states = self.read_replicas(keys, within);
+        self.stage = None;
+        states
+    }
+
+    fn notes(&mut self) -> Vec<String> {
+        self.logs.take_warnings()
     }
 
     fn excuse(&mut self) -> Option<String> {

@@ -31,18 +31,19 @@ impl Logs {
 
     /// Truncates every log that is longer than `bytes_max`, and returns their paths.
     pub(crate) fn shorten(&self, bytes_max: u64) -> Vec<PathBuf> {
-        let is_long = |file: &File| file.metadata().is_ok_and(|file| bytes_max < file.len());
-        let long = self.0.iter().filter(|(_, file)| is_long(file));
-        let emptied = long.filter_map(|(path, mut file)| {
-            file.set_len(0).ok()?;
-            // The node keeps writing, so a line lost here does not matter.
-            let _ = writeln!(
-                file,
-                "tribunal: this log was longer than {} MiB and was truncated",
-                bytes_max >> 20
-            );
-            Some(path.clone())
-        });
-        emptied.collect()
+        self.0.iter().filter(|(_, file)| shorten_log(file, bytes_max)).map(|(path, _)| path.clone()).collect()
     }
+}
+
+/// Truncates a `log` that is open for appending, if it is longer than `bytes_max`. Returns whether it did.
+#[must_use]
+pub fn shorten_log(mut log: &File, bytes_max: u64) -> bool {
+    let is_long = log.metadata().is_ok_and(|log| bytes_max < log.len());
+    if !is_long {
+        return false;
+    }
+    let Ok(()) = log.set_len(0) else { return false };
+    // The node keeps writing, so a line lost here does not matter.
+    let _ = writeln!(log, "tribunal: this log was longer than {} MiB and was truncated", bytes_max >> 20);
+    true
 }

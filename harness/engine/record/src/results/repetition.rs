@@ -10,7 +10,7 @@ use crate::counted;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum Repetition {
-    /// The journal, all packets and so many system calls were the same.
+    /// The journal, the logs of the nodes, all packets and so many system calls were the same.
     Exact { calls: u64 },
     /// The verdict of each run holds for its own history.
     Differs { first_difference: String },

@@ -85,7 +85,12 @@ impl Faults {
         let clients = context.world.cluster().roster().clients;
         let executor = if record.nodes == [clients] { Executor::Clients } else { Executor::World };
         match executor {
-            Executor::World => context.world.cluster().inject(id, &action)?,
+            Executor::World => {
+                if let Err(error) = context.world.cluster().inject(id, &action) {
+                    self.records.push(FaultRecord { seen_instead: Some(error.to_string()), ..record });
+                    return Err(error);
+                }
+            }
             Executor::Clients => context.world.pause_clients(Pause::EverySecondOf(self.clients)),
         }
         match executor.verify(id, &action, context) {

@@ -5,12 +5,16 @@ use std::fmt;
 
 use histories::AnomalyKind;
 use record::aggregate::failure::Failure;
+use record::aggregate::symptoms::Symptoms;
 use record::exit_code::worse;
 use record::results::Results;
+use record::store::RunDirectory;
 use trials::config::test::COMMIT;
 
 pub(super) struct Outcomes<'a> {
     before: Option<&'a Results>,
+    /// Those of `before`.
+    symptoms: Option<Symptoms>,
     /// Number of repetitions so far.
     times: u64,
     /// How many showed an anomaly of the recorded run, or ended as it did if it had none.
@@ -22,19 +26,29 @@ pub(super) struct Outcomes<'a> {
 }
 
 impl<'a> Outcomes<'a> {
-    pub(super) fn new(before: Option<&'a Results>) -> Self {
+    /// The `directory` of a run has the logs that tell its alarms and exits from others.
+    pub(super) fn new(before: Option<&'a Results>, directory: Option<&RunDirectory>) -> Self {
         let by_kind =
             before.iter().flat_map(|before| &before.anomalies).map(|anomaly| (anomaly.kind, 0)).collect();
-        Self { before, times: 0, alike: 0, by_kind, code: 0 }
+        Self {
+            before,
+            symptoms: before.map(|before| Symptoms::of(before, directory)),
+            times: 0,
+            alike: 0,
+            by_kind,
+            code: 0,
+        }
     }
 
-    pub(super) fn count(&mut self, results: &Results) {
+    pub(super) fn count(&mut self, results: &Results, directory: Option<&RunDirectory>) {
         self.code = worse(self.code, results.exit_code());
         self.times += 1;
-        let Some(before) = self.before else { return };
+        let Some((before, recorded)) = self.before.zip(self.symptoms.as_ref()) else { return };
+        let symptoms = Symptoms::of(results, directory);
         let mut is_alike = self.by_kind.is_empty() && before.cause == results.cause;
         for (kind, count) in &mut self.by_kind {
-            if results.anomalies.iter().any(|anomaly| is_same(before, *kind, anomaly.kind)) {
+            let is_renamed = results.anomalies.iter().any(|anomaly| was_called(before, *kind, anomaly.kind));
+            if is_renamed || recorded.recurs_in(*kind, &symptoms) {
                 *count += 1;
                 is_alike = true;
             }
@@ -66,11 +80,9 @@ pub(super) fn ending(results: &Results) -> String {
     format!("{}{failure}", results.verdict)
 }
 
-/// Whether two anomaly kinds match across versions. Earlier versions called an answer from an old state `two-primaries`, too.
-fn is_same(before: &Results, recorded: AnomalyKind, kind: AnomalyKind) -> bool {
-    recorded == kind
-        || before.commit != COMMIT
-            && (recorded, kind) == (AnomalyKind::TwoPrimaries, AnomalyKind::StaleAnswer)
+/// Whether the version of `before` gave `kind` the `recorded` name. Earlier versions called an answer from an old state `two-primaries`.
+fn was_called(before: &Results, recorded: AnomalyKind, kind: AnomalyKind) -> bool {
+    before.commit != COMMIT && (recorded, kind) == (AnomalyKind::TwoPrimaries, AnomalyKind::StaleAnswer)
 }
 
 #[cfg(test)]
@@ -92,8 +104,8 @@ mod tests {
         let before = results(Some(Cause::Violation), &[StaleRead, Departed]);
         let crash = results(Some(Cause::Unavailable), &[Departed]);
         let valid = results(None, &[]);
-        let mut endings = Outcomes::new(Some(&before));
-        [&crash, &valid, &crash, &valid, &valid].into_iter().for_each(|results| endings.count(results));
+        let mut endings = Outcomes::new(Some(&before), None);
+        [&crash, &valid, &crash, &valid, &valid].into_iter().for_each(|results| endings.count(results, None));
         let text = endings.to_string();
         for expected in ["reproduced  2 of 5 times (40 %)", "0 of 5: stale-read", "2 of 5: departed"] {
             assert!(text.contains(expected), "{text}");

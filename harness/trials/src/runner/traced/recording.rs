@@ -1,15 +1,16 @@
 //! `simulation.json`: what a simulated run of an external system did and read, so that a replay can be compared with it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
 
+use contract::ManifestCommand;
 use contract::observations::Observations;
 use procsim::Input;
 use record::results::Repetition;
 use record::store::{RunDirectory, files};
 use serde::{Deserialize, Serialize};
-use worlds::traced::Trace;
+use worlds::traced::{Environment, Trace};
 
 use crate::config::case::Case;
 
@@ -25,6 +26,14 @@ pub struct Recorded {
     /// If the faults were drawn during the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     schedules: Option<Schedules>,
+    /// The checksum of each log of each node. Earlier versions recorded neither these nor the next two.
+    #[serde(default)]
+    logs: BTreeMap<String, String>,
+    #[serde(default)]
+    environment: Option<Environment>,
+    /// The words in the commands of the system for which its `PATH` had a program.
+    #[serde(default)]
+    programs: BTreeSet<String>,
     /// The size and time of each file of the machine that a program has opened or tried to open.
     inputs: BTreeMap<String, String>,
 }
@@ -38,23 +47,29 @@ struct Schedules {
 }
 
 impl Recorded {
-    pub(super) fn new(case: &Case, observations: &Observations, trace: &Trace) -> Self {
+    pub(super) fn new(case: &Case, observations: &Observations, trace: &Trace) -> io::Result<Self> {
         let schedules = |drawn: &nemesis::Schedule| Schedules {
             initial: case.schedule.to_string(),
             drawn: drawn.to_string(),
         };
         // Programs may try any bytes as a path.
         let input = |input: &Input| Some((input.path.to_str()?.to_owned(), input.version.clone()));
-        Self {
+        let environment = Environment::current();
+        let words = case.test.system.processes()?.commands().into_iter().flat_map(ManifestCommand::words);
+        let programs = words.chain(["sh"]).filter(|word| !word.contains('/') && environment.finds(word));
+        Ok(Self {
+            logs: trace.logs.clone(),
+            programs: programs.map(str::to_owned).collect(),
+            environment: Some(environment),
             calls: trace.summary.calls,
             hash: hash(trace),
             system: case.test.system.build(),
             schedules: observations.drawn.as_ref().map(schedules),
             inputs: trace.inputs.iter().filter_map(input).collect(),
-        }
+        })
     }
 
-    /// Reads that of the run in `directory`. `None` if it has none, because it did not reach its end or is only a case.
+    /// Reads that of the run in `directory`. `None` if it has none, because it was interrupted or is only a case.
     ///
     /// # Errors
     /// When the file cannot be read.
@@ -64,6 +79,20 @@ impl Recorded {
 
     pub(super) fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         files::write(&directory.simulation(), files::json(self)?)
+    }
+
+    /// The variables that its programs inherited, if they were recorded.
+    #[must_use]
+    pub const fn environment(&self) -> Option<&Environment> {
+        self.environment.as_ref()
+    }
+
+    /// The programs of the system that its `PATH` no longer finds.
+    #[must_use]
+    pub fn lost_programs(&self) -> Vec<&str> {
+        let is_lost =
+            |program: &&str| self.environment().is_some_and(|environment| !environment.finds(program));
+        self.programs.iter().map(String::as_str).filter(is_lost).collect()
     }
 
     /// Gives `case` the schedule with which the run began, unless the drawn faults have been edited since.
@@ -79,14 +108,16 @@ impl Recorded {
         Ok(())
     }
 
-    /// The inputs of the run that are no longer what they were: the files of the system in `case`, and paths of the machine.
+    /// The inputs of the run that are no longer what they were: the files of the system in `case`, variables, and paths of the machine.
     #[must_use]
     pub fn changed_inputs(&self, case: &Case) -> Vec<String> {
         let system =
             (self.system != case.test.system.build()).then(|| format!("the files of {}", case.test.system));
         let changed =
             self.inputs.iter().filter(|(path, version)| Input::at(Path::new(path)).version != **version);
-        system.into_iter().chain(changed.map(|(path, _)| path.clone())).collect()
+        let variables =
+            self.environment.iter().flat_map(|recorded| recorded.differences(&Environment::current()));
+        system.into_iter().chain(variables).chain(changed.map(|(path, _)| path.clone())).collect()
     }
 }
 
@@ -95,6 +126,10 @@ pub(super) fn compare(earlier: &RunDirectory, trace: &Trace, journal: &[u8]) -> 
     let recorded: Recorded = files::read_json(&earlier.simulation())?;
     let first_difference = if let Some(divergence) = &trace.summary.divergence {
         divergence.to_string()
+    } else if let Some(log) =
+        trace.logs.keys().find(|log| recorded.logs.get(*log).is_some_and(|sum| *sum != trace.logs[*log]))
+    {
+        format!("the log {log}")
     } else if recorded.hash != hash(trace) {
         "its last packets".to_owned()
     } else if fs_err::read(earlier.journal())? != journal {

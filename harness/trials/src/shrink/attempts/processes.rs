@@ -3,6 +3,7 @@
 use std::io;
 
 use record::aggregate::failure::Failure;
+use record::aggregate::symptoms::Symptoms;
 use record::results::Results;
 use record::store::Store;
 use record::store::tidy::remove_run;
@@ -81,7 +82,11 @@ impl Attempts {
         StoredRun { folder: directory, results }: StoredRun,
         failure: &Failure,
     ) -> Option<Results> {
-        if !self.accepts(case, failure, &results) {
+        let has_symptom = |original: &Symptoms| {
+            let symptoms = Symptoms::of(&results, Some(&directory));
+            failure.kinds.is_empty() || failure.kinds.iter().any(|kind| original.recurs_in(*kind, &symptoms))
+        };
+        if !self.accepts(case, failure, &results) || !self.symptoms.as_ref().is_none_or(has_symptom) {
             remove_run(&directory);
             return None;
         }

@@ -78,6 +78,8 @@ pub(super) struct RealCluster {
     /// When nodes had too little memory or too few file descriptors.
     without_resources: Shortages,
     log_limit: RefCell<LogLimit>,
+    /// The directory with the logs of client programs.
+    client_logs: Option<PathBuf>,
     /// Whether the nodes run a user's program.
     is_external: bool,
     /// Nodes that may exit because of a resource limit, and until when.
@@ -125,7 +127,8 @@ impl RealCluster {
             disk_states: DiskStates::default(),
             without_disk: Shortages::default(),
             without_resources: Shortages::default(),
-            log_limit: RefCell::new(LogLimit::new(system.client_logs())),
+            log_limit: RefCell::default(),
+            client_logs: system.client_logs(),
             is_external: system.is_external(),
             limited: BTreeMap::new(),
             exits: Vec::new(),
@@ -146,12 +149,22 @@ impl RealCluster {
 
     /// Truncates logs that have become too long.
     pub(super) fn limit_logs(&self) {
-        self.log_limit.borrow_mut().poll(&self.lab);
+        let is_due = self.log_limit.borrow_mut().take_turn(crate::host::machine_time());
+        if is_due {
+            self.limit_logs_now();
+        }
+    }
+
+    fn limit_logs_now(&self) {
+        let mut limit = self.log_limit.borrow_mut();
+        limit.limit_nodes(|bytes_max| self.lab.shorten_logs(bytes_max));
+        self.client_logs.iter().for_each(|directory| limit.limit_clients(directory));
     }
 
     /// A warning for each log that was truncated since the last call.
     pub(super) fn emptied_logs(&self) -> Vec<String> {
-        self.log_limit.borrow_mut().take_warnings(&self.lab)
+        self.limit_logs_now();
+        self.log_limit.borrow_mut().take_warnings()
     }
 
     pub(super) fn shortages(&self) -> Vec<Shortage> {

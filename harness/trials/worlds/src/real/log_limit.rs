@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::fs::{self, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use nemesis::lab::{Lab, safe_open};
+use nemesis::lab::safe_open;
 
 /// The limit of each log of a node, and of all logs of the clients together.
 const BYTES_MAX: u64 = 256 << 20;
@@ -15,42 +15,42 @@ const BYTES_MAX: u64 = 256 << 20;
 const INTERVAL: Duration = Duration::from_millis(100);
 
 /// Enforces the limits, and remembers which logs it has truncated.
-#[derive(Debug)]
-pub(super) struct LogLimit {
-    /// The directory with the logs of client programs.
-    clients: Option<PathBuf>,
-    measured: Instant,
+#[derive(Debug, Default)]
+pub(crate) struct LogLimit {
+    /// When all logs were last measured.
+    measured: Duration,
     warnings: BTreeSet<String>,
 }
 
 impl LogLimit {
-    pub(super) fn new(clients: Option<PathBuf>) -> Self {
-        Self { clients, measured: Instant::now(), warnings: BTreeSet::new() }
-    }
-
-    /// Enforces the limits, unless that was done a moment ago.
-    pub(super) fn poll(&mut self, lab: &Lab) {
-        if INTERVAL < self.measured.elapsed() {
-            self.enforce(lab);
+    /// Whether all logs are to be measured, now that the clock of the run shows `now`.
+    pub(crate) fn take_turn(&mut self, now: Duration) -> bool {
+        let is_due = self.measured + INTERVAL <= now;
+        if is_due {
+            self.measured = now;
         }
+        is_due
     }
 
-    /// Enforces the limits, and returns a warning for each log that was truncated since the last call.
-    pub(super) fn take_warnings(&mut self, lab: &Lab) -> Vec<String> {
-        self.enforce(lab);
-        std::mem::take(&mut self.warnings).into_iter().collect()
-    }
-
-    fn enforce(&mut self, lab: &Lab) {
-        self.measured = Instant::now();
+    /// `shorten` truncates the logs of nodes that have more than so many bytes, and returns their paths.
+    pub(crate) fn limit_nodes(&mut self, shorten: impl FnOnce(u64) -> Vec<PathBuf>) {
         let mib = BYTES_MAX >> 20;
-        for path in lab.shorten_logs(BYTES_MAX) {
+        for path in shorten(BYTES_MAX) {
             self.warnings.insert(format!("{} was longer than {mib} MiB and was truncated", name(&path)));
         }
-        for path in self.clients.iter().flat_map(|directory| shorten_together(directory, BYTES_MAX)) {
-            let reason = format!("the logs of the clients were longer than {mib} MiB together");
+    }
+
+    /// Limits the logs of client programs in `directory`.
+    pub(crate) fn limit_clients(&mut self, directory: &Path) {
+        for path in shorten_together(directory, BYTES_MAX) {
+            let reason = format!("the logs of the clients were longer than {} MiB together", BYTES_MAX >> 20);
             self.warnings.insert(format!("{} was truncated: {reason}", name(&path)));
         }
+    }
+
+    /// A warning for each log that was truncated since the last call.
+    pub(crate) fn take_warnings(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.warnings).into_iter().collect()
     }
 }
 

@@ -226,7 +226,6 @@ impl TracedCluster {
     fn follow_outputs(&mut self) -> io::Result<()> {
         for (id, node) in self.hosts.nodes() {
             for path in OUTPUTS.map(|name| self.hosts.home(&self.simulation, id).join(name)) {
-                self.simulation.watch_writes(id, append_to(&path)?)?;
                 let mut output = EventLog::new(path);
                 output.fresh_lines()?;
                 self.outputs.push((node, output));

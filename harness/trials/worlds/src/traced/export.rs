@@ -6,19 +6,20 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::{FileExt, symlink};
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 
 use procsim::Simulation;
 use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
 
-use super::hosts::{DATA, HOSTS_FILE, Hosts, SYSTEM};
-
-/// The directory beside the manifest with the logs of the client programs.
-const CLIENT_LOGS: &str = "clients";
+use super::hosts::{CLIENT_LOGS, DATA, HOSTS_FILE, Hosts, SYSTEM};
+use crate::real::continue_unless;
 
 const CHUNK_BYTES: usize = 64 << 10;
 
+/// Logs have a limit, and are wanted after an interruption too.
 pub(super) fn logs(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Result<()> {
+    let copy = |from: &Path, to: &Path| copy(from, to, &AtomicBool::new(false));
     for (id, node) in hosts.nodes() {
         let to = run.join(node.as_str());
         fs::create_dir_all(&to)?;
@@ -38,17 +39,23 @@ pub(super) fn logs(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Re
     copy(&simulation.storage(first).join(HOSTS_FILE), &run.join(HOSTS_FILE))
 }
 
-pub(super) fn data(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Result<()> {
+pub(super) fn data(
+    simulation: &Simulation,
+    hosts: &Hosts,
+    run: &Path,
+    interrupted: &AtomicBool,
+) -> io::Result<()> {
     for (id, node) in hosts.nodes() {
         for name in DATA {
-            copy(&hosts.home(simulation, id).join(name), &run.join(node.as_str()).join(name))?;
+            copy(&hosts.home(simulation, id).join(name), &run.join(node.as_str()).join(name), interrupted)?;
         }
     }
     Ok(())
 }
 
 /// Does nothing if `from` does not exist, or is a pipe or a socket.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
+fn copy(from: &Path, to: &Path, interrupted: &AtomicBool) -> io::Result<()> {
+    continue_unless(interrupted)?;
     let kind = match from.symlink_metadata() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         metadata => metadata?.file_type(),
@@ -57,21 +64,23 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
         symlink(fs::read_link(from)?, to)
     } else if kind.is_dir() {
         fs::create_dir_all(to)?;
-        fs::read_dir(from)?
-            .try_for_each(|entry| entry.and_then(|entry| copy(&entry.path(), &to.join(entry.file_name()))))
+        fs::read_dir(from)?.try_for_each(|entry| {
+            entry.and_then(|entry| copy(&entry.path(), &to.join(entry.file_name()), interrupted))
+        })
     } else if kind.is_file() {
-        copy_sparse(&File::open(from)?, &File::create_new(to)?)
+        copy_sparse(&File::open(from)?, &File::create_new(to)?, interrupted)
     } else {
         Ok(())
     }
 }
 
 /// Databases preallocate large logs that stay nearly empty, and may have holes of terabytes.
-fn copy_sparse(from: &File, to: &File) -> io::Result<()> {
+fn copy_sparse(from: &File, to: &File, interrupted: &AtomicBool) -> io::Result<()> {
     let zeros = vec![0; CHUNK_BYTES];
     let mut chunk = zeros.clone();
     let mut offset = 0;
     loop {
+        continue_unless(interrupted)?;
         offset = match seek(from, SeekFrom::Data(offset)) {
             Err(Errno::NXIO) => break,
             data => data?,
@@ -97,9 +106,17 @@ mod tests {
         let [from, to] = [(); 2].map(|()| tempfile::tempfile().unwrap());
         from.write_all_at(b"middle", 1 << 40).unwrap();
         from.set_len(2 << 40).unwrap();
-        copy_sparse(&from, &to).unwrap();
+        copy_sparse(&from, &to, &AtomicBool::new(false)).unwrap();
         let mut bytes = [0; 6];
         to.read_exact_at(&mut bytes, 1 << 40).unwrap();
         assert_eq!((&bytes, to.metadata().unwrap().len()), (b"middle", 2 << 40));
+    }
+
+    #[test]
+    fn an_interruption_ends_a_copy() {
+        let [from, to] = [(); 2].map(|()| tempfile::tempfile().unwrap());
+        from.write_all_at(b"data", 0).unwrap();
+        let error = copy_sparse(&from, &to, &AtomicBool::new(true)).unwrap_err();
+        assert_eq!((error.kind(), to.metadata().unwrap().len()), (io::ErrorKind::Interrupted, 0));
     }
 }

@@ -1,10 +1,8 @@
 //! The hosts of a simulated cluster: their addresses, their files, and the programs that start on them.
 //!
 //! Nothing that a program sees may differ between two runs of a case. So each host has its own copy of the system at a fixed path, and
-//! gets only the environment variables that say where software is installed.
+//! gets only the variables of an [`Environment`].
 
-use std::env;
-use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io::{self, PipeReader, PipeWriter};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -16,17 +14,21 @@ use contract::system::{EVENT_LOG, SIMULATED_VARIABLE};
 use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::Roster;
 use nemesis::lab::FileView;
-use nemesis::lab::{Access, Directory, Files, name_hosts, program_directories};
+use nemesis::lab::{Access, Directory, Files, name_hosts};
 use procsim::{HostConfig, HostId, Preemption, Program, Role, STORAGE, Simulation};
 use rand::Rng;
 use replication::NodeId;
 
-use super::{TracedConfig, io_error};
+use super::{Environment, TracedConfig, io_error};
 
 /// Where programs see the storage of their host. It is laid out like the directory of a run.
 const VIEW: &str = "/run/tribunal";
 
 pub(super) const SYSTEM: &str = "system";
+
+/// The directory beside the manifest with the logs of the client programs.
+pub(super) const CLIENT_LOGS: &str = "clients";
+
 pub(super) const HOSTS_FILE: &str = "hosts";
 
 /// The files in a node's directory to which its programs print.
@@ -37,10 +39,6 @@ pub(super) const DATA: [&str; 2] = ["data", "private"];
 
 /// The port of systems that do not choose their own, as in the lab.
 const PORT: u16 = 7000;
-
-/// Programs inherit the variables with these names, and those whose names have these endings.
-const INHERITED_NAMES: [&str; 6] = ["HOME", "LANG", "LC_ALL", "TZ", "VIRTUAL_ENV", "CONDA_PREFIX"];
-const INHERITED_ENDINGS: [&str; 3] = ["PATH", "_HOME", "ROOT"];
 
 /// The nodes come first, and the clients' host last.
 #[derive(Debug)]
@@ -216,17 +214,11 @@ fn start(simulation: &mut Simulation, id: HostId, command: Command, files: &File
 
 fn command(program: &Path) -> Command {
     let mut command = Command::new(program);
-    command.env_clear().envs(env::vars_os().filter(|(name, _)| is_inherited(name)));
-    command.env("PATH", env::join_paths(program_directories()).unwrap_or_else(|_| OsString::new()));
+    Environment::current().apply(command.env_clear());
     command.env(SIMULATED_VARIABLE, "1");
     // The home directory is read-only, and compilers refuse to work without a cache.
     command.env("XDG_CACHE_HOME", "/tmp/cache");
     command
-}
-
-fn is_inherited(name: &OsStr) -> bool {
-    let name = name.to_str().unwrap_or_default();
-    INHERITED_NAMES.contains(&name) || INHERITED_ENDINGS.iter().any(|ending| name.ends_with(ending))
 }
 
 pub(super) fn append_to(path: &Path) -> io::Result<File> {
