@@ -135,6 +135,10 @@ impl Clients for ExternalClients {
         self.pool.manifest.replicas.then(|| Box::new(self.client(Purpose::Alone, node)) as Box<dyn Client>)
     }
 
+    fn shares_programs(&self) -> bool {
+        self.pool.manifest.replicas
+    }
+
     fn pause(&self, pause: Pause) {
         self.pool.pauses().set(pause);
     }

@@ -34,7 +34,7 @@ use signal_hook::consts::SIGTERM;
 use self::assertions::Assertions;
 use self::daemons::Daemons;
 use self::output::{Output, catch_up};
-use self::probes::{Context, Probes};
+use self::probes::{Context, Handshake, Probes};
 use self::wakeup::{Wakeup, Watcher, Woken, Written};
 use crate::event::{Event, EventLog};
 #[cfg(feature = "maelstrom")]
@@ -243,16 +243,20 @@ impl Watch<'_> {
                 self.output.drain(&mut self.log)?;
                 return Ok(code(status));
             }
-            #[cfg(feature = "maelstrom")]
-            let has_answered_init = self.relay.as_deref().is_none_or(Relay::is_ready);
-            #[cfg(not(feature = "maelstrom"))]
-            let has_answered_init = true;
-            self.probes.poll(&woken, has_answered_init, &mut self.log)?;
+            self.probes.poll(&woken, self.handshake(), &mut self.log)?;
             let daemons_due = status.map(|_| Instant::now() + self.daemon_interval());
             let output_due = self.output.is_behind().then(Instant::now);
             let due = [next_check, daemons_due, output_due, self.probes.due()].into_iter().flatten().min();
             woken = self.wakeup.wait(due, self.probes.sockets());
         }
+    }
+
+    fn handshake(&self) -> Handshake {
+        #[cfg(feature = "maelstrom")]
+        if self.relay.as_ref().is_some_and(|relay| !relay.is_ready()) {
+            return Handshake::Pending;
+        }
+        Handshake::Done
     }
 
     /// Whether the node ends, given that its command has ended. A shell that got SIGTERM leaves its server alone for a moment.

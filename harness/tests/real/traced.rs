@@ -23,6 +23,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_series_and_a_campaign_simulate_a_system_with_a_manifest", many_runs),
     ("simulated_built_in_probes_find_readiness_the_primary_and_values", || crate::probes::check("sim")),
     ("an_idle_simulated_node_makes_no_calls_and_no_spare_client_is_started", idle),
+    ("simulated_replicas_are_read_without_starting_another_client", replica_readers),
     ("a_line_just_before_a_simulated_kill_has_the_time_of_the_kill", last_line),
     ("a_simulation_without_inotify_is_not_blamed_on_the_system", without_inotify),
     ("a_simulated_replay_has_the_recorded_variables_unless_they_lead_nowhere", variables),
@@ -280,6 +281,17 @@ fn idle() {
     workdir.call("replay latest --calls 1s..4s").exits(0);
     let calls = workdir.read("store/latest/calls.log");
     assert!(calls.contains(" clients ") && !calls.contains(" n1 "), "{calls}");
+}
+
+fn replica_readers() {
+    let workdir = Workdir::new();
+    one_node(&workdir, "", "replicas = true");
+    run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(0);
+    assert!(workdir.json("store/latest/run-log.json")["observed"]["aftermath"]["copies"].is_object());
+    assert_eq!(
+        fs::read_dir(workdir.path("store/latest/system/clients")).expect("clients have logs").count(),
+        2
+    );
 }
 
 fn last_line() {

@@ -151,6 +151,11 @@ pub trait Clients: Send {
         None
     }
 
+    /// Whether the clients of [`Self::open_alone`] reuse the programs of closed clients, and a process can then get a new client.
+    fn shares_programs(&self) -> bool {
+        false
+    }
+
     /// Stops the programs of the clients that `pause` includes, and lets all others continue. Clients without a program are not asked:
     /// nobody runs them while they are paused.
     fn pause(&self, _pause: Pause) {}

@@ -47,6 +47,14 @@ pub(super) struct Probes<'a> {
     setup_done: PathBuf,
 }
 
+/// Whether a program that speaks a protocol has answered its first message. Other programs get none.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Handshake {
+    #[cfg(feature = "maelstrom")]
+    Pending,
+    Done,
+}
+
 /// The node on which probes run.
 pub(super) struct Context<'a> {
     pub(super) template: &'a Template,
@@ -82,15 +90,15 @@ impl<'a> Probes<'a> {
     }
 
     /// Begins or continues the probes whose turn it is, and logs what they show. A node without `setup` and `ready` is ready as soon as
-    /// it `can_be_ready`.
-    pub(super) fn poll(&mut self, woken: &Woken, can_be_ready: bool, log: &mut EventLog) -> io::Result<()> {
+    /// its `handshake` is done.
+    pub(super) fn poll(&mut self, woken: &Woken, handshake: Handshake, log: &mut EventLog) -> io::Result<()> {
         if woken.written.logs {
             self.ready.iter_mut().chain(&mut self.primary).for_each(Prober::reset_interval);
             self.queries.iter_mut().for_each(|query| query.prober.reset_interval());
         }
         self.note_version(woken, log)?;
         if !self.is_ready {
-            self.is_ready = self.has_become_ready(woken, can_be_ready)?;
+            self.is_ready = self.has_become_ready(woken, handshake)?;
             if !self.is_ready {
                 return Ok(());
             }
@@ -122,9 +130,9 @@ impl<'a> Probes<'a> {
         probers.into_iter().chain(&self.version)
     }
 
-    fn has_become_ready(&mut self, woken: &Woken, can_be_ready: bool) -> io::Result<bool> {
+    fn has_become_ready(&mut self, woken: &Woken, handshake: Handshake) -> io::Result<bool> {
         if self.setup.is_none() && self.ready.is_none() {
-            return Ok(can_be_ready);
+            return Ok(handshake == Handshake::Done);
         }
         if let Some(setup) = &mut self.setup {
             if setup.poll(woken)? != Some(true) {

@@ -141,6 +141,11 @@ pub(crate) async fn dispatch(
             ClientCommand::VerifyPause(done) => drop(done.send(clients.verify_pause())),
             ClientCommand::WarmUp(done) => reply(clients.warm_up(), done).await,
             ClientCommand::ReadCopies { nodes, keys, done } => {
+                if clients.shares_programs() {
+                    // The readers take the programs of the closed clients, instead of starting new ones.
+                    open.clear();
+                    tokio::task::yield_now().await;
+                }
                 reply(read_copies(&*clients, &nodes, &keys), done).await
             }
             ClientCommand::Invoke(invocation) => {
