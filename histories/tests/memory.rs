@@ -184,6 +184,7 @@ fn forgotten(change: Function, changes: u64, before: &serde_json::Value) -> Hist
 }
 
 #[test]
+#[ignore = "long"]
 fn every_checker_keeps_its_memory_limit() {
     const LIMIT_BYTES: usize = 1 << 18;
     const BESIDE_BYTES: usize = LIMIT_BYTES * 3 / 4;

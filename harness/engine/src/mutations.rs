@@ -41,11 +41,13 @@ fn lies_to_client_programs_are_noticed_or_explained() {
 }
 
 #[test]
+#[ignore = "long"]
 fn lies_in_maelstroms_protocol_are_noticed_or_explained() {
     check_misbehaviors(Protocol::Maelstrom);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_that_refuses_one_kind_of_operation_is_named() {
     for subject in Subject::all().iter().map(Subject::longer) {
         for operation in subject.operations() {

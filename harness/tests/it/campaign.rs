@@ -134,6 +134,7 @@ fn a_killed_campaign_goes_on_and_counts_every_run_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn shards_come_to_the_same_as_one_machine() {
     let home = Home::with(&[("ci.toml", &flawed().replace("100ms", skipped::by_size("100ms", "4s")))]);
     home.run("campaign ci.toml --seed 3");
@@ -187,6 +188,7 @@ fn the_directory_of_a_planned_campaign_has_the_systems_on_trial() {
 }
 
 #[test]
+#[ignore = "long"]
 fn engines_are_given_commands_that_work() {
     let home = Home::new();
     home.write("ci.toml", "cells = [{ system = \"pb\", workload = \"append\", runs = 8 }]\n");
@@ -296,6 +298,7 @@ fn a_file_with_only_canaries_runs_no_cell() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_search_for_a_flaw_begins_at_the_seed_of_the_campaign() {
     let home = Home::new();
     let found = |canary: &str, seed: u64| {

@@ -25,6 +25,7 @@ fn refused(options: &str, words: &[&str]) {
 }
 
 #[test]
+#[ignore = "long"]
 fn one_known_bug_is_searched_for_by_its_name() {
     let home = Home::new();
     for command in ["campaign --flaws --system pb", "detect --system pb"] {

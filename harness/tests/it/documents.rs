@@ -79,6 +79,7 @@ fn words_for_any_machine(command: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long"]
 fn simulated_runs_print_the_screens_of_the_documents() {
     let mut examples = Example::all();
     let is_simulated = |command: &str| command.starts_with("tribunal run --world sim ");

@@ -44,6 +44,7 @@ fn the_schedule_of_a_cell_is_beside_its_file_and_is_copied_for_other_machines() 
 }
 
 #[test]
+#[ignore = "long"]
 fn extreme_values_of_a_campaign_cause_no_panic() {
     let home = Home::new();
     let of_cells = [

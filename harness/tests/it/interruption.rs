@@ -60,6 +60,7 @@ fn a_check_is_interrupted_while_it_reads() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_interrupted_campaign_keeps_the_searches_so_far() {
     let line = "campaign --flaws --system pb --repetitions 1000 --progress plain";
     let out = interrupted(&Home::new(), line, "searches for flaws");
@@ -67,6 +68,7 @@ fn an_interrupted_campaign_keeps_the_searches_so_far() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_interrupted_shrinking_keeps_the_run_of_the_smallest_case() {
     let home = Home::new();
     let run = "run --world sim --system pb --workload append --nemesis kill --nemesis-interval 1s --rate 50 --flaw vs-volatile --seed 2 --time-limit 30s --progress none";

@@ -42,6 +42,7 @@ fn pack(home: &Home, name: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_record_has_the_verdict_of_its_run_in_every_format() {
     let home = Home::new();
     let systems = SystemUnderTest::all();

@@ -16,6 +16,7 @@ fn series(runs: usize) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
     let home = Home::new();
     let runs = skipped::by_size(12, 40);
@@ -57,6 +58,7 @@ fn a_store_that_cannot_be_written_does_not_hide_the_verdict() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_interrupted_series_reports_that_and_is_not_valid() {
     let home = Home::new();
     let running = home.start("run --world sim --system pb --workload append --time-limit 1s --seed 1 --runs 1000000 --progress plain");

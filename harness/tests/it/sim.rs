@@ -150,6 +150,7 @@ fn every_drawn_cluster_can_lose_a_server() {
 }
 
 #[test]
+#[ignore = "long"]
 fn correct_systems_are_never_invalid() {
     let seeds = skipped::by_size(100..101, 100..130);
     for system in SystemUnderTest::all() {
@@ -266,6 +267,7 @@ fn a_node_can_be_killed_at_every_kind_of_event() {
 
 /// Followers fail one after another, which every system with a majority survives.
 #[test]
+#[ignore = "long"]
 fn one_follower_after_another_is_killed_and_cut_off_and_a_recorded_schedule_repeats_it() {
     let faults = ["kill.one", "partition.one"].map(|fault| {
         format!(

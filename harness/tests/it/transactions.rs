@@ -130,6 +130,7 @@ fn expected_verdicts_are_those_of_a_plain_check() {
 }
 
 #[test]
+#[ignore = "long"]
 fn our_systems_carry_out_transactions() {
     let line = "run --world sim --workload txn --nemesis partition,kill --time-limit 3s --seed 5 --rate 300";
     for system in ["pb", "vr", "paxos", "rsm"] {

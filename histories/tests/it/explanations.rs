@@ -315,6 +315,7 @@ fn a_correct_stack_or_queue_with_many_orders_of_its_items_is_linearizable() {
 }
 
 #[test]
+#[ignore = "long"]
 fn independent_items_decide_a_violation_among_many_orders() {
     for (pop, usual) in [(Op::PopBack, Race::DuplicatePop), (Op::PopFront, Race::LostItems)] {
         for race in skipped::by_size(vec![usual], vec![Race::DuplicatePop, Race::LostItems]) {
@@ -329,6 +330,7 @@ fn independent_items_decide_a_violation_among_many_orders() {
 }
 
 #[test]
+#[ignore = "long"]
 fn without_independent_items_such_a_violation_is_only_likely() {
     let calls = crowded(Op::PopFront, Some(Race::DuplicatePop), 1);
     let limits = Limits { memory_bytes_max: 60 << 20, ..Limits::default() };

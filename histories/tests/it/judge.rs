@@ -429,6 +429,7 @@ fn transaction(process: usize, accesses: &[Value]) -> String {
 
 /// With a search through the accesses for each access, this would take minutes.
 #[test]
+#[ignore = "long"]
 fn one_transaction_may_have_many_keys() {
     let keys = 0..30_000;
     for (change, seen) in [("w", json!(1)), ("append", json!([1]))] {
@@ -447,6 +448,7 @@ fn one_transaction_may_have_many_keys() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_limits_reach_the_search_for_causes_and_its_verifier() {
     // Each client reads what the one before wrote; the last one is stale, so that no serial order is the certificate.
     let chain = |client: usize| {

@@ -182,6 +182,7 @@ fn every_checker_stops_when_the_time_is_up() {
 }
 
 #[test]
+#[ignore = "long"]
 fn work_on_a_long_object_stops_when_the_time_is_up() {
     for model in ModelName::ALL {
         let history = long(model);

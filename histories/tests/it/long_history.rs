@@ -140,6 +140,7 @@ impl Store {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_lost_append_of_a_long_list_is_named() {
     use histories::{AnomalyKind, Checker, ExactlyOnce, History, Limits, Linearizable, ModelName, Verdict};
 

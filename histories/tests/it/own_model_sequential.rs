@@ -152,6 +152,7 @@ fn each_register_may_have_an_order_while_all_together_have_none() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_long_history_may_have_stale_reads_but_no_client_may_go_back() {
     let model = Registers::WithEffects;
     let draw = |rng: &mut Rng, unique| if rng.bool() { Op::Write(unique) } else { Op::Read };

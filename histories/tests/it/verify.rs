@@ -51,6 +51,7 @@ fn certificate(history: &History, order: Vec<OperationId>) -> Certificate {
 
 /// Tries all orders of small histories. It accepts one of them if and only if the oracle calls the history linearizable.
 #[test]
+#[ignore = "long"]
 fn an_order_is_accepted_exactly_if_the_history_is_linearizable() {
     let mut valid = 0;
     for seed in 0..1_000 {

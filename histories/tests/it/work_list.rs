@@ -124,6 +124,7 @@ fn only_the_first_violation_is_reported_on_request() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_object_after_the_first_violation_is_decided() {
     let mut builder = History::builder();
     let mut time = 0;

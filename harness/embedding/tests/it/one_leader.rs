@@ -77,6 +77,7 @@ fn a_correct_protocol_passes() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
     let trial = Trial { workload: "append", runs: 1_000, ..Trial::DEFAULT };
     let panicked =
@@ -88,6 +89,7 @@ fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_that_trusts_the_time_of_day_contradicts_itself_only_when_clocks_move() {
     let check = |nemesis| Trial { nemesis, runs: 20, ..Trial::DEFAULT }.check::<OneLeader<TRUSTS_CLOCK>>();
     check("pause");

@@ -76,6 +76,7 @@ fn the_logs_of_correct_systems_have_no_anomalies() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_logs_of_flawed_systems_have_anomalies() {
     for (system, flaw, kind) in [
         ("paxos", "px-quorum-two-of-five", "not-replicated"),

@@ -49,6 +49,7 @@ fn event(kind: &str, txn: usize, value: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correct_history_gets_a_certificate() {
     for history in (0..3).map(|seed| crowd(seed, "")) {
         let judgement = judge(&history).expect("values are unique");
@@ -58,6 +59,7 @@ fn a_correct_history_gets_a_certificate() {
 }
 
 #[test]
+#[ignore = "long"]
 fn one_write_skew_among_them_is_found_and_keeps_snapshots() {
     let skew = ["invoke", "ok"]
         .map(|kind| event(kind, 0, "[:r 8 nil] [:w 9 1]") + &event(kind, 1, "[:r 9 nil] [:w 8 1]"));

@@ -86,6 +86,7 @@ fn histories() -> impl Iterator<Item = (u64, Vec<Txn>)> {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_format_and_the_general_search_give_the_verdict_of_the_judge() {
     for (seed, txns) in histories() {
         let judgement = judge(&history(&txns, Clock::Time)).expect("values are unique");

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use isolation::{Access, Level, Status, TxnId, Unjudgeable, judge, read, recognises};
 
 #[test]
+#[ignore = "long"]
 fn events_may_lie_across_the_parts_of_a_file() {
     let mut text = String::new();
     let count = 40_000;

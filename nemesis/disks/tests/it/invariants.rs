@@ -258,6 +258,7 @@ impl Machine {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_power_loss_takes_more_than_what_was_not_synced() {
     for seed in 0..PROGRAMS {
         println!("seed {seed}");

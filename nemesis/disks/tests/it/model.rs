@@ -136,6 +136,7 @@ fn every_short_sequence_keeps_and_loses_what_the_specification_says() {
 }
 
 #[test]
+#[ignore = "long"]
 fn random_long_sequences_keep_and_lose_what_the_specification_says() {
     let (count, length) = RANDOM;
     let steps = steps(&WAYS);

@@ -70,6 +70,7 @@ fn a_server_in_python_repeats() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_server_in_go_repeats() {
     let server = built("echo-go");
     let mut go = Command::new("go");

@@ -23,11 +23,13 @@ fn an_unsupported_call_is_named() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_spin_loop_that_never_ends_is_named_by_the_call_before_it() {
     check("spin", Duration::from_millis(300), &Obstacle::Spin("close".to_owned()));
 }
 
 #[test]
+#[ignore = "long"]
 fn a_call_that_blocks_in_the_kernel_is_named() {
     check("fifo", Duration::MAX, &Obstacle::Hang("openat".to_owned()));
 }

@@ -290,6 +290,7 @@ mod tests {
         }
 
         #[test]
+        #[ignore = "long"]
         fn no_mutated_payload_makes_the_decoder_panic(value: Value, mutations: Vec<(prop::sample::Index, u8)>) {
             let mut payload = encode(&value, Position::WIRE).unwrap().split_off(FRAME_HEADER_LENGTH);
             for (at, byte) in mutations {

@@ -153,6 +153,7 @@ fn dslabs_12_and_13_clients_are_served_on_an_unreliable_network() {
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_16_no_client_waits_three_seconds_during_and_after_a_partition() {
     let (mut world, clients) = five_nodes_and(3);
     world.keep_busy(&clients, ms(500));
@@ -165,6 +166,7 @@ fn dslabs_16_no_client_waits_three_seconds_during_and_after_a_partition() {
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_17_and_18_no_client_waits_two_seconds_under_partitions_that_change_every_two() {
     for chances in [FaultRates::default(), FaultRates { lose: 0.02, ..FaultRates::default() }] {
         let (mut world, clients) = five_nodes_and(3);

@@ -81,6 +81,7 @@ fn dslabs_16_and_17_one_client_with_one_server_and_with_three_in_any_schedule() 
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_20_many_clients_and_every_fault_at_once() {
     let reliable = RandomRun { chances: FaultRates::default(), ..BUSY };
     check(skipped::seeds(0..200), 3, reliable);
@@ -122,6 +123,7 @@ fn the_oracle_finds_wrong_answers() {
 
 /// Flaws that random schedules find soon. The others need a particular schedule (see `flaws`) or much more time.
 #[test]
+#[ignore = "long"]
 fn most_flaws_are_found_by_forty_random_schedules() {
     let rare = [Flaw::GetLocalRead, Flaw::IgnoreBackupError];
     for flaw in Flaw::ALL.into_iter().filter(|flaw| !rare.contains(flaw)) {

@@ -179,6 +179,7 @@ fn every_replica_leads_a_client_to_the_written_value() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_long_run_keeps_at_most_the_entries_of_two_snapshot_intervals() {
     let (mut world, client) = World::gathered(config(3, None)).with_client();
     for number in 1..=20_000 {

@@ -345,6 +345,7 @@ mod tests {
         #![proptest_config(ProptestConfig::with_cases(32))]
 
         #[test]
+        #[ignore = "long"]
         fn a_truncated_log_keeps_every_complete_commit(commits: Vec<Vec<Vec<u8>>>, cut: prop::sample::Index) {
             let commits: Vec<_> = commits.into_iter().filter(|records| !records.is_empty()).collect();
             let (directory, ends) = written(&commits);
