@@ -370,6 +370,19 @@ impl Volume {
         self.file_mut(file).map(|file| &mut file.attributes.times)
     }
 
+    /// The type of a file, as in the bits `S_IFMT` of a mode.
+    ///
+    /// # Errors
+    /// `ENOENT`.
+    pub fn file_type(&self, file: FileId) -> Result<u32, Errno> {
+        Ok(match self.file(file)?.body {
+            Body::File(_) => libc::S_IFREG,
+            Body::Directory(_) => libc::S_IFDIR,
+            Body::Link(_) => libc::S_IFLNK,
+            Body::Special { kind, .. } => kind,
+        })
+    }
+
     /// The target of a symbolic link.
     ///
     /// # Errors

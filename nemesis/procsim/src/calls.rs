@@ -5,11 +5,15 @@
 
 mod children;
 mod datagrams;
+mod descriptors;
+mod directories;
 mod files;
 mod futex;
 mod locks;
 mod machine;
+mod open;
 mod polling;
+mod sendfile;
 mod signals;
 mod sockets;
 mod stat;
@@ -17,6 +21,7 @@ mod streams;
 mod synthetic;
 mod time;
 mod timers;
+mod unix_sockets;
 
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
@@ -32,7 +37,6 @@ use crate::time::Time;
 use crate::tracee::Call;
 
 pub(crate) use futex::FutexQueue;
-pub(crate) use stat::Devices;
 
 pub(crate) type Handled = Result<Outcome, StepError>;
 
@@ -44,10 +48,14 @@ impl Step<'_> {
     pub(crate) fn handle(&mut self, call: Call) -> Handled {
         use Sysno::*;
         let Some(kind) = call.kind() else { return Err(StepError::unsupported(call.name())) };
+        if !matches!(kind, futex | nanosleep | clock_nanosleep) {
+            self.thread.idle_rounds = 0;
+        }
         match kind {
             futex => self.futex(call),
             read | readv | pread64 | preadv | preadv2 | recvfrom | recvmsg | recvmmsg => self.read(call),
             write | writev | pwrite64 | pwritev | pwritev2 | sendto | sendmsg | sendmmsg => self.write(call),
+            sendfile => self.send_file(call),
             epoll_wait | epoll_pwait | epoll_pwait2 => self.epoll_wait(call),
             poll | ppoll => self.poll(call),
             select | pselect6 => self.select(call),
@@ -75,22 +83,25 @@ impl Step<'_> {
             bind | listen | connect | getsockname | getpeername | getsockopt | setsockopt => {
                 self.use_socket(call)
             }
-            shutdown => self.shutdown(),
+            shutdown => self.shutdown(call),
             ioctl => self.ioctl(call),
-            close | close_range | dup2 | dup3 => self.close(call),
+            close | close_range => self.close(call),
+            dup | dup2 | dup3 => self.duplicate(call),
             fcntl => self.fcntl(call),
             flock | semop | semtimedop => self.lock(call),
 
             open | openat | creat => self.open(call),
             stat | lstat | fstat | newfstatat | statx => self.stat(call),
+            readlink | readlinkat => self.read_link(call),
+            utime | utimes | futimesat | utimensat => self.set_times(call),
             statfs | fstatfs => self.statfs(call),
             mmap => self.map_file(call),
+            mprotect => self.make_writable(call),
             fsync | fdatasync | msync | sync | syncfs => self.sync(call),
-            ftruncate | fallocate | fchmod => self.change_file(call),
+            ftruncate | fallocate | fchmod | fsetxattr | fremovexattr => self.change_file(call),
             mkdir | mkdirat | mknod | mknodat | link | linkat | symlink | symlinkat | rename | renameat
-            | renameat2 | unlink | unlinkat | rmdir | truncate | chmod | fchmodat => {
-                self.change_directory(call)
-            }
+            | renameat2 | unlink | unlinkat | rmdir | truncate | chmod | fchmodat | setxattr | lsetxattr
+            | removexattr | lremovexattr => self.change_directory(call),
 
             getrandom => self.getrandom(call),
             sysinfo | getrusage | times | sched_getaffinity | getcpu | adjtimex | clock_adjtime => {
@@ -134,7 +145,7 @@ impl Step<'_> {
             | listmount
             | mseal => Err(Errno::ENOSYS.into()),
             // Programs then copy the bytes themselves.
-            sendfile | splice | tee | vmsplice => Err(Errno::EINVAL.into()),
+            splice | tee | vmsplice => Err(Errno::EINVAL.into()),
             clock_settime | settimeofday | ptrace | unshare | setns | mount | umount2 | chroot => {
                 Err(Errno::EPERM.into())
             }
@@ -164,10 +175,6 @@ impl Step<'_> {
             | memfd_create
             | pidfd_open
             | getdents
-            | utime
-            | utimes
-            | utimensat
-            | futimesat
             | chown
             | fchown
             | lchown
@@ -178,12 +185,6 @@ impl Step<'_> {
             | listxattr
             | llistxattr
             | flistxattr
-            | setxattr
-            | lsetxattr
-            | fsetxattr
-            | removexattr
-            | lremovexattr
-            | fremovexattr
             | shmget
             | shmat
             | shmdt

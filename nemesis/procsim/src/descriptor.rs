@@ -51,6 +51,13 @@ pub(crate) enum Kind {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct FlagsVersion(u64);
 
+/// Changes whenever a descriptor of a host may need the simulation's attention again: it may block, or has an error to report.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct DescriptorsVersion {
+    pub(crate) flags: FlagsVersion,
+    pub(crate) connection_failures: u64,
+}
+
 impl Inode {
     pub(crate) const fn of(stat: &Stat) -> Self {
         Self { device: stat.st_dev, number: stat.st_ino }

@@ -68,6 +68,11 @@ impl Disk {
         self.mirror.clock = clock;
     }
 
+    /// The inode that a file had before the first power loss that it has survived.
+    pub(crate) fn first_inode(&self, inode: Inode) -> Option<Inode> {
+        self.mirror.first_inode(inode)
+    }
+
     /// When the file was last written, since 1970.
     pub(crate) fn modified(&self, inode: Inode) -> Option<Duration> {
         let attributes = self.mirror.volume.attributes(self.mirror.id_of(inode)?).ok()?;
@@ -256,9 +261,9 @@ impl Disk {
             if let Failure::Truncation { bytes } = failure
                 && !self.failures.contains(&failure)
             {
+                self.mirror.volume.lose_power(None);
                 is_seen &= self.mirror.volume.last_written().is_some();
                 self.mirror.volume.truncate(bytes);
-                self.mirror.volume.lose_power(None);
                 self.mirror.restore(&self.directories)?;
                 is_seen &= self.shows_volume();
             }

@@ -14,8 +14,9 @@ pub enum Error {
     Io(#[from] io::Error),
 }
 
-/// What cannot be simulated. Each names a system call.
+/// What cannot be simulated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
 pub enum Obstacle {
     #[error("made a system call that the simulation does not support: {0}")]
     Unsupported(String),
@@ -23,6 +24,8 @@ pub enum Obstacle {
     Spin(String),
     #[error("blocked in the kernel in {0}")]
     Hang(String),
+    #[error("overwrote the page that it shares with the simulation")]
+    Overwrite,
 }
 
 /// Why a step did not end as its handler intended.

@@ -3,12 +3,13 @@
 use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_K, BPF_LD, BPF_RET, BPF_W, sock_filter};
 use syscalls::Sysno;
 
+use crate::buffered::MARK;
+
 /// These never block, wake nobody, and give the same result after the same history.
 const UNTRAPPED: &[Sysno] = &[
     Sysno::access,
     Sysno::arch_prctl,
     Sysno::brk,
-    Sysno::dup,
     Sysno::faccessat,
     Sysno::faccessat2,
     Sysno::fadvise64,
@@ -30,12 +31,9 @@ const UNTRAPPED: &[Sysno] = &[
     Sysno::getuid,
     Sysno::lseek,
     Sysno::madvise,
-    Sysno::mprotect,
     Sysno::mremap,
     Sysno::munmap,
     Sysno::prlimit64,
-    Sysno::readlink,
-    Sysno::readlinkat,
     Sysno::rt_sigaction,
     Sysno::rt_sigprocmask,
     Sysno::rt_sigreturn,
@@ -46,9 +44,22 @@ const UNTRAPPED: &[Sysno] = &[
     Sysno::uname,
 ];
 
-/// The commands of `fcntl` that only concern the descriptor table, or only read.
-const UNTRAPPED_FCNTL: [i32; 5] =
-    [libc::F_DUPFD, libc::F_DUPFD_CLOEXEC, libc::F_GETFD, libc::F_SETFD, libc::F_GETFL];
+/// The commands of `fcntl` that only concern the flags of a descriptor, or only read.
+const UNTRAPPED_FCNTL: [i32; 3] = [libc::F_GETFD, libc::F_SETFD, libc::F_GETFL];
+
+/// The calls that a trampoline makes, each with the argument that has its mark.
+const BUFFERED: [(Sysno, u32); 10] = [
+    (Sysno::read, 0),
+    (Sysno::write, 0),
+    (Sysno::epoll_pwait, 3),
+    (Sysno::epoll_wait, 3),
+    (Sysno::poll, 2),
+    (Sysno::recvfrom, 0),
+    (Sysno::sendto, 0),
+    (Sysno::readv, 0),
+    (Sysno::writev, 0),
+    (Sysno::pread64, 0),
+];
 
 /// The requests of `ioctl` that do the same.
 const UNTRAPPED_IOCTL: [libc::Ioctl; 3] = [libc::FIOCLEX, libc::TCGETS, libc::TIOCGWINSZ];
@@ -59,6 +70,7 @@ const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
 const ARGUMENTS: u32 = 16;
+const UPPER_HALF: u32 = 4;
 
 /// A test of the lower half of an argument: `argument & mask == value`.
 #[derive(Debug, Clone, Copy)]
@@ -75,6 +87,15 @@ pub(crate) fn instructions() -> Vec<sock_filter> {
         action(libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32),
         load(NUMBER),
     ];
+    for (call, argument) in BUFFERED {
+        program.extend([
+            skip_unless(call.id() as u32, 4),
+            load(ARGUMENTS + 8 * argument + UPPER_HALF),
+            skip_unless(MARK, 1),
+            action(libc::SECCOMP_RET_ALLOW),
+            load(NUMBER),
+        ]);
+    }
     for call in UNTRAPPED {
         program.extend([skip_unless(call.id() as u32, 1), action(libc::SECCOMP_RET_ALLOW)]);
     }
@@ -83,6 +104,7 @@ pub(crate) fn instructions() -> Vec<sock_filter> {
     let not_executable = Test { argument: 2, mask: libc::PROT_EXEC, value: 0 };
     program.extend(allow_if(Sysno::mmap, &[anonymous]));
     program.extend(allow_if(Sysno::mmap, &[private, not_executable]));
+    program.extend(allow_if(Sysno::mprotect, &[Test { argument: 2, mask: libc::PROT_WRITE, value: 0 }]));
     for command in UNTRAPPED_FCNTL {
         program.extend(allow_if(Sysno::fcntl, &[Test { argument: 1, mask: !0, value: command }]));
     }

@@ -51,7 +51,7 @@ impl Sites {
             let site = address + *site as u64;
             // The file may have been replaced since it was searched.
             if tracee.read(site, OPCODE.len()).is_ok_and(|bytes| bytes == OPCODE) {
-                tracee.patch(site, TRAP)?;
+                tracee.write_code(site, &TRAP)?;
             }
         }
         Ok(())

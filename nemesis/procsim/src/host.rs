@@ -1,5 +1,6 @@
 //! One simulated machine: its processes, its clock, its sockets and its disk.
 
+mod buffering;
 mod exec;
 mod exit;
 mod process;
@@ -18,17 +19,21 @@ use std::time::Duration;
 use disks::{FileOp, Filter};
 use rand_chacha::ChaCha8Rng;
 
-use crate::calls::{Devices, FutexQueue};
+use crate::buffered::Buffer;
+use crate::calls::FutexQueue;
 use crate::clock::Clock;
-use crate::descriptor::{FlagsVersion, Inode};
+use crate::descriptor::{DescriptorsVersion, FlagsVersion, Inode};
+use crate::devices::Devices;
 use crate::disk::Disk;
 use crate::error::{Error, StepError};
+use crate::file_times::FileTimes;
 use crate::hardware_rng::Sites;
 use crate::inputs::Inputs;
 use crate::launch::{self, Boot, Program, Role};
 use crate::namespaces::Namespaces;
 use crate::net::Stack;
 use crate::procfs;
+use crate::profile::Profiler;
 use crate::random::{Purpose, stream};
 use crate::spin::Detector;
 use crate::time::Time;
@@ -90,6 +95,7 @@ pub(crate) struct Shared {
     /// Selects the operations on disks that cause [`Event::AboutTo`].
     pub(crate) file_filter: Option<Box<dyn Filter>>,
     pub(crate) spins: Detector,
+    pub(crate) profiler: Profiler,
 }
 
 pub(crate) struct Host {
@@ -113,10 +119,14 @@ pub(crate) struct Host {
     /// Writes to these files cause [`Event::Wrote`].
     pub(crate) watched: BTreeSet<Inode>,
     pub(crate) devices: Devices,
+    pub(crate) file_times: FileTimes,
+    /// Whether a program has made a FIFO, so that an `open` may block.
+    pub(crate) has_fifos: bool,
     /// How often its power has failed.
     pub(crate) power_losses: u64,
     pub(crate) vdso: Vdso,
     pub(crate) namespaces: Namespaces,
+    buffer: Buffer,
     first_role: Role,
     boot: Option<Boot>,
     steps_since_idle: u64,
@@ -148,9 +158,12 @@ impl Host {
             flags_version: FlagsVersion::default(),
             watched: BTreeSet::new(),
             devices: Devices::default(),
+            file_times: FileTimes::default(),
+            has_fifos: false,
             power_losses: 0,
             vdso: Vdso::new()?,
             namespaces: Namespaces::create(&config.name, config.address)?,
+            buffer: Buffer::default(),
             first_role: Role::Ordinary,
             boot: None,
             steps_since_idle: 0,
@@ -169,6 +182,8 @@ impl Host {
         let mut thread = Thread::new(ThreadId::FIRST, ProcessId::FIRST, tracee);
         self.processes.insert(ProcessId::FIRST, Process::first(thread.tracee.tid())?);
         self.devices = Devices::of(thread.tracee.tid())?;
+        // Its other file systems are new.
+        self.file_times.keep_only(self.namespaces.storage_device()?);
         let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();
         let prepared = prepared.map_err(|error| self.explain(error, &thread));
         self.add_thread(thread);
@@ -180,7 +195,7 @@ impl Host {
     pub(crate) fn next_time(&self) -> Time {
         if self.is_paused {
             Time::NEVER
-        } else if self.scheduler.has_runnable() {
+        } else if self.scheduler.has_work() {
             self.now
         } else {
             self.scheduler.next_deadline().min(self.timers.next_due()).max(self.now)
@@ -211,8 +226,10 @@ impl Host {
             return Ok(());
         }
         self.steps_since_idle += 1;
-        self.spend(if self.steps_since_idle < BUSY_STEPS { STEP_TIME } else { BUSY_STEP_TIME });
+        self.spend_call();
+        shared.profiler.begin_step();
         let stepped = Step { host: self, thread: &mut thread, shared }.run();
+        shared.profiler.end_step(thread.program);
         let stepped = stepped.map_err(|error| self.explain(error, &thread));
         self.threads.insert(id, thread);
         if let Some(exit) = stepped? {
@@ -221,7 +238,20 @@ impl Host {
         if let Some(disk) = &mut self.disk {
             disk.catch_up(self.now)?;
         }
-        Ok(self.network.collect()?)
+        Ok(self.network.collect(self.now)?)
+    }
+
+    pub(crate) const fn descriptors_version(&self) -> DescriptorsVersion {
+        DescriptorsVersion { flags: self.flags_version, connection_failures: self.network.failures() }
+    }
+
+    /// The inode that stands for a file throughout the run. A power loss gives it a new one in the storage.
+    pub(crate) fn identity(&self, inode: Inode) -> Inode {
+        self.disk.as_ref().and_then(|disk| disk.first_inode(inode)).unwrap_or(inode)
+    }
+
+    fn spend_call(&mut self) {
+        self.spend(if self.steps_since_idle < BUSY_STEPS { STEP_TIME } else { BUSY_STEP_TIME });
     }
 
     pub(crate) fn spend(&mut self, time: Duration) {

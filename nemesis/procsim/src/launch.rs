@@ -17,7 +17,7 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::stat::{Mode, umask};
 use nix::sys::{prctl, ptrace};
-use nix::unistd::{Pid, setsid};
+use nix::unistd::{Pid, setpgid};
 use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
 
 use crate::namespaces::Namespaces;
@@ -155,8 +155,10 @@ impl Launch<'_> {
         let Ok(report) = self.report.try_clone() else { return libc::EXIT_FAILURE };
         reporting(&report, || {
             sys::reset_signal_actions(None);
-            // The signals of the terminal are for the simulation.
-            setsid()?;
+            // The terminal and its signals are for the simulation. A new session would do the same, but it gets a scheduling group
+            // of its own (sched(7), autogroup), which makes each context switch slower.
+            sys::leave_terminal()?;
+            setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
             namespaces.enter()?;
             unshare(CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWIPC)?;
             let init = sys::fork(|| reporting(&report, || self.run_init()))?;
@@ -202,7 +204,7 @@ impl Launch<'_> {
         let pid: i32 = pid.to_string_lossy().parse().map_err(io::Error::other)?;
         self.report.write_all(&pid.to_ne_bytes())?;
         self.traced.read_exact(&mut [0])?;
-        setsid()?;
+        setpgid(Pid::from_raw(0), Pid::from_raw(0))?;
         for (resource, wanted) in LIMITS {
             let limit = wanted.min(getrlimit(resource)?.1);
             setrlimit(resource, limit, limit)?;

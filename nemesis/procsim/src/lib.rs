@@ -10,18 +10,21 @@
 //! answers every question about time and randomness, and carries TCP and UDP between the hosts.
 //!
 //! A *step* makes one thread's pending system call and runs the thread up to its next one. Computing takes no virtual time; a step takes
-//! 2 us. Each host and each link has its own random stream and each host its own CPU, so a fault changes only what it reaches.
+//! 2 us. Reads, writes and polls that need no decision are made without a stop; see `buffered`. Each host and each link has its own random stream and each host its own CPU, so a fault changes only what it reaches.
 //!
 //! This crate knows neither nodes nor schedules. All `unsafe` code is in the module `sys`.
 
 #![deny(unsafe_code)]
 
+mod buffered;
 mod calls;
 mod clock;
 mod cpu;
 mod descriptor;
+mod devices;
 mod disk;
 mod error;
+mod file_times;
 mod filter;
 mod hardware_rng;
 mod host;
@@ -30,6 +33,7 @@ mod launch;
 mod namespaces;
 mod net;
 mod procfs;
+mod profile;
 mod random;
 mod simulation;
 mod spin;
@@ -46,6 +50,7 @@ pub use host::{Event, HostConfig, HostId, Preemption};
 pub use inputs::Input;
 pub use launch::{Program, Role, check};
 pub use namespaces::STORAGE;
-pub use net::{Hold, LinkConditions, Traffic};
+pub use net::{Hold, LinkConditions, LinkProbe, Traffic};
+pub use profile::{Profile, ProgramCost};
 pub use simulation::{Config, Simulation};
 pub use trace::{CallLog, Divergence, Summary};

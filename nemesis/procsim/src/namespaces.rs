@@ -6,6 +6,7 @@ use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use nix::mount::{MsFlags, mount};
@@ -73,6 +74,10 @@ impl Namespaces {
             setns(handle, kind)?;
         }
         Ok(())
+    }
+
+    pub(crate) fn storage_device(&self) -> io::Result<u64> {
+        Ok(self.storage.metadata()?.dev())
     }
 
     /// A path of the storage that only this process can use.

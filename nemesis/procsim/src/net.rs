@@ -1,12 +1,17 @@
 //! TCP and UDP between hosts, without the kernel's, whose timers run in real time.
 
+mod end;
 mod link;
+mod liveness;
+mod options;
 mod packet;
 mod socket;
 mod stack;
 mod stream;
+mod table;
 
-pub use link::{Hold, LinkConditions, Traffic};
+pub use link::{Hold, LinkConditions, LinkProbe, Traffic};
 pub(crate) use link::{LATENCY_MIN, Network};
-pub(crate) use socket::{Family, Protocol, SocketOption, SocketRef};
+pub(crate) use options::SocketOption;
+pub(crate) use socket::{Family, Phase, Protocol, SocketRef};
 pub(crate) use stack::{Connecting, Stack};

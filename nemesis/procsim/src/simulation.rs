@@ -18,13 +18,15 @@ use crate::disk::Disk;
 use crate::host::{Host, Shared};
 use crate::inputs::Inputs;
 use crate::net::{LATENCY_MIN, Network};
+use crate::profile::Profiler;
 use crate::spin::Detector;
 use crate::sys::Ticker;
 use crate::time::Time;
 use crate::trace::Trace;
 use crate::tracee::WATCHDOG_PERIOD;
 use crate::{
-    CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, Obstacle, Program, Summary, Traffic,
+    CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, LinkProbe, Obstacle, Profile, Program,
+    Summary, Traffic,
 };
 
 /// How to set up a simulation.
@@ -76,6 +78,7 @@ impl Simulation {
                 events: Vec::new(),
                 file_filter: None,
                 spins: Detector::new(config.spin_limit),
+                profiler: Profiler::new(),
             },
             interrupted: Arc::clone(&config.interrupted),
             watchdog: Ticker::new()?,
@@ -111,6 +114,7 @@ impl Simulation {
     /// # Errors
     /// When the program cannot be started or traced.
     pub fn start(&mut self, host: HostId, program: Program<'_>) -> Result<(), Error> {
+        self.check_all_connections();
         self.network.switch_on(self.now, host);
         self.host_at_present(host);
         self.hosts[usize::from(host.0)].start(program, &mut self.shared)
@@ -135,7 +139,7 @@ impl Simulation {
     pub fn kill(&mut self, host: HostId) -> io::Result<()> {
         let killed = self.host_at_present(host);
         killed.kill();
-        killed.network.collect()?;
+        killed.network.collect(killed.now)?;
         self.send_packets(host);
         Ok(())
     }
@@ -174,13 +178,21 @@ impl Simulation {
         self.host(host).clock.shift()
     }
 
+    /// The time of day that the programs of a host will read `later`, unless its clock is set before.
+    #[must_use]
+    pub fn read_clock(&self, host: HostId, later: Duration) -> Duration {
+        self.host(host).clock.time_of_day(self.now + later)
+    }
+
     /// Cuts one direction of a link.
     pub fn cut(&mut self, from: HostId, to: HostId) {
+        self.check_connections_of([from, to]);
         self.network.cut(from, to);
     }
 
     /// Ends a cut. TCP continues at once.
     pub fn heal(&mut self, from: HostId, to: HostId) {
+        self.check_connections_of([from, to]);
         self.network.heal(self.now, from, to);
     }
 
@@ -198,6 +210,7 @@ impl Simulation {
 
     /// Sets how one direction of a link treats packets.
     pub fn set_conditions(&mut self, from: HostId, to: HostId, conditions: LinkConditions) {
+        self.check_connections_of([from, to]);
         self.network.set_conditions(self.now, from, to, conditions);
     }
 
@@ -205,6 +218,12 @@ impl Simulation {
     #[must_use]
     pub fn conditions(&self, from: HostId, to: HostId) -> LinkConditions {
         self.network.conditions(from, to)
+    }
+
+    /// Tests what one direction of a link does to datagrams. That does not change the run.
+    #[must_use]
+    pub fn probe_link(&self, from: HostId, to: HostId) -> LinkProbe {
+        self.network.probe(self.now, from, to)
     }
 
     /// What has been sent in one direction of a link.
@@ -241,8 +260,10 @@ impl Simulation {
     pub fn lose_power(&mut self, host: HostId, loss: Loss) -> io::Result<PowerCut> {
         let in_flight =
             self.host(host).threads.values().filter_map(|thread| thread.progress.on_disk.clone()).collect();
+        self.check_all_connections();
         self.network.switch_off(self.now, host);
         self.kill(host)?;
+        self.host_at_present(host).network.lose_power();
         self.host_at_present(host).power_losses += 1;
         let now = self.now;
         if let Some(change) = self.disk(host)?.missed_change(now)? {
@@ -259,6 +280,8 @@ impl Simulation {
     /// When it has no disk, or its files cannot be written.
     pub fn set_disk_failures(&mut self, host: HostId, failures: Vec<Failure>) -> io::Result<Evidence> {
         let now = self.now;
+        // Reads may have to be corrupted.
+        self.host_at_present(host).flags_version.advance();
         self.disk(host)?.set_failures(failures, now)
     }
 
@@ -325,6 +348,12 @@ impl Simulation {
         self.shared.inputs.list()
     }
 
+    /// What the programs have cost so far.
+    #[must_use]
+    pub fn profile(&self) -> Profile {
+        self.shared.profiler.profile()
+    }
+
     /// Kills all programs, and completes the trace. The storage can still be read.
     ///
     /// # Errors
@@ -363,9 +392,11 @@ impl Simulation {
                 while let Some((from, body)) = self.network.receive(time, id) {
                     host.network.receive(from, body)?;
                 }
-                host.network.collect()?;
+                host.network.collect(time)?;
                 host.scheduler.note_descriptors_changed();
                 host.scheduler.poll_descriptors()?;
+            } else if host.network.next_check() <= time {
+                self.check_connections(id);
             } else {
                 host.step(&mut self.shared)?;
             }
@@ -378,7 +409,30 @@ impl Simulation {
     }
 
     fn next_time(&self, host: &Host) -> Time {
-        host.next_time().min(self.network.next_arrival(host.id).max(host.now))
+        let of_network = self.network.next_arrival(host.id).min(host.network.next_check());
+        host.next_time().min(of_network.max(host.now))
+    }
+
+    /// Before a link changes, connections learn how it has been.
+    fn check_connections_of(&mut self, hosts: impl IntoIterator<Item = HostId>) {
+        for id in hosts {
+            self.host_at_present(id);
+            self.check_connections(id);
+            self.send_packets(id);
+        }
+    }
+
+    fn check_all_connections(&mut self) {
+        self.check_connections_of((0..).map(HostId).take(self.hosts.len()));
+    }
+
+    fn check_connections(&mut self, id: HostId) {
+        let host = &mut self.hosts[usize::from(id.0)];
+        let failures = host.network.failures();
+        host.network.check_connections(host.now, |other| self.network.connects(id, other));
+        if failures < host.network.failures() {
+            host.scheduler.note_descriptors_changed();
+        }
     }
 
     fn send_packets(&mut self, id: HostId) {
@@ -386,6 +440,9 @@ impl Simulation {
         for packet in host.network.outbox.drain(..) {
             self.shared.trace.add_bytes(packet.body.payload());
             self.network.send(host.now, id, packet);
+        }
+        for (remote, endpoint) in host.network.abandoned.drain(..) {
+            self.network.withdraw(id, remote, endpoint);
         }
     }
 

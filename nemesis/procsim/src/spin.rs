@@ -192,7 +192,10 @@ fn state(tracee: &Tracee) -> Result<Option<State>, StepError> {
     let mut code = [0; INSTRUCTION_BYTES_MAX];
     tracee.read_some(regs.rip, &mut code);
     let instruction = Decoder::with_ip(64, &code, regs.rip, DecoderOptions::NONE).decode();
-    if matches!(instruction.mnemonic(), Mnemonic::Syscall | Mnemonic::Pushf | Mnemonic::Pushfq) {
+    if matches!(
+        instruction.mnemonic(),
+        Mnemonic::Syscall | Mnemonic::Int3 | Mnemonic::Pushf | Mnemonic::Pushfq
+    ) {
         return Ok(None);
     }
     let mut operand = [0; 8];

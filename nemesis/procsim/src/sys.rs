@@ -1,5 +1,7 @@
 //! All `unsafe` code of this crate, behind safe functions.
 
+mod trampoline;
+
 use std::arch::global_asm;
 use std::io;
 use std::mem::MaybeUninit;
@@ -12,6 +14,8 @@ use std::time::Duration;
 use nix::unistd::{ForkResult, Pid};
 
 use crate::vdso;
+
+pub(crate) use trampoline::{PROCSIM_TRAMPOLINE_CODE, TRAMPOLINE_BYTES};
 
 /// A `siginfo_t`.
 pub(crate) type SignalInfo = [u8; 128];
@@ -91,6 +95,36 @@ pub(crate) fn epoll_take(epoll: impl AsFd, events: &mut [u8]) -> io::Result<usiz
     let count =
         unsafe { libc::epoll_wait(epoll.as_fd().as_raw_fd(), events.as_mut_ptr().cast(), capacity, 0) };
     check(count).map(|count| count as usize)
+}
+
+/// Makes `MSG_PEEK` skip this many bytes, and from then on those that it has returned.
+pub(crate) fn set_peek_offset(socket: impl AsFd, bytes: usize) -> io::Result<()> {
+    let value = i32::try_from(bytes).map_err(io::Error::other)?;
+    let socket = socket.as_fd().as_raw_fd();
+    // SAFETY: the option is an `int`, and `value` outlives the call.
+    check(unsafe {
+        libc::setsockopt(
+            socket,
+            libc::SOL_SOCKET,
+            libc::SO_PEEK_OFF,
+            (&raw const value).cast(),
+            size_of::<i32>() as u32,
+        )
+    })
+    .map(drop)
+}
+
+/// Sends a signal to one thread.
+pub(crate) fn signal_thread(pid: Pid, tid: Pid, signal: i32) -> io::Result<()> {
+    // SAFETY: it takes no pointer.
+    check(unsafe { libc::syscall(libc::SYS_tgkill, pid.as_raw(), tid.as_raw(), signal) }).map(drop)
+}
+
+/// Detaches this process from its controlling terminal, if it has one.
+pub(crate) fn leave_terminal() -> io::Result<()> {
+    let Ok(terminal) = std::fs::File::open("/dev/tty") else { return Ok(()) };
+    // SAFETY: the request takes no argument.
+    check(unsafe { libc::ioctl(terminal.as_raw_fd(), libc::TIOCNOTTY) }).map(drop)
 }
 
 /// Runs `child` in a new process, which then exits with the code that `child` returns.

@@ -22,9 +22,9 @@ pub struct CallLog {
 /// What a simulation did, in a few numbers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
-    /// The number of trapped system calls.
+    /// The number of system calls, without those that the seccomp filter always allows.
     pub calls: u64,
-    /// Of the thread, address and time of each call, and of all bytes that were sent over the network.
+    /// Of the thread, address, time and result of each call, and of all bytes that were sent over the network.
     pub hash: u64,
     /// Where it left the run that it was compared with.
     pub divergence: Option<Divergence>,
@@ -49,7 +49,7 @@ pub(crate) struct Trace {
     pub(crate) log: Option<CallLog>,
 }
 
-/// A trapped call.
+/// A trapped or buffered call.
 pub(crate) struct Entry<'a> {
     pub(crate) time: Time,
     pub(crate) host: &'a str,
@@ -96,6 +96,11 @@ impl Trace {
             )?;
         }
         Ok(())
+    }
+
+    /// Adds the result of a call. That of a call which is passed to the kernel is not known, and shows only in what the program does next.
+    pub(crate) const fn add_result(&mut self, result: i64) {
+        self.add_word(result as u64);
     }
 
     /// Adds a line about the last call to the log.

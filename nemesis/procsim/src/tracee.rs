@@ -14,7 +14,7 @@ use syscalls::Sysno;
 use crate::error::{Obstacle, StepError};
 use crate::procfs::{self, RunState};
 use crate::sys::{self, Resume};
-use crate::vdso::PAGE_BYTES;
+use crate::vdso::{PAGE_BYTES, SYSCALL_ADDRESS};
 
 /// How often a wait for a thread is interrupted to see what the thread does. Real time never decides what a program computes.
 pub(crate) const WATCHDOG_PERIOD: Duration = Duration::from_millis(20);
@@ -134,6 +134,11 @@ impl Tracee {
         }
     }
 
+    /// Whether a call has been made in place of the pending one.
+    pub(crate) fn has_made_call(&self) -> bool {
+        self.position == Position::AfterCall
+    }
+
     pub(crate) fn last_call(&self) -> Option<Call> {
         self.saved.as_ref().map(Call::of)
     }
@@ -168,6 +173,19 @@ impl Tracee {
         self.set_registers(regs)
     }
 
+    /// The address after the `syscall` instruction of the pending call.
+    pub(crate) fn return_address(&self) -> u64 {
+        self.saved.as_ref().expect("a call is pending").rip
+    }
+
+    /// Moves the thread back to the instruction of the pending call, after another one was made in its place.
+    pub(crate) fn restart_call(&mut self) -> io::Result<()> {
+        assert_eq!(self.position, Position::AfterCall);
+        let regs = self.saved.expect("a call is pending");
+        self.position = Position::Elsewhere;
+        self.set_registers(before_instruction(regs, Call::of(&regs), call_address(&regs)))
+    }
+
     /// Lets the thread run. The kernel makes the pending call, if there is one.
     pub(crate) fn resume(&mut self, signal: i32) -> io::Result<()> {
         assert_ne!(self.position, Position::AfterCall, "a call that was made has its result");
@@ -179,7 +197,7 @@ impl Tracee {
     pub(crate) fn execute(&mut self, call: Call) -> Result<i64, StepError> {
         let regs = self.saved.expect("a call is pending");
         if self.position == Position::AfterCall {
-            return self.execute_at(call_address(&regs), regs, call);
+            return self.execute_at(SYSCALL_ADDRESS, regs, call);
         }
         if call != Call::of(&regs) {
             self.set_registers(user_regs_struct { orig_rax: call.number, ..call.put(regs) })?;
@@ -343,14 +361,18 @@ impl Tracee {
         self.write(address, words.as_flattened())
     }
 
-    /// Replaces two bytes of code, which is read-only, and returns the old ones.
-    pub(crate) fn patch(&self, address: u64, code: [u8; 2]) -> io::Result<[u8; 2]> {
-        let address = address as ptrace::AddressType;
-        let mut word = ptrace::read(self.tid, address)?.to_ne_bytes();
-        let old = [word[0], word[1]];
-        word[..2].copy_from_slice(&code);
-        ptrace::write(self.tid, address, i64::from_ne_bytes(word))?;
-        Ok(old)
+    /// Replaces code, which is read-only.
+    pub(crate) fn write_code(&self, address: u64, code: &[u8]) -> io::Result<()> {
+        const WORD_BYTES: u64 = 8;
+        let end = address + code.len() as u64;
+        for start in (address - address % WORD_BYTES..end).step_by(WORD_BYTES as usize) {
+            let mut word = ptrace::read(self.tid, start as ptrace::AddressType)?.to_ne_bytes();
+            for byte in start.max(address)..end.min(start + WORD_BYTES) {
+                word[(byte - start) as usize] = code[(byte - address) as usize];
+            }
+            ptrace::write(self.tid, start as ptrace::AddressType, i64::from_ne_bytes(word))?;
+        }
+        Ok(())
     }
 }
 

@@ -6,6 +6,7 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::OwnedFd;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 use crate::sys::{PROCSIM_VDSO_CODE, SharedPage};
 use crate::time::nanos;
+use crate::tracee::SYSCALL_INSTRUCTION;
 
 pub(crate) const PAGE_BYTES: usize = 4096;
 
@@ -25,9 +27,14 @@ pub(crate) const MONOTONIC: usize = 0;
 pub(crate) const TIME_OF_DAY_OFFSET: usize = 1;
 pub(crate) const READS_LEFT: usize = 2;
 const SCRATCH: usize = 8;
+const SCRATCH_WORDS: usize = 64;
+pub(crate) const FIRST_FREE_WORD: usize = SCRATCH + SCRATCH_WORDS;
 
 /// Memory for the arguments and results of system calls that the simulation makes in a program.
 pub(crate) const SCRATCH_ADDRESS: u64 = PAGE_ADDRESS + 8 * SCRATCH as u64;
+
+/// A `syscall` instruction for those calls. It follows the functions.
+pub(crate) const SYSCALL_ADDRESS: u64 = IMAGE_ADDRESS + (CODE + FUNCTIONS.len() * FUNCTION_BYTES) as u64;
 
 /// How long a read of the clock takes.
 pub(crate) const READ_NS: u64 = 50;
@@ -74,6 +81,10 @@ impl Vdso {
 
     pub(crate) const fn file(&self) -> &OwnedFd {
         &self.file
+    }
+
+    pub(crate) fn page(&self) -> &[AtomicU64] {
+        self.page.words()
     }
 
     /// Sets the clocks before a thread runs.
@@ -140,7 +151,7 @@ fn image() -> Vec<u8> {
     put(HASH_TABLE, &fields(&hash_table));
     put(SYMBOLS, &symbols);
     put(STRINGS, strings.as_bytes());
-    put(CODE, &PROCSIM_VDSO_CODE);
+    put(CODE, &[&PROCSIM_VDSO_CODE[..], &SYSCALL_INSTRUCTION].concat());
     image
 }
 

@@ -19,6 +19,10 @@ const FORBIDDEN_CLONE_FLAGS: i32 = libc::CLONE_UNTRACED
     | libc::CLONE_NEWUSER
     | libc::CLONE_NEWUTS;
 
+/// How the names of the JIT compilers' threads begin, in the JVMs `HotSpot` and `OpenJ9`.
+const COMPILER_THREADS: [&[u8]; 4] = [b"C1 Compiler", b"C2 Compiler", b"JVMCI", b"JIT Compilation"];
+const THREAD_NAME_BYTES: usize = 16;
+
 const PR_GET_AUXV: i32 = 0x4155_5856;
 
 /// The offset of the child's id in a `siginfo_t`.
@@ -82,6 +86,14 @@ impl Step<'_> {
             libc::PR_SET_PDEATHSIG if call.int(1) == libc::SIGKILL => {
                 self.process().dies_with_parent = true;
                 SUCCESS
+            }
+            libc::PR_SET_NAME => {
+                let mut name = [0; THREAD_NAME_BYTES];
+                self.thread.tracee.read_some(call.args[1], &mut name);
+                if COMPILER_THREADS.iter().any(|compiler| name.starts_with(compiler)) {
+                    self.host.scheduler.add_compiler(self.thread.id);
+                }
+                Ok(Outcome::Pass)
             }
             // The kernel's copy of the auxiliary vector names the kernel's vDSO.
             PR_GET_AUXV | libc::PR_SET_TSC | libc::PR_SET_SECCOMP => Err(Errno::EINVAL.into()),

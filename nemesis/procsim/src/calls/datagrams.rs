@@ -20,7 +20,15 @@ const CONTROL_LENGTH: u64 = 40;
 const TRANSFERRED: u64 = 56;
 
 impl Step<'_> {
-    pub(super) fn send_datagram(&mut self, call: Call, socket: &SocketRef) -> Handled {
+    pub(super) fn send_datagram(
+        &mut self,
+        call: Call,
+        descriptor: &Descriptor,
+        socket: &SocketRef,
+    ) -> Handled {
+        if let Some(error) = socket.take_error(&descriptor.file) {
+            return Err(error.into());
+        }
         let [name, name_length] = match call.kind() {
             Some(Sysno::sendto) => [call.args[4], call.args[5]],
             Some(Sysno::sendmsg | Sysno::sendmmsg) => self.thread.tracee.read_words(call.args[1])?,

@@ -1,11 +1,7 @@
-//! Calls on files and directories. The kernel makes them on the host's tmpfs. If the host has a disk, that follows them, and may make them
+//! Calls on open files. The kernel makes them on the host's tmpfs. If the host has a disk, that follows them, and may make them
 //! slow or fail.
 
-use std::fs::File;
 use std::ops::Range;
-use std::os::fd::AsRawFd;
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
 use disks::{FileOp, SECTOR_BYTES, Sync};
@@ -13,13 +9,14 @@ use nix::errno::Errno;
 use rustix::fs::{OFlags, fstat, tell};
 use syscalls::Sysno;
 
-use super::synthetic::Contents;
 use super::{Handled, SUCCESS};
-use crate::descriptor::{Descriptor, Inode};
+use crate::buffered::Direction;
+use crate::descriptor::{Descriptor, Inode, Kind};
 use crate::disk::{Change, Disk};
 use crate::error::StepError;
 use crate::hardware_rng::Code;
 use crate::host::{Event, Outcome, Step, Wait};
+use crate::procfs;
 use crate::tracee::Call;
 
 /// How long a sync takes on a healthy disk.
@@ -27,9 +24,6 @@ const SYNC_TIME: Duration = Duration::from_millis(1);
 
 /// How long a call waits after [`Event::AboutTo`].
 const ANNOUNCEMENT_TIME: Duration = Duration::from_micros(500);
-
-/// Paths that are not on a host's disk.
-const NOT_ON_DISK: [&[u8]; 4] = [b"/dev/", b"/proc/", b"/tmp/", b"/var/tmp/"];
 
 /// What a program syncs.
 #[derive(Debug)]
@@ -41,87 +35,25 @@ enum SyncTarget {
 }
 
 impl Step<'_> {
-    pub(super) fn open(&mut self, call: Call) -> Handled {
-        let call = match call.kind() {
-            Some(Sysno::openat) => call,
-            Some(Sysno::open) => {
-                Call::new(Sysno::openat, &[libc::AT_FDCWD as u64, call.args[0], call.args[1], call.args[2]])
-            }
-            _ => {
-                let flags = libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC;
-                Call::new(Sysno::openat, &[libc::AT_FDCWD as u64, call.args[0], flags as u64, call.args[1]])
-            }
-        };
-        let flags = call.int(2);
-        let path = self.absolute_path(call.int(0), call.args[1])?;
-        self.note_path(&path)?;
-        if path.starts_with(b"/proc/") || path.starts_with(b"/sys/") {
-            match self.contents_of(&String::from_utf8_lossy(&path))? {
-                Contents::Real => {}
-                Contents::Missing => return Err(Errno::ENOENT.into()),
-                Contents::Synthetic(bytes) => return self.open_synthetic(call, &bytes),
-            }
-        }
-        let is_change =
-            flags & (libc::O_CREAT | libc::O_TRUNC) != 0 || flags & libc::O_ACCMODE != libc::O_RDONLY;
-        if is_change && let Some(disk) = self.disk_of(&path) {
-            disk.allow(Change::InPlace)?;
-            if flags & libc::O_CREAT != 0 && flags & libc::O_EXCL == 0 && disk.is_full() {
-                return match self.execute(call.with(2, (flags & !libc::O_CREAT) as u64)) {
-                    Err(StepError::Errno(Errno::ENOENT)) => Err(Errno::ENOSPC.into()),
-                    result => result.map(Outcome::Return),
-                };
-            }
-            disk.allow(if flags & libc::O_CREAT == 0 { Change::InPlace } else { Change::Growing })?;
-        }
-        Ok(Outcome::Pass)
-    }
-
-    pub(super) fn note_path(&mut self, path: &[u8]) -> Result<(), StepError> {
-        self.shared.inputs.add(path);
-        Ok(self.shared.trace.annotate(|| path.escape_ascii().to_string())?)
-    }
-
-    pub(super) fn change_directory(&mut self, call: Call) -> Handled {
-        use Sysno::{
-            fchmodat, link, linkat, mkdir, mkdirat, mknod, mknodat, rename, renameat, renameat2, symlink,
-            symlinkat, unlinkat,
-        };
-        if self.host.disk.is_none() {
-            return Ok(Outcome::Pass);
-        }
-        let (directory, path) = match call.kind() {
-            Some(link | rename | symlink) => (libc::AT_FDCWD, call.args[1]),
-            Some(linkat | renameat | renameat2) => (call.int(2), call.args[3]),
-            Some(symlinkat) => (call.int(1), call.args[2]),
-            Some(fchmodat | mkdirat | mknodat | unlinkat) => (call.int(0), call.args[1]),
-            _ => (libc::AT_FDCWD, call.args[0]),
-        };
-        let path = self.absolute_path(directory, path)?;
-        let Some(disk) = self.disk_of(&path) else { return Ok(Outcome::Pass) };
-        let is_growing = matches!(call.kind(), Some(mkdir | mkdirat | mknod | mknodat | symlink | symlinkat));
-        disk.allow(if is_growing { Change::Growing } else { Change::InPlace })?;
-        if matches!(call.kind(), Some(rename | renameat | renameat2)) {
-            let name = String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
-            if let Some(wait) = self.announce(FileOp::Rename, &name) {
-                self.thread.progress.on_disk =
-                    Some(disks::Call { op: FileOp::Rename, path: name.into_owned(), range: None });
-                return Ok(wait);
-            }
-            self.thread.progress.on_disk = None;
-        }
-        Ok(Outcome::Pass)
-    }
-
     pub(super) fn change_file(&mut self, call: Call) -> Handled {
         let descriptor = self.descriptor(call.int(0))?;
         if let Some(disk) = self.disk_with(descriptor.inode) {
             disk.allow(Change::InPlace)?;
         }
+        if matches!(call.kind(), Some(Sysno::ftruncate | Sysno::fallocate)) {
+            self.note_modification(descriptor.inode);
+        } else {
+            self.note_status_change(descriptor.inode);
+        }
         if call.kind() == Some(Sysno::ftruncate) && self.disk_with(descriptor.inode).is_some() {
             return self.set_length(call, descriptor.inode);
         }
-        if call.kind() != Some(Sysno::fallocate) {
+        let is_writable = descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE != OFlags::RDONLY;
+        let is_valid = is_writable
+            && matches!(descriptor.kind, Kind::File)
+            && 0 <= call.args[2] as i64
+            && 0 < call.args[3] as i64;
+        if call.kind() != Some(Sysno::fallocate) || !is_valid {
             return Ok(Outcome::Pass);
         }
         let end = call.args[2].saturating_add(call.args[3]);
@@ -160,6 +92,7 @@ impl Step<'_> {
 
     pub(super) fn read_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
         if !self.host.disk.as_ref().is_some_and(|disk| disk.corrupts_reads() && disk.has(descriptor.inode)) {
+            self.buffer_from_now(call, Direction::Read);
             return Ok(Outcome::Pass);
         }
         let result = self.execute(call)?;
@@ -181,6 +114,11 @@ impl Step<'_> {
 
     pub(super) fn write_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
         let inode = descriptor.inode;
+        let is_writable = descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE != OFlags::RDONLY;
+        if !is_writable {
+            return Ok(Outcome::Pass);
+        }
+        self.note_modification(inode);
         let Some(disk) = self.disk_with(inode) else { return Ok(Outcome::Pass) };
         disk.allow(Change::InPlace)?;
         let is_full = disk.is_full();
@@ -257,6 +195,11 @@ impl Step<'_> {
     }
 
     pub(super) fn sync(&mut self, call: Call) -> Handled {
+        if matches!(call.kind(), Some(Sysno::fsync | Sysno::fdatasync))
+            && !matches!(self.descriptor(call.int(0))?.kind, Kind::File)
+        {
+            return Err(Errno::EINVAL.into());
+        }
         let target = match call.kind() {
             Some(Sysno::fsync) => SyncTarget::File(self.descriptor(call.int(0))?.inode, Sync::Everything),
             Some(Sysno::fdatasync) => SyncTarget::File(self.descriptor(call.int(0))?.inode, Sync::Data),
@@ -313,9 +256,8 @@ impl Step<'_> {
                 self.thread.progress.open_sync = disk.begin_sync(inode, now)?;
             }
             SyncTarget::Mapped(inode, _) => {
+                self.note_modification(inode);
                 let Some(disk) = &mut self.host.disk else { return Ok(()) };
-                // `mprotect` is not trapped, and may have made the mapping writable.
-                disk.note_mapping(inode);
                 disk.begin_sync(inode, now)?;
             }
             SyncTarget::Disk => {}
@@ -333,10 +275,10 @@ impl Step<'_> {
         let inode = self.descriptor(call.int(4))?.inode;
         let is_shared = call.int(3) & libc::MAP_SHARED != 0;
         if is_shared {
-            if call.int(2) != libc::PROT_READ
-                && let Some(disk) = self.disk_with(inode)
-            {
-                disk.note_mapping(inode);
+            match self.disk_with(inode) {
+                Some(disk) if call.int(2) & libc::PROT_WRITE != 0 => disk.note_mapping(inode),
+                Some(_) => self.process().has_read_only_mapping = true,
+                None => {}
             }
             return Ok(Outcome::Pass);
         }
@@ -346,27 +288,25 @@ impl Step<'_> {
         Ok(Outcome::Return(address))
     }
 
-    /// Gives the thread a file in memory with these contents.
-    fn open_synthetic(&mut self, call: Call, bytes: &[u8]) -> Handled {
-        let flags = if call.int(2) & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
-        let number = self.execute(Call::new(Sysno::memfd_create, &[call.args[1], flags.into()]))?;
-        File::from(self.copy_descriptor(number as i32)?).write_all_at(bytes, 0)?;
-        Ok(Outcome::Return(number))
-    }
-
-    /// The path at `address`, relative to `directory`. It stays relative if that is the working directory.
-    fn absolute_path(&mut self, directory: i32, address: u64) -> Result<Vec<u8>, StepError> {
-        let path = self.thread.tracee.read_path(address)?;
-        if path.starts_with(b"/") || directory == libc::AT_FDCWD {
-            return Ok(path);
+    /// The filter traps `mprotect` only if it allows writes.
+    pub(super) fn make_writable(&mut self, call: Call) -> Handled {
+        if self.process().has_read_only_mapping {
+            let end = call.args[0].saturating_add(call.args[1]);
+            for mapping in procfs::mappings(self.thread.tracee.tid())? {
+                let overlaps = mapping.addresses.start < end && call.args[0] < mapping.addresses.end;
+                if let (Some(inode), Some(disk)) = (mapping.inode, &mut self.host.disk)
+                    && overlaps
+                    && mapping.permissions.ends_with('s')
+                {
+                    disk.note_mapping(inode);
+                }
+            }
         }
-        let directory = self.descriptor(directory)?;
-        let directory = std::fs::read_link(format!("/proc/self/fd/{}", directory.file.as_raw_fd()))?;
-        Ok([directory.as_os_str().as_bytes(), b"/", &path].concat())
+        Ok(Outcome::Pass)
     }
 
     /// Raises [`Event::AboutTo`] if it is wanted, once for each call. The call then waits.
-    fn announce(&mut self, operation: FileOp, name: &str) -> Option<Outcome> {
+    pub(super) fn announce(&mut self, operation: FileOp, name: &str) -> Option<Outcome> {
         let is_wanted =
             self.shared.file_filter.as_ref().is_some_and(|filter| filter.selects(operation, name));
         let progress = &mut self.thread.progress;
@@ -386,15 +326,8 @@ impl Step<'_> {
     }
 
     /// The disk, if the file is on it.
-    fn disk_with(&mut self, inode: Inode) -> Option<&mut Disk> {
+    pub(super) fn disk_with(&mut self, inode: Inode) -> Option<&mut Disk> {
         self.host.disk.as_mut().filter(|disk| disk.has(inode))
-    }
-
-    /// The disk, if the path may be on it.
-    fn disk_of(&mut self, path: &[u8]) -> Option<&mut Disk> {
-        let disk = self.host.disk.as_mut()?;
-        disk.note_activity();
-        (!NOT_ON_DISK.iter().any(|prefix| path.starts_with(prefix))).then_some(disk)
     }
 }
 

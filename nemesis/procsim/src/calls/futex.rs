@@ -114,6 +114,8 @@ impl Step<'_> {
             }
             let key = self.futex_key(call, 0)?;
             self.host.futexes.0.push(Waiter { thread, key, bits });
+            self.thread.idle_rounds = self.thread.idle_rounds.saturating_add(self.thread.has_slept.into());
+            self.thread.has_slept = false;
         } else if !self.host.futexes.contains(thread) {
             return SUCCESS;
         }

@@ -1,5 +1,6 @@
 //! File locks and System V semaphores. A call that would block is tried again and again without blocking.
 
+use std::iter::successors;
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -8,29 +9,45 @@ use syscalls::Sysno;
 use super::Handled;
 use super::time::Unit;
 use crate::error::StepError;
-use crate::host::{Outcome, Step, Wait};
+use crate::host::{Outcome, ProcessId, Step, Wait};
 use crate::time::Time;
 use crate::tracee::Call;
 use crate::vdso::SCRATCH_ADDRESS;
 
 /// The time between two attempts.
-const RETRY_INTERVAL: Duration = Duration::from_millis(2);
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(2);
+
+/// Linux looks no further for a deadlock.
+const DEADLOCK_STEPS_MAX: usize = 11;
 
 /// The offset of the flags in a `sembuf`.
 const SEMAPHORE_FLAGS: usize = 4;
 
 impl Step<'_> {
-    pub(super) fn fcntl(&mut self, call: Call) -> Handled {
-        match call.int(1) {
-            libc::F_SETLKW => self.retry(call.with(1, libc::F_SETLK as u64), Time::NEVER),
-            libc::F_OFD_SETLKW => self.retry(call.with(1, libc::F_OFD_SETLK as u64), Time::NEVER),
-            libc::F_SETFL => {
-                self.host.flags_version.advance();
-                // With O_ASYNC the kernel would send signals that the simulation does not know of.
-                Ok(Outcome::Return(self.execute(call.with(2, call.args[2] & !(libc::O_ASYNC as u64)))?))
-            }
-            _ => Ok(Outcome::Pass),
+    /// `F_SETLKW`. It fails if the holder of the lock waits for this process, also by way of others.
+    pub(super) fn wait_for_record_lock(&mut self, call: Call) -> Handled {
+        let outcome = self.retry(call.with(1, libc::F_SETLK as u64), Time::NEVER)?;
+        if !matches!(outcome, Outcome::Wait(_)) {
+            return Ok(outcome);
         }
+        let lock = self.thread.tracee.read(call.args[2], size_of::<libc::flock>())?;
+        self.thread.tracee.write(SCRATCH_ADDRESS, &lock)?;
+        self.execute(call.with(1, libc::F_GETLK as u64).with(2, SCRATCH_ADDRESS))?;
+        let holder =
+            self.thread.tracee.read_u32(SCRATCH_ADDRESS + std::mem::offset_of!(libc::flock, l_pid) as u64)?;
+        let holder = ProcessId(holder as i32);
+        let next = |process: &ProcessId| {
+            let mut threads = self.host.threads.values().filter(|thread| thread.process == *process);
+            threads.find_map(|thread| thread.progress.lock_holder)
+        };
+        if successors(Some(holder), next)
+            .take(DEADLOCK_STEPS_MAX)
+            .any(|process| process == self.thread.process)
+        {
+            return Err(Errno::EDEADLK.into());
+        }
+        self.thread.progress.lock_holder = Some(holder);
+        Ok(outcome)
     }
 
     pub(super) fn lock(&mut self, call: Call) -> Handled {
@@ -55,7 +72,7 @@ impl Step<'_> {
     }
 
     /// Makes `attempt` in place of the pending call until it succeeds.
-    fn retry(&mut self, attempt: Call, deadline: Time) -> Handled {
+    pub(super) fn retry(&mut self, attempt: Call, deadline: Time) -> Handled {
         match self.execute(attempt) {
             Err(StepError::Errno(Errno::EAGAIN)) if self.host.now < deadline => {
                 self.wait_for_restart(Wait::until(deadline.min(self.host.now + RETRY_INTERVAL)))

@@ -44,6 +44,10 @@ impl Host {
                 self.scheduler.wake(thread.id);
             }
         }
+        // The first thread that runs takes the signal. Linux prefers the main one.
+        if only.is_none() {
+            self.scheduler.run_next(ThreadId(process.0));
+        }
     }
 
     /// The kernel has sent SIGCHLD to `parent`.
@@ -135,6 +139,8 @@ impl Step<'_> {
         }
         let sender = self.thread.process;
         let mut needs_kernel = false;
+        let main_thread_comes_first =
+            thread.is_none() && processes.contains(&sender) && !self.thread.is_leader();
         for id in processes {
             if !self.host.divert_to_signalfd(id, signal, sender) {
                 needs_kernel = true;
@@ -144,7 +150,13 @@ impl Step<'_> {
                     id == sender && thread.is_none_or(|thread| thread == self.thread.id);
             }
         }
-        if needs_kernel { Ok(Outcome::Pass) } else { SUCCESS }
+        if !needs_kernel {
+            SUCCESS
+        } else if main_thread_comes_first {
+            self.execute(call).map(Outcome::Yield)
+        } else {
+            Ok(Outcome::Pass)
+        }
     }
 
     pub(super) fn wait_for_signal(&mut self, call: Call) -> Handled {

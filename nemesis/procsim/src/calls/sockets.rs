@@ -11,7 +11,7 @@ use super::{Handled, SUCCESS};
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
 use crate::host::{Outcome, Step, Wait};
-use crate::net::{Connecting, Family, Protocol, SocketOption, SocketRef};
+use crate::net::{Connecting, Family, Phase, Protocol, SocketOption, SocketRef};
 use crate::tracee::Call;
 
 /// The type of a socket, without its flags.
@@ -26,7 +26,10 @@ const OPTION_BYTES_MAX: usize = 256;
 impl Step<'_> {
     pub(super) fn create_socket(&mut self, call: Call) -> Handled {
         let family = match call.int(0) {
-            // Both stay within the host's empty network namespace.
+            // The kernel knows none of the simulated sockets. Without this protocol, `ss` reads `/proc/net/tcp`.
+            libc::AF_NETLINK if call.int(2) == libc::NETLINK_SOCK_DIAG => {
+                return Err(Errno::EPROTONOSUPPORT.into());
+            }
             libc::AF_UNIX | libc::AF_NETLINK => return Ok(Outcome::Pass),
             libc::AF_INET => Family::V4,
             libc::AF_INET6 => Family::V6,
@@ -70,39 +73,50 @@ impl Step<'_> {
         if !self.may_block(call, descriptor)? || deadline <= self.host.now {
             return Err(Errno::EAGAIN.into());
         }
-        self.wait_for_restart(Wait { deadline, descriptors: vec![(Rc::clone(descriptor), PollFlags::IN)] })
+        self.wait_for_socket(Wait { deadline, descriptors: vec![(Rc::clone(descriptor), PollFlags::IN)] })
     }
 
     pub(super) fn use_socket(&mut self, call: Call) -> Handled {
         let descriptor = self.descriptor(call.int(0))?;
         let Kind::Internet(socket) = &descriptor.kind else {
-            if let Some(disk) = &mut self.host.disk {
-                // `bind` creates a file.
-                disk.note_activity();
-            }
-            return Ok(Outcome::Pass);
+            return self.use_other_socket(call, &descriptor);
         };
         match call.kind() {
             Some(Sysno::bind) => {
                 let address = self.read_address(call.args[1], call.args[2])?.ok_or(Errno::EAFNOSUPPORT)?;
                 self.host.network.bind(socket, address)?;
             }
-            Some(Sysno::listen) => self.host.network.listen(socket)?,
+            Some(Sysno::listen) => self.host.network.listen(socket, &descriptor.file)?,
             Some(Sysno::connect) => return self.connect(call, &descriptor, socket),
             Some(Sysno::getsockname) => {
                 self.write_address(call.args[1], call.args[2], socket.family(), socket.name())?
             }
-            Some(Sysno::getpeername) if socket.is_connecting() => return Err(Errno::ENOTCONN.into()),
+            Some(Sysno::getpeername) if socket.phase() == Phase::Connecting => {
+                return Err(Errno::ENOTCONN.into());
+            }
             Some(Sysno::getpeername) => {
                 let peer = socket.peer().ok_or(Errno::ENOTCONN)?;
                 self.write_address(call.args[1], call.args[2], socket.family(), peer)?;
             }
-            _ => return self.socket_option(call, socket),
+            _ => return self.socket_option(call, &descriptor, socket),
         }
         SUCCESS
     }
 
-    pub(super) fn shutdown(&mut self) -> Handled {
+    pub(super) fn shutdown(&mut self, call: Call) -> Handled {
+        if let Kind::Internet(socket) = &self.descriptor(call.int(0))?.kind {
+            match socket.phase() {
+                Phase::Unconnected if socket.peer().is_none() => return Err(Errno::ENOTCONN.into()),
+                Phase::Closed(_) => return Err(Errno::ENOTCONN.into()),
+                Phase::Listening if call.int(1) == libc::SHUT_WR => return SUCCESS,
+                // That ends a listener as well.
+                Phase::Listening if call.int(1) == libc::SHUT_RD => {
+                    self.host.network.note_activity();
+                    return self.execute(call.with(1, libc::SHUT_RDWR as u64)).map(Outcome::Return);
+                }
+                Phase::Unconnected | Phase::Listening | Phase::Connecting | Phase::Connected => {}
+            }
+        }
         self.host.network.note_activity();
         Ok(Outcome::Pass)
     }
@@ -119,6 +133,12 @@ impl Step<'_> {
                 && let Some(bytes) = socket.next_datagram_bytes()
             {
                 self.thread.tracee.write(call.args[2], &(bytes as u32).to_ne_bytes())?;
+                return SUCCESS;
+            }
+        } else if u64::from(request) == libc::TIOCOUTQ {
+            // Bytes count as acknowledged once the stack has them.
+            if matches!(self.descriptor(call.int(0))?.kind, Kind::Internet(_)) {
+                self.thread.tracee.write(call.args[2], &0_u32.to_ne_bytes())?;
                 return SUCCESS;
             }
         } else if INTERFACE_REQUESTS.contains(&request) {
@@ -150,7 +170,7 @@ impl Step<'_> {
         self.wait_for_restart(Wait { deadline, descriptors: vec![(Rc::clone(descriptor), PollFlags::OUT)] })
     }
 
-    fn socket_option(&mut self, call: Call, socket: &SocketRef) -> Handled {
+    fn socket_option(&mut self, call: Call, descriptor: &Descriptor, socket: &SocketRef) -> Handled {
         let option = SocketOption { level: call.int(1), name: call.int(2) };
         if option.level == libc::SOL_SOCKET && matches!(option.name, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) {
             return Ok(Outcome::Pass);
@@ -160,10 +180,14 @@ impl Step<'_> {
             socket.set_option(
                 option,
                 tracee.read(call.args[3], (call.args[4] as u32 as usize).min(OPTION_BYTES_MAX))?,
-            );
+            )?;
         } else {
             let length = (tracee.read_u32(call.args[4])? as usize).min(OPTION_BYTES_MAX);
-            let mut value = socket.option(option).unwrap_or_else(|| vec![0; length]);
+            let mut value = if option == (SocketOption { level: libc::SOL_SOCKET, name: libc::SO_ERROR }) {
+                socket.take_error(&descriptor.file).map_or(0, |errno| errno as i32).to_ne_bytes().to_vec()
+            } else {
+                socket.option(option).unwrap_or_else(|| vec![0; length])
+            };
             value.truncate(length);
             tracee.write(call.args[3], &value)?;
             tracee.write(call.args[4], &(value.len() as u32).to_ne_bytes())?;
@@ -175,7 +199,7 @@ impl Step<'_> {
     fn give_socket(&mut self, socket: &SocketRef, flags: i32) -> Result<i32, StepError> {
         let (number, our_end) = self.create_socket_pair(flags)?;
         let descriptor = Descriptor::new(self.copy_descriptor(number)?, |_| Some(socket.clone()))?;
-        self.host.network.attach(socket, our_end, descriptor.inode)?;
+        self.host.network.attach(socket, our_end, &descriptor)?;
         self.process().descriptors.insert(number, Rc::new(descriptor));
         Ok(number)
     }

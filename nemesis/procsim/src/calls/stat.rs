@@ -1,92 +1,39 @@
-//! Removes from the results of `stat` what differs between runs: the times of new files, and numbers that count the whole machine.
+//! The metadata of files. What differs between runs is replaced: real times, and numbers that count the whole machine.
 
-use std::collections::BTreeMap;
-use std::io;
-use std::os::fd::OwnedFd;
-
-use nix::unistd::Pid;
-use rustix::event::{EventfdFlags, eventfd};
-use rustix::fs::{MemfdFlags, fstat, memfd_create};
-use rustix::net::{AddressFamily, SocketType, socket};
+use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::Handled;
-use crate::clock::UNIX_TIME_AT_START;
+use super::directories::{Name, Symlinks};
+use crate::clock::{ClockKind, UNIX_TIME_AT_START};
 use crate::descriptor::Inode;
+use crate::devices::Inodes;
+use crate::file_times::{Times, Timestamp};
 use crate::host::{Outcome, Step};
-use crate::procfs;
 use crate::tracee::Call;
-
-/// The devices that a host has to itself get minor numbers from here on.
-const FIRST_MINOR: u32 = 1 << 16;
 
 /// The offsets in a `stat` or a `statx`.
 struct Layout {
     bytes: usize,
     inode: usize,
+    accessed: usize,
     modified: usize,
-    other_times: &'static [usize],
+    changed: usize,
+    created: Option<usize>,
 }
 
-const STAT: Layout =
-    Layout { bytes: size_of::<libc::stat>(), inode: 8, modified: 88, other_times: &[72, 104] };
-const STATX: Layout = Layout { bytes: 152, inode: 32, modified: 112, other_times: &[64, 80, 96] };
+const STAT: Layout = Layout {
+    bytes: size_of::<libc::stat>(),
+    inode: 8,
+    accessed: 72,
+    modified: 88,
+    changed: 104,
+    created: None,
+};
+const STATX: Layout =
+    Layout { bytes: 152, inode: 32, accessed: 64, modified: 112, changed: 96, created: Some(80) };
 const STATX_DEVICE: usize = 136;
 const STATX_MOUNT: usize = 144;
-const TIME_BYTES: usize = 16;
-
-/// The devices whose numbers and times differ between runs.
-#[derive(Debug, Default)]
-pub(crate) struct Devices {
-    devices: Vec<(u64, Inodes)>,
-    /// The numbers that programs have been given for [`Inodes::Renumbered`].
-    numbers: BTreeMap<Inode, u64>,
-}
-
-/// Whether the inode numbers of a device repeat.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Inodes {
-    Repeat,
-    /// They differ between runs, so programs get numbers in the order in which they ask.
-    Renumbered,
-    /// They can even change during a run, so all are 1.
-    Hidden,
-}
-
-impl Devices {
-    /// Those that a host's first process sees.
-    pub(crate) fn of(pid: Pid) -> io::Result<Self> {
-        let of_machine = procfs::memory_file_systems("self")?;
-        let mut devices = Vec::new();
-        let samples: [OwnedFd; 4] = [
-            io::pipe()?.0.into(),
-            socket(AddressFamily::UNIX, SocketType::STREAM, None)?,
-            eventfd(0, EventfdFlags::CLOEXEC)?,
-            memfd_create("sample", MemfdFlags::CLOEXEC)?,
-        ];
-        for sample in samples {
-            devices.push((fstat(sample)?.st_dev, Inodes::Renumbered));
-        }
-        for mount in procfs::memory_file_systems(&pid.to_string())? {
-            let (device, kind) = &mount;
-            if !of_machine.contains(&mount) {
-                devices.push((*device, if kind == "proc" { Inodes::Hidden } else { Inodes::Repeat }));
-            }
-        }
-        Ok(Self { devices, numbers: BTreeMap::new() })
-    }
-
-    /// The number that programs see for a device of the host.
-    fn find(&self, device: u64) -> Option<(u32, Inodes)> {
-        let index = self.devices.iter().position(|(known, _)| *known == device)?;
-        Some((FIRST_MINOR + index as u32, self.devices[index].1))
-    }
-
-    fn number_of(&mut self, inode: Inode) -> u64 {
-        let next = self.numbers.len() as u64 + 1;
-        *self.numbers.entry(inode).or_insert(next)
-    }
-}
 
 impl Step<'_> {
     pub(super) fn stat(&mut self, call: Call) -> Handled {
@@ -107,8 +54,9 @@ impl Step<'_> {
             word(0)
         };
         let inode = Inode { device, number: word(layout.inode) };
-        let modified =
-            self.host.disk.as_ref().and_then(|disk| disk.modified(inode)).unwrap_or(UNIX_TIME_AT_START);
+        // Any program of the machine can change the other times of its files.
+        let mut times =
+            Times::all(Timestamp { seconds: word(layout.modified) as i64, nanos: word(layout.modified + 8) });
         let mut put = |offset: usize, word: u64| bytes[offset..][..8].copy_from_slice(&word.to_ne_bytes());
         if is_statx {
             put(STATX_MOUNT, 0);
@@ -120,17 +68,133 @@ impl Step<'_> {
                 put(0, libc::makedev(0, minor));
             }
             match inodes {
-                Inodes::Repeat => {}
+                Inodes::Repeat => put(layout.inode, self.host.identity(inode).number),
                 Inodes::Renumbered => put(layout.inode, self.host.devices.number_of(inode)),
                 Inodes::Hidden => put(layout.inode, 1),
             }
-            put(layout.modified, modified.as_secs());
-            put(layout.modified + 8, modified.subsec_nanos().into());
+            times = self.times_of(inode);
         }
-        for offset in layout.other_times {
-            bytes.copy_within(layout.modified..layout.modified + TIME_BYTES, *offset);
+        let created = layout.created.map(|offset| (offset, times.created));
+        let others = [
+            (layout.accessed, times.accessed),
+            (layout.modified, times.modified),
+            (layout.changed, times.changed),
+        ];
+        for (offset, time) in others.into_iter().chain(created) {
+            put(offset, time.seconds as u64);
+            put(offset + 8, time.nanos);
         }
         self.thread.tracee.write(address, &bytes)?;
         Ok(Outcome::Return(result))
+    }
+
+    /// The links in `/proc/PID/fd` name pipes and sockets by their inodes.
+    pub(super) fn read_link(&mut self, call: Call) -> Handled {
+        let path = usize::from(call.kind() == Some(Sysno::readlinkat));
+        let (buffer, room) = (call.args[path + 1], call.args[path + 2] as usize);
+        if !self.thread.tracee.read_path(call.args[path])?.last().is_some_and(u8::is_ascii_digit) {
+            return Ok(Outcome::Pass);
+        }
+        let length = self.execute(call)?;
+        let target =
+            String::from_utf8_lossy(&self.thread.tracee.read(buffer, length.max(0) as usize)?).into_owned();
+        let parsed = target.strip_suffix(']').and_then(|rest| rest.split_once(":["));
+        let Some((kind, Ok(number))) = parsed.map(|(kind, number)| (kind, number.parse())) else {
+            return Ok(Outcome::Return(length));
+        };
+        let Some(device) = self.host.devices.of_kind(kind) else { return Ok(Outcome::Return(length)) };
+        let target = format!("{kind}:[{}]", self.host.devices.number_of(Inode { device, number }));
+        let target = &target.as_bytes()[..target.len().min(room)];
+        // The rest of the real number must not stay in the buffer.
+        self.thread.tracee.write(buffer, &vec![0; length as usize])?;
+        self.thread.tracee.write(buffer, target)?;
+        Ok(Outcome::Return(target.len() as i64))
+    }
+
+    /// `utimensat` and its predecessors.
+    pub(super) fn set_times(&mut self, call: Call) -> Handled {
+        let (name, address) = match call.kind() {
+            Some(Sysno::utime | Sysno::utimes) => (Name::in_working_directory(call.args[0]), call.args[1]),
+            _ => (Name { directory: call.int(0), path: call.args[1] }, call.args[2]),
+        };
+        let result = self.execute(call)?;
+        let is_utimensat = call.kind() == Some(Sysno::utimensat);
+        let symlinks = if is_utimensat && call.int(3) & libc::AT_SYMLINK_NOFOLLOW != 0 {
+            Symlinks::Keep
+        } else {
+            Symlinks::Follow
+        };
+        let inode = if name.path == 0 {
+            Some(self.descriptor(name.directory)?.inode)
+        } else {
+            self.look_up(name, symlinks)?.map(|stat| Inode::of(&stat))
+        };
+        let now = self.file_time();
+        let [accessed, modified] = self.requested_times(call, address)?;
+        if let Some(times) = inode.and_then(|inode| self.times_to_change(inode)) {
+            for (time, requested) in [(&mut times.accessed, accessed), (&mut times.modified, modified)] {
+                match requested.nanos as i64 {
+                    libc::UTIME_OMIT => {}
+                    libc::UTIME_NOW => *time = now,
+                    _ => *time = requested,
+                }
+            }
+            times.changed = now;
+        }
+        Ok(Outcome::Return(result))
+    }
+
+    pub(super) fn note_creation(&mut self, inode: Inode) {
+        let now = self.file_time();
+        if let Some(times) = self.times_to_change(inode) {
+            *times = Times::all(now);
+        }
+    }
+
+    pub(super) fn note_modification(&mut self, inode: Inode) {
+        let now = self.file_time();
+        if let Some(times) = self.times_to_change(inode) {
+            times.modified = now;
+            times.changed = now;
+        }
+    }
+
+    pub(super) fn note_status_change(&mut self, inode: Inode) {
+        let now = self.file_time();
+        if let Some(times) = self.times_to_change(inode) {
+            times.changed = now;
+        }
+    }
+
+    /// As in `utimensat`.
+    fn requested_times(&self, call: Call, address: u64) -> Result<[Timestamp; 2], Errno> {
+        let time = |seconds: u64, nanos| Timestamp { seconds: seconds as i64, nanos };
+        if address == 0 {
+            return Ok([time(0, libc::UTIME_NOW as u64); 2]);
+        }
+        if call.kind() == Some(Sysno::utime) {
+            return Ok(self.thread.tracee.read_words(address)?.map(|seconds| time(seconds, 0)));
+        }
+        let unit = if call.kind() == Some(Sysno::utimensat) { 1 } else { 1_000 };
+        let [accessed, accessed_fraction, modified, modified_fraction] =
+            self.thread.tracee.read_words(address)?;
+        Ok([time(accessed, unit * accessed_fraction), time(modified, unit * modified_fraction)])
+    }
+
+    fn times_of(&self, inode: Inode) -> Times {
+        // Only the disk remembers a file that was removed, and that a power loss has brought back.
+        let on_disk = || self.host.disk.as_ref().and_then(|disk| disk.modified(inode));
+        let known = self.host.file_times.get(self.host.identity(inode));
+        known.unwrap_or_else(|| Times::all(on_disk().unwrap_or(UNIX_TIME_AT_START).into()))
+    }
+
+    /// `None` for a file of the machine.
+    fn times_to_change(&mut self, inode: Inode) -> Option<&mut Times> {
+        let identity = self.host.identity(inode);
+        self.host.devices.is_storage(inode.device).then(|| self.host.file_times.get_mut(identity))
+    }
+
+    fn file_time(&self) -> Timestamp {
+        self.clock(ClockKind::TimeOfDay).into()
     }
 }

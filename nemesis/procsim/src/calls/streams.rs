@@ -1,4 +1,4 @@
-//! Reads, writes and closes. The kernel gets such a call only when it will not block.
+//! Reads and writes. The kernel gets such a call only when it will not block.
 
 use std::rc::Rc;
 
@@ -11,9 +11,12 @@ use rustix::net::sockopt::{Timeout, socket_timeout, socket_type};
 use syscalls::Sysno;
 
 use super::Handled;
+use crate::buffered::Direction;
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
 use crate::host::{Event, Outcome, Step, Wait};
+use crate::net::{Phase, SocketRef};
+use crate::sys;
 use crate::time::Time;
 use crate::tracee::Call;
 
@@ -42,19 +45,28 @@ impl Step<'_> {
             Kind::Internet(socket) if socket.is_udp() => {
                 return self.receive_datagram(call, &descriptor, socket);
             }
-            // What arrived before the reset is read first.
-            Kind::Internet(socket)
-                if socket.has_unreported_reset() && ioctl_fionread(&descriptor.file)? == 0 =>
-            {
-                return match self.thread.progress.bytes_transferred {
-                    0 => Err(socket.report_reset().into()),
-                    read => Ok(Outcome::Return(read as i64)),
-                };
+            Kind::Internet(socket) => {
+                refuse_urgent_data(call)?;
+                self.host.network.note_read();
+                match socket.phase() {
+                    _ if message_flags(call) & libc::MSG_ERRQUEUE != 0 => return Err(Errno::EAGAIN.into()),
+                    Phase::Unconnected | Phase::Listening => return Err(Errno::ENOTCONN.into()),
+                    // What arrived before the error is read first.
+                    Phase::Closed(Some(error)) if ioctl_fionread(&descriptor.file)? == 0 => {
+                        let read = self.thread.progress.bytes_transferred;
+                        if error == Errno::EPIPE || 0 < read {
+                            return Ok(Outcome::Return(read as i64));
+                        }
+                        socket.take_error(&descriptor.file);
+                        return Err(error.into());
+                    }
+                    Phase::Connecting | Phase::Connected | Phase::Closed(_) => {}
+                }
             }
-            Kind::Internet(socket) if socket.has_backlog() => self.host.network.note_activity(),
-            Kind::Internet(_) | Kind::Pipe | Kind::Socket | Kind::Timer(_) | Kind::Anonymous => {}
+            Kind::Pipe | Kind::Socket | Kind::Timer(_) | Kind::Anonymous => {}
         }
         if !self.may_block(call, &descriptor)? {
+            self.buffer_if_nonblocking(call, &descriptor, Direction::Read)?;
             return Ok(Outcome::Pass);
         }
         if call.kind() == Some(Sysno::recvmmsg) {
@@ -65,7 +77,10 @@ impl Step<'_> {
         if waits_for_all && flags & libc::MSG_PEEK == 0 {
             return self.read_in_parts(call, descriptor);
         }
-        if !descriptor.is_ready(PollFlags::IN)? {
+        // A read of no bytes returns at once, and so does one from the wrong end of a pipe.
+        let is_empty = call.kind() == Some(Sysno::read) && call.args[2] == 0;
+        let is_write_only = descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE == OFlags::WRONLY;
+        if !is_empty && !is_write_only && !descriptor.is_ready(PollFlags::IN)? {
             return self.wait_for_descriptor(descriptor, PollFlags::IN);
         }
         if waits_for_all
@@ -96,60 +111,102 @@ impl Step<'_> {
         self.wait_for_next_part(descriptor, PollFlags::IN)
     }
 
-    pub(super) fn write(&mut self, call: Call) -> Handled {
+    pub(super) fn write(&mut self, mut call: Call) -> Handled {
+        let mut is_changed = false;
         let descriptor = self.descriptor(call.int(0))?;
         if self.host.watched.contains(&descriptor.inode) {
             self.shared.events.push(Event::Wrote { host: self.host.id });
         }
         match &descriptor.kind {
             Kind::File | Kind::Random => return self.write_file(call, &descriptor),
-            Kind::Internet(socket) if socket.is_udp() => return self.send_datagram(call, socket),
-            Kind::Internet(socket)
-                if socket.has_unreported_reset() && self.thread.progress.bytes_transferred == 0 =>
-            {
-                return Err(socket.report_reset().into());
+            Kind::Internet(socket) if socket.is_udp() => {
+                return self.send_datagram(call, &descriptor, socket);
             }
-            Kind::Internet(_) => self.host.network.note_activity(),
+            Kind::Internet(socket) => {
+                refuse_urgent_data(call)?;
+                if let Some(outcome) = self.prepare_to_send(call, &descriptor, socket)? {
+                    return Ok(outcome);
+                }
+                // TCP ignores an address, and a Unix socket refuses it.
+                if call.kind() == Some(Sysno::sendto) && call.args[4] != 0 {
+                    call = call.with(4, 0).with(5, 0);
+                    is_changed = true;
+                }
+            }
             Kind::Timer(_) | Kind::Anonymous => return Ok(Outcome::Pass),
-            Kind::Pipe | Kind::Socket => {}
+            Kind::Socket => self.check_destination(call)?,
+            Kind::Pipe => {}
         }
         if !self.may_block(call, &descriptor)? {
-            return Ok(Outcome::Pass);
+            // A write to a pipe may wake a thread at once, which must get its chance to run.
+            if matches!(descriptor.kind, Kind::Internet(_)) {
+                self.buffer_if_nonblocking(call, &descriptor, Direction::Write)?;
+            }
+            return if is_changed { self.execute(call).map(Outcome::Return) } else { Ok(Outcome::Pass) };
         }
         if call.kind() == Some(Sysno::sendmmsg) {
             return Err(StepError::unsupported("a blocking sendmmsg on a stream"));
         }
         let buffers = self.buffers(call)?;
-        if WRITE_BYTES_SAFE < total_length(&buffers) {
+        if is_changed || WRITE_BYTES_SAFE < total_length(&buffers) {
             self.write_in_parts(call, descriptor, &buffers)
-        } else if descriptor.is_ready(PollFlags::OUT)? {
+        } else if descriptor.is_ready(PollFlags::OUT)?
+            || descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE == OFlags::RDONLY
+        {
             Ok(Outcome::Pass)
         } else {
             self.wait_for_descriptor(descriptor, PollFlags::OUT)
         }
     }
 
-    pub(super) fn close(&mut self, call: Call) -> Handled {
-        let closed = match call.kind() {
-            Some(Sysno::close) => call.int(0)..=call.int(0),
-            Some(Sysno::close_range) if call.args[2] as u32 & libc::CLOSE_RANGE_CLOEXEC != 0 => {
-                return Ok(Outcome::Pass);
+    /// What becomes of a write to a TCP socket, unless the kernel can make it.
+    pub(super) fn prepare_to_send(
+        &mut self,
+        call: Call,
+        descriptor: &Rc<Descriptor>,
+        socket: &SocketRef,
+    ) -> Result<Option<Outcome>, StepError> {
+        let written = self.thread.progress.bytes_transferred;
+        match socket.phase() {
+            Phase::Unconnected | Phase::Listening => {
+                if message_flags(call) & libc::MSG_NOSIGNAL == 0 {
+                    sys::signal_thread(self.process().pid, self.thread.tracee.tid(), libc::SIGPIPE)?;
+                }
+                Err(Errno::EPIPE.into())
             }
-            Some(Sysno::close_range) => call.int(0)..=i32::try_from(call.args[1] as u32).unwrap_or(i32::MAX),
-            _ if call.int(0) == call.int(1) => return Ok(Outcome::Pass),
-            _ => call.int(1)..=call.int(1),
-        };
-        let descriptors = &mut self.process().descriptors;
-        // A descriptor that no call has used yet may be a duplicate of a socket.
-        let is_plain_file = call.kind() == Some(Sysno::close)
-            && descriptors
-                .get(closed.start())
-                .is_some_and(|descriptor| matches!(descriptor.kind, Kind::File));
-        descriptors.retain(|number, _| !closed.contains(number));
-        if !is_plain_file {
-            self.host.network.note_activity();
+            Phase::Connecting => {
+                if !self.may_block(call, descriptor)? {
+                    return Err(Errno::EAGAIN.into());
+                }
+                self.wait_for_next_part(Rc::clone(descriptor), PollFlags::OUT).map(Some)
+            }
+            Phase::Closed(Some(_)) if 0 < written => Ok(Some(Outcome::Return(written as i64))),
+            Phase::Closed(Some(error)) => {
+                socket.take_error(&descriptor.file);
+                // With that error the kernel also raises the signal.
+                if error == Errno::EPIPE { Ok(None) } else { Err(error.into()) }
+            }
+            Phase::Connected | Phase::Closed(None) => {
+                self.host.network.note_write();
+                Ok(None)
+            }
         }
-        Ok(Outcome::Pass)
+    }
+
+    fn buffer_if_nonblocking(
+        &mut self,
+        call: Call,
+        descriptor: &Descriptor,
+        direction: Direction,
+    ) -> Result<(), StepError> {
+        let is_settled = match &descriptor.kind {
+            Kind::Internet(socket) => socket.phase() == Phase::Connected,
+            _ => true,
+        };
+        if is_settled && descriptor.flags(self.host.flags_version)?.contains(OFlags::NONBLOCK) {
+            self.buffer_from_now(call, direction);
+        }
+        Ok(())
     }
 
     /// A blocking write returns only when all is written. So it is made without blocking, and continued when there is room.
@@ -157,6 +214,7 @@ impl Step<'_> {
         loop {
             let written = self.thread.progress.bytes_transferred;
             let Some(rest) = rest_of(buffers, written) else { return Ok(Outcome::Return(written as i64)) };
+            self.host.network.note_write();
             let flags = message_flags(call) as u64;
             let part = match descriptor.kind {
                 _ if written == 0 => call,
@@ -175,14 +233,14 @@ impl Step<'_> {
     }
 
     /// A timeout or a signal ends the call with the bytes that it has transferred so far.
-    fn wait_for_next_part(&mut self, descriptor: Rc<Descriptor>, events: PollFlags) -> Handled {
+    pub(super) fn wait_for_next_part(&mut self, descriptor: Rc<Descriptor>, events: PollFlags) -> Handled {
         let deadline = self.socket_deadline(&descriptor, events)?;
         let is_over = deadline <= self.host.now;
         let wait = Wait { deadline, descriptors: vec![(descriptor, events)] };
         let transferred = self.thread.progress.bytes_transferred;
         match transferred {
             0 if is_over => Err(Errno::EAGAIN.into()),
-            0 => self.wait_for_restart(wait),
+            0 => self.wait_for_socket(wait),
             _ if is_over || self.is_interrupted(None)? => Ok(Outcome::Return(transferred as i64)),
             _ => Ok(Outcome::Wait(wait)),
         }
@@ -199,7 +257,15 @@ impl Step<'_> {
         if deadline <= self.host.now {
             return Err(Errno::EAGAIN.into());
         }
-        self.wait_unless_interrupted(Wait { deadline, descriptors: vec![(descriptor, events)] })
+        self.wait_for_socket(Wait { deadline, descriptors: vec![(descriptor, events)] })
+    }
+
+    /// A call with a timeout is never restarted after a signal (signal(7)).
+    pub(super) fn wait_for_socket(&mut self, wait: Wait) -> Handled {
+        if wait.deadline != Time::NEVER && self.is_interrupted(None)? {
+            return Err(Errno::EINTR.into());
+        }
+        self.wait_for_restart(wait)
     }
 
     pub(super) fn socket_deadline(
@@ -238,6 +304,13 @@ impl Step<'_> {
         };
         Ok(bytes.as_chunks().0.as_chunks().0.iter().map(buffer).collect())
     }
+}
+
+fn refuse_urgent_data(call: Call) -> Result<(), StepError> {
+    if message_flags(call) & libc::MSG_OOB != 0 {
+        return Err(StepError::unsupported(format!("{} with MSG_OOB", call.name())));
+    }
+    Ok(())
 }
 
 fn is_stream(descriptor: &Descriptor) -> Result<bool, StepError> {

@@ -6,6 +6,7 @@ use std::io;
 use super::machine::{FREE_MEMORY_BYTES, MEMORY_BYTES};
 use crate::clock::{ClockKind, MONOTONIC_AT_START, UNIX_TIME_AT_START};
 use crate::host::{Process, ProcessId, Step};
+use crate::net::{Family, Protocol};
 use crate::procfs::{self, Status};
 
 /// What every process is said to use, in pages of 4 KiB.
@@ -37,12 +38,16 @@ impl Step<'_> {
     pub(super) fn contents_of(&mut self, path: &str) -> io::Result<Contents> {
         let parts: Vec<&str> = path.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
         Ok(match parts[..] {
+            // The kernel resolves these, and the file that it opens is looked at again.
+            _ if parts.contains(&"..") => Contents::Real,
+            ["proc", _, "net", name] if parts[1] != "sys" => self.network_file(name),
             ["proc", "self" | "thread-self", ref rest @ ..] => {
                 self.process_file(self.thread.process, rest)?
             }
             ["proc", id, ref rest @ ..] if let Ok(id) = id.parse() => {
                 self.process_file(ProcessId(id), rest)?
             }
+            ["proc", "net", name] => self.network_file(name),
             ["proc", ref rest @ ..] => self.machine_file(rest),
             ["sys", ref rest @ ..] => sysfs_file(rest),
             _ => Contents::Real,
@@ -81,6 +86,20 @@ impl Step<'_> {
             [] | ["sys", ..] | ["version" | "filesystems" | "cmdline"] => Contents::Real,
             _ => Contents::Missing,
         }
+    }
+
+    fn network_file(&mut self, name: &str) -> Contents {
+        let (protocol, family) = match name {
+            "tcp" => (Protocol::Tcp, Family::V4),
+            "tcp6" => (Protocol::Tcp, Family::V6),
+            "udp" => (Protocol::Udp, Family::V4),
+            "udp6" => (Protocol::Udp, Family::V6),
+            // These describe the host's own network namespace, in which nothing changes.
+            "if_inet6" | "route" | "ipv6_route" | "dev" => return Contents::Real,
+            _ => return Contents::Missing,
+        };
+        let devices = &mut self.host.devices;
+        self.host.network.table(protocol, family, |inode| devices.number_of(inode)).into()
     }
 
     fn process_file(&self, id: ProcessId, path: &[&str]) -> io::Result<Contents> {

@@ -15,6 +15,12 @@ use crate::tracee::Call;
 /// No sleep is shorter. Go's runtime sleeps 20 us at a time, which would be half of all steps.
 const SLEEP_MIN: Duration = Duration::from_millis(1);
 
+/// Go's monitor thread waits for a futex until the program has work, sleeps for 20 us, finds nothing to do, and waits again. After so
+/// many such rounds, the first sleep of a round is much longer, and covers many of them.
+const IDLE_ROUNDS_MAX: u32 = 16;
+const IDLE_SLEEP_REQUEST_MAX: Duration = Duration::from_micros(20);
+const IDLE_SLEEP: Duration = Duration::from_millis(10);
+
 /// A thread that yields waits for others, so it lets them run for this long.
 const YIELD_TIME: Duration = Duration::from_micros(20);
 
@@ -70,9 +76,13 @@ impl Step<'_> {
             Ok(if is_absolute {
                 step.when(ClockKind::of(clock as i32), time)
             } else {
-                step.after(Some(time.max(SLEEP_MIN)))
+                let is_idle = time <= IDLE_SLEEP_REQUEST_MAX
+                    && IDLE_ROUNDS_MAX <= step.thread.idle_rounds
+                    && !step.thread.has_slept;
+                step.after(Some(time.max(if is_idle { IDLE_SLEEP } else { SLEEP_MIN })))
             })
         })?;
+        self.thread.has_slept = true;
         if deadline <= self.host.now {
             return SUCCESS;
         }

@@ -14,7 +14,7 @@ use std::time::SystemTime;
 
 use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Volume};
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
-use rustix::fs::{FileType, Mode, OFlags, SeekFrom, flistxattr, fstat, lstat, open, seek};
+use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fgetxattr, flistxattr, fstat, lstat, open, seek};
 use rustix::io::Errno;
 
 use crate::clock::Clock;
@@ -24,9 +24,6 @@ use crate::time::Time;
 
 /// Files are copied and compared in chunks of this size.
 const CHUNK_BYTES: u64 = 256 << 10;
-
-/// Linux's limit for the list of a file's extended attributes.
-const ATTRIBUTE_NAMES_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug)]
 pub(super) struct Mirror {
@@ -38,6 +35,10 @@ pub(super) struct Mirror {
     /// The regular files and directories.
     files: BTreeMap<FileId, Mirrored>,
     ids: BTreeMap<Inode, FileId>,
+    /// The first inode of each file, also of those that only a power loss can bring back.
+    first_inodes: BTreeMap<FileId, Inode>,
+    /// Their number when those of files that are gone for good were last removed.
+    first_inodes_kept: usize,
     /// By watch descriptor.
     directories: BTreeMap<i32, FileId>,
 }
@@ -72,6 +73,8 @@ impl Mirror {
             inotify: inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?,
             files: BTreeMap::new(),
             ids: BTreeMap::new(),
+            first_inodes: BTreeMap::new(),
+            first_inodes_kept: 0,
             directories: BTreeMap::new(),
         };
         for (index, path) in directories.iter().enumerate() {
@@ -87,6 +90,10 @@ impl Mirror {
 
     pub(super) fn id_of(&self, inode: Inode) -> Option<FileId> {
         self.ids.get(&inode).copied()
+    }
+
+    pub(super) fn first_inode(&self, inode: Inode) -> Option<Inode> {
+        self.first_inodes.get(&self.id_of(inode)?).copied()
     }
 
     /// The time of a file that is changed at `now`.
@@ -156,6 +163,9 @@ impl Mirror {
         for notification in with(ReadFlags::MODIFY).chain(with(ReadFlags::ATTRIB)) {
             if let Ok(id) = self.volume.find(notification.dir_entry()) {
                 self.refresh(id, now)?;
+                if notification.flags.contains(ReadFlags::ATTRIB) {
+                    self.refresh_extended(id)?;
+                }
             }
         }
         Ok(())
@@ -167,6 +177,7 @@ impl Mirror {
             // The kernel has removed the watch of a directory that is gone.
             let _ = inotify::remove_watch(&self.inotify, watch);
         }
+        self.first_inodes.retain(|id, _| self.volume.attributes(*id).is_ok());
         self.files.clear();
         self.ids.clear();
         self.take_notifications().map(drop)
@@ -189,6 +200,7 @@ impl Mirror {
         // A handle of its own does not share the program's offset.
         self.attach_handle(id, File::open(path_of(file))?, OsString::new())?;
         self.refresh(id, now)?;
+        self.refresh_extended(id)?;
         self.compare(id, now)
     }
 
@@ -205,6 +217,11 @@ impl Mirror {
         let inode = Inode::of(&stat);
         self.volume.hold(id);
         self.ids.insert(inode, id);
+        self.first_inodes.entry(id).or_insert(inode);
+        if 2 * self.first_inodes_kept < self.first_inodes.len() {
+            self.first_inodes.retain(|id, _| self.volume.attributes(*id).is_ok());
+            self.first_inodes_kept = self.first_inodes.len();
+        }
         self.files.insert(id, Mirrored { handle, inode, name, is_mapped: false });
         Ok(())
     }
@@ -227,6 +244,7 @@ impl Mirror {
             FileType::RegularFile => {
                 self.attach(id, path)?;
                 self.refresh(id, now)?;
+                self.refresh_extended(id)?;
                 self.compare(id, now)
             }
             FileType::Directory => {
@@ -286,25 +304,30 @@ impl Mirror {
         Ok(())
     }
 
+    /// Follows the extended attributes of a file.
+    fn refresh_extended(&mut self, id: FileId) -> io::Result<()> {
+        let Some(file) = self.files.get(&id) else { return Ok(()) };
+        let extended = extended_attributes(&file.handle)?;
+        if self.volume.attributes(id)?.extended != extended {
+            self.volume.attributes_to_change(id)?.extended = extended;
+        }
+        Ok(())
+    }
+
     /// Copies the pages of a file that differ.
     fn compare(&mut self, id: FileId, now: Time) -> io::Result<()> {
         let inode = self.files[&id].inode;
         self.differing_pages(id)?.into_iter().try_for_each(|page| self.copy(inode, page, now))
     }
 
-    /// Describes the first file whose contents differ from those in the volume, or that has extended attributes, which a volume lacks.
+    /// Describes the first file whose contents or extended attributes differ from those in the volume.
     pub(super) fn missed_change(&self) -> io::Result<Option<String>> {
         for (id, file) in &self.files {
             let Some(path) = self.volume.path(*id) else { continue };
-            let mut names = [0; ATTRIBUTE_NAMES_BYTES_MAX];
-            let length = flistxattr(&file.handle, &mut names[..]).unwrap_or(0);
-            if names[..length].split(|byte| *byte == 0).any(|name| name.starts_with(b"user.")) {
-                return Ok(Some(format!("setxattr on `{path}` before a power loss")));
-            }
-            if self.volume.length(*id).is_ok() && !self.differing_pages(*id)?.is_empty() {
-                return Ok(Some(format!(
-                    "mprotect, or another way to change `{path}` that the disk does not see"
-                )));
+            let is_same = extended_attributes(&file.handle)? == self.volume.attributes(*id)?.extended
+                && (self.volume.length(*id).is_err() || self.differing_pages(*id)?.is_empty());
+            if !is_same {
+                return Ok(Some(format!("a way to change `{path}` that the disk does not see")));
             }
         }
         Ok(None)
@@ -354,6 +377,23 @@ impl Mirror {
 
 fn attributes(mode: u32, created: SystemTime) -> Attributes {
     Attributes::new((mode & 0o777) as u16, Owner::of_this_process(), created)
+}
+
+/// Those of the `user` namespace.
+fn extended_attributes(file: &File) -> io::Result<BTreeMap<OsString, Vec<u8>>> {
+    let mut extended = BTreeMap::new();
+    let mut names = vec![0; flistxattr(file, &mut [0_u8; 0]).unwrap_or(0)];
+    if names.is_empty() {
+        return Ok(extended);
+    }
+    flistxattr(file, &mut names[..])?;
+    for name in names.split(|byte| *byte == 0).filter(|name| name.starts_with(b"user.")) {
+        let name = OsStr::from_bytes(name);
+        let mut value = vec![0; fgetxattr(file, name, &mut [0_u8; 0])?];
+        fgetxattr(file, name, &mut value[..])?;
+        extended.insert(name.to_owned(), value);
+    }
+    Ok(extended)
 }
 
 fn path_of(handle: &impl AsRawFd) -> PathBuf {

@@ -7,6 +7,7 @@ use std::os::unix::fs::{FileExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use disks::{DirEntry, FileId, ROOT};
+use rustix::fs::{CWD, FileType, Mode, XattrFlags, lsetxattr, mknodat};
 
 use super::mirror::Mirror;
 
@@ -42,10 +43,9 @@ impl Mirror {
                 fs::create_dir(&path)?;
                 self.write_directory(id, &path, written)?;
             } else {
-                // A pipe or a socket means nothing without the program that made it.
-                let dir_entry = DirEntry { directory, name: &name };
-                self.volume.unlink(dir_entry)?;
-                self.volume.sync(directory, disks::Sync::Everything)?;
+                // A socket that is left over can keep a server from starting again.
+                let permissions = Mode::from_raw_mode(self.volume.attributes(id)?.permissions.into());
+                mknodat(CWD, &path, FileType::from_raw_mode(self.volume.file_type(id)?), permissions, 0)?;
             }
         }
         self.finish(directory, path)
@@ -61,6 +61,9 @@ impl Mirror {
     }
 
     fn finish(&mut self, id: FileId, path: &Path) -> io::Result<()> {
+        for (name, value) in &self.volume.attributes(id)?.extended {
+            lsetxattr(path, name, value, XattrFlags::empty())?;
+        }
         self.attach(id, path)?;
         fs::set_permissions(path, Permissions::from_mode(self.volume.attributes(id)?.permissions.into()))
     }

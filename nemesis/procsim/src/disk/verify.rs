@@ -69,5 +69,5 @@ fn is_same(volume: &Volume, file: FileId, path: &Path) -> bool {
         return fs::read_dir(path).is_ok_and(|found| found.count() == entries.len())
             && entries.iter().all(|(name, file)| is_same(volume, *file, &path.join(name)));
     }
-    volume.length(file).map_or(found.is_symlink(), |length| length == found.len())
+    volume.length(file).map_or(!found.is_file() && !found.is_dir(), |length| length == found.len())
 }

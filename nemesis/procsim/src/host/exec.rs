@@ -32,9 +32,9 @@ impl Step<'_> {
     pub(super) fn prepare_program(&mut self) -> Result<(), StepError> {
         self.thread.tracee.run_to_syscall_boundary()?;
         self.thread.exit_futex = 0;
+        self.thread.program = self.shared.profiler.note_start(&procfs::name(self.thread.tracee.tid()));
         let process = self.process();
-        process.descriptors.clear();
-        process.signalfds.clear();
+        process.forget_program();
         let timers = std::mem::take(&mut process.posix_timers);
         if let Some(parent) = process.vfork_parent.take() {
             self.host.scheduler.end_vfork(parent);
@@ -56,9 +56,10 @@ impl Step<'_> {
         work: impl FnOnce(&mut Self, user_regs_struct) -> Result<(), StepError>,
     ) -> Result<(), StepError> {
         let regs = self.thread.tracee.registers()?;
-        let code = self.thread.tracee.patch(regs.rip, SYSCALL_INSTRUCTION)?;
+        let code = self.thread.tracee.read(regs.rip, SYSCALL_INSTRUCTION.len()).map_err(io::Error::from)?;
+        self.thread.tracee.write_code(regs.rip, &SYSCALL_INSTRUCTION)?;
         work(self, regs)?;
-        self.thread.tracee.patch(regs.rip, code)?;
+        self.thread.tracee.write_code(regs.rip, &code)?;
         Ok(self.thread.tracee.set_registers(regs)?)
     }
 

@@ -6,12 +6,14 @@ use std::os::fd::OwnedFd;
 use std::rc::Rc;
 
 use nix::unistd::Pid;
-use rustix::process::{PidfdFlags, pidfd_open};
+use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 use super::TimerId;
+use crate::buffered;
 use crate::descriptor::{Descriptor, Inode};
 use crate::disk::OpenSync;
 use crate::procfs::SignalSet;
+use crate::profile::ProgramId;
 use crate::spin::Spin;
 use crate::time::Time;
 use crate::tracee::Tracee;
@@ -31,6 +33,11 @@ pub(crate) struct Process {
     pub(crate) pidfd: OwnedFd,
     pub(crate) parent: ProcessId,
     pub(crate) descriptors: BTreeMap<i32, Rc<Descriptor>>,
+    pub(crate) buffered: buffered::Descriptors,
+    /// How often each site of a call that can be buffered has stopped, by its return address.
+    pub(crate) stops_by_site: BTreeMap<u64, u32>,
+    /// Whether it has mapped a file of the disk as shared and read-only, which `mprotect` can change.
+    pub(crate) has_read_only_mapping: bool,
     /// By SIGSTOP.
     pub(crate) is_stopped: bool,
     /// Whether it has asked for SIGKILL at the death of its parent.
@@ -68,6 +75,11 @@ pub(crate) struct Thread {
     pub(crate) spin: Option<Spin>,
     /// The futex that the kernel clears when the thread ends, or 0.
     pub(crate) exit_futex: u64,
+    /// How often in a row it has waited for a futex, and then done nothing but sleep.
+    pub(crate) idle_rounds: u32,
+    /// Whether it has slept since it last waited for a futex.
+    pub(crate) has_slept: bool,
+    pub(crate) program: ProgramId,
 }
 
 /// What the handler of a call remembers while the call waits. The handler runs again each time the thread wakes up.
@@ -81,6 +93,10 @@ pub(crate) struct Progress {
     /// The call, if it waits for the disk. A power loss describes it as in flight.
     pub(crate) on_disk: Option<disks::Call>,
     pub(crate) open_sync: Option<OpenSync>,
+    /// The process whose lock it waits for.
+    pub(crate) lock_holder: Option<ProcessId>,
+    /// The FIFO that it has opened for reading, and for whose writer it waits.
+    pub(crate) fifo: Option<i32>,
 }
 
 impl ProcessId {
@@ -102,6 +118,9 @@ impl Process {
             pidfd: pidfd_open(raw, PidfdFlags::empty())?,
             parent: ProcessId::INIT,
             descriptors: BTreeMap::new(),
+            buffered: buffered::Descriptors::new(),
+            stops_by_site: BTreeMap::new(),
+            has_read_only_mapping: false,
             is_stopped: false,
             dies_with_parent: false,
             vfork_parent: None,
@@ -117,9 +136,20 @@ impl Process {
         Ok(Self {
             parent: id,
             descriptors: self.descriptors.clone(),
+            has_read_only_mapping: self.has_read_only_mapping,
             auxv: Rc::clone(&self.auxv),
             ..Self::first(pid)?
         })
+    }
+
+    /// After `execve`.
+    pub(super) fn forget_program(&mut self) {
+        let is_open = |number| pidfd_getfd(&self.pidfd, number, PidfdGetfdFlags::empty()).is_ok();
+        self.descriptors.retain(|number, _| is_open(*number));
+        self.buffered = buffered::Descriptors::new();
+        self.stops_by_site.clear();
+        self.has_read_only_mapping = false;
+        self.signalfds.clear();
     }
 }
 
@@ -133,6 +163,9 @@ impl Thread {
             may_have_signal: false,
             spin: None,
             exit_futex: 0,
+            idle_rounds: 0,
+            has_slept: false,
+            program: ProgramId::default(),
         })
     }
 

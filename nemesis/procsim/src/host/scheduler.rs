@@ -55,6 +55,15 @@ pub(crate) struct Scheduler {
     runnable: Vec<ThreadId>,
     /// The thread of the last step, while it is runnable.
     current: Option<ThreadId>,
+    /// How many more calls that thread makes before another one may be chosen.
+    calls_left: usize,
+    /// The calls that have had no chance to be stalled.
+    buffered_calls: u32,
+    /// These run before all others, once.
+    urgent: Vec<ThreadId>,
+    /// These run before all others whenever they can.
+    compilers: BTreeSet<ThreadId>,
+    allows_buffering: bool,
     parked: BTreeMap<ThreadId, Parked>,
     deadlines: BTreeSet<(Time, ThreadId)>,
     polled: Vec<(ThreadId, Rc<Descriptor>, PollFlags)>,
@@ -87,6 +96,12 @@ impl Scheduler {
             preempt_one_in,
             runnable: Vec::new(),
             current: None,
+            calls_left: 0,
+            buffered_calls: 0,
+            urgent: Vec::new(),
+            compilers: BTreeSet::new(),
+            // A thread is preempted only after a stop.
+            allows_buffering: !matches!(preemption, Preemption::OneIn(_)),
             parked: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             polled: Vec::new(),
@@ -98,26 +113,85 @@ impl Scheduler {
         !self.runnable.is_empty()
     }
 
+    /// Whether a thread is runnable, or may be.
+    pub(super) const fn has_work(&self) -> bool {
+        self.has_runnable() || self.needs_poll
+    }
+
     pub(super) fn next_deadline(&self) -> Time {
         self.deadlines.first().map_or(Time::NEVER, |(deadline, _)| *deadline)
     }
 
     /// The thread that makes the next step. `None` if there is none, or if the chosen one was stalled.
     pub(super) fn choose(&mut self, now: Time) -> io::Result<Option<ThreadId>> {
-        if self.current.is_none() || self.rng.random_ratio(1, self.switch_one_in) {
+        if let Some(thread) = self.take_preferred() {
+            self.current = Some(thread);
+            return Ok(self.current);
+        }
+        if self.current.is_none() || self.calls_left == 0 {
             self.poll_descriptors()?;
             self.current = match self.runnable[..] {
                 [] => None,
                 [only] => Some(only),
                 _ => Some(self.runnable[self.rng.random_range(0..self.runnable.len())]),
             };
+            self.calls_left = (0..).take_while(|_| !self.rng.random_ratio(1, self.switch_one_in)).count();
+        } else {
+            self.calls_left -= 1;
         }
-        if let Some(thread) = self.current
-            && self.draw(self.stall_one_in)
+        let calls = 1 + std::mem::take(&mut self.buffered_calls);
+        if let (Some(thread), Some(one_in)) = (self.current, self.stall_one_in)
+            && self.rng.random_ratio(calls.min(one_in.get()), one_in.get())
         {
             self.stall(thread, now);
         }
         Ok(self.current)
+    }
+
+    /// How many calls the current thread can make without a stop, because no other thread would be chosen at them.
+    pub(super) const fn calls_without_choice(&self) -> usize {
+        if !self.allows_buffering {
+            0
+        } else if self.runnable.len() <= 1 {
+            usize::MAX
+        } else {
+            self.calls_left
+        }
+    }
+
+    pub(super) const fn note_buffered_call(&mut self) {
+        self.calls_left = self.calls_left.saturating_sub(1);
+        self.buffered_calls += 1;
+        self.needs_poll = true;
+    }
+
+    /// The thread makes the next step, if it can.
+    pub(crate) fn run_next(&mut self, thread: ThreadId) {
+        self.urgent.push(thread);
+    }
+
+    /// A thread that computes makes no call, and so never lets another one run. If that other one is a JIT compiler, the computation
+    /// stays interpreted, and takes a hundred times as long. So a compiler runs as soon as it has work.
+    pub(crate) fn add_compiler(&mut self, thread: ThreadId) {
+        self.compilers.insert(thread);
+    }
+
+    /// Whether `thread` has to let a compiler run.
+    pub(super) fn must_yield(&self, thread: ThreadId) -> bool {
+        !self.compilers.contains(&thread) && self.runnable_compiler().is_some()
+    }
+
+    fn take_preferred(&mut self) -> Option<ThreadId> {
+        while let Some(thread) = self.urgent.pop() {
+            if self.runnable.contains(&thread) {
+                return Some(thread);
+            }
+        }
+        self.runnable_compiler()
+    }
+
+    fn runnable_compiler(&self) -> Option<ThreadId> {
+        self.compilers.iter().copied().find(|thread| self.runnable.contains(thread))
     }
 
     /// Whether the current thread is preempted after its call, and after how many instructions.
@@ -145,6 +219,7 @@ impl Scheduler {
     pub(super) fn remove(&mut self, thread: ThreadId) {
         self.unpark(thread);
         self.take_off_cpu(thread);
+        self.compilers.remove(&thread);
     }
 
     pub(super) fn park(&mut self, thread: ThreadId, wait: Wait) {

@@ -11,6 +11,7 @@ use syscalls::Sysno;
 use super::exit::Exit;
 use super::process::Progress;
 use super::{Host, Process, ProcessId, Shared, Thread, ThreadId, Wait};
+use crate::buffered::trampoline::{self, BREAKPOINT};
 use crate::clock::Clock;
 use crate::error::StepError;
 use crate::launch::Role;
@@ -46,6 +47,8 @@ pub(crate) enum Outcome {
     /// The kernel makes the call. It will not block.
     Pass,
     Return(i64),
+    /// The same, but another thread runs before this one sees the result.
+    Yield(i64),
     /// The call stays pending.
     Wait(Wait),
     /// The thread has sent SIGKILL to its own process.
@@ -67,10 +70,19 @@ impl Step<'_> {
             return self.continue_spin(spin);
         }
         let Some(call) = self.thread.tracee.pending_call() else { return self.run_on(None) };
+        if !self.thread.progress.has_waited && self.rewrite_site_if_frequent(call)? {
+            return self.run_on(None);
+        }
         let outcome = match self.handle(call) {
             Err(StepError::Errno(errno)) => Outcome::Return(-(errno as i64)),
+            // After another call has been made in its place, the kernel no longer makes the pending one by itself.
+            Ok(Outcome::Pass) if self.thread.tracee.has_made_call() => {
+                Outcome::Return(self.thread.tracee.execute(call)?)
+            }
             outcome => outcome?,
         };
+        let must_yield = matches!(outcome, Outcome::Yield(_))
+            || matches!(outcome, Outcome::Return(_)) && self.host.scheduler.must_yield(self.thread.id);
         match outcome {
             Outcome::Wait(wait) => {
                 self.thread.progress.has_waited = true;
@@ -78,11 +90,17 @@ impl Step<'_> {
                 return Ok(None);
             }
             Outcome::Killed => return Ok(Some(Exit::Process)),
-            Outcome::Return(result) => self.thread.tracee.set_result(result)?,
+            Outcome::Return(result) | Outcome::Yield(result) => {
+                self.shared.trace.add_result(result);
+                self.thread.tracee.set_result(result)?;
+            }
             Outcome::Pass => self.host.scheduler.note_descriptors_changed(),
         }
         self.thread.progress = Progress::default();
         self.host.futexes.remove(self.thread.id);
+        if must_yield {
+            return Ok(None);
+        }
         if call.kind() == Some(Sysno::exit_group) {
             self.process().descriptors.clear();
             self.thread.tracee.resume(0)?;
@@ -119,19 +137,19 @@ impl Step<'_> {
                 Next::EndStep => break,
                 Next::Exit(exit) => return Ok(Some(exit)),
             };
-            self.publish_time();
+            self.publish(self.host.scheduler.calls_without_choice());
             self.thread.tracee.resume(signal)?;
             let halt = self.shared.spins.wait(&self.thread.tracee)?;
-            self.account_clock_reads();
+            self.account()?;
             next = self.react_to_halt(halt, call)?;
         }
         Ok(None)
     }
 
     fn continue_spin(&mut self, spin: Spin) -> Result<Option<Exit>, StepError> {
-        self.publish_time();
+        self.publish(0);
         let halt = spin.next_round(&self.thread.tracee)?;
-        self.account_clock_reads();
+        self.account()?;
         let next = halt.map_or(Ok(Next::Resume(0)), |halt| self.react_to_halt(halt, None))?;
         self.run_from(next, None)
     }
@@ -149,22 +167,24 @@ impl Step<'_> {
 
     /// Runs up to so many instructions one by one, which counts them exactly, and then stalls the thread.
     fn preempt(&mut self, instructions: u32) -> Result<Option<Exit>, StepError> {
-        self.publish_time();
+        self.publish(0);
         for _ in 0..instructions {
             let code = self.code_at(self.thread.tracee.registers()?.rip);
             let has_made_call = self.thread.tracee.pending_call().is_none();
-            // `pushf` would show the trap flag to the program.
-            if has_made_call && (code.starts_with(&SYSCALL_INSTRUCTION) || code[0] == PUSHF) {
+            // `pushf` would show the trap flag to the program, and a breakpoint would look like the end of the single step.
+            if has_made_call
+                && (code.starts_with(&SYSCALL_INSTRUCTION) || matches!(code[0], PUSHF | BREAKPOINT))
+            {
                 break;
             }
             let stop = self.thread.tracee.single_step()?;
             if stop != Stop::Signal(libc::SIGTRAP) {
-                self.account_clock_reads();
+                self.account()?;
                 let next = self.react(stop, None)?;
                 return self.run_from(next, None);
             }
         }
-        self.account_clock_reads();
+        self.account()?;
         self.host.scheduler.stall(self.thread.id, self.host.now);
         Ok(None)
     }
@@ -212,6 +232,7 @@ impl Step<'_> {
             instruction_pointer,
             stack_pointer,
         };
+        self.shared.profiler.note_call(self.thread.program, entry.call);
         self.shared.trace.add_call(&entry, || procfs::name(tid))
     }
 
@@ -229,6 +250,7 @@ impl Step<'_> {
         {
             child.exit_futex = call.args[3];
         }
+        child.program = self.thread.program;
         let pid = child.tracee.tid();
         self.host.add_thread(child);
         if process != self.thread.process {
@@ -243,6 +265,7 @@ impl Step<'_> {
         let tid = self.thread.tracee.tid();
         match signal {
             libc::SIGSEGV | libc::SIGILL if self.emulate_instruction()? => return Ok(Next::Resume(0)),
+            libc::SIGTRAP if self.move_thread(trampoline::after_breakpoint)? => return Ok(Next::Resume(0)),
             libc::SIGCHLD => crate::sys::edit_signal_info(tid, |info| info[CHILD_TIMES].fill(0))?,
             // A thread that the kernel had stopped would not come back.
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
@@ -253,6 +276,7 @@ impl Step<'_> {
             _ => {}
         }
         self.shared.trace.annotate(|| format!("signal {signal} to thread {}", self.thread.id.0))?;
+        self.move_thread(trampoline::original_address)?;
         // The first thread of a process can be reaped only after the others.
         let has_siblings = self.host.threads.values().any(|other| other.process == self.thread.process);
         if self.thread.is_leader() && has_siblings && Status::of(tid)?.is_fatal(signal) {
@@ -260,6 +284,14 @@ impl Step<'_> {
             return Ok(Next::Exit(Exit::Process));
         }
         Ok(Next::Resume(signal))
+    }
+
+    /// Moves the thread to the address that `translate` gives for its own, if there is one.
+    fn move_thread(&self, translate: fn(&Tracee, u64) -> Option<u64>) -> io::Result<bool> {
+        let regs = self.thread.tracee.registers()?;
+        let Some(rip) = translate(&self.thread.tracee, regs.rip) else { return Ok(false) };
+        self.thread.tracee.set_registers(libc::user_regs_struct { rip, ..regs })?;
+        Ok(true)
     }
 
     /// Carries out the instruction that has faulted, if it reads the time stamp counter or random bits.
@@ -292,16 +324,20 @@ impl Step<'_> {
         code
     }
 
-    fn publish_time(&mut self) {
+    /// Prepares the shared page before the thread runs.
+    fn publish(&mut self, buffered_calls: usize) {
         let clock = self.own_clock();
         self.host.vdso.publish(clock.monotonic(self.host.now), clock.time_of_day(self.host.now));
+        self.allow_buffered_calls(buffered_calls);
     }
 
-    fn account_clock_reads(&mut self) {
+    /// Accounts for what it has done without a stop.
+    fn account(&mut self) -> Result<(), StepError> {
         let advance = self.host.vdso.advance();
         if !advance.is_zero() {
             self.host.spend(self.own_clock().actual(advance));
         }
+        self.account_buffered_calls()
     }
 }
 

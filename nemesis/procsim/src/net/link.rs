@@ -4,12 +4,13 @@
 //! when the link is healed.
 
 use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::packet::{Body, Packet};
+use super::packet::{Body, Datagram, Endpoint, Packet};
 use crate::HostId;
 use crate::random::{Purpose, stream};
 use crate::time::{Time, nanos};
@@ -17,7 +18,6 @@ use crate::time::{Time, nanos};
 /// The latency between two hosts. No host runs ahead of another by more than the minimum, so no packet arrives in a host's past.
 pub(crate) const LATENCY_MIN: Duration = Duration::from_micros(200);
 const LATENCY_MAX: Duration = Duration::from_micros(600);
-const LOOPBACK_LATENCY: Duration = Duration::from_micros(20);
 
 /// Linux's shortest retransmission timeout. It doubles with each further loss, up to so many times.
 const RETRANSMISSION_TIMEOUT: Duration = Duration::from_millis(200);
@@ -30,6 +30,10 @@ const HEADER_BYTES: usize = 52;
 const QUEUE_DELAY_MAX: Duration = Duration::from_secs(1);
 
 const MILLION: u32 = 1_000_000;
+
+/// A test of a link sends so many datagrams, at this interval.
+const PROBES: u32 = 500;
+const PROBE_INTERVAL: Duration = Duration::from_millis(1);
 
 /// How a link treats packets. The default is a healthy link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -62,6 +66,25 @@ pub enum Hold {
 pub struct Traffic {
     pub segments: u64,
     pub datagrams: u64,
+}
+
+/// What has become of datagrams that were sent to test a link.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct LinkProbe {
+    pub sent: u32,
+    /// With duplicates.
+    pub arrived: u32,
+    /// Those that took longer than on a healthy link.
+    pub late: u32,
+}
+
+impl LinkProbe {
+    /// Whether each datagram has arrived once, and in time.
+    #[must_use]
+    pub const fn is_healthy(self) -> bool {
+        self.arrived == self.sent && self.late == 0
+    }
 }
 
 #[derive(Debug)]
@@ -191,6 +214,42 @@ impl Network {
         }
     }
 
+    /// An end of a connection has given up, so what it has not got through is not sent again.
+    pub(crate) fn withdraw(&mut self, from: HostId, to: HostId, sender: Endpoint) {
+        self.link_mut(from, to).held.retain(|body| !body.is_retransmitted_by(sender));
+    }
+
+    /// Whether packets get from one host to another, and back.
+    pub(crate) fn connects(&self, one: HostId, other: HostId) -> bool {
+        !self.is_blocked(one, other) && !self.is_blocked(other, one)
+    }
+
+    /// Sends datagrams over a copy of a link, so that the test changes nothing.
+    pub(crate) fn probe(&self, now: Time, from: HostId, to: HostId) -> LinkProbe {
+        let original = self.link(from, to);
+        let (sender, receiver) = (HostId(0), HostId(1));
+        let mut copy = Self::new(2, now.0);
+        copy.has_power = vec![self.has_power(from), self.has_power(to)];
+        copy.link_mut(sender, receiver).is_cut = original.is_cut;
+        copy.link_mut(sender, receiver).conditions = original.conditions;
+        // They must cover both halves of a flapping link's period.
+        let interval = PROBE_INTERVAL.max(2 * original.conditions.flap / PROBES);
+        let mut probe = LinkProbe { sent: PROBES, ..LinkProbe::default() };
+        for number in 0..PROBES {
+            let sent = now + interval * number;
+            let address = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
+            let datagram = Datagram { source: address, bytes: Vec::new() };
+            copy.transmit(sent, sender, receiver, Body::Datagram { destination: address, datagram });
+            while let Some((Arrival { time: arrival, .. }, _)) =
+                copy.inboxes[usize::from(receiver.0)].pop_first()
+            {
+                probe.arrived += 1;
+                probe.late += u32::from(LATENCY_MAX < arrival.since(sent));
+            }
+        }
+        probe
+    }
+
     pub(crate) fn has_power(&self, host: HostId) -> bool {
         self.has_power[usize::from(host.0)]
     }
@@ -214,8 +273,7 @@ impl Network {
         let link = &mut self.links[usize::from(from.0)][usize::from(to.0)];
         let departure = if from == to { Some(now) } else { link.departure(now, &body) };
         let Some(departure) = departure else { return };
-        let (time, duplicate) =
-            if from == to { (now + LOOPBACK_LATENCY, None) } else { link.arrivals(now, departure, &body) };
+        let (time, duplicate) = if from == to { (now, None) } else { link.arrivals(now, departure, &body) };
         let packet = InFlight { body, waits_until: (now < departure).then_some(departure) };
         let mut arrive = |time, packet| {
             link.packets += 1;

@@ -28,6 +28,10 @@ pub(crate) enum Body {
     Reset {
         to: Endpoint,
     },
+    /// A keep-alive probe. It is answered only if the other end does not exist.
+    KeepAlive {
+        to: Endpoint,
+    },
     Datagram {
         destination: SocketAddr,
         datagram: Datagram,
@@ -86,12 +90,28 @@ impl Body {
         match self {
             Self::Segment { segment: Segment::Data(bytes), .. }
             | Self::Datagram { datagram: Datagram { bytes, .. }, .. } => bytes,
-            Self::Syn { .. } | Self::Segment { .. } | Self::Reset { .. } | Self::Unreachable { .. } => &[],
+            Self::Syn { .. }
+            | Self::Segment { .. }
+            | Self::Reset { .. }
+            | Self::KeepAlive { .. }
+            | Self::Unreachable { .. } => &[],
         }
     }
 
     /// Whether it is sent again until it arrives.
     pub(crate) const fn is_tcp(&self) -> bool {
-        !matches!(self, Self::Datagram { .. } | Self::Unreachable { .. })
+        !matches!(self, Self::KeepAlive { .. } | Self::Datagram { .. } | Self::Unreachable { .. })
+    }
+
+    /// Whether this end of a connection has sent it, and would send it again.
+    pub(crate) fn is_retransmitted_by(&self, sender: Endpoint) -> bool {
+        match self {
+            Self::Syn { from, .. } => *from == sender,
+            Self::Segment { to, .. } => to.other() == sender,
+            Self::Reset { .. }
+            | Self::KeepAlive { .. }
+            | Self::Datagram { .. }
+            | Self::Unreachable { .. } => false,
+        }
     }
 }

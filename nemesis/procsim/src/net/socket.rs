@@ -1,21 +1,21 @@
 //! A TCP or UDP socket, as the simulation knows it.
 
 use std::cell::{Ref, RefCell, RefMut};
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
 
 use nix::errno::Errno;
+use rustix::net::sockopt::socket_error;
 use rustix::net::{RecvFlags, SendFlags, recv, send};
 
+use super::end::End;
+use super::options::{Options, SocketOption};
 use super::packet::Datagram;
 use super::stream::Stream;
 use crate::descriptor::Inode;
-
-/// What programs are told about the buffers of a socket, and about the size of a segment.
-const BUFFER_BYTES: i32 = 212_992;
-const SEGMENT_BYTES: i32 = 1_448;
+use crate::error::StepError;
 
 /// Shared by the descriptors that refer to the socket, so that it can still be asked about after its connection has ended.
 #[derive(Debug, Clone)]
@@ -34,10 +34,15 @@ pub(crate) enum Protocol {
     Udp,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SocketOption {
-    pub(crate) level: i32,
-    pub(crate) name: i32,
+/// How far a TCP socket has got.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    Unconnected,
+    Listening,
+    Connecting,
+    Connected,
+    /// With the error that no call has reported yet.
+    Closed(Option<Errno>),
 }
 
 #[derive(Debug)]
@@ -54,8 +59,7 @@ pub(super) struct Socket {
     pub(super) attachment: Option<Attachment>,
     /// It is reported once.
     pub(super) error: Option<Errno>,
-    /// Options have no effect, except for those that decide which addresses can be bound, and `SO_LINGER`.
-    options: BTreeMap<SocketOption, Vec<u8>>,
+    pub(super) options: Options,
 }
 
 #[derive(Debug)]
@@ -72,11 +76,13 @@ pub(super) enum State {
 /// The pair of Unix sockets that stands for a socket.
 #[derive(Debug)]
 pub(super) struct Attachment {
-    pub(super) our_end: OwnedFd,
+    pub(super) our_end: End,
     /// Of the program's end.
     pub(super) inode: Inode,
     /// Counts the attachments of a host.
     pub(super) number: u64,
+    /// Whether the stack is told when the program has read from its end.
+    pub(super) watches_room: bool,
 }
 
 impl SocketRef {
@@ -85,7 +91,7 @@ impl SocketRef {
             Protocol::Tcp => State::Unconnected,
             Protocol::Udp => State::Datagrams(VecDeque::new()),
         };
-        let options = BTreeMap::new();
+        let options = Options::default();
         Self(Rc::new(RefCell::new(Socket {
             family,
             protocol,
@@ -123,24 +129,26 @@ impl SocketRef {
         matches!(self.get().state, State::Closed)
     }
 
-    /// Whether bytes have arrived for which the program's end had no room.
-    pub(crate) fn has_backlog(&self) -> bool {
-        matches!(&self.get().state, State::Stream(stream) if stream.has_backlog())
+    /// A UDP socket is never connected in this sense.
+    pub(crate) fn phase(&self) -> Phase {
+        let socket = self.get();
+        match &socket.state {
+            State::Unconnected | State::Datagrams(_) => Phase::Unconnected,
+            State::Listening(_) => Phase::Listening,
+            State::Stream(stream) if stream.is_connecting() => Phase::Connecting,
+            State::Stream(_) => Phase::Connected,
+            State::Closed => Phase::Closed(socket.error),
+        }
     }
 
-    pub(crate) fn is_connecting(&self) -> bool {
-        matches!(&self.get().state, State::Stream(stream) if stream.is_connecting())
-    }
-
-    /// Whether the peer has aborted the connection, and no call has reported that yet.
-    pub(crate) fn has_unreported_reset(&self) -> bool {
-        self.get().error == Some(Errno::ECONNRESET)
-    }
-
-    /// The error of the call that reports the reset.
-    pub(crate) fn report_reset(&self) -> Errno {
-        self.get_mut().error = None;
-        Errno::ECONNRESET
+    /// The error that no call has reported yet. `their_end` is the program's, which then stops showing `POLLERR`.
+    pub(crate) fn take_error(&self, their_end: &OwnedFd) -> Option<Errno> {
+        let error = self.get_mut().error.take()?;
+        let _ = socket_error(their_end);
+        if matches!(&self.get().state, State::Datagrams(queue) if queue.is_empty()) {
+            clear_readiness(their_end);
+        }
+        Some(error)
     }
 
     /// The size of the next datagram, or 0. `None` for a socket of TCP.
@@ -205,16 +213,15 @@ impl SocketRef {
         }
     }
 
-    pub(crate) fn set_option(&self, option: SocketOption, value: Vec<u8>) {
-        self.get_mut().options.insert(option, value);
+    pub(crate) fn set_option(&self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {
+        self.get_mut().options.set(option, value)
     }
 
     /// `None` if its value is all zeros.
     pub(crate) fn option(&self, option: SocketOption) -> Option<Vec<u8>> {
-        let mut socket = self.get_mut();
+        let socket = self.get();
         let is_tcp = socket.protocol == Protocol::Tcp;
         let number = match (option.level, option.name) {
-            (libc::SOL_SOCKET, libc::SO_ERROR) => socket.error.take().map_or(0, |errno| errno as i32),
             (libc::SOL_SOCKET, libc::SO_TYPE) => {
                 if is_tcp {
                     libc::SOCK_STREAM
@@ -237,12 +244,7 @@ impl SocketRef {
                 }
             }
             (libc::SOL_SOCKET, libc::SO_ACCEPTCONN) => matches!(socket.state, State::Listening(_)).into(),
-            _ if socket.options.contains_key(&option) => return socket.options.get(&option).cloned(),
-            (libc::SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => BUFFER_BYTES,
-            (libc::IPPROTO_TCP, libc::TCP_MAXSEG) => SEGMENT_BYTES,
-            // No options of IP are an empty list.
-            (libc::IPPROTO_IP, libc::IP_OPTIONS) => return Some(Vec::new()),
-            _ => return None,
+            _ => return socket.options.get(option),
         };
         Some(number.to_ne_bytes().to_vec())
     }
@@ -252,24 +254,10 @@ impl Socket {
     /// Whether it is bound to an address that includes `address`.
     pub(super) fn covers(&self, address: SocketAddr) -> bool {
         let Some(local) = self.local else { return false };
-        let is_dual_stack = local.is_ipv6() && !self.has_option(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY);
+        let is_dual_stack = local.is_ipv6() && !self.options.is_on(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY);
         let has_family = local.is_ipv4() == address.is_ipv4() || is_dual_stack;
         local.port() == address.port()
             && (local.ip() == address.ip() || local.ip().is_unspecified() && has_family)
-    }
-
-    pub(super) fn has_option(&self, level: i32, name: i32) -> bool {
-        self.options
-            .get(&SocketOption { level, name })
-            .is_some_and(|value| value.iter().any(|byte| *byte != 0))
-    }
-
-    /// Whether `SO_LINGER` is on with a time of zero, so that closing the socket aborts its connection.
-    pub(super) fn has_zero_linger(&self) -> bool {
-        let value = self.options.get(&SocketOption { level: libc::SOL_SOCKET, name: libc::SO_LINGER });
-        value.is_some_and(
-            |value| matches!(value.as_chunks::<4>().0, [is_on, [0, 0, 0, 0]] if *is_on != [0; 4]),
-        )
     }
 
     /// Makes the program's end readable, with a byte that the program never gets.

@@ -3,27 +3,36 @@
 //! A program's TCP or UDP socket is one end of a pair of Unix sockets, and the stack holds the other end. So the kernel buffers the bytes of
 //! a stream, and `epoll` works on it. Addresses, connections and datagrams exist only here.
 
+mod ports;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
+use std::time::Duration;
 
 use nix::errno::Errno;
 use rustix::buffer::spare_capacity;
 use rustix::event::Timespec;
 use rustix::event::epoll::{self, EventData, EventFlags};
-use rustix::net::sockopt::socket_send_buffer_size;
-use rustix::net::{SendFlags, send};
 
+use self::ports::Ports;
+use super::end::{End, fill};
+use super::liveness::{Action, Path};
 use super::packet::{Body, Datagram, Endpoint, Packet, Segment, Side};
 use super::socket::{Attachment, Protocol, SocketRef, State};
 use super::stream::{Extent, SEGMENT_BYTES_MAX, Stream};
 use crate::HostId;
-use crate::descriptor::Inode;
+use crate::descriptor::{Descriptor, Inode};
 use crate::error::StepError;
+use crate::time::Time;
 
-const EPHEMERAL_PORTS: std::ops::Range<u16> = 32_768..61_000;
+/// How often connections are checked for timeouts.
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
+
+/// What the stack wants to know about its end of each socket.
+const WATCHED: EventFlags = EventFlags::IN.union(EventFlags::RDHUP).union(EventFlags::ET);
 
 /// Further connections are refused, and further datagrams are dropped.
 const QUEUE_LENGTH_MAX: usize = 4_096;
@@ -47,6 +56,14 @@ pub(crate) struct Stack {
     epoll: OwnedFd,
     /// Whether a program may have written to a socket, read from a full one, or closed one.
     has_activity: bool,
+    /// How many writes programs have made since the last [`Self::collect`].
+    writes: usize,
+    /// How many sockets have a backlog.
+    waiting_for_room: usize,
+    /// How many connections have ended with an error.
+    failures: u64,
+    now: Time,
+    next_check: Time,
     attached: BTreeMap<u64, SocketRef>,
     by_inode: BTreeMap<Inode, SocketRef>,
     streams: BTreeMap<Endpoint, SocketRef>,
@@ -54,10 +71,12 @@ pub(crate) struct Stack {
     receivers: Vec<SocketRef>,
     attachments: u64,
     connections: u64,
-    last_port: u16,
+    ports: Ports,
     buffer: Vec<u8>,
     events: Vec<epoll::Event>,
     pub(crate) outbox: Vec<Packet>,
+    /// The ends of connections that have given up, each with the host of its peer.
+    pub(crate) abandoned: Vec<(HostId, Endpoint)>,
 }
 
 impl Stack {
@@ -67,16 +86,22 @@ impl Stack {
             addresses,
             epoll: epoll::create(epoll::CreateFlags::CLOEXEC)?,
             has_activity: false,
+            writes: 0,
+            waiting_for_room: 0,
+            failures: 0,
+            now: Time(0),
+            next_check: Time(0),
             attached: BTreeMap::new(),
             by_inode: BTreeMap::new(),
             streams: BTreeMap::new(),
             receivers: Vec::new(),
             attachments: 0,
             connections: 0,
-            last_port: EPHEMERAL_PORTS.start,
+            ports: Ports::new(),
             buffer: vec![0; SEGMENT_BYTES_MAX],
             events: Vec::new(),
             outbox: Vec::new(),
+            abandoned: Vec::new(),
         })
     }
 
@@ -85,46 +110,40 @@ impl Stack {
         self.by_inode.get(&inode).cloned()
     }
 
-    /// `inode` is that of the program's end.
-    pub(crate) fn attach(&mut self, socket: &SocketRef, our_end: OwnedFd, inode: Inode) -> io::Result<()> {
+    /// All sockets that programs have, with the inodes of their ends.
+    pub(crate) fn sockets(&self) -> impl Iterator<Item = (&SocketRef, Inode)> {
+        self.attached.values().filter_map(|socket| Some((socket, socket.get().attachment.as_ref()?.inode)))
+    }
+
+    pub(crate) const fn failures(&self) -> u64 {
+        self.failures
+    }
+
+    pub(crate) fn attach(
+        &mut self,
+        socket: &SocketRef,
+        our_end: OwnedFd,
+        theirs: &Descriptor,
+    ) -> io::Result<()> {
+        let our_end = End::new(our_end, &theirs.file)?;
         if socket.is_closed() {
             return Ok(());
         }
         self.attachments += 1;
         let number = self.attachments;
-        let events = EventFlags::IN | EventFlags::OUT | EventFlags::RDHUP | EventFlags::ET;
-        epoll::add(&self.epoll, &our_end, EventData::new_u64(number), events)?;
+        epoll::add(&self.epoll, &our_end, EventData::new_u64(number), WATCHED)?;
         if let State::Stream(stream) = &mut socket.get_mut().state {
             stream.deliver(&our_end, &mut self.outbox)?;
         }
-        socket.get_mut().attachment = Some(Attachment { our_end, inode, number });
+        socket.get_mut().attachment =
+            Some(Attachment { our_end, inode: theirs.inode, number, watches_room: false });
         self.attached.insert(number, socket.clone());
-        self.by_inode.insert(inode, socket.clone());
-        Ok(())
+        self.by_inode.insert(theirs.inode, socket.clone());
+        self.watch_room(socket)
     }
 
-    pub(crate) fn bind(&mut self, socket: &SocketRef, mut address: SocketAddr) -> Result<(), Errno> {
-        if socket.get().local.is_some() {
-            return Err(Errno::EINVAL);
-        }
-        if self.host_of(address.ip()) != Some(self.host) {
-            return Err(Errno::EADDRNOTAVAIL);
-        }
-        if address.port() == 0 {
-            address.set_port(self.free_port());
-        }
-        socket.get_mut().local = Some(address);
-        if self.has_conflict(socket) {
-            socket.get_mut().local = None;
-            return Err(Errno::EADDRINUSE);
-        }
-        if socket.is_udp() {
-            self.receivers.push(socket.clone());
-        }
-        Ok(())
-    }
-
-    pub(crate) fn listen(&mut self, socket: &SocketRef) -> Result<(), Errno> {
+    /// `their_end` is the program's.
+    pub(crate) fn listen(&mut self, socket: &SocketRef, their_end: &OwnedFd) -> Result<(), Errno> {
         match socket.get().state {
             State::Unconnected => {}
             State::Listening(_) => return Ok(()),
@@ -135,6 +154,7 @@ impl Stack {
         if self.has_conflict(socket) {
             return Err(Errno::EADDRINUSE);
         }
+        fill(their_end).map_err(|_| Errno::EINVAL)?;
         socket.get_mut().state = State::Listening(VecDeque::new());
         self.receivers.push(socket.clone());
         Ok(())
@@ -152,7 +172,7 @@ impl Stack {
             socket.get_mut().source = None;
             return Ok(Connecting::Done);
         }
-        let error = socket.get_mut().error.take();
+        let error = socket.take_error(their_end);
         match &socket.get().state {
             State::Unconnected | State::Datagrams(_) => {}
             State::Stream(stream) if stream.is_connecting() => return Ok(Connecting::Underway),
@@ -166,10 +186,7 @@ impl Stack {
         if socket.is_udp() {
             return Ok(Connecting::Done);
         }
-        // A Unix socket is writable while at most a quarter of its buffer is used.
-        let filler = vec![0; socket_send_buffer_size(their_end)? / 4];
-        let filler_bytes =
-            send(their_end, &filler, SendFlags::DONTWAIT | SendFlags::NOSIGNAL).map_err(|_| Errno::EINVAL)?;
+        let filler_bytes = fill(their_end).map_err(|_| Errno::EINVAL)?;
         self.connections += 1;
         let endpoint = Endpoint { client: self.host, connection: self.connections, side: Side::Client };
         socket.get_mut().state = State::Stream(Stream::connecting(endpoint, remote, filler_bytes));
@@ -194,8 +211,57 @@ impl Stack {
         self.has_activity = true;
     }
 
+    pub(crate) const fn note_write(&mut self) {
+        self.has_activity = true;
+        self.writes += 1;
+    }
+
+    pub(crate) const fn note_read(&mut self) {
+        self.has_activity |= 0 < self.waiting_for_room;
+    }
+
+    /// When [`Self::check_connections`] is due.
+    pub(crate) fn next_check(&self) -> Time {
+        if self.streams.is_empty() { Time::NEVER } else { self.next_check }
+    }
+
+    /// Ends the connections whose timeouts have passed. `connects` tells whether another host has been reachable since the last call.
+    pub(crate) fn check_connections(&mut self, now: Time, connects: impl Fn(HostId) -> bool) {
+        self.next_check = now + CHECK_INTERVAL;
+        let mut timed_out = Vec::new();
+        for reference in self.streams.values() {
+            let socket = &mut *reference.get_mut();
+            let State::Stream(stream) = &mut socket.state else {
+                unreachable!("only streams have endpoints")
+            };
+            let path = if connects(stream.remote) { Path::Open } else { Path::Blocked };
+            match stream.check_liveness(now, path, socket.options.timeouts()) {
+                Action::None => {}
+                Action::SendProbe => {
+                    self.outbox.push(Packet {
+                        to: stream.remote,
+                        body: Body::KeepAlive { to: stream.endpoint.other() },
+                    });
+                }
+                Action::TimeOut => {
+                    self.abandoned.push((stream.remote, stream.endpoint));
+                    timed_out.push(reference.clone());
+                }
+            }
+        }
+        for socket in timed_out {
+            self.fail(&socket, Errno::ETIMEDOUT);
+        }
+    }
+
+    /// A host without power forgets the ports of its closed connections.
+    pub(crate) fn lose_power(&mut self) {
+        self.ports = Ports::new();
+    }
+
     /// Looks at what programs have done to their ends.
-    pub(crate) fn collect(&mut self) -> io::Result<()> {
+    pub(crate) fn collect(&mut self, now: Time) -> io::Result<()> {
+        self.now = now;
         if !std::mem::take(&mut self.has_activity) || self.attached.is_empty() {
             return Ok(());
         }
@@ -211,6 +277,7 @@ impl Stack {
             }
         }
         self.events = events;
+        self.writes = 0;
         Ok(())
     }
 
@@ -220,17 +287,8 @@ impl Stack {
             Body::Syn { from: client, source, destination } => {
                 self.accept(from, client.other(), source, destination)
             }
-            Body::Segment { to, number, segment } => match self.streams.get(&to) {
-                Some(socket) => {
-                    let socket = &mut *socket.get_mut();
-                    let State::Stream(stream) = &mut socket.state else {
-                        unreachable!("only streams have endpoints")
-                    };
-                    let our_end = socket.attachment.as_ref().map(|attachment| &attachment.our_end);
-                    // After a FIN, the connection may be over in both directions.
-                    self.has_activity |= matches!(segment, Segment::Fin);
-                    stream.receive((number, segment), our_end, &mut self.buffer, &mut self.outbox)?;
-                }
+            Body::Segment { to, number, segment } => match self.streams.get(&to).cloned() {
+                Some(socket) => self.receive_segment(&socket, number, segment)?,
                 None if matches!(segment, Segment::Fin | Segment::Window(_)) => {}
                 // The client has given up. Linux would never have shown this connection to the server, so it must not see an error.
                 None if matches!(segment, Segment::SynAck) => {
@@ -245,12 +303,12 @@ impl Stack {
                         State::Stream(stream) => stream.error_of_reset(),
                         _ => unreachable!("only streams have endpoints"),
                     };
-                    socket.get_mut().error = Some(error);
-                    // `accept` names the peer of a connection that was reset while it waited in the queue.
-                    if socket.get().attachment.is_some() {
-                        socket.get_mut().peer = None;
-                    }
-                    self.close(&socket);
+                    self.fail(&socket, error);
+                }
+            }
+            Body::KeepAlive { to } => {
+                if !self.streams.contains_key(&to) {
+                    self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } });
                 }
             }
             Body::Datagram { destination, datagram } => self.queue_datagram(from, destination, datagram),
@@ -266,37 +324,82 @@ impl Stack {
         Ok(())
     }
 
+    fn receive_segment(&mut self, socket: &SocketRef, number: u64, segment: Segment) -> io::Result<()> {
+        {
+            let socket = &mut *socket.get_mut();
+            let State::Stream(stream) = &mut socket.state else {
+                unreachable!("only streams have endpoints")
+            };
+            let our_end = socket.attachment.as_mut().map(|attachment| &mut attachment.our_end);
+            // After a FIN, the connection may be over in both directions.
+            self.has_activity |= matches!(segment, Segment::Fin);
+            stream.receive((number, segment), our_end, &mut self.buffer, &mut self.outbox)?;
+        }
+        self.watch_room(socket)
+    }
+
+    /// The stack wants to know of a program's reads only while it has more for it.
+    fn watch_room(&mut self, socket: &SocketRef) -> io::Result<()> {
+        let socket = &mut *socket.get_mut();
+        if let (State::Stream(stream), Some(attachment)) = (&socket.state, &mut socket.attachment)
+            && stream.has_backlog() != attachment.watches_room
+        {
+            attachment.watches_room = stream.has_backlog();
+            let events = if attachment.watches_room { WATCHED | EventFlags::OUT } else { WATCHED };
+            epoll::modify(&self.epoll, &attachment.our_end, EventData::new_u64(attachment.number), events)?;
+            if attachment.watches_room {
+                self.waiting_for_room += 1;
+            } else {
+                self.waiting_for_room -= 1;
+            }
+        }
+        Ok(())
+    }
+
+    fn fail(&mut self, socket: &SocketRef, error: Errno) {
+        self.failures += 1;
+        socket.get_mut().error = Some(error);
+        // `accept` names the peer of a connection that was reset while it waited in the queue.
+        if socket.get().attachment.is_some() {
+            socket.get_mut().peer = None;
+        }
+        self.close(socket);
+    }
+
     fn serve(&mut self, socket: &SocketRef, events: EventFlags) -> io::Result<()> {
         let is_closed = events.intersects(EventFlags::HUP | EventFlags::ERR);
         {
             let socket = &mut *socket.get_mut();
-            let has_zero_linger = socket.has_zero_linger();
+            let has_zero_linger = socket.options.has_zero_linger();
             if let (State::Stream(stream), Some(Attachment { our_end, .. })) =
-                (&mut socket.state, &socket.attachment)
+                (&mut socket.state, &mut socket.attachment)
             {
                 // The kernel reports an error if the program has closed its end with data unread. TCP then aborts (RFC 2525, 2.17).
                 let has_unread_data = events.contains(EventFlags::ERR) || stream.has_backlog();
                 // After the peer's FIN, a mere `shutdown` looks like a close.
                 let lingers_for_no_time = has_zero_linger && !stream.has_delivered_fin();
-                let is_aborted =
-                    is_closed && !stream.is_connecting() && (has_unread_data || lingers_for_no_time);
+                let is_aborted = is_closed && (has_unread_data || lingers_for_no_time);
                 let has_ended = is_closed || events.contains(EventFlags::RDHUP);
-                if is_aborted {
+                if is_closed && stream.is_connecting() {
+                    self.abandoned.push((stream.remote, stream.endpoint));
+                } else if is_aborted {
                     stream.send_written(our_end, Extent::BeforeReset, &mut self.buffer, &mut self.outbox)?;
                     self.outbox.push(stream.reset());
                 } else {
                     if has_ended || events.contains(EventFlags::IN) {
                         let extent = if has_ended { Extent::Everything } else { Extent::Window };
                         stream.send_written(our_end, extent, &mut self.buffer, &mut self.outbox)?;
+                        our_end.make_room_after(self.writes)?;
                     }
                     stream.deliver(our_end, &mut self.outbox)?;
                 }
             }
         }
         if is_closed {
+            self.ports.note_close(&socket.get(), self.now);
             self.close(socket);
         }
-        Ok(())
+        self.watch_room(socket)
     }
 
     fn accept(&mut self, remote: HostId, endpoint: Endpoint, source: SocketAddr, destination: SocketAddr) {
@@ -308,6 +411,7 @@ impl Stack {
                 let socket = SocketRef::new(listener.family, Protocol::Tcp);
                 socket.get_mut().local = Some(destination);
                 socket.get_mut().peer = Some(source);
+                socket.get_mut().options = listener.options.clone();
                 socket.get_mut().state = State::Stream(Stream::accepted(endpoint, remote, &mut self.outbox));
                 self.streams.insert(endpoint, socket.clone());
                 connections.push_back(socket);
@@ -335,11 +439,15 @@ impl Stack {
     /// Closes our end, which the program sees as the end of its input.
     fn close(&mut self, socket: &SocketRef) {
         let attachment = socket.get_mut().attachment.take();
-        if let Some(Attachment { our_end, inode, number }) = attachment {
+        if let Some(Attachment { our_end, inode, number, watches_room }) = attachment {
             // A child of this process may have a copy for a moment, which would keep it in the set.
             let _ = epoll::delete(&self.epoll, &our_end);
             self.attached.remove(&number);
             self.by_inode.remove(&inode);
+            self.waiting_for_room -= usize::from(watches_room);
+            if socket.get().error.is_none() {
+                our_end.close_orderly();
+            }
         }
         self.receivers.retain(|other| !other.is(socket));
         let state = std::mem::replace(&mut socket.get_mut().state, State::Closed);
@@ -364,22 +472,6 @@ impl Stack {
             .iter()
             .filter(|socket| socket.get().protocol == protocol && socket.get().covers(address));
         candidates.min_by_key(|socket| socket.local().ip().is_unspecified()).cloned()
-    }
-
-    fn has_conflict(&self, socket: &SocketRef) -> bool {
-        self.receivers.iter().any(|other| {
-            let both_have = |name| {
-                socket.get().has_option(libc::SOL_SOCKET, name)
-                    && other.get().has_option(libc::SOL_SOCKET, name)
-            };
-            let may_share = both_have(libc::SO_REUSEPORT) || socket.is_udp() && both_have(libc::SO_REUSEADDR);
-            let overlaps = socket.get().covers(other.local()) || other.get().covers(socket.local());
-            socket.is_udp() == other.is_udp() && overlaps && !may_share
-        })
-    }
-
-    fn bind_if_needed(&mut self, socket: &SocketRef) -> Result<(), Errno> {
-        if socket.get().local.is_some() { Ok(()) } else { self.bind(socket, socket.local()) }
     }
 
     /// The address from which `socket` reaches `destination`.
@@ -410,19 +502,5 @@ impl Stack {
             return Some(self.host);
         }
         (0..).map(HostId).zip(&*self.addresses).find(|(_, address)| **address == ip).map(|(host, _)| host)
-    }
-
-    fn free_port(&mut self) -> u16 {
-        for _ in EPHEMERAL_PORTS {
-            self.last_port = if EPHEMERAL_PORTS.contains(&(self.last_port + 1)) {
-                self.last_port + 1
-            } else {
-                EPHEMERAL_PORTS.start
-            };
-            if self.receivers.iter().all(|socket| socket.local().port() != self.last_port) {
-                break;
-            }
-        }
-        self.last_port
     }
 }

@@ -2,13 +2,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::os::fd::OwnedFd;
 
 use rustix::io::Errno;
-use rustix::net::{RecvFlags, SendFlags, Shutdown, recv, send, shutdown};
+use rustix::net::{SendFlags, Shutdown, send, shutdown};
 
+use super::end::End;
+use super::liveness::{Action, Activity, Liveness, Path, Timeouts};
 use super::packet::{Body, Endpoint, Packet, Segment};
 use crate::HostId;
+use crate::time::Time;
 
 /// So many bytes may be on their way or unread. Then the sender's socket fills up.
 const WINDOW_BYTES: usize = 4 << 20;
@@ -21,11 +23,13 @@ pub(super) const SEGMENT_BYTES_MAX: usize = 64 << 10;
 #[derive(Debug)]
 pub(super) struct Stream {
     pub(super) endpoint: Endpoint,
-    remote: HostId,
+    pub(super) remote: HostId,
+    liveness: Liveness,
     /// While it connects: the number of bytes that keep the program's end from being writable.
     filler_bytes: Option<usize>,
     sent: u64,
     has_sent_fin: bool,
+    has_closed_first: bool,
     /// How many more bytes it may send.
     window: usize,
     received: u64,
@@ -51,7 +55,7 @@ pub(super) enum Extent {
 }
 
 impl Stream {
-    pub(super) const fn connecting(endpoint: Endpoint, remote: HostId, filler_bytes: usize) -> Self {
+    pub(super) fn connecting(endpoint: Endpoint, remote: HostId, filler_bytes: usize) -> Self {
         Self::new(endpoint, remote, Some(filler_bytes))
     }
 
@@ -61,13 +65,15 @@ impl Stream {
         stream
     }
 
-    const fn new(endpoint: Endpoint, remote: HostId, filler_bytes: Option<usize>) -> Self {
+    fn new(endpoint: Endpoint, remote: HostId, filler_bytes: Option<usize>) -> Self {
         Self {
             endpoint,
             remote,
+            liveness: Liveness::default(),
             filler_bytes,
             sent: 0,
             has_sent_fin: false,
+            has_closed_first: false,
             window: WINDOW_BYTES,
             received: 0,
             early: BTreeMap::new(),
@@ -84,6 +90,20 @@ impl Stream {
 
     pub(super) const fn has_delivered_fin(&self) -> bool {
         self.has_delivered_fin
+    }
+
+    /// Whether this end has sent the first FIN, and so has to wait in `TIME_WAIT` after it is closed.
+    pub(super) const fn has_closed_first(&self) -> bool {
+        self.has_closed_first
+    }
+
+    pub(super) fn check_liveness(&mut self, now: Time, path: Path, timeouts: Timeouts) -> Action {
+        let activity = Activity {
+            is_connecting: self.is_connecting(),
+            segments_sent: self.sent,
+            segments_received: self.received,
+        };
+        self.liveness.check(now, path, activity, timeouts)
     }
 
     pub(super) fn has_backlog(&self) -> bool {
@@ -109,7 +129,7 @@ impl Stream {
     pub(super) fn receive(
         &mut self,
         (number, segment): (u64, Segment),
-        our_end: Option<&OwnedFd>,
+        mut our_end: Option<&mut End>,
         buffer: &mut [u8],
         outbox: &mut Vec<Packet>,
     ) -> io::Result<()> {
@@ -119,8 +139,8 @@ impl Stream {
             self.received += 1;
             match segment {
                 Segment::SynAck => {
-                    if let (Some(filler_bytes), Some(our_end)) = (self.filler_bytes.take(), our_end) {
-                        discard(our_end, filler_bytes, buffer)?;
+                    if let (Some(filler_bytes), Some(our_end)) = (self.filler_bytes.take(), &mut our_end) {
+                        our_end.discard(filler_bytes)?;
                     }
                     may_send_more = true;
                 }
@@ -135,6 +155,7 @@ impl Stream {
         let Some(our_end) = our_end else { return Ok(()) };
         if may_send_more {
             self.send_written(our_end, Extent::Window, buffer, outbox)?;
+            our_end.make_room()?;
         }
         self.deliver(our_end, outbox)
     }
@@ -142,20 +163,21 @@ impl Stream {
     /// Sends what the program has written.
     pub(super) fn send_written(
         &mut self,
-        our_end: &OwnedFd,
+        our_end: &mut End,
         extent: Extent,
         buffer: &mut [u8],
         outbox: &mut Vec<Packet>,
     ) -> io::Result<()> {
         while !self.is_connecting() && !self.has_sent_fin && (0 < self.window || extent != Extent::Window) {
-            match recv(our_end, &mut *buffer, RecvFlags::empty()) {
-                Ok((0, _)) | Err(Errno::CONNRESET) if extent == Extent::BeforeReset => break,
+            match our_end.read(buffer) {
+                Ok(0) | Err(Errno::CONNRESET) if extent == Extent::BeforeReset => break,
                 // The second means that the program has closed its end without reading everything.
-                Ok((0, _)) | Err(Errno::CONNRESET) => {
+                Ok(0) | Err(Errno::CONNRESET) => {
                     self.has_sent_fin = true;
+                    self.has_closed_first = !self.has_received_fin;
                     self.send(Segment::Fin, outbox);
                 }
-                Ok((length, _)) => {
+                Ok(length) => {
                     self.window = self.window.saturating_sub(length);
                     self.send(Segment::Data(buffer[..length].to_vec()), outbox);
                     if length < buffer.len() && extent == Extent::Window {
@@ -170,7 +192,7 @@ impl Stream {
     }
 
     /// Gives the program's end as much as it takes of what has arrived.
-    pub(super) fn deliver(&mut self, our_end: &OwnedFd, outbox: &mut Vec<Packet>) -> io::Result<()> {
+    pub(super) fn deliver(&mut self, our_end: &End, outbox: &mut Vec<Packet>) -> io::Result<()> {
         while self.has_backlog() {
             let taken = match send(our_end, self.backlog.as_slices().0, SendFlags::NOSIGNAL) {
                 Ok(length) => length,
@@ -200,15 +222,4 @@ impl Stream {
         });
         self.sent += 1;
     }
-}
-
-fn discard(our_end: &OwnedFd, mut length: usize, buffer: &mut [u8]) -> io::Result<()> {
-    while 0 < length {
-        let part = length.min(buffer.len());
-        match recv(our_end, &mut buffer[..part], RecvFlags::empty())? {
-            (0, _) => break,
-            (read, _) => length -= read,
-        }
-    }
-    Ok(())
 }

@@ -30,6 +30,12 @@ use crate::real::shortages::Shortages;
 /// A thread that computes for longer without a system call makes the run unknown, unless it waits in a spin loop.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
 
+/// A clock is read at so many times to verify its fault, the last one after half an hour.
+const CLOCK_READINGS: u32 = 30;
+
+/// Several hundred probes all but certainly meet a disturbance of this many packets in a million.
+const NOTICEABLE_PPM: u32 = 100_000;
+
 pub(super) struct TracedCluster {
     pub(super) simulation: Simulation,
     pub(super) hosts: Hosts,
@@ -349,21 +355,37 @@ impl Machine for TracedCluster {
 
     fn check_cut(&mut self, link: Link) -> Result<(), String> {
         let (from, to) = self.ends(link);
-        if self.simulation.is_cut(from, to) { Ok(()) } else { Err(format!("the link {link} is not cut")) }
+        match self.simulation.probe_link(from, to).arrived {
+            0 => Ok(()),
+            arrived => Err(format!("{arrived} probes crossed the link {link}")),
+        }
     }
 
+    /// A disturbance of few packets can escape the probes. Then it only has to be set.
     fn check_disturbed(&mut self, _: FaultId, disturbance: &Disturbance) -> Result<(), String> {
         disturbance.links.iter().try_for_each(|&link| {
             let (from, to) = self.ends(link);
-            let seen = self.simulation.conditions(from, to);
-            let holds = seen == conditions(&impairment(&self.desired.faults, link))
-                && seen != LinkConditions::default();
-            if holds { Ok(()) } else { Err(format!("the link {link} treats packets like this: {seen:?}")) }
+            let wanted = conditions(&impairment(&self.desired.faults, link));
+            let is_set =
+                self.simulation.conditions(from, to) == wanted && wanted != LinkConditions::default();
+            if is_set && !(is_noticeable(wanted) && self.simulation.probe_link(from, to).is_healthy()) {
+                Ok(())
+            } else {
+                Err(format!("every probe crossed the link {link} once and in time"))
+            }
         })
     }
 
     fn check_lost(&mut self, node: NodeId) -> Result<(), String> {
-        if self.simulation.has_power(self.hosts.id(node)) { Err(format!("{node} has power")) } else { Ok(()) }
+        let id = self.hosts.id(node);
+        let clients = self.hosts.clients();
+        if self.simulation.is_running(id) {
+            Err(format!("{node} still runs"))
+        } else if 0 < self.simulation.probe_link(clients, id).arrived {
+            Err(format!("{node} still receives packets"))
+        } else {
+            Ok(())
+        }
     }
 
     fn check_disk(&mut self, node: NodeId, failure: Failure) -> Result<(), String> {
@@ -372,11 +394,18 @@ impl Machine for TracedCluster {
     }
 
     fn check_clock(&mut self, node: NodeId) -> Result<(), String> {
-        let seen = self.simulation.clock(self.hosts.id(node));
-        if seen == self.desired.faults.clock(node) {
+        let id = self.hosts.id(node);
+        let shift = self.desired.faults.clock(node);
+        // The clients' clock is always correct. A drift or a strobe shows only after a while.
+        let is_wrong = |later| {
+            self.simulation.read_clock(id, later) != self.simulation.read_clock(self.hosts.clients(), later)
+        };
+        let is_shifted =
+            (0..CLOCK_READINGS).map(|doublings| Duration::from_micros(3 << doublings)).any(is_wrong);
+        if self.simulation.clock(id) == shift && is_shifted == (shift != Shift::None) {
             Ok(())
         } else {
-            Err(format!("the clock of {node} is set like this: {seen:?}"))
+            Err(format!("the clock of {node} does not read as if it were set like this: {shift:?}"))
         }
     }
 
@@ -405,6 +434,17 @@ impl Machine for TracedCluster {
             drop(self.follow_outputs());
         }
     }
+}
+
+fn is_noticeable(conditions: LinkConditions) -> bool {
+    let LinkConditions { delay, jitter, loss_ppm, duplicate_ppm, reorder_ppm, spread, flap, hold, .. } =
+        conditions;
+    let is_long = |time: Duration| Duration::from_millis(1) <= time;
+    let is_reordered = NOTICEABLE_PPM <= reorder_ppm && is_long(spread);
+    [delay, jitter, flap].into_iter().any(is_long)
+        || NOTICEABLE_PPM <= loss_ppm.max(duplicate_ppm)
+        || is_reordered
+        || hold.is_some()
 }
 
 /// A receiver drops a corrupted packet, so that is a loss.

@@ -1,0 +1,143 @@
+//! Calls that a thread makes without stopping, as in rr's system call buffer.
+//!
+//! A stop costs two context switches, and most reads, writes and polls need no decision: they cannot block, and the kernel has their
+//! result. So frequent call sites jump to a [`trampoline`], which makes such a call and records it in the host's shared page. The
+//! simulation reads the records at the thread's next stop.
+//!
+//! The handlers in `calls` stay the only place that knows what a call means. A descriptor is buffered only after a handler has passed a
+//! call on it to the kernel unchanged, and only while nothing happens that could change that decision.
+
+pub(crate) mod trampoline;
+
+use std::ops::RangeInclusive;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+
+use crate::descriptor::DescriptorsVersion;
+use crate::error::{Obstacle, StepError};
+use crate::host::ProcessId;
+use crate::tracee::Call;
+use crate::vdso::FIRST_FREE_WORD;
+
+/// A thread stops after so many calls, so that virtual time advances and packets leave. It is a power of two.
+pub(crate) const CALLS_MAX: usize = 32;
+
+/// Descriptors with higher numbers are never buffered.
+pub(crate) const DESCRIPTORS_MAX: usize = 1024;
+
+/// The seccomp filter allows a call that has this in the upper half of an `int` argument, which the kernel ignores.
+pub(crate) const MARK: u32 = 0x5b1f_7e3d;
+
+// The words of the shared page.
+pub(crate) const CALLS_MADE: usize = FIRST_FREE_WORD;
+pub(crate) const CALLS_ALLOWED: usize = CALLS_MADE + 1;
+pub(crate) const SAVED_NUMBER: usize = CALLS_ALLOWED + 1;
+pub(crate) const SAVED_TIMEOUT: usize = SAVED_NUMBER + 1;
+/// One byte for each descriptor, with a bit for each [`Direction`].
+pub(crate) const DESCRIPTORS: usize = SAVED_TIMEOUT + 1;
+pub(crate) const RECORDS: usize = DESCRIPTORS + DESCRIPTORS_MAX / 8;
+
+/// A record has the number of the call, its first three arguments, its result and its site.
+pub(crate) const RECORD_WORDS: usize = 6;
+
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Direction {
+    Read = 1,
+    Write = 2,
+}
+
+/// The descriptors of one process whose reads or writes are buffered.
+#[derive(Debug)]
+pub(crate) struct Descriptors {
+    directions: Box<[u8; DESCRIPTORS_MAX]>,
+    /// They hold only for this version.
+    version: DescriptorsVersion,
+    is_published: bool,
+}
+
+/// A call that a thread has made without stopping.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Record {
+    pub(crate) call: Call,
+    pub(crate) result: i64,
+    pub(crate) instruction_pointer: u64,
+}
+
+/// The simulation's side of the buffer of one host.
+#[derive(Debug, Default)]
+pub(crate) struct Buffer {
+    /// Whose descriptors the page has.
+    process: Option<ProcessId>,
+    allowed: usize,
+}
+
+impl Descriptors {
+    pub(crate) fn new() -> Self {
+        Self { directions: Box::new([0; _]), version: DescriptorsVersion::default(), is_published: false }
+    }
+
+    pub(crate) fn add(&mut self, number: i32, direction: Direction, version: DescriptorsVersion) {
+        self.keep_only(version);
+        if let Some(directions) = self.directions.get_mut(number as usize)
+            && *directions & direction as u8 == 0
+        {
+            *directions |= direction as u8;
+            self.is_published = false;
+        }
+    }
+
+    pub(crate) fn remove(&mut self, numbers: RangeInclusive<i32>) {
+        for number in *numbers.start().max(&0)..=*numbers.end().min(&(DESCRIPTORS_MAX as i32 - 1)) {
+            self.is_published &= std::mem::take(&mut self.directions[number as usize]) == 0;
+        }
+    }
+
+    fn keep_only(&mut self, version: DescriptorsVersion) {
+        if self.version != version {
+            self.directions.fill(0);
+            self.version = version;
+            self.is_published = false;
+        }
+    }
+}
+
+impl Buffer {
+    /// Prepares the `page` for a thread of `process` that is about to run, and may make `allowed` calls.
+    pub(crate) fn publish(
+        &mut self,
+        page: &[AtomicU64],
+        (process, descriptors): (ProcessId, &mut Descriptors),
+        version: DescriptorsVersion,
+        allowed: usize,
+    ) {
+        descriptors.keep_only(version);
+        if self.process != Some(process) || !descriptors.is_published {
+            for (word, bytes) in page[DESCRIPTORS..].iter().zip(descriptors.directions.as_chunks().0) {
+                word.store(u64::from_ne_bytes(*bytes), Relaxed);
+            }
+            self.process = Some(process);
+            descriptors.is_published = true;
+        }
+        self.allowed = allowed.min(CALLS_MAX);
+        page[CALLS_MADE].store(0, Relaxed);
+        page[CALLS_ALLOWED].store(self.allowed as u64, Relaxed);
+    }
+
+    /// The calls since [`Self::publish`].
+    pub(crate) fn records(&self, page: &[AtomicU64]) -> Result<Vec<Record>, StepError> {
+        let made = page[CALLS_MADE].load(Relaxed);
+        // A call that raises SIGPIPE is recorded after the stop for that signal, when no call may be allowed any more.
+        if self.allowed + 1 < made as usize || page[CALLS_ALLOWED].load(Relaxed) != self.allowed as u64 {
+            return Err(StepError::Obstacle(Obstacle::Overwrite));
+        }
+        let records = page[RECORDS..].as_chunks::<RECORD_WORDS>().0.iter().take(CALLS_MAX.min(made as usize));
+        Ok(records.map(|words| Record::of(words.each_ref().map(|word| word.load(Relaxed)))).collect())
+    }
+}
+
+impl Record {
+    const fn of([number, first, second, third, result, instruction_pointer]: [u64; RECORD_WORDS]) -> Self {
+        let call = Call { number, args: [first, second, third, 0, 0, 0] };
+        Self { call, result: result as i64, instruction_pointer }
+    }
+}

@@ -1,0 +1,96 @@
+//! When TCP gives up on a peer that does not answer: keep-alive, `TCP_USER_TIMEOUT`, and the limits of retransmission (tcp(7)).
+//!
+//! Acknowledgements are not simulated. Instead, each connection is told periodically, and before each change of a link, whether packets
+//! get to its peer and back.
+
+use std::time::Duration;
+
+use crate::time::Time;
+
+/// With the defaults of `tcp_syn_retries` and `tcp_retries2`.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(127);
+const RETRANSMISSION_TIMEOUT: Duration = Duration::from_secs(924);
+
+/// What a program has asked for.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Timeouts {
+    pub(super) keep_alive: Option<KeepAlive>,
+    pub(super) user: Option<Duration>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct KeepAlive {
+    pub(super) idle: Duration,
+    pub(super) interval: Duration,
+    pub(super) probes: u32,
+}
+
+/// The state of a connection at a check.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Activity {
+    pub(super) is_connecting: bool,
+    pub(super) segments_sent: u64,
+    pub(super) segments_received: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Path {
+    Open,
+    Blocked,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Action {
+    None,
+    /// A peer that has restarted answers it with a reset.
+    SendProbe,
+    TimeOut,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Liveness {
+    segments_acknowledged: u64,
+    segments_received: u64,
+    /// `None` before the first check.
+    last_heard: Option<Time>,
+    unacknowledged_since: Option<Time>,
+}
+
+impl Liveness {
+    /// `path` is how it has been since the last check.
+    pub(super) fn check(&mut self, now: Time, path: Path, activity: Activity, timeouts: Timeouts) -> Action {
+        let has_sent = self.segments_acknowledged < activity.segments_sent;
+        if self.segments_received < activity.segments_received || has_sent && path == Path::Open {
+            self.segments_received = activity.segments_received;
+            self.last_heard = Some(now);
+        }
+        let silence = now.since(*self.last_heard.get_or_insert(now));
+        if path == Path::Open {
+            self.segments_acknowledged = activity.segments_sent;
+            self.unacknowledged_since = None;
+            if timeouts.keep_alive.is_some_and(|keep_alive| keep_alive.idle <= silence) {
+                self.last_heard = Some(now);
+                return Action::SendProbe;
+            }
+            return Action::None;
+        }
+        // Linux sends no keep-alive probe while it retransmits.
+        let is_over = if has_sent || activity.is_connecting {
+            let default = if activity.is_connecting { CONNECT_TIMEOUT } else { RETRANSMISSION_TIMEOUT };
+            timeouts.user.unwrap_or(default) <= now.since(*self.unacknowledged_since.get_or_insert(now))
+        } else {
+            timeouts.keep_alive.is_some_and(|keep_alive| keep_alive.silence_max(timeouts.user) <= silence)
+        };
+        if is_over { Action::TimeOut } else { Action::None }
+    }
+}
+
+impl KeepAlive {
+    /// A user timeout replaces the number of probes, but at least one is sent.
+    fn silence_max(self, user_timeout: Option<Duration>) -> Duration {
+        let probes = user_timeout.map_or(self.probes, |timeout| {
+            timeout.saturating_sub(self.idle).as_nanos().div_ceil(self.interval.as_nanos()).max(1) as u32
+        });
+        self.idle + self.interval * probes
+    }
+}

@@ -1,0 +1,124 @@
+//! The options of a TCP or UDP socket. All are kept. Those that nothing here reads only tune Linux's speed.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
+use nix::errno::Errno;
+
+use super::liveness::{KeepAlive, Timeouts};
+use crate::error::StepError;
+
+/// What programs are told about the buffers of a socket, and about the size of a segment.
+const BUFFER_BYTES: i32 = 212_992;
+const SEGMENT_BYTES: i32 = 1_448;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct SocketOption {
+    pub(crate) level: i32,
+    pub(crate) name: i32,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Options(BTreeMap<SocketOption, Vec<u8>>);
+
+impl Options {
+    pub(super) fn set(&mut self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {
+        let number = value.first_chunk().map(|bytes| i32::from_ne_bytes(*bytes));
+        let within = |range: RangeInclusive<i32>| number.filter(|number| range.contains(number));
+        let stored = match (option.level, option.name) {
+            (
+                SOL_SOCKET,
+                libc::SO_TYPE | libc::SO_ERROR | libc::SO_DOMAIN | libc::SO_PROTOCOL | libc::SO_ACCEPTCONN,
+            ) => {
+                return Err(Errno::ENOPROTOOPT.into());
+            }
+            (SOL_SOCKET, libc::SO_RCVLOWAT) if number.is_some_and(|bytes| 1 < bytes) => {
+                return Err(StepError::unsupported("setsockopt with SO_RCVLOWAT"));
+            }
+            // As on a kernel without them. Programs then do without, instead of waiting for what would never come.
+            (SOL_SOCKET, libc::SO_ZEROCOPY | libc::SO_PEEK_OFF)
+            | (libc::IPPROTO_UDP, _)
+            | (IPPROTO_TCP, libc::TCP_ULP | libc::TCP_FASTOPEN_CONNECT) => {
+                return Err(Errno::ENOPROTOOPT.into());
+            }
+            // As on a machine without a route for multicast.
+            (IPPROTO_IP, libc::IP_ADD_MEMBERSHIP) | (IPPROTO_IPV6, libc::IPV6_ADD_MEMBERSHIP) => {
+                return Err(Errno::ENODEV.into());
+            }
+            (
+                SOL_SOCKET,
+                libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT | libc::SO_BROADCAST,
+            )
+            | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK)
+            | (IPPROTO_IPV6, libc::IPV6_V6ONLY) => number.map(|number| (number != 0).into()),
+            (SOL_SOCKET, libc::SO_RCVBUF) => {
+                number.map(|bytes| (2 * bytes.clamp(0, BUFFER_BYTES)).max(2_304))
+            }
+            (SOL_SOCKET, libc::SO_SNDBUF) => {
+                number.map(|bytes| (2 * bytes.clamp(0, BUFFER_BYTES)).max(4_608))
+            }
+            (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) => within(1..=32_767),
+            (IPPROTO_TCP, libc::TCP_KEEPCNT) => within(1..=127),
+            (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => within(0..=i32::MAX),
+            _ => {
+                self.0.insert(option, value);
+                return Ok(());
+            }
+        };
+        self.0.insert(option, stored.ok_or(Errno::EINVAL)?.to_ne_bytes().to_vec());
+        Ok(())
+    }
+
+    /// `None` if its value is all zeros.
+    pub(super) fn get(&self, option: SocketOption) -> Option<Vec<u8>> {
+        match (self.0.get(&option), option.level, option.name) {
+            (Some(value), ..) => Some(value.clone()),
+            // No options of IP are an empty list.
+            (None, IPPROTO_IP, libc::IP_OPTIONS) => Some(Vec::new()),
+            (None, level, name) => default(level, name).map(|number| number.to_ne_bytes().to_vec()),
+        }
+    }
+
+    pub(super) fn is_on(&self, level: i32, name: i32) -> bool {
+        self.number(level, name) != 0
+    }
+
+    /// Whether `SO_LINGER` is on with a time of zero, so that closing the socket aborts its connection.
+    pub(super) fn has_zero_linger(&self) -> bool {
+        let value = self.0.get(&SocketOption { level: SOL_SOCKET, name: libc::SO_LINGER });
+        value.is_some_and(
+            |value| matches!(value.as_chunks::<4>().0, [is_on, [0, 0, 0, 0]] if *is_on != [0; 4]),
+        )
+    }
+
+    pub(super) fn timeouts(&self) -> Timeouts {
+        let of_tcp = |name| self.number(IPPROTO_TCP, name).unsigned_abs();
+        let keep_alive = self.is_on(SOL_SOCKET, libc::SO_KEEPALIVE).then(|| KeepAlive {
+            idle: Duration::from_secs(of_tcp(libc::TCP_KEEPIDLE).into()),
+            interval: Duration::from_secs(of_tcp(libc::TCP_KEEPINTVL).into()),
+            probes: of_tcp(libc::TCP_KEEPCNT),
+        });
+        let user = Duration::from_millis(of_tcp(libc::TCP_USER_TIMEOUT).into());
+        Timeouts { keep_alive, user: (!user.is_zero()).then_some(user) }
+    }
+
+    fn number(&self, level: i32, name: i32) -> i32 {
+        let value = self.0.get(&SocketOption { level, name }).and_then(|value| value.first_chunk());
+        value.map(|bytes| i32::from_ne_bytes(*bytes)).or_else(|| default(level, name)).unwrap_or(0)
+    }
+}
+
+const fn default(level: i32, name: i32) -> Option<i32> {
+    Some(match (level, name) {
+        (SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => BUFFER_BYTES,
+        (SOL_SOCKET, libc::SO_RCVLOWAT | libc::SO_SNDLOWAT) => 1,
+        (IPPROTO_TCP, libc::TCP_MAXSEG) => SEGMENT_BYTES,
+        (IPPROTO_TCP, libc::TCP_KEEPIDLE) => 7_200,
+        (IPPROTO_TCP, libc::TCP_KEEPINTVL) => 75,
+        (IPPROTO_TCP, libc::TCP_KEEPCNT) => 9,
+        (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => 64,
+        _ => return None,
+    })
+}
