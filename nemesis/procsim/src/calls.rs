@@ -13,7 +13,9 @@ mod locks;
 mod machine;
 mod open;
 mod polling;
+mod scheduling;
 mod sendfile;
+mod signalfd;
 mod signals;
 mod sockets;
 mod stat;
@@ -104,15 +106,19 @@ impl Step<'_> {
             | removexattr | lremovexattr => self.change_directory(call),
 
             getrandom => self.getrandom(call),
-            sysinfo | getrusage | times | sched_getaffinity | getcpu | adjtimex | clock_adjtime => {
-                self.describe_machine(call)
-            }
-            sched_setscheduler | sched_setparam => self.set_scheduling(call),
-            getpriority => Ok(Outcome::Return(machine::DEFAULT_PRIORITY)),
+            sysinfo | getrusage | times | getcpu | adjtimex | clock_adjtime => self.describe_machine(call),
+            sched_getaffinity | sched_setaffinity => self.affinity(call),
+            sched_setscheduler
+            | sched_setparam
+            | sched_getscheduler
+            | sched_getparam
+            | sched_rr_get_interval => self.scheduling_policy(call),
+            getpriority | setpriority => self.priority(call),
 
             // These would only change the real machine's speed.
-            sched_setaffinity | setpriority | ioprio_set | sync_file_range | readahead | mlock | mlock2
-            | mlockall | munlock | munlockall => SUCCESS,
+            ioprio_set | sync_file_range | readahead | mlock | mlock2 | mlockall | munlock | munlockall => {
+                SUCCESS
+            }
 
             // Programs do without these, as on an older kernel or in a container.
             clone3
@@ -120,7 +126,6 @@ impl Step<'_> {
             | fchmodat2
             | futex_waitv
             | pidfd_send_signal
-            | copy_file_range
             | rseq
             | membarrier
             | io_setup
@@ -145,6 +150,7 @@ impl Step<'_> {
             | listmount
             | mseal => Err(Errno::ENOSYS.into()),
             // Programs then copy the bytes themselves.
+            copy_file_range => Err(Errno::ENOSYS.into()),
             splice | tee | vmsplice => Err(Errno::EINVAL.into()),
             clock_settime | settimeofday | ptrace | unshare | setns | mount | umount2 | chroot => {
                 Err(Errno::EPERM.into())
@@ -207,8 +213,6 @@ impl Step<'_> {
             | get_robust_list
             | mincore
             | ioprio_get
-            | sched_getparam
-            | sched_getscheduler
             | sched_get_priority_max
             | sched_get_priority_min
             | restart_syscall => Ok(Outcome::Pass),
@@ -269,6 +273,21 @@ impl Step<'_> {
             Sysno::socketpair,
             &[libc::AF_UNIX as u64, kind as u64, 0, crate::vdso::SCRATCH_ADDRESS],
         ))?;
+        self.take_second_descriptor()
+    }
+
+    /// Gives the thread the reading end of a new pipe. Returns its number, our copy of it, and the writing end.
+    fn create_pipe(&mut self, flags: i32) -> Result<(i32, Descriptor, OwnedFd), StepError> {
+        if flags & !(libc::O_NONBLOCK | libc::O_CLOEXEC) != 0 {
+            return Err(Errno::EINVAL.into());
+        }
+        self.execute(Call::new(Sysno::pipe2, &[crate::vdso::SCRATCH_ADDRESS, flags as u64]))?;
+        let (number, writer) = self.take_second_descriptor()?;
+        Ok((number, Descriptor::new(self.copy_descriptor(number)?, |_| None)?, writer))
+    }
+
+    /// Of the two descriptors whose numbers are in the scratch memory, the thread keeps the first.
+    fn take_second_descriptor(&mut self) -> Result<(i32, OwnedFd), StepError> {
         let numbers = self.host.vdso.scratch();
         let (theirs, ours) = (numbers as i32, (numbers >> 32) as i32);
         let our_end = self.copy_descriptor(ours)?;

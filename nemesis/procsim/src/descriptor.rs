@@ -13,6 +13,7 @@ use rustix::io::retry_on_intr;
 
 use crate::host::TimerId;
 use crate::net::SocketRef;
+use crate::procfs::SignalSet;
 
 /// Identifies a file on the machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,7 +31,7 @@ pub(crate) struct Descriptor {
     flags: Cell<Option<(FlagsVersion, OFlags)>>,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) enum Kind {
     /// A regular file, a directory, or a device that never blocks.
     File,
@@ -41,8 +42,16 @@ pub(crate) enum Kind {
     Internet(SocketRef),
     /// Any other socket.
     Socket,
-    /// An eventfd that stands for a timerfd.
-    Timer(TimerId),
+    /// A pipe that stands for a timerfd. It holds the number of expirations, unless that is 0.
+    Timer {
+        id: TimerId,
+        writer: OwnedFd,
+    },
+    /// A pipe that stands for a signalfd.
+    Signals {
+        signals: Cell<SignalSet>,
+        writer: OwnedFd,
+    },
     /// An eventfd, or an instance of epoll or inotify.
     Anonymous,
 }
@@ -92,7 +101,7 @@ impl Descriptor {
 
     /// Whether the simulation knows more about it than the kernel does.
     pub(crate) const fn is_simulated(&self) -> bool {
-        matches!(self.kind, Kind::Internet(_) | Kind::Timer(_))
+        matches!(self.kind, Kind::Internet(_) | Kind::Timer { .. } | Kind::Signals { .. })
     }
 
     pub(crate) fn flags(&self, version: FlagsVersion) -> io::Result<OFlags> {
@@ -113,6 +122,15 @@ impl Descriptor {
         let result = work();
         fcntl_setfl(&self.file, flags)?;
         Ok(result)
+    }
+
+    /// Empties the pipe that stands for a timerfd, and returns the number that it held.
+    pub(crate) fn take_expirations(&self) -> io::Result<u64> {
+        let mut count = [0; _];
+        if self.is_ready(PollFlags::IN)? {
+            rustix::io::read(&self.file, &mut count)?;
+        }
+        Ok(u64::from_ne_bytes(count))
     }
 
     pub(crate) fn is_ready(&self, events: PollFlags) -> io::Result<bool> {

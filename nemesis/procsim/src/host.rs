@@ -40,7 +40,7 @@ use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
 
-pub(crate) use process::{Process, ProcessId, SignalFd, Thread, ThreadId};
+pub(crate) use process::{Priority, Process, ProcessId, Thread, ThreadId};
 pub(crate) use scheduler::{Scheduler, Wait};
 pub(crate) use step::{Outcome, Step};
 pub(crate) use timers::{Setting, Target, Timer, TimerId, Timers};

@@ -57,6 +57,8 @@ pub(crate) struct Entry<'a> {
     pub(crate) call: Call,
     pub(crate) instruction_pointer: u64,
     pub(crate) stack_pointer: u64,
+    /// That of a trapped call is not known yet.
+    pub(crate) result: Option<i64>,
 }
 
 impl Trace {
@@ -67,10 +69,17 @@ impl Trace {
 
     /// Other registers are left out: unused ones may hold the number of the CPU, or of an inode.
     pub(crate) fn add_call(&mut self, entry: &Entry<'_>, program: impl Fn() -> String) -> io::Result<()> {
-        let &Entry { time, host, thread, call, instruction_pointer, stack_pointer } = entry;
+        let &Entry { time, host, thread, call, instruction_pointer, stack_pointer, result } = entry;
         self.summary.calls += 1;
         self.last_time = time;
-        for word in [time.0, thread as u64, call.number, instruction_pointer, stack_pointer] {
+        for word in [
+            time.0,
+            thread as u64,
+            call.number,
+            instruction_pointer,
+            stack_pointer,
+            result.unwrap_or(0) as u64,
+        ] {
             self.add_word(word);
         }
         let checksum = (self.summary.hash as u16).to_le_bytes();
@@ -88,9 +97,10 @@ impl Trace {
         {
             let seconds = time.since_start().as_secs_f64() - origin.as_secs_f64();
             let args = call.args.map(|arg| format!("{arg:#x}")).join(", ");
+            let result = result.map(|result| format!(" = {result}")).unwrap_or_default();
             writeln!(
                 out,
-                "{seconds:.6} {host} {thread} {} {}({args}) at {instruction_pointer:#x}",
+                "{seconds:.6} {host} {thread} {} {}({args}){result} at {instruction_pointer:#x}",
                 program(),
                 call.name()
             )?;

@@ -58,7 +58,9 @@ impl Step<'_> {
                 .descriptors
                 .get(numbers.start())
                 .is_some_and(|descriptor| matches!(descriptor.kind, Kind::File));
-        process.descriptors.retain(|number, _| !numbers.contains(number));
+        if !numbers.is_empty() {
+            process.descriptors.extract_if(numbers.clone(), |_, _| true).for_each(drop);
+        }
         process.buffered.remove(numbers);
         if !is_plain_file {
             self.host.network.note_activity();

@@ -59,14 +59,21 @@ impl Step<'_> {
         } else {
             Symlinks::Keep
         };
-        let before = if matches!(effect, Effect::Remove | Effect::Rename { .. }) {
+        let before = if matches!(effect, Effect::Remove | Effect::Rename { .. } | Effect::Modify) {
             self.look_up(name, symlinks)?
         } else {
             None
         };
         let result = self.execute(call)?;
         let after = if matches!(effect, Effect::Remove) { None } else { self.look_up(name, symlinks)? };
-        if let Some(removed) = before {
+        if let (Some(before), Some(after)) = (before, after)
+            && before.st_ino == after.st_ino
+            && before.st_size == after.st_size
+        {
+            // It has truncated a file to its length, or renamed it to another of its names.
+            return Ok(Outcome::Return(result));
+        }
+        if let (Some(removed), Effect::Remove | Effect::Rename { .. }) = (before, effect) {
             self.note_removal(&removed);
         }
         if let Some(stat) = after {

@@ -9,6 +9,7 @@ use nix::errno::Errno;
 use rustix::fs::{OFlags, fstat, tell};
 use syscalls::Sysno;
 
+use super::streams::total_length;
 use super::{Handled, SUCCESS};
 use crate::buffered::Direction;
 use crate::descriptor::{Descriptor, Inode, Kind};
@@ -18,6 +19,7 @@ use crate::hardware_rng::Code;
 use crate::host::{Event, Outcome, Step, Wait};
 use crate::procfs;
 use crate::tracee::Call;
+use crate::vdso::PAGE_BYTES;
 
 /// How long a sync takes on a healthy disk.
 const SYNC_TIME: Duration = Duration::from_millis(1);
@@ -40,22 +42,20 @@ impl Step<'_> {
         if let Some(disk) = self.disk_with(descriptor.inode) {
             disk.allow(Change::InPlace)?;
         }
-        if matches!(call.kind(), Some(Sysno::ftruncate | Sysno::fallocate)) {
-            self.note_modification(descriptor.inode);
-        } else {
+        if !matches!(call.kind(), Some(Sysno::ftruncate | Sysno::fallocate)) {
             self.note_status_change(descriptor.inode);
+            return Ok(Outcome::Pass);
         }
-        if call.kind() == Some(Sysno::ftruncate) && self.disk_with(descriptor.inode).is_some() {
+        if call.kind() == Some(Sysno::ftruncate) {
             return self.set_length(call, descriptor.inode);
         }
         let is_writable = descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE != OFlags::RDONLY;
-        let is_valid = is_writable
-            && matches!(descriptor.kind, Kind::File)
-            && 0 <= call.args[2] as i64
-            && 0 < call.args[3] as i64;
-        if call.kind() != Some(Sysno::fallocate) || !is_valid {
+        let has_valid_range = 0 <= call.args[2] as i64 && 0 < call.args[3] as i64;
+        if !is_writable || !has_valid_range || !matches!(descriptor.kind, Kind::File) {
+            // The kernel refuses it.
             return Ok(Outcome::Pass);
         }
+        self.note_modification(descriptor.inode);
         let end = call.args[2].saturating_add(call.args[3]);
         let allocates = call.int(1) & libc::FALLOC_FL_PUNCH_HOLE == 0;
         if allocates && let Some(disk) = self.disk_with(descriptor.inode) {
@@ -83,6 +83,7 @@ impl Step<'_> {
 
     fn set_length(&mut self, ftruncate: Call, inode: Inode) -> Handled {
         let result = self.execute(ftruncate)?;
+        self.note_modification(inode);
         let now = self.host.now;
         if let Some(disk) = self.disk_with(inode) {
             disk.note_length(inode, now)?;
@@ -115,7 +116,7 @@ impl Step<'_> {
     pub(super) fn write_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
         let inode = descriptor.inode;
         let is_writable = descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE != OFlags::RDONLY;
-        if !is_writable {
+        if !is_writable || total_length(&self.buffers(call)?) == 0 {
             return Ok(Outcome::Pass);
         }
         self.note_modification(inode);
@@ -203,7 +204,11 @@ impl Step<'_> {
         let target = match call.kind() {
             Some(Sysno::fsync) => SyncTarget::File(self.descriptor(call.int(0))?.inode, Sync::Everything),
             Some(Sysno::fdatasync) => SyncTarget::File(self.descriptor(call.int(0))?.inode, Sync::Data),
-            Some(Sysno::msync) if call.int(2) & libc::MS_SYNC == 0 => return Ok(Outcome::Pass),
+            Some(Sysno::msync)
+                if call.int(2) & libc::MS_SYNC == 0 || !call.args[0].is_multiple_of(PAGE_BYTES as u64) =>
+            {
+                return Ok(Outcome::Pass);
+            }
             Some(Sysno::msync) => match self.shared_file_at(call.args[0])? {
                 Some((inode, offset)) => {
                     SyncTarget::Mapped(inode, offset..offset.saturating_add(call.args[1]))

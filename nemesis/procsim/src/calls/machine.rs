@@ -1,6 +1,5 @@
 //! What programs learn about the machine: it has one CPU, 4 GiB of memory, and random bytes that come from the seed.
 
-use nix::errno::Errno;
 use rand::Rng;
 use syscalls::Sysno;
 
@@ -16,9 +15,6 @@ use crate::tracee::Call;
 pub(super) const MEMORY_BYTES: u64 = 4 << 30;
 pub(super) const FREE_MEMORY_BYTES: u64 = 3 << 30;
 
-/// What `getpriority` returns for a nice value of 0.
-pub(super) const DEFAULT_PRIORITY: i64 = 20;
-
 /// A longer request gets a short read.
 const RANDOM_BYTES_MAX: usize = 1 << 20;
 
@@ -30,15 +26,6 @@ const NAME_BYTES_MAX: u64 = 255;
 const TIMEX_TIME: usize = 9;
 
 impl Step<'_> {
-    /// As for an ordinary user, priority 0 is allowed and real-time priorities are not. The policy has no effect.
-    pub(super) fn set_scheduling(&mut self, call: Call) -> Handled {
-        let parameters = call.args[if call.kind() == Some(Sysno::sched_setparam) { 1 } else { 2 }];
-        match self.thread.tracee.read_u32(parameters)? {
-            0 => SUCCESS,
-            _ => Err(Errno::EPERM.into()),
-        }
-    }
-
     pub(super) fn getrandom(&mut self, call: Call) -> Handled {
         self.give_random_bytes(Buffer { address: call.args[0], length: call.args[1] as usize })
     }
@@ -73,10 +60,6 @@ impl Step<'_> {
                 }
                 return Ok(Outcome::Return(ticks(uptime) as i64));
             }
-            Some(Sysno::sched_getaffinity) => {
-                tracee.write_words(call.args[2], &[1])?;
-                return Ok(Outcome::Return(size_of::<u64>() as i64));
-            }
             Some(Sysno::getcpu) => {
                 for address in call.args[..2].iter().filter(|address| **address != 0) {
                     tracee.write(*address, &0_u32.to_ne_bytes())?;
@@ -93,11 +76,15 @@ impl Step<'_> {
         SUCCESS
     }
 
-    /// Every file system looks like an empty ext4, or like a full one.
+    /// Every file system looks like a nearly empty ext4, or like a full one.
     pub(super) fn statfs(&mut self, call: Call) -> Handled {
         self.execute(call)?;
         let blocks = STORAGE_BYTES / BLOCK_BYTES;
-        let free = if self.host.disk.as_ref().is_some_and(crate::disk::Disk::is_full) { 0 } else { blocks };
+        let free = if self.host.disk.as_ref().is_some_and(crate::disk::Disk::is_full) {
+            0
+        } else {
+            blocks - blocks / 16
+        };
         let words =
             [EXT4_MAGIC, BLOCK_BYTES, blocks, free, free, blocks, blocks, 0, NAME_BYTES_MAX, BLOCK_BYTES];
         self.thread.tracee.write_words(call.args[1], &words)?;

@@ -4,7 +4,8 @@ use std::rc::Rc;
 
 use nix::errno::Errno;
 use rustix::event::PollFlags;
-use rustix::fs::tell;
+use rustix::fs::{fstat, tell};
+use rustix::net::sockopt::set_socket_send_buffer_size;
 
 use super::Handled;
 use crate::descriptor::{Descriptor, Kind};
@@ -12,6 +13,9 @@ use crate::disk::Change;
 use crate::error::StepError;
 use crate::host::{Event, Outcome, Step};
 use crate::tracee::Call;
+
+/// The kernel doubles it. A message of `sendfile` can be so large that by itself it would keep a smaller buffer from being writable.
+const SEND_BUFFER_BYTES: usize = 212_992;
 
 impl Step<'_> {
     pub(super) fn send_file(&mut self, call: Call) -> Handled {
@@ -25,17 +29,27 @@ impl Step<'_> {
         if self.disk_with(input.inode).is_some_and(|disk| disk.corrupts_reads()) {
             return Err(Errno::EINVAL.into());
         }
+        let offset = if call.args[2] == 0 {
+            tell(&input.file)?
+        } else {
+            self.thread.tracee.read_words::<1>(call.args[2])?[0]
+        };
+        let is_empty = call.args[3] == 0 || fstat(&input.file)?.st_size as u64 <= offset;
+        if is_empty && !self.thread.progress.has_waited {
+            return Ok(Outcome::Pass);
+        }
         if self.host.watched.contains(&output.inode) {
             self.shared.events.push(Event::Wrote { host: self.host.id });
         }
         match &output.kind {
             Kind::File | Kind::Random => return self.send_to_file(call, &output),
             Kind::Internet(socket) => {
+                set_socket_send_buffer_size(&output.file, SEND_BUFFER_BYTES)?;
                 if let Some(outcome) = self.prepare_to_send(call, &output, socket)? {
                     return Ok(outcome);
                 }
             }
-            Kind::Pipe | Kind::Socket | Kind::Timer(_) | Kind::Anonymous => {}
+            Kind::Pipe | Kind::Socket | Kind::Timer { .. } | Kind::Signals { .. } | Kind::Anonymous => {}
         }
         if self.may_block(call, &output)? { self.send_in_parts(call, output) } else { Ok(Outcome::Pass) }
     }

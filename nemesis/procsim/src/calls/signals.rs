@@ -6,19 +6,14 @@ use std::io;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
-use rustix::net::{SendFlags, send};
 use syscalls::Sysno;
 
 use super::time::Unit;
 use super::{Handled, SUCCESS};
 use crate::error::StepError;
-use crate::host::{Host, Outcome, ProcessId, SignalFd, Step, ThreadId, Wait};
+use crate::host::{Host, Outcome, ProcessId, Step, ThreadId, Wait};
 use crate::procfs::{SignalSet, Status};
 use crate::tracee::Call;
-
-/// The size of a `signalfd_siginfo`, and the offset of the sender in it.
-const SIGNALFD_RECORD_BYTES: usize = 128;
-const SIGNALFD_SENDER: usize = 12;
 
 /// The kernel turns this result into a restart or into `EINTR`, as the handler of the signal wants.
 const ERESTARTSYS: i64 = 512;
@@ -28,10 +23,9 @@ impl Host {
     pub(crate) fn terminate(&mut self) -> io::Result<()> {
         let processes: Vec<_> = self.processes.iter().map(|(id, process)| (*id, process.pid)).collect();
         for (id, pid) in processes {
-            if !self.divert_to_signalfd(id, libc::SIGTERM, ProcessId::INIT) {
-                kill(pid, Signal::SIGTERM)?;
-                self.note_signal(id, None);
-            }
+            kill(pid, Signal::SIGTERM)?;
+            self.note_signal(id, None);
+            self.refresh_signalfds(id, None)?;
         }
         Ok(())
     }
@@ -51,30 +45,10 @@ impl Host {
     }
 
     /// The kernel has sent SIGCHLD to `parent`.
-    pub(crate) fn note_child_exit(&mut self, parent: ProcessId, child: ProcessId) {
-        self.divert_to_signalfd(parent, libc::SIGCHLD, child);
+    pub(crate) fn note_child_exit(&mut self, parent: ProcessId) {
         self.note_signal(parent, None);
-    }
-
-    /// Returns whether the process reads this signal from a signalfd.
-    pub(crate) fn divert_to_signalfd(&mut self, process: ProcessId, signal: i32, sender: ProcessId) -> bool {
-        let Some(process) = self.processes.get_mut(&process) else { return false };
-        let mut record = [0; SIGNALFD_RECORD_BYTES];
-        record[..4].copy_from_slice(&signal.to_ne_bytes());
-        record[SIGNALFD_SENDER..][..4].copy_from_slice(&sender.0.to_ne_bytes());
-        while let Some(index) =
-            process.signalfds.iter().position(|signalfd| signalfd.signals.contains(signal))
-        {
-            // If the socket is full, the signal is pending already.
-            let sent = send(&process.signalfds[index].our_end, &record, SendFlags::NOSIGNAL);
-            if sent != Err(rustix::io::Errno::PIPE) {
-                self.scheduler.note_descriptors_changed();
-                return true;
-            }
-            // The program has closed it.
-            process.signalfds.remove(index);
-        }
-        false
+        // It fails only if something else has killed the parent, which its next step shows.
+        let _ = self.refresh_signalfds(parent, None);
     }
 }
 
@@ -138,25 +112,22 @@ impl Step<'_> {
             return SUCCESS;
         }
         let sender = self.thread.process;
-        let mut needs_kernel = false;
         let main_thread_comes_first =
             thread.is_none() && processes.contains(&sender) && !self.thread.is_leader();
+        for id in &processes {
+            // The woken threads run after this step, and so after the call.
+            self.host.note_signal(*id, thread);
+            self.thread.may_have_signal |=
+                *id == sender && thread.is_none_or(|thread| thread == self.thread.id);
+        }
+        if !main_thread_comes_first && !processes.iter().any(|id| self.host.processes[id].has_signalfd()) {
+            return Ok(Outcome::Pass);
+        }
+        let result = self.execute(call)?;
         for id in processes {
-            if !self.host.divert_to_signalfd(id, signal, sender) {
-                needs_kernel = true;
-                // The woken threads run after this step, and so after the call.
-                self.host.note_signal(id, thread);
-                self.thread.may_have_signal |=
-                    id == sender && thread.is_none_or(|thread| thread == self.thread.id);
-            }
+            self.host.refresh_signalfds(id, (id == sender).then(|| self.thread.tracee.tid()))?;
         }
-        if !needs_kernel {
-            SUCCESS
-        } else if main_thread_comes_first {
-            self.execute(call).map(Outcome::Yield)
-        } else {
-            Ok(Outcome::Pass)
-        }
+        Ok(if main_thread_comes_first { Outcome::Yield(result) } else { Outcome::Return(result) })
     }
 
     pub(super) fn wait_for_signal(&mut self, call: Call) -> Handled {
@@ -174,7 +145,9 @@ impl Step<'_> {
             });
         }
         if self.thread.may_have_signal && Status::of(self.thread.tracee.tid())?.pending().0 & signals != 0 {
-            return Ok(Outcome::Pass);
+            let result = self.execute(call)?;
+            self.refresh_own_signalfds()?;
+            return Ok(Outcome::Return(result));
         }
         let deadline =
             self.deadline(|step| Ok(step.after(step.read_time(call.args[2], Unit::Nanoseconds)?)))?;
@@ -185,22 +158,6 @@ impl Step<'_> {
         } else {
             Ok(Outcome::Wait(Wait::until(deadline)))
         }
-    }
-
-    pub(super) fn create_signalfd(&mut self, call: Call) -> Handled {
-        let [signals] = self.thread.tracee.read_words(call.args[1])?;
-        let signals = SignalSet(signals);
-        if call.int(0) != -1 {
-            let inode = self.descriptor(call.int(0))?.inode;
-            let signalfd = self.process().signalfds.iter_mut().find(|signalfd| signalfd.inode == inode);
-            signalfd.ok_or(Errno::EINVAL)?.signals = signals;
-            return Ok(Outcome::Return(call.int(0).into()));
-        }
-        let flags = if call.kind() == Some(Sysno::signalfd4) { call.int(3) } else { 0 };
-        let (number, our_end) = self.create_socket_pair(flags)?;
-        let inode = self.descriptor(number)?.inode;
-        self.process().signalfds.push(SignalFd { signals, our_end, inode });
-        Ok(Outcome::Return(number.into()))
     }
 
     /// Kills one process after the other, the thread's own last.

@@ -114,7 +114,9 @@ impl Step<'_> {
                     self.host.network.note_activity();
                     return self.execute(call.with(1, libc::SHUT_RDWR as u64)).map(Outcome::Return);
                 }
-                Phase::Unconnected | Phase::Listening | Phase::Connecting | Phase::Connected => {}
+                Phase::Unconnected | Phase::Listening | Phase::Connecting | Phase::Connected => {
+                    socket.note_shutdown()
+                }
             }
         }
         self.host.network.note_activity();

@@ -63,7 +63,11 @@ impl Step<'_> {
                     Phase::Connecting | Phase::Connected | Phase::Closed(_) => {}
                 }
             }
-            Kind::Pipe | Kind::Socket | Kind::Timer(_) | Kind::Anonymous => {}
+            Kind::Signals { signals, .. } => return self.read_signalfd(call, &descriptor, signals.get()),
+            Kind::Timer { .. } if total_length(&self.buffers(call)?) < size_of::<u64>() => {
+                return Err(Errno::EINVAL.into());
+            }
+            Kind::Pipe | Kind::Socket | Kind::Timer { .. } | Kind::Anonymous => {}
         }
         if !self.may_block(call, &descriptor)? {
             self.buffer_if_nonblocking(call, &descriptor, Direction::Read)?;
@@ -119,6 +123,12 @@ impl Step<'_> {
         }
         match &descriptor.kind {
             Kind::File | Kind::Random => return self.write_file(call, &descriptor),
+            // It returns before the protocol sees it.
+            Kind::Internet(_)
+                if call.kind() == Some(Sysno::writev) && total_length(&self.buffers(call)?) == 0 =>
+            {
+                return super::SUCCESS;
+            }
             Kind::Internet(socket) if socket.is_udp() => {
                 return self.send_datagram(call, &descriptor, socket);
             }
@@ -133,7 +143,8 @@ impl Step<'_> {
                     is_changed = true;
                 }
             }
-            Kind::Timer(_) | Kind::Anonymous => return Ok(Outcome::Pass),
+            Kind::Timer { .. } | Kind::Signals { .. } => return Err(Errno::EINVAL.into()),
+            Kind::Anonymous => return Ok(Outcome::Pass),
             Kind::Socket => self.check_destination(call)?,
             Kind::Pipe => {}
         }

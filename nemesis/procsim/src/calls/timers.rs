@@ -9,7 +9,7 @@ use syscalls::Sysno;
 use super::time::Unit;
 use super::{Handled, SUCCESS};
 use crate::clock::ClockKind;
-use crate::descriptor::{Descriptor, Kind};
+use crate::descriptor::Kind;
 use crate::error::StepError;
 use crate::host::{Outcome, Setting, Step, Target, ThreadId, Timer, TimerId};
 use crate::sys::SignalInfo;
@@ -90,15 +90,12 @@ impl Step<'_> {
         }
     }
 
-    /// An eventfd takes its place: both are read as a counter, and they have the same flags.
     pub(super) fn create_timerfd(&mut self, call: Call) -> Handled {
-        let number = self.execute(Call::new(Sysno::eventfd2, &[0, call.args[1]]))? as i32;
-        let mut descriptor = Descriptor::new(self.copy_descriptor(number)?, |_| None)?;
+        let (number, mut descriptor, writer) = self.create_pipe(call.int(1))?;
         let clock = ClockKind::of(call.int(0));
         let descriptor = Rc::new_cyclic(|counter| {
-            descriptor.kind = Kind::Timer(
-                self.host.timers.add(Timer { clock, target: Target::Counter(Weak::clone(counter)) }),
-            );
+            let id = self.host.timers.add(Timer { clock, target: Target::Counter(Weak::clone(counter)) });
+            descriptor.kind = Kind::Timer { id, writer };
             descriptor
         });
         self.process().descriptors.insert(number, descriptor);
@@ -108,9 +105,12 @@ impl Step<'_> {
     pub(super) fn use_timerfd(&mut self, call: Call) -> Handled {
         let descriptor = self.descriptor(call.int(0))?;
         let timer = match descriptor.kind {
-            Kind::Timer(timer) => timer,
-            Kind::Anonymous => {
-                return Err(StepError::unsupported(format!("{} on a duplicated descriptor", call.name())));
+            Kind::Timer { id, .. } => id,
+            Kind::Pipe => {
+                return Err(StepError::unsupported(format!(
+                    "{} on a descriptor that another process has sent",
+                    call.name()
+                )));
             }
             _ => return Err(Errno::EINVAL.into()),
         };
@@ -118,9 +118,7 @@ impl Step<'_> {
             return self.write_setting(timer, call.args[1], Unit::Nanoseconds).and(SUCCESS);
         }
         // Expirations that were not read are discarded.
-        if descriptor.is_ready(rustix::event::PollFlags::IN)? {
-            rustix::io::read(&descriptor.file, &mut [0; 8])?;
-        }
+        descriptor.take_expirations()?;
         self.set_timer(timer, call)
     }
 

@@ -25,6 +25,9 @@ use crate::time::Time;
 /// Files are copied and compared in chunks of this size.
 const CHUNK_BYTES: u64 = 256 << 10;
 
+/// Linux limits both the value of an extended attribute and the list of their names to this.
+const EXTENDED_BYTES_MAX: usize = 64 << 10;
+
 #[derive(Debug)]
 pub(super) struct Mirror {
     /// Its root has one entry for each directory, named by its index.
@@ -382,16 +385,13 @@ fn attributes(mode: u32, created: SystemTime) -> Attributes {
 /// Those of the `user` namespace.
 fn extended_attributes(file: &File) -> io::Result<BTreeMap<OsString, Vec<u8>>> {
     let mut extended = BTreeMap::new();
-    let mut names = vec![0; flistxattr(file, &mut [0_u8; 0]).unwrap_or(0)];
-    if names.is_empty() {
-        return Ok(extended);
-    }
-    flistxattr(file, &mut names[..])?;
+    let mut names = [MaybeUninit::uninit(); EXTENDED_BYTES_MAX];
+    let (names, _) = flistxattr(file, &mut names)?;
     for name in names.split(|byte| *byte == 0).filter(|name| name.starts_with(b"user.")) {
         let name = OsStr::from_bytes(name);
-        let mut value = vec![0; fgetxattr(file, name, &mut [0_u8; 0])?];
-        fgetxattr(file, name, &mut value[..])?;
-        extended.insert(name.to_owned(), value);
+        let mut value = [MaybeUninit::uninit(); EXTENDED_BYTES_MAX];
+        let (value, _) = fgetxattr(file, name, &mut value)?;
+        extended.insert(name.to_owned(), value.to_vec());
     }
     Ok(extended)
 }

@@ -63,16 +63,17 @@ impl Step<'_> {
                 call: record.call,
                 instruction_pointer: record.instruction_pointer,
                 stack_pointer: 0,
+                result: Some(record.result),
             };
             self.shared.trace.add_call(&entry, || procfs::name(tid))?;
-            self.shared.trace.add_result(record.result);
             self.host.spend_call();
             self.host.scheduler.note_buffered_call();
-            self.thread.idle_rounds = 0;
             match record.call.kind() {
+                Some(Sysno::epoll_pwait | Sysno::epoll_wait | Sysno::poll) => continue,
                 Some(Sysno::write | Sysno::writev | Sysno::sendto) => self.host.network.note_write(),
                 _ => self.host.network.note_read(),
             }
+            self.thread.idle_rounds = 0;
         }
         Ok(())
     }

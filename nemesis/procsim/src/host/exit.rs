@@ -80,7 +80,7 @@ impl Host {
         self.wake_shared_futexes();
         self.scheduler.note_descriptors_changed();
         self.network.note_activity();
-        self.note_child_exit(process.parent, id);
+        self.note_child_exit(process.parent);
         self.orphan_children_of(id);
         status
     }

@@ -10,9 +10,8 @@ use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 use super::TimerId;
 use crate::buffered;
-use crate::descriptor::{Descriptor, Inode};
+use crate::descriptor::{Descriptor, Kind};
 use crate::disk::OpenSync;
-use crate::procfs::SignalSet;
 use crate::profile::ProgramId;
 use crate::spin::Spin;
 use crate::time::Time;
@@ -44,22 +43,12 @@ pub(crate) struct Process {
     pub(crate) dies_with_parent: bool,
     /// The thread that waits in `vfork` until this process calls `execve` or ends.
     pub(crate) vfork_parent: Option<ThreadId>,
-    pub(crate) signalfds: Vec<SignalFd>,
     /// The timer of `alarm` and `setitimer`.
     pub(crate) alarm: Option<TimerId>,
     /// By the ids that `timer_create` has returned.
     pub(crate) posix_timers: BTreeMap<i32, TimerId>,
     /// Its auxiliary vector, which names our vDSO.
     pub(crate) auxv: Rc<[u8]>,
-}
-
-/// A socket that stands for a signalfd. A real one is ready only for the process that polls it, so the simulation could not wait for it.
-#[derive(Debug)]
-pub(crate) struct SignalFd {
-    pub(crate) signals: SignalSet,
-    pub(crate) our_end: OwnedFd,
-    /// Of the program's end.
-    pub(crate) inode: Inode,
 }
 
 #[derive(Debug)]
@@ -79,7 +68,15 @@ pub(crate) struct Thread {
     pub(crate) idle_rounds: u32,
     /// Whether it has slept since it last waited for a futex.
     pub(crate) has_slept: bool,
+    pub(crate) priority: Priority,
     pub(crate) program: ProgramId,
+}
+
+/// What a thread has asked of the scheduler. It has no effect.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Priority {
+    pub(crate) policy: i32,
+    pub(crate) nice: i32,
 }
 
 /// What the handler of a call remembers while the call waits. The handler runs again each time the thread wakes up.
@@ -124,7 +121,6 @@ impl Process {
             is_stopped: false,
             dies_with_parent: false,
             vfork_parent: None,
-            signalfds: Vec::new(),
             alarm: None,
             posix_timers: BTreeMap::new(),
             auxv: Rc::new([]),
@@ -142,6 +138,10 @@ impl Process {
         })
     }
 
+    pub(crate) fn has_signalfd(&self) -> bool {
+        self.descriptors.values().any(|descriptor| matches!(descriptor.kind, Kind::Signals { .. }))
+    }
+
     /// After `execve`.
     pub(super) fn forget_program(&mut self) {
         let is_open = |number| pidfd_getfd(&self.pidfd, number, PidfdGetfdFlags::empty()).is_ok();
@@ -149,7 +149,6 @@ impl Process {
         self.buffered = buffered::Descriptors::new();
         self.stops_by_site.clear();
         self.has_read_only_mapping = false;
-        self.signalfds.clear();
     }
 }
 
@@ -165,6 +164,7 @@ impl Thread {
             exit_futex: 0,
             idle_rounds: 0,
             has_slept: false,
+            priority: Priority::default(),
             program: ProgramId::default(),
         })
     }

@@ -231,6 +231,7 @@ impl Step<'_> {
             call: self.thread.tracee.pending_call().expect("it was just loaded"),
             instruction_pointer,
             stack_pointer,
+            result: None,
         };
         self.shared.profiler.note_call(self.thread.program, entry.call);
         self.shared.trace.add_call(&entry, || procfs::name(tid))
@@ -250,6 +251,7 @@ impl Step<'_> {
         {
             child.exit_futex = call.args[3];
         }
+        child.priority = self.thread.priority;
         child.program = self.thread.program;
         let pid = child.tracee.tid();
         self.host.add_thread(child);
@@ -277,6 +279,7 @@ impl Step<'_> {
         }
         self.shared.trace.annotate(|| format!("signal {signal} to thread {}", self.thread.id.0))?;
         self.move_thread(trampoline::original_address)?;
+        self.refresh_own_signalfds()?;
         // The first thread of a process can be reaped only after the others.
         let has_siblings = self.host.threads.values().any(|other| other.process == self.thread.process);
         if self.thread.is_leader() && has_siblings && Status::of(tid)?.is_fatal(signal) {

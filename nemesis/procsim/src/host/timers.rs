@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::{Host, ProcessId, ThreadId};
 use crate::clock::ClockKind;
-use crate::descriptor::Descriptor;
+use crate::descriptor::{Descriptor, Kind};
 use crate::sys::{self, SignalInfo};
 use crate::time::Time;
 
@@ -33,7 +33,7 @@ pub(crate) enum Target {
         signal: i32,
         info: Box<SignalInfo>,
     },
-    /// It increments an eventfd, as long as that is open.
+    /// It counts in a timerfd, as long as that is open.
     Counter(Weak<Descriptor>),
 }
 
@@ -127,7 +127,11 @@ impl Host {
                 }
                 Target::Counter(counter) => match counter.upgrade() {
                     Some(counter) => {
-                        rustix::io::write(&counter.file, &expirations.to_ne_bytes())?;
+                        let Kind::Timer { writer, .. } = &counter.kind else {
+                            unreachable!("it was created as one")
+                        };
+                        let count = counter.take_expirations()?.saturating_add(expirations);
+                        rustix::io::write(writer, &count.to_ne_bytes())?;
                         self.scheduler.note_descriptors_changed();
                     }
                     None => self.timers.remove(id),
@@ -144,9 +148,6 @@ impl Host {
         signal: i32,
         info: &SignalInfo,
     ) -> io::Result<()> {
-        if self.divert_to_signalfd(process, signal, ProcessId(0)) {
-            return Ok(());
-        }
         let tid = thread.and_then(|thread| self.threads.get(&thread)).map(|thread| thread.tracee.tid());
         if thread.is_some() && tid.is_none() {
             return Ok(());
@@ -157,6 +158,6 @@ impl Host {
             result => result?,
         }
         self.note_signal(process, thread);
-        Ok(())
+        self.refresh_signalfds(process, None)
     }
 }

@@ -60,6 +60,8 @@ pub(super) struct Socket {
     /// It is reported once.
     pub(super) error: Option<Errno>,
     pub(super) options: Options,
+    /// Whether the last step has called `shutdown`.
+    pub(super) is_shutting_down: bool,
 }
 
 #[derive(Debug)]
@@ -102,6 +104,7 @@ impl SocketRef {
             attachment: None,
             error: None,
             options,
+            is_shutting_down: false,
         })))
     }
 
@@ -211,6 +214,10 @@ impl SocketRef {
         if is_empty {
             clear_readiness(their_end);
         }
+    }
+
+    pub(crate) fn note_shutdown(&self) {
+        self.get_mut().is_shutting_down = true;
     }
 
     pub(crate) fn set_option(&self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {

@@ -359,10 +359,6 @@ impl Stack {
     fn fail(&mut self, socket: &SocketRef, error: Errno) {
         self.failures += 1;
         socket.get_mut().error = Some(error);
-        // `accept` names the peer of a connection that was reset while it waited in the queue.
-        if socket.get().attachment.is_some() {
-            socket.get_mut().peer = None;
-        }
         self.close(socket);
     }
 
@@ -370,14 +366,14 @@ impl Stack {
         let is_closed = events.intersects(EventFlags::HUP | EventFlags::ERR);
         {
             let socket = &mut *socket.get_mut();
-            let has_zero_linger = socket.options.has_zero_linger();
+            // After the peer's FIN, a mere `shutdown` looks like a close.
+            let is_shutdown = std::mem::take(&mut socket.is_shutting_down);
+            let lingers_for_no_time = socket.options.has_zero_linger() && !is_shutdown;
             if let (State::Stream(stream), Some(Attachment { our_end, .. })) =
                 (&mut socket.state, &mut socket.attachment)
             {
                 // The kernel reports an error if the program has closed its end with data unread. TCP then aborts (RFC 2525, 2.17).
                 let has_unread_data = events.contains(EventFlags::ERR) || stream.has_backlog();
-                // After the peer's FIN, a mere `shutdown` looks like a close.
-                let lingers_for_no_time = has_zero_linger && !stream.has_delivered_fin();
                 let is_aborted = is_closed && (has_unread_data || lingers_for_no_time);
                 let has_ended = is_closed || events.contains(EventFlags::RDHUP);
                 if is_closed && stream.is_connecting() {
@@ -444,6 +440,8 @@ impl Stack {
             let _ = epoll::delete(&self.epoll, &our_end);
             self.attached.remove(&number);
             self.by_inode.remove(&inode);
+            // `accept` still names the peer of a connection that was reset while it waited in the queue.
+            socket.get_mut().peer = None;
             self.waiting_for_room -= usize::from(watches_room);
             if socket.get().error.is_none() {
                 our_end.close_orderly();

@@ -88,10 +88,6 @@ impl Stream {
         self.filler_bytes.is_some()
     }
 
-    pub(super) const fn has_delivered_fin(&self) -> bool {
-        self.has_delivered_fin
-    }
-
     /// Whether this end has sent the first FIN, and so has to wait in `TIME_WAIT` after it is closed.
     pub(super) const fn has_closed_first(&self) -> bool {
         self.has_closed_first

@@ -14,6 +14,7 @@ pub(crate) const B: HostId = HostId(1);
 
 static PROBE: LazyLock<PathBuf> = LazyLock::new(|| compile("probe"));
 pub(crate) static COMPARED: LazyLock<PathBuf> = LazyLock::new(|| compile("compared"));
+pub(crate) static GENERATED: LazyLock<PathBuf> = LazyLock::new(|| compile("generated"));
 pub(crate) static ECHO: LazyLock<PathBuf> = LazyLock::new(|| compile("echo"));
 
 pub(crate) struct Cluster {
@@ -54,7 +55,10 @@ fn compile(name: &str) -> PathBuf {
     // Another test process may be running the program of an earlier build.
     let fresh = program.with_extension(std::process::id().to_string());
     let mut compiler = Command::new("cc");
-    compiler.args(["-O1", "-w", "-pthread", "-o"]).arg(&fresh).arg(source(&format!("{name}.c")));
+    compiler
+        .args(["-O1", "-w", "-pthread", "-fexceptions", "-o"])
+        .arg(&fresh)
+        .arg(source(&format!("{name}.c")));
     assert!(compiler.status().expect("there is a C compiler").success());
     fs::rename(fresh, &program).expect("both are in one directory");
     program
@@ -74,6 +78,7 @@ impl Cluster {
         let alone = alone();
         LazyLock::force(&PROBE);
         LazyLock::force(&ECHO);
+        LazyLock::force(&GENERATED);
         if let Err(error) = procsim::check() {
             skipped::because("process-simulation", error);
             return None;

@@ -103,14 +103,42 @@ fn synced_data_survives_o_tmpfile_a_removed_first_name_and_mprotect() {
 }
 
 #[test]
+fn an_fsync_persists_a_store_to_a_mapping_that_was_made_writable() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "protected_store");
+    cluster.run_until(1.0);
+    cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
+    assert_eq!(files(&cluster), ["protected: kept"]);
+}
+
+#[test]
+fn a_file_keeps_its_inode_number_its_times_and_its_synced_attributes() {
+    let Some(mut cluster) = with_disk() else { return };
+    cluster.probe(A, "metadata");
+    cluster.run_until(2.0);
+    let before = cluster.output(A);
+    cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
+    cluster.probe(A, "metadata");
+    cluster.run_until(3.0);
+    assert_eq!(cluster.output(A), before.repeat(2));
+    // A tmpfs has such attributes since Linux 6.6.
+    if !skipped::unless(before.ends_with("version 7\n"), "tmpfs-xattr", "the attributes are not tested") {
+        let lost =
+            rustix::fs::getxattr(cluster.simulation.storage(A).join("data/object"), "user.lost", &mut [0; 1]);
+        assert_eq!(lost, Err(rustix::io::Errno::NODATA));
+    }
+}
+
+#[test]
 fn a_change_that_the_disk_has_missed_ends_the_simulation_instead_of_being_lost() {
     let Some(mut cluster) = with_disk() else { return };
-    cluster.probe(A, "unnoticed_store");
-    cluster.run_until(1.0);
-    let error = cluster.simulation.lose_power(A, Loss::Whole).expect_err("the store was missed");
+    cluster.probe(A, "metadata");
+    cluster.run_until(2.0);
+    fs::write(cluster.simulation.storage(A).join("data/object"), "else").expect("it exists");
+    let error = cluster.simulation.lose_power(A, Loss::Whole).expect_err("the write was missed");
     match error.downcast() {
         Ok(Error::Program { obstacle: Obstacle::Unsupported(what), .. }) => {
-            assert!(what.contains("`protected`"), "{what}")
+            assert!(what.contains("`object`"), "{what}")
         }
         other => panic!("{other:?}"),
     }

@@ -110,11 +110,23 @@ fn a_thread_that_spins_on_a_flag_lets_the_others_run() {
     };
     for (probe, limit) in [("spin_on_flag", Duration::MAX), ("spin_and_count", Duration::from_millis(100))] {
         let Some((output, trace)) = run(probe, limit) else { return };
-        assert_eq!(
-            output,
-            "raised
-"
-        );
+        assert_eq!(output, "raised\n");
         assert_eq!(run(probe, limit), Some((output, trace)));
     }
+}
+
+#[test]
+fn a_jit_compiler_runs_as_soon_as_it_is_woken() {
+    check("interpreter", "compiled 1\n");
+}
+
+#[test]
+fn frequent_reads_are_counted_but_seldom_stop_their_thread() {
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Never)) else { return };
+    cluster.probe(A, "many_reads");
+    cluster.run_until(1.0);
+    let profile = cluster.simulation.profile();
+    let (call, stops) = &profile.programs[0].calls[0];
+    assert!(call == "read" && (100..150).contains(stops), "{profile:?}");
+    assert!(3_200 < cluster.simulation.finish().expect("nothing is written").calls);
 }

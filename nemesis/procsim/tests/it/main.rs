@@ -3,6 +3,7 @@
 mod cluster;
 mod disks;
 mod echo;
+mod generated;
 mod linux;
 mod native;
 mod network;

@@ -9,7 +9,8 @@ use crate::cluster::{A, COMPARED, Cluster, alone, config};
 fn check(probe: &str) {
     let native = {
         let _alone = alone();
-        Command::new(&*COMPARED).arg(probe).output().expect("it was compiled")
+        let directory = tempfile::tempdir().expect("there is a temporary directory");
+        Command::new(&*COMPARED).arg(probe).current_dir(&directory).output().expect("it was compiled")
     };
     let native = String::from_utf8_lossy(&native.stdout);
     assert!(native.ends_with("done\n"), "{probe}: {native}");
@@ -61,4 +62,54 @@ fn a_program_may_ask_for_the_default_scheduler() {
 #[test]
 fn a_floating_point_loop_is_not_a_spin_loop() {
     check("floating_point_loop");
+}
+
+#[test]
+fn a_signal_for_a_process_goes_to_its_main_thread() {
+    check("main_thread");
+}
+
+#[test]
+fn signals_restart_or_interrupt_calls() {
+    check("interrupted_calls");
+}
+
+#[test]
+fn a_timerfd_outlives_its_first_descriptor() {
+    check("duplicated_timer");
+}
+
+#[test]
+fn a_process_waits_for_a_lock_unless_that_is_a_deadlock() {
+    check("deadlock");
+}
+
+#[test]
+fn sendfile_sends_the_whole_file() {
+    check("large_sendfile");
+}
+
+#[test]
+fn files_have_the_times_of_their_changes() {
+    check("file_times");
+}
+
+#[test]
+fn a_fifo_opens_when_both_ends_do() {
+    check("fifo");
+}
+
+#[test]
+fn an_address_is_in_use_after_its_server_has_closed_a_connection() {
+    check("time_wait");
+}
+
+#[test]
+fn proc_lists_a_listener_under_the_inode_of_its_descriptor() {
+    check("listed_socket");
+}
+
+#[test]
+fn threads_that_wait_at_a_rewritten_call_site_go_on() {
+    check("rewritten_site");
 }

@@ -1,8 +1,10 @@
 //! TCP and UDP between two hosts.
 
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::net::UnixListener;
 use std::time::Duration;
 
-use procsim::{LinkConditions, Preemption};
+use procsim::{HostId, LinkConditions, Preemption};
 
 use crate::cluster::{A, B, Cluster, config, probe};
 
@@ -57,4 +59,74 @@ fn a_packet_that_has_left_survives_the_power_loss_of_its_sender() {
 fn only_the_hosts_of_the_simulation_can_be_reached() {
     let Some(errors) = probe("connections", 1) else { return };
     assert_eq!(errors, "Connection refused\nConnection refused\nNetwork is unreachable\n");
+}
+
+/// What the server on `A` and a client on `B` print if one direction of their link is cut from 1 s to 20 s.
+fn behind_a_cut(client: &str, cut: [HostId; 2]) -> Option<[String; 2]> {
+    let mut cluster = Cluster::new(&config(1, Preemption::Seeded))?;
+    cluster.probe(A, "silent_server");
+    cluster.probe(B, client);
+    cluster.run_until(1.0);
+    cluster.simulation.cut(cut[0], cut[1]);
+    cluster.run_until(20.0);
+    cluster.simulation.heal(cut[0], cut[1]);
+    cluster.run_until(21.0);
+    Some([A, B].map(|host| cluster.output(host)))
+}
+
+#[test]
+fn keep_alive_and_user_timeouts_end_a_connection_whose_peer_does_not_answer() {
+    let Some([_, idle]) = behind_a_cut("keep_alive", [A, B]) else { return };
+    assert_eq!(idle, "6 s: Connection timed out\n");
+    let [_, writing] = behind_a_cut("user_timeout", [A, B]).expect("it ran before");
+    assert_eq!(writing, "8 s: Connection timed out\n");
+}
+
+#[test]
+fn keep_alive_notices_a_peer_that_has_restarted() {
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
+    cluster.simulation.add_disk(A, Vec::new()).expect("there is nothing to read");
+    cluster.probe(A, "silent_server");
+    cluster.probe(B, "keep_alive");
+    cluster.run_until(30.5);
+    assert_eq!(cluster.output(B), "");
+    cluster.simulation.lose_power(A, disks::Loss::Whole).expect("it has a disk");
+    cluster.probe(A, "silent_server");
+    cluster.run_until(40.0);
+    assert!(cluster.output(B).ends_with(" s: Connection reset by peer\n"), "{}", cluster.output(B));
+}
+
+#[test]
+fn a_server_does_not_see_a_client_that_gave_up_during_a_partition() {
+    let Some([server, _]) = behind_a_cut("impatient_client", [B, A]) else { return };
+    assert_eq!(server, "");
+}
+
+#[test]
+fn a_unix_socket_of_the_machine_cannot_be_reached() {
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
+    let directory = tempfile::tempdir().expect("there is a temporary directory");
+    let path = directory.path().join("socket");
+    let _listener = UnixListener::bind(&path).expect("the directory is writable");
+    std::fs::write(cluster.simulation.storage(A).join("path"), path.as_os_str().as_bytes())
+        .expect("the storage is writable");
+    cluster.probe(A, "unix_client");
+    cluster.run_until(1.0);
+    assert_eq!(cluster.output(A), "Connection refused\n".repeat(2));
+}
+
+#[test]
+fn probes_show_what_a_link_does() {
+    let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
+    let simulation = &mut cluster.simulation;
+    simulation.cut(A, B);
+    assert_eq!(simulation.probe_link(A, B).arrived, 0);
+    assert!(simulation.probe_link(B, A).is_healthy());
+    simulation.set_conditions(
+        B,
+        A,
+        LinkConditions { delay: Duration::from_millis(1), ..LinkConditions::default() },
+    );
+    let probe = simulation.probe_link(B, A);
+    assert_eq!((probe.arrived, probe.late), (probe.sent, probe.sent));
 }

@@ -31,5 +31,10 @@ fn a_spin_loop_that_never_ends_is_named_by_the_call_before_it() {
 #[test]
 #[ignore = "long"]
 fn a_call_that_blocks_in_the_kernel_is_named() {
-    check("fifo", Duration::MAX, &Obstacle::Hang("openat".to_owned()));
+    check("full_counter", Duration::MAX, &Obstacle::Hang("write".to_owned()));
+}
+
+#[test]
+fn a_program_that_overwrites_the_shared_page_is_named() {
+    check("stray_write", Duration::MAX, &Obstacle::Overwrite);
 }

@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -10,8 +11,11 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
+#include <sys/timerfd.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define say(...) dprintf(1, __VA_ARGS__)
@@ -188,10 +192,166 @@ static void floating_point_loop(void) {
     say("%.0f\n", sum);
 }
 
+static volatile int receiver;
+
+static void note_receiver(int signal) { receiver = gettid(); }
+
+static void *sleep_for_ever(void *unused) {
+    for (;;) pause();
+}
+
+static void *signal_process(void *unused) {
+    kill(getpid(), SIGUSR1);
+    return unused;
+}
+
+static void main_thread(void) {
+    pthread_t thread;
+    signal(SIGUSR1, note_receiver), signal(SIGALRM, note_receiver);
+    for (int count = 0; count < 5; count++) pthread_create(&thread, NULL, sleep_for_ever, NULL);
+    for (int round = 0; round < 10; round++) {
+        receiver = 0;
+        if (round % 2) pthread_create(&thread, NULL, signal_process, NULL), pthread_join(thread, NULL);
+        else ualarm(1000, 0);
+        while (!receiver) usleep(1000);
+        say("main thread: %d\n", receiver == getpid());
+    }
+}
+
+static int wakeup[2];
+
+static void wake_up(int signal) { write(wakeup[1], "x", 1); }
+
+static void interrupted_calls(void) {
+    pipe(wakeup);
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = wake_up, .sa_flags = SA_RESTART}, NULL);
+    ualarm(10000, 0), report("restarted read", read(wakeup[0], buffer, 1));
+    connect_pair();
+    setsockopt(client, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){30}, sizeof(struct timeval));
+    ualarm(10000, 10000);
+    report("poll", poll(NULL, 0, -1));
+    report("read with a timeout", read(client, buffer, 1));
+    ualarm(0, 0);
+}
+
+static void duplicated_timer(void) {
+    int first = timerfd_create(CLOCK_MONOTONIC, 0), second = dup(first);
+    unsigned long expirations = 0;
+    close(first);
+    timerfd_settime(second, 0, &(struct itimerspec){.it_value = {0, 1000000}}, NULL);
+    read(second, &expirations, sizeof expirations), say("%lu\n", expirations);
+}
+
+static int lock_byte(int file, int offset) { return fcntl(file, F_SETLKW, &(struct flock){.l_type = F_WRLCK, .l_start = offset, .l_len = 1}); }
+
+/* One of the two processes is refused, and lets the other one go on. */
+static void deadlock(void) {
+    int file = open("lock", O_RDWR | O_CREAT, 0644), ends[2], status;
+    pipe(ends), lock_byte(file, 0);
+    if (!fork()) lock_byte(file, 1), write(ends[1], "x", 1), _exit(lock_byte(file, 0) < 0 && errno == EDEADLK);
+    read(ends[0], buffer, 1);
+    int is_refused = lock_byte(file, 1) < 0 && errno == EDEADLK;
+    close(file), wait(&status);
+    say("refused: %d\n", is_refused + WEXITSTATUS(status));
+}
+
+static void large_sendfile(void) {
+    int file = open("large", O_RDWR | O_CREAT, 0644);
+    static char received[sizeof buffer];
+    for (size_t index = 0; index < sizeof buffer; index++) buffer[index] = index % 251;
+    write(file, buffer, sizeof buffer);
+    connect_pair();
+    if (!fork()) _exit(sendfile(server, file, &(off_t){0}, 2 * sizeof buffer) != sizeof buffer);
+    int status;
+    report("recv", recv(client, received, sizeof received, MSG_WAITALL)), wait(&status);
+    say("status %d, difference %d\n", status, memcmp(buffer, received, sizeof buffer));
+}
+
+static double modified(const char *path) {
+    struct stat file;
+    stat(path, &file);
+    return file.st_mtim.tv_sec + file.st_mtim.tv_nsec / 1e9;
+}
+
+static void file_times(void) {
+    mkdir("directory", 0755);
+    double made = modified("directory");
+    usleep(20000);
+    int file = creat("directory/file", 0644);
+    double created = modified("directory/file");
+    usleep(20000), write(file, "x", 1);
+    say("%d %d %d\n", made < modified("directory"), made < created, created < modified("directory/file"));
+    utimensat(AT_FDCWD, "directory/file", (struct timespec[]){{1}, {2, 500000000}}, 0);
+    rename("directory/file", "renamed");
+    say("%.1f %d\n", modified("renamed"), created < modified("directory"));
+}
+
+static void fifo(void) {
+    mkfifo("fifo", 0644);
+    for (int writer_is_late = 0; writer_is_late < 2; writer_is_late++) {
+        if (!fork()) usleep(10000 * writer_is_late), write(open("fifo", O_WRONLY), "text", 4), _exit(0);
+        usleep(10000 * !writer_is_late);
+        int reader = open("fifo", O_RDONLY);
+        report("read", read(reader, buffer, 10)), report("read", read(reader, buffer, 10));
+        close(reader), wait(NULL);
+    }
+}
+
+static void time_wait(void) {
+    for (int reuses = 0; reuses < 2; reuses++) {
+        struct sockaddr_in address;
+        int listener = bound(SOCK_STREAM, &address);
+        setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &reuses, sizeof reuses), listen(listener, 1);
+        client = socket(AF_INET, SOCK_STREAM, 0), connect(client, (void *)&address, sizeof address);
+        close(accept(listener, NULL, NULL)), close(listener), await(client, POLLRDHUP), close(client);
+        listener = socket(AF_INET, SOCK_STREAM, 0);
+        setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &reuses, sizeof reuses);
+        report("bind", bind(listener, (void *)&address, sizeof address));
+    }
+}
+
+static void listed_socket(void) {
+    struct sockaddr_in address;
+    char path[32], target[32] = "", line[256];
+    unsigned long inode, listed_inode;
+    unsigned port, state;
+    int listener = bound(SOCK_STREAM, &address);
+    listen(listener, 1);
+    sprintf(path, "/proc/self/fd/%d", listener), readlink(path, target, sizeof target), sscanf(target, "socket:[%lu]", &inode);
+    for (FILE *table = fopen("/proc/net/tcp", "r"); table && fgets(line, sizeof line, table);)
+        if (sscanf(line, "%*d: 0100007F:%x %*s %x %*s %*s %*s %*d %*d %lu", &port, &state, &listed_inode) == 3 && listed_inode == inode)
+            say("state %x, same port %d\n", state, port == ntohs(address.sin_port));
+}
+
+static void say_cancelled(void *unused) { say("cancelled\n"); }
+
+static void *read_one_byte(void *descriptor) {
+    char byte;
+    pthread_cleanup_push(say_cancelled, NULL);
+    report("waiting read", read((long)descriptor, &byte, 1));
+    pthread_cleanup_pop(0);
+    return NULL;
+}
+
+/* The simulation rewrites the site of `read` while the first thread waits there, and before the second one does. */
+static void rewritten_site(void) {
+    int ends[2], zeros = open("/dev/zero", O_RDONLY);
+    long total = 0;
+    pthread_t early, late;
+    pipe(ends);
+    pthread_create(&early, NULL, read_one_byte, (void *)(long)ends[0]), usleep(10000);
+    for (int count = 0; count < 1000; count++) total += read(zeros, buffer, 3);
+    say("%ld bytes\n", total);
+    write(ends[1], "x", 1), pthread_join(early, NULL);
+    pthread_create(&late, NULL, read_one_byte, (void *)(long)ends[0]), usleep(10000);
+    pthread_cancel(late), pthread_join(late, NULL);
+}
+
 int main(int count, char **arguments) {
 #define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), say("done\n"), 0;
     PROBE(orderly_close) PROBE(close_with_unread_data) PROBE(zero_linger) PROBE(write_after_reset) PROBE(write_after_close)
     PROBE(wait_for_all) PROBE(datagram_size) PROBE(inode_numbers) PROBE(two_signalfds) PROBE(robust_mutex)
-    PROBE(default_scheduler) PROBE(floating_point_loop)
+    PROBE(default_scheduler) PROBE(floating_point_loop) PROBE(main_thread) PROBE(interrupted_calls) PROBE(duplicated_timer)
+    PROBE(deadlock) PROBE(large_sendfile) PROBE(file_times) PROBE(fifo) PROBE(time_wait) PROBE(listed_socket) PROBE(rewritten_site)
     return 2;
 }

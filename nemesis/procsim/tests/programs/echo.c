@@ -42,6 +42,7 @@ int main(int count, char **arguments) {
         ask(&address);
     }
     int listener = socket(AF_INET, SOCK_STREAM, 0);
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (bind(listener, (void *)&address, sizeof address) || listen(listener, 8)) return 1;
     for (;;) pthread_create(&thread, NULL, serve, (void *)(long)accept(listener, NULL, NULL));
 }

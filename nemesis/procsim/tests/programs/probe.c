@@ -4,6 +4,7 @@
 #include <cpuid.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -11,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/auxv.h>
+#include <sys/eventfd.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/random.h>
@@ -18,7 +20,9 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/timerfd.h>
+#include <sys/un.h>
 #include <sys/wait.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 #include <x86intrin.h>
@@ -58,7 +62,8 @@ static void machine(void) {
     struct stat file;
     fstat(creat("new", 0644), &file);
     say("%p %p %llu %d %ld %lu %ld\n", (void *)&file, malloc(1 << 20), __rdtsc(), getpid(), clock(), file.st_ino, file.st_mtim.tv_nsec);
-    system("cat /proc/meminfo /proc/stat /proc/uptime /proc/loadavg /proc/self/stat /proc/self/status /proc/self/maps; nproc; ls -li; date");
+    system("cat /proc/meminfo /proc/stat /proc/uptime /proc/loadavg /proc/self/stat /proc/self/status /proc/self/maps; nproc; ls -li; "
+           "ln -s /proc/self/sched sched; cat sched 2>&1; (cd /proc; cat uptime self/stat); echo | readlink /proc/self/fd/0; date");
 }
 
 static void timers(void) {
@@ -293,7 +298,7 @@ static void unusual_syncs(void) {
     memcpy(bytes, "kept", 4), msync(bytes, 4, MS_SYNC);
 }
 
-static void unnoticed_store(void) {
+static void protected_store(void) {
     int file = create_durably("data/protected");
     write(file, "lost", 4);
     char *bytes = mmap(NULL, 4, PROT_READ, MAP_SHARED, file, 0);
@@ -301,15 +306,98 @@ static void unnoticed_store(void) {
     memcpy(bytes, "kept", 4), fsync(file);
 }
 
+/* Each run prints what it finds of the file. */
+static void metadata(void) {
+    struct stat status;
+    char value[8] = "";
+    if (access("data/object", F_OK)) {
+        int file = create_durably("data/object");
+        fsetxattr(file, "user.version", "7", 1, 0), fsync(file);
+        fsetxattr(file, "user.lost", "8", 1, 0), sleep(1);
+    }
+    stat("data/object", &status), getxattr("data/object", "user.version", value, sizeof value);
+    say("inode %lu at %ld.%09ld, version %s\n", status.st_ino, status.st_mtim.tv_sec, status.st_mtim.tv_nsec, value);
+}
+
+static void silent_server(void) {
+    struct sockaddr_in own = address("0.0.0.0");
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    bind(listener, (void *)&own, sizeof own), listen(listener, 10);
+    for (;;) accept(listener, NULL, NULL), say("accepted\n");
+}
+
+static int connect_with(int level, int option, int value) {
+    struct sockaddr_in peer = address("10.0.0.1");
+    int connection = socket(AF_INET, SOCK_STREAM, 0);
+    setsockopt(connection, level, option, &value, sizeof value);
+    for (int name = TCP_KEEPIDLE; name <= TCP_KEEPCNT; name++) setsockopt(connection, IPPROTO_TCP, name, &(int){2}, sizeof(int));
+    usleep(100000), connect(connection, (void *)&peer, sizeof peer);
+    return connection;
+}
+
+static void report_end(int connection) {
+    char byte;
+    read(connection, &byte, 1), say("%ld s: %s\n", tenths() / 10, strerror(errno));
+}
+
+static void keep_alive(void) { report_end(connect_with(SOL_SOCKET, SO_KEEPALIVE, 1)); }
+
+static void user_timeout(void) {
+    int connection = connect_with(IPPROTO_TCP, TCP_USER_TIMEOUT, 3000);
+    sleep(5), write(connection, "x", 1), report_end(connection);
+}
+
+static void impatient_client(void) {
+    struct sockaddr_in peer = address("10.0.0.1");
+    int connection = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    sleep(2), connect(connection, (void *)&peer, sizeof peer), sleep(1), close(connection);
+}
+
+/* The path is in the file `path`. */
+static void unix_client(void) {
+    struct sockaddr_un peer = {AF_UNIX};
+    read(open("path", O_RDONLY), peer.sun_path, sizeof peer.sun_path - 1);
+    symlink(peer.sun_path, "link");
+    say("%s\n", connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&peer, sizeof peer) ? strerror(errno) : "connected");
+    strcpy(peer.sun_path, "link");
+    say("%s\n", connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&peer, sizeof peer) ? strerror(errno) : "connected");
+}
+
+static void *compile(void *unused) {
+    pthread_setname_np(pthread_self(), "C2 CompilerThre");
+    while (syscall(SYS_futex, &flag, 128, 0, NULL), !flag) {}
+    counter = 1, pause();
+    return NULL;
+}
+
+/* Like a JVM, it wakes its compiler and computes on. */
+static void interpreter(void) {
+    pthread_t compiler;
+    pthread_create(&compiler, NULL, compile, NULL), usleep(100000);
+    flag = 1, syscall(SYS_futex, &flag, 129, 1);
+    say("compiled %ld\n", counter);
+}
+
+static void many_reads(void) {
+    char byte;
+    for (int zeros = open("/dev/zero", O_RDONLY), count = 0; count < 3200; count++) read(zeros, &byte, 1);
+}
+
+static void stray_write(void) { memset((char *)getauxval(AT_SYSINFO_EHDR) + 4096, 0x55, 4096), close(9); }
+
 static void unsupported(void) { syscall(SYS_msgget, 0, 0); }
 
-static void fifo(void) { mkfifo("fifo", 0644), open("fifo", O_RDONLY); }
+static void full_counter(void) {
+    int counter = eventfd(0, 0);
+    eventfd_write(counter, -2), eventfd_write(counter, 1);
+}
 
 int main(int count, char **arguments) {
 #define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), 0;
     PROBE(random_sources) PROBE(machine) PROBE(timers) PROBE(signals) PROBE(locks) PROBE(bulk_receiver) PROBE(bulk_sender)
     PROBE(udp_receiver) PROBE(udp_sender) PROBE(connections) PROBE(clocks) PROBE(files) PROBE(failing_disk) PROBE(race)
-    PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(full_disk) PROBE(range_syncs) PROBE(unsupported) PROBE(fifo)
-    PROBE(write_during_sync) PROBE(unusual_syncs) PROBE(unnoticed_store)
+    PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(full_disk) PROBE(range_syncs) PROBE(unsupported) PROBE(full_counter)
+    PROBE(write_during_sync) PROBE(unusual_syncs) PROBE(protected_store) PROBE(metadata) PROBE(silent_server)
+    PROBE(keep_alive) PROBE(user_timeout) PROBE(impatient_client) PROBE(unix_client) PROBE(interpreter) PROBE(many_reads) PROBE(stray_write)
     return 2;
 }
