@@ -1,5 +1,6 @@
 //! A simulated run of an external system. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
 
+mod costs;
 mod periodic_check;
 mod progress;
 mod recording;
@@ -10,7 +11,7 @@ use std::io::{self, BufReader, BufWriter, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -23,10 +24,13 @@ use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
 use record::store::{RunDirectory, Store, layout};
 use record::text::duration::nanos;
+use report::progress_bar::ProgressMode;
 use serde_json::Value;
+use worlds::host::machine_time;
 use worlds::real::Disks;
 use worlds::traced::{Trace, TracedConfig, TracedWorld, client_host};
 
+use self::costs::Costs;
 use self::periodic_check::{PeriodicCheck, Tee};
 use self::progress::SimulationProgress;
 use crate::Registry;
@@ -160,7 +164,11 @@ fn attempt(
         let out = Box::new(BufWriter::new(File::create(directory.call_log())?));
         world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
     }
+    let began = machine_time();
     let simulated = simulate(case, &mut world, directory.create_journal()?, progress);
+    if options.progress != ProgressMode::None {
+        show_costs(test, &mut world, machine_time().saturating_sub(began))?;
+    }
     world.export_logs(directory.path())?;
     let simulated = simulated?;
     if !simulated.was_interrupted() {
@@ -187,6 +195,22 @@ fn attempt(
     };
     analyzed.set_repetition(repetition);
     Ok(analyzed)
+}
+
+/// Says where the `real` time of a simulation went, if it was slow or the user did not wait for it.
+fn show_costs(test: &Test, world: &mut TracedWorld, real: Duration) -> io::Result<()> {
+    let costs = Costs {
+        real,
+        simulated: world.simulation().now(),
+        programs: &world.simulation().profile().programs,
+        commands: &test.system.processes()?.commands(),
+        clients: test.concurrency.get(),
+    };
+    if costs.is_slow() || interrupted()?.load(Ordering::Relaxed) {
+        // If standard error is closed, the run is still judged.
+        drop(write!(io::stderr(), "{}", costs.text()));
+    }
+    Ok(())
 }
 
 /// Judges a run whose logs are in `directory`.
