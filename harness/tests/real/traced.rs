@@ -396,7 +396,7 @@ fn unsupported_restart() {
 fn interrupted_second_run() {
     let workdir = Workdir::new();
     shell_node(&workdir, "echo PANIC; exec sleep 1000", "alarms = ['PANIC']");
-    let running = workdir.begin(&format!("run {SHELL_NODE} --time-limit 1m"));
+    let running = workdir.begin(&format!("run {SHELL_NODE} --time-limit 30s"));
     // It is written when the first run has ended.
     assert!(await_that(LIMIT, || workdir.path("store/latest/simulation.json").exists()));
     running.signal(Signal::TERM);
