@@ -74,6 +74,17 @@ jobs:
       - uses: actions/checkout@v4
       # .ci/run runs all other ignored tests.
       - run: cargo test --release --locked -p explorer --test it -- --ignored
+  # Debian's Python and Go, which are the versions whose differences are listed.
+  simulated-suites:
+    runs-on: ubuntu-24.04
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: apt-get update && apt-get install -y golang-go iproute2 libpython3.11-testsuite netbase
+      - run: cargo bench --locked -p procsim --bench suites
   # What a newcomer types: unoptimised, and with the small default suite.
   default-tests:
     runs-on: ubuntu-24.04

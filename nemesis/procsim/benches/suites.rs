@@ -3,7 +3,6 @@
 //!     cargo bench -p procsim --bench suites [-- FILTER..]
 //!
 //! It needs Debian's `libpython3.11-testsuite` and `golang-go`. It fails if a test that is not in `suites.tsv` differs.
-#![expect(clippy::disallowed_methods, reason = "it runs real programs")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -33,7 +32,7 @@ const PYTHON_MODULES: [&str; 19] = [
     "selectors",
     "shutil",
     "signal",
-    "socketserver",
+    "socket",
     "tempfile",
     "thread",
     "threading",

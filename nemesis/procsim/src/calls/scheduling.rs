@@ -12,6 +12,9 @@ use crate::tracee::Call;
 const PRIORITY_OFFSET: i32 = 20;
 const NICE_MAX: i32 = 19;
 
+/// Its type in `libc` differs between C libraries.
+const PRIO_PROCESS: i32 = 0;
+
 const TIME_SLICE_NS: u64 = 3_000_000;
 
 impl Step<'_> {
@@ -59,7 +62,7 @@ impl Step<'_> {
 
     /// That of a group or a user is taken to be the caller's own.
     pub(super) fn priority(&mut self, call: Call) -> Handled {
-        let id = if call.args[0] as u32 == libc::PRIO_PROCESS as u32 { call.int(1) } else { 0 };
+        let id = if call.int(0) == PRIO_PROCESS { call.int(1) } else { 0 };
         let priority = self.priority_of(id)?;
         if call.kind() == Some(Sysno::getpriority) {
             return Ok(Outcome::Return((PRIORITY_OFFSET - priority.nice).into()));

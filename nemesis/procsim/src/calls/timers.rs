@@ -31,6 +31,9 @@ impl Step<'_> {
         }
         let is_set = call.kind() == Some(Sysno::setitimer);
         let old = call.args[if is_set { 2 } else { 1 }];
+        if !(libc::ITIMER_REAL..=libc::ITIMER_PROF).contains(&call.int(0)) {
+            return Err(Errno::EINVAL.into());
+        }
         if call.int(0) != libc::ITIMER_REAL {
             // Timers of CPU time are for profilers. They never fire.
             if old != 0 {
