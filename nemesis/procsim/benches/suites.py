@@ -24,7 +24,8 @@ def run_python(module: str, wanted: list[str]) -> None:
     vars(importlib.import_module("test.support"))["use_resources"] = []
     for case in cases(unittest.defaultTestLoader.loadTestsFromName(f"test.{module}")):
         name = case.id().removeprefix(f"test.{module}.")
-        if wanted and name not in wanted:
+        # A network namespace does not confine vsock.
+        if "VSOCK" in name or (wanted and name not in wanted):
             continue
         report("START", name)
         result = unittest.TestResult()

@@ -83,7 +83,7 @@ fn python_suite(module: &str) -> Suite {
 fn go_suite(package: &str) -> Result<Suite, Box<dyn Error>> {
     let program = format!("{}/go-{package}.test", env!("CARGO_TARGET_TMPDIR"));
     if !Command::new("go")
-        .args(["test", "-c", "-vet=off", "-o", &program, package])
+        .args(["test", "-c", "-vet=off", "-tags=timetzdata", "-o", &program, package])
         .env("CGO_ENABLED", "0")
         .status()?
         .success()

@@ -3,6 +3,7 @@
 //! A handler answers its call, passes it to the kernel, or makes it wait. The handler of a call that waits runs again whenever its thread
 //! is woken. A call that is not listed here or in the seccomp filter ends the simulation, because it might block or differ between runs.
 
+mod ancillary;
 mod children;
 mod datagrams;
 mod descriptors;
@@ -173,7 +174,6 @@ impl Step<'_> {
             | eventfd2
             | epoll_create
             | epoll_create1
-            | epoll_ctl
             | inotify_init
             | inotify_init1
             | inotify_add_watch

@@ -34,6 +34,8 @@ pub(crate) enum StepError {
     /// The system call fails. Only the program learns of it.
     Errno(nix::errno::Errno),
     Obstacle(Obstacle),
+    /// The simulation was interrupted while the thread computed.
+    Interrupted,
     /// One of the simulation's own system calls failed.
     Io(io::Error),
 }

@@ -5,11 +5,12 @@ use syscalls::Sysno;
 
 use crate::buffered::MARK;
 
-/// These never block, wake nobody, and give the same result after the same history.
+/// These never block, and give the same result after the same history. Only `epoll_ctl` can wake a thread, which the next poll finds.
 const UNTRAPPED: &[Sysno] = &[
     Sysno::access,
     Sysno::arch_prctl,
     Sysno::brk,
+    Sysno::epoll_ctl,
     Sysno::faccessat,
     Sysno::faccessat2,
     Sysno::fadvise64,

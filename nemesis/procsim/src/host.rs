@@ -122,6 +122,8 @@ pub(crate) struct Host {
     pub(crate) file_times: FileTimes,
     /// Whether a program has made a FIFO, so that an `open` may block.
     pub(crate) has_fifos: bool,
+    /// That of process 1, which is not traced.
+    pub(crate) init_priority: Priority,
     /// How often its power has failed.
     pub(crate) power_losses: u64,
     pub(crate) vdso: Vdso,
@@ -160,6 +162,7 @@ impl Host {
             devices: Devices::default(),
             file_times: FileTimes::default(),
             has_fifos: false,
+            init_priority: Priority::default(),
             power_losses: 0,
             vdso: Vdso::new()?,
             namespaces: Namespaces::create(&config.name, config.address)?,
@@ -271,6 +274,7 @@ impl Host {
                 program: procfs::name(thread.tracee.tid()),
                 obstacle,
             },
+            StepError::Interrupted => Error::Interrupted,
             StepError::Errno(errno) => Error::Io(errno.into()),
             StepError::Io(error) => {
                 Error::Io(io::Error::new(error.kind(), format!("on {}: {error}", self.name)))

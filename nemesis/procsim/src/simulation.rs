@@ -77,7 +77,7 @@ impl Simulation {
                 hardware_rng: crate::hardware_rng::Sites::default(),
                 events: Vec::new(),
                 file_filter: None,
-                spins: Detector::new(config.spin_limit),
+                spins: Detector::new(config.spin_limit, Arc::clone(&config.interrupted)),
                 profiler: Profiler::new(),
             },
             interrupted: Arc::clone(&config.interrupted),

@@ -7,6 +7,8 @@
 //! otherwise. Its count differs between runs; if that matters, the checksums of the calls show it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
@@ -61,6 +63,7 @@ pub(crate) struct Detector {
     limit: Duration,
     /// The loops that have reached the limit before.
     known: BTreeSet<Vec<u64>>,
+    interrupted: Arc<AtomicBool>,
 }
 
 /// A loop in which a thread is stalled.
@@ -79,8 +82,8 @@ pub(crate) enum Halt {
 }
 
 impl Detector {
-    pub(crate) const fn new(limit: Duration) -> Self {
-        Self { limit, known: BTreeSet::new() }
+    pub(crate) const fn new(limit: Duration, interrupted: Arc<AtomicBool>) -> Self {
+        Self { limit, known: BTreeSet::new(), interrupted }
     }
 
     /// Waits for a thread that was resumed.
@@ -88,7 +91,7 @@ impl Detector {
         let mut used = Duration::ZERO;
         loop {
             let more = used.max(FIRST_INSPECTION).min(self.limit - used);
-            if let Some(stop) = tracee.wait_within(more)? {
+            if let Some(stop) = tracee.wait_within(more, &self.interrupted)? {
                 return Ok(Halt::Stop(stop));
             }
             used += more;

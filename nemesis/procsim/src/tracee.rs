@@ -1,6 +1,7 @@
 //! One thread under ptrace: its stops, its registers, its memory, and system calls that are made in its name.
 
 use std::io::{self, IoSlice, IoSliceMut};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use libc::user_regs_struct;
@@ -262,17 +263,24 @@ impl Tracee {
 
     /// Waits for a thread that runs none of the program's code.
     fn wait_without_spinning(&self) -> Result<Stop, StepError> {
-        Ok(self.wait_within(Duration::MAX)?.expect("no thread has that much time"))
+        Ok(self.wait_within(Duration::MAX, &AtomicBool::new(false))?.expect("no thread has that much time"))
     }
 
     /// Waits for the next stop, unless the thread hangs. `None` if it has used more than `cpu_time_max`, and still runs.
-    pub(crate) fn wait_within(&self, cpu_time_max: Duration) -> Result<Option<Stop>, StepError> {
+    pub(crate) fn wait_within(
+        &self,
+        cpu_time_max: Duration,
+        interrupted: &AtomicBool,
+    ) -> Result<Option<Stop>, StepError> {
         let mut cpu_time_at_first_look = None;
         let mut asleep_looks = 0;
         loop {
             match sys::wait(self.tid) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 status => return Ok(Some(stop_of(status?))),
+            }
+            if interrupted.load(Ordering::Relaxed) {
+                return Err(StepError::Interrupted);
             }
             let (state, cpu_time) = procfs::run_state(self.tid)?;
             match state {

@@ -55,6 +55,9 @@ impl Step<'_> {
 
     pub(super) fn wait_for_child(&mut self, call: Call) -> Handled {
         let is_waitid = call.kind() == Some(Sysno::waitid);
+        if !is_waitid && call.int(2) == libc::WNOHANG && !self.process().has_had_children {
+            return Err(Errno::ECHILD.into());
+        }
         let (options, usage) = if is_waitid { (3, 4) } else { (2, 3) };
         let mut polling = call.with(options, call.args[options] | libc::WNOHANG as u64);
         if is_waitid && call.args[2] == 0 {

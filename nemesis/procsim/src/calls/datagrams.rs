@@ -6,6 +6,7 @@ use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::Handled;
+use super::ancillary::{self, Received};
 use super::streams::{message_flags, total_length};
 use crate::descriptor::Descriptor;
 use crate::host::{Outcome, Step};
@@ -13,9 +14,11 @@ use crate::net::SocketRef;
 use crate::tracee::Call;
 
 const DATAGRAM_BYTES_MAX: usize = 65_507;
+const CONTROL_BYTES_MAX: u64 = 20 << 10;
 
 // Offsets in a `msghdr`, and of the length that follows it in an `mmsghdr`.
 const NAME_LENGTH: u64 = 8;
+const CONTROL: u64 = 32;
 const CONTROL_LENGTH: u64 = 40;
 const TRANSFERRED: u64 = 56;
 
@@ -44,7 +47,15 @@ impl Step<'_> {
         for buffer in buffers {
             bytes.extend(self.thread.tracee.read(buffer.address, buffer.length)?);
         }
-        self.host.network.send_datagram(socket, destination, bytes)?;
+        let mut header = socket.header();
+        if matches!(call.kind(), Some(Sysno::sendmsg | Sysno::sendmmsg)) {
+            let [control, length] = self.thread.tracee.read_words(call.args[1] + CONTROL)?;
+            if CONTROL_BYTES_MAX < length {
+                return Err(Errno::ENOBUFS.into());
+            }
+            ancillary::apply(&self.thread.tracee.read(control, length as usize)?, &mut header)?;
+        }
+        self.host.network.send_datagram(socket, destination, header, bytes)?;
         self.transferred(call, length)
     }
 
@@ -77,11 +88,19 @@ impl Step<'_> {
                 let header = call.args[1];
                 let [name] = self.thread.tracee.read_words(header)?;
                 self.write_address(name, header + NAME_LENGTH, socket.family(), datagram.source)?;
-                // No control messages, and then the flags.
-                let truncated = if rest.is_empty() { 0 } else { libc::MSG_TRUNC };
-                self.thread
-                    .tracee
-                    .write(header + CONTROL_LENGTH, &[&[0; 8][..], &truncated.to_ne_bytes()].concat())?;
+                let [control, room] = self.thread.tracee.read_words(header + CONTROL)?;
+                let room = if control == 0 { 0 } else { room as usize };
+                let messages = Received::of(socket, datagram.header, datagram.destination.ip(), room);
+                self.thread.tracee.write(control, &messages.bytes)?;
+                let mut flags = if rest.is_empty() { 0 } else { libc::MSG_TRUNC };
+                if messages.is_truncated {
+                    flags |= libc::MSG_CTRUNC;
+                }
+                // The flags follow the length.
+                self.thread.tracee.write(
+                    header + CONTROL_LENGTH,
+                    &[&messages.bytes.len().to_ne_bytes()[..], &flags.to_ne_bytes()].concat(),
+                )?;
             }
             _ => {}
         }

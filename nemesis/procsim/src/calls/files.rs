@@ -93,7 +93,7 @@ impl Step<'_> {
 
     pub(super) fn read_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
         if !self.host.disk.as_ref().is_some_and(|disk| disk.corrupts_reads() && disk.has(descriptor.inode)) {
-            self.buffer_from_now(call, Direction::Read);
+            self.buffer_from_now(call.int(0), Direction::Read);
             return Ok(Outcome::Pass);
         }
         let result = self.execute(call)?;

@@ -13,6 +13,7 @@ use super::Handled;
 use super::directories::{Name, Symlinks};
 use super::locks::RETRY_INTERVAL;
 use super::synthetic::Contents;
+use crate::buffered::Direction;
 use crate::descriptor::Kind;
 use crate::devices::Inodes;
 use crate::disk::Change;
@@ -64,6 +65,9 @@ impl Step<'_> {
         if device.is_none() && matches!(descriptor.kind, Kind::Pipe) {
             return self.close_again(number).and(Err(Errno::EACCES.into()));
         }
+        if matches!(descriptor.kind, Kind::File) && device.is_none() {
+            self.buffer_from_now(number, Direction::Read);
+        }
         let flags = call.int(2);
         let is_unknown = self.host.file_times.get(self.host.identity(descriptor.inode)).is_none();
         if flags & libc::O_CREAT != 0 && is_unknown && fstat(&descriptor.file)?.st_size == 0 {
@@ -98,6 +102,7 @@ impl Step<'_> {
         let flags = if call.int(2) & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
         let number = self.execute(Call::new(Sysno::memfd_create, &[call.args[1], flags.into()]))?;
         File::from(self.copy_descriptor(number as i32)?).write_all_at(bytes, 0)?;
+        self.buffer_from_now(number as i32, Direction::Read);
         Ok(Outcome::Return(number))
     }
 

@@ -5,7 +5,7 @@ use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::{Handled, SUCCESS};
-use crate::host::{Outcome, Priority, Step, ThreadId};
+use crate::host::{Outcome, Priority, ProcessId, Step, ThreadId};
 use crate::tracee::Call;
 
 /// `getpriority` returns this minus the nice value.
@@ -78,6 +78,9 @@ impl Step<'_> {
     fn priority_of(&mut self, thread: i32) -> Result<&mut Priority, Errno> {
         if thread == 0 || thread == self.thread.id.0 {
             return Ok(&mut self.thread.priority);
+        }
+        if thread == ProcessId::INIT.0 {
+            return Ok(&mut self.host.init_priority);
         }
         self.host.threads.get_mut(&ThreadId(thread)).map(|thread| &mut thread.priority).ok_or(Errno::ESRCH)
     }

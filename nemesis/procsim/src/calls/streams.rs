@@ -215,7 +215,7 @@ impl Step<'_> {
             _ => true,
         };
         if is_settled && descriptor.flags(self.host.flags_version)?.contains(OFlags::NONBLOCK) {
-            self.buffer_from_now(call, direction);
+            self.buffer_from_now(call.int(0), direction);
         }
         Ok(())
     }

@@ -14,10 +14,10 @@ use crate::tracee::Call;
 const STOPS_BEFORE_REWRITING: u32 = 24;
 
 impl Step<'_> {
-    /// From now on, calls like the pending one need not stop.
-    pub(crate) fn buffer_from_now(&mut self, call: Call, direction: Direction) {
+    /// From now on, reads or writes of this descriptor need not stop.
+    pub(crate) fn buffer_from_now(&mut self, number: i32, direction: Direction) {
         let version = self.host.descriptors_version();
-        self.process().buffered.add(call.int(0), direction, version);
+        self.process().buffered.add(number, direction, version);
     }
 
     /// Returns whether it has tried. The thread is then before its call again.

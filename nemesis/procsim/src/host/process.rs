@@ -37,6 +37,7 @@ pub(crate) struct Process {
     pub(crate) stops_by_site: BTreeMap<u64, u32>,
     /// Whether it has mapped a file of the disk as shared and read-only, which `mprotect` can change.
     pub(crate) has_read_only_mapping: bool,
+    pub(crate) has_had_children: bool,
     /// By SIGSTOP.
     pub(crate) is_stopped: bool,
     /// Whether it has asked for SIGKILL at the death of its parent.
@@ -118,6 +119,7 @@ impl Process {
             buffered: buffered::Descriptors::new(),
             stops_by_site: BTreeMap::new(),
             has_read_only_mapping: false,
+            has_had_children: false,
             is_stopped: false,
             dies_with_parent: false,
             vfork_parent: None,

@@ -162,7 +162,6 @@ impl Scheduler {
     pub(super) const fn note_buffered_call(&mut self) {
         self.calls_left = self.calls_left.saturating_sub(1);
         self.buffered_calls += 1;
-        self.needs_poll = true;
     }
 
     /// The thread makes the next step, if it can.

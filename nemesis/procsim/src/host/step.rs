@@ -94,7 +94,7 @@ impl Step<'_> {
                 self.shared.trace.add_result(result);
                 self.thread.tracee.set_result(result)?;
             }
-            Outcome::Pass => self.host.scheduler.note_descriptors_changed(),
+            Outcome::Pass => {}
         }
         self.thread.progress = Progress::default();
         self.host.futexes.remove(self.thread.id);
@@ -257,6 +257,7 @@ impl Step<'_> {
         self.host.add_thread(child);
         if process != self.thread.process {
             let parent = self.thread.process;
+            self.process().has_had_children = true;
             let forked = self.process().child(parent, pid)?;
             self.host.processes.insert(process, forked);
         }
@@ -340,6 +341,7 @@ impl Step<'_> {
         if !advance.is_zero() {
             self.host.spend(self.own_clock().actual(advance));
         }
+        self.host.scheduler.note_descriptors_changed();
         self.account_buffered_calls()
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::packet::{Body, Datagram, Endpoint, Packet};
+use super::packet::{Body, Datagram, Endpoint, Header, Packet};
 use crate::HostId;
 use crate::random::{Purpose, stream};
 use crate::time::{Time, nanos};
@@ -147,7 +147,7 @@ impl Network {
     pub(crate) fn send(&mut self, now: Time, from: HostId, Packet { to, body }: Packet) {
         let traffic = &mut self.link_mut(from, to).traffic;
         match body {
-            Body::Datagram { .. } => traffic.datagrams += 1,
+            Body::Datagram(_) => traffic.datagrams += 1,
             _ => traffic.segments += u64::from(!body.payload().is_empty()),
         }
         self.transmit(now, from, to, body);
@@ -238,8 +238,13 @@ impl Network {
         for number in 0..PROBES {
             let sent = now + interval * number;
             let address = SocketAddr::from((Ipv4Addr::UNSPECIFIED, 0));
-            let datagram = Datagram { source: address, bytes: Vec::new() };
-            copy.transmit(sent, sender, receiver, Body::Datagram { destination: address, datagram });
+            let datagram = Datagram {
+                source: address,
+                destination: address,
+                header: Header::default(),
+                bytes: Vec::new(),
+            };
+            copy.transmit(sent, sender, receiver, Body::Datagram(datagram));
             while let Some((Arrival { time: arrival, .. }, _)) =
                 copy.inboxes[usize::from(receiver.0)].pop_first()
             {

@@ -8,6 +8,7 @@ use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 use nix::errno::Errno;
 
 use super::liveness::{KeepAlive, Timeouts};
+use super::{Family, Header};
 use crate::error::StepError;
 
 /// What programs are told about the buffers of a socket, and about the size of a segment.
@@ -38,7 +39,14 @@ impl Options {
                 return Err(StepError::unsupported("setsockopt with SO_RCVLOWAT"));
             }
             // As on a kernel without them. Programs then do without, instead of waiting for what would never come.
-            (SOL_SOCKET, libc::SO_ZEROCOPY | libc::SO_PEEK_OFF)
+            (
+                SOL_SOCKET,
+                libc::SO_ZEROCOPY
+                | libc::SO_PEEK_OFF
+                | libc::SO_TIMESTAMP
+                | libc::SO_TIMESTAMPNS
+                | libc::SO_TIMESTAMPING,
+            )
             | (libc::IPPROTO_UDP, _)
             | (IPPROTO_TCP, libc::TCP_ULP | libc::TCP_FASTOPEN_CONNECT) => {
                 return Err(Errno::ENOPROTOOPT.into());
@@ -91,6 +99,18 @@ impl Options {
         value.is_some_and(
             |value| matches!(value.as_chunks::<4>().0, [is_on, [0, 0, 0, 0]] if *is_on != [0; 4]),
         )
+    }
+
+    /// That of the datagrams that it sends.
+    pub(super) fn header(&self, family: Family) -> Header {
+        let (level, hop_limit, traffic_class) = match family {
+            Family::V4 => (IPPROTO_IP, libc::IP_TTL, libc::IP_TOS),
+            Family::V6 => (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS, libc::IPV6_TCLASS),
+        };
+        Header {
+            hop_limit: self.number(level, hop_limit) as u8,
+            traffic_class: self.number(level, traffic_class) as u8,
+        }
     }
 
     pub(super) fn timeouts(&self) -> Timeouts {

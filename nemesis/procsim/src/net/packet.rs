@@ -32,10 +32,7 @@ pub(crate) enum Body {
     KeepAlive {
         to: Endpoint,
     },
-    Datagram {
-        destination: SocketAddr,
-        datagram: Datagram,
-    },
+    Datagram(Datagram),
     /// Nobody has received the datagram that went from `source` to `destination`.
     Unreachable {
         source: SocketAddr,
@@ -56,7 +53,16 @@ pub(crate) enum Segment {
 #[derive(Debug, Clone)]
 pub(crate) struct Datagram {
     pub(crate) source: SocketAddr,
+    pub(crate) destination: SocketAddr,
+    pub(crate) header: Header,
     pub(crate) bytes: Vec<u8>,
+}
+
+/// The fields of an IP header that programs can set and read.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Header {
+    pub(crate) hop_limit: u8,
+    pub(crate) traffic_class: u8,
 }
 
 /// One end of a TCP connection.
@@ -88,8 +94,9 @@ impl Body {
     /// The bytes that a program has sent in it.
     pub(crate) fn payload(&self) -> &[u8] {
         match self {
-            Self::Segment { segment: Segment::Data(bytes), .. }
-            | Self::Datagram { datagram: Datagram { bytes, .. }, .. } => bytes,
+            Self::Segment { segment: Segment::Data(bytes), .. } | Self::Datagram(Datagram { bytes, .. }) => {
+                bytes
+            }
             Self::Syn { .. }
             | Self::Segment { .. }
             | Self::Reset { .. }
@@ -100,7 +107,7 @@ impl Body {
 
     /// Whether it is sent again until it arrives.
     pub(crate) const fn is_tcp(&self) -> bool {
-        !matches!(self, Self::KeepAlive { .. } | Self::Datagram { .. } | Self::Unreachable { .. })
+        !matches!(self, Self::KeepAlive { .. } | Self::Datagram(_) | Self::Unreachable { .. })
     }
 
     /// Whether this end of a connection has sent it, and would send it again.
@@ -108,10 +115,9 @@ impl Body {
         match self {
             Self::Syn { from, .. } => *from == sender,
             Self::Segment { to, .. } => to.other() == sender,
-            Self::Reset { .. }
-            | Self::KeepAlive { .. }
-            | Self::Datagram { .. }
-            | Self::Unreachable { .. } => false,
+            Self::Reset { .. } | Self::KeepAlive { .. } | Self::Datagram(_) | Self::Unreachable { .. } => {
+                false
+            }
         }
     }
 }

@@ -12,7 +12,7 @@ use rustix::net::{RecvFlags, SendFlags, recv, send};
 
 use super::end::End;
 use super::options::{Options, SocketOption};
-use super::packet::Datagram;
+use super::packet::{Datagram, Header};
 use super::stream::Stream;
 use crate::descriptor::Inode;
 use crate::error::StepError;
@@ -218,6 +218,15 @@ impl SocketRef {
 
     pub(crate) fn note_shutdown(&self) {
         self.get_mut().is_shutting_down = true;
+    }
+
+    pub(crate) fn has_option(&self, level: i32, name: i32) -> bool {
+        self.get().options.is_on(level, name)
+    }
+
+    /// That of the datagrams that it sends.
+    pub(crate) fn header(&self) -> Header {
+        self.get().options.header(self.family())
     }
 
     pub(crate) fn set_option(&self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {

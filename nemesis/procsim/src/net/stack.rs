@@ -20,7 +20,7 @@ use rustix::event::epoll::{self, EventData, EventFlags};
 use self::ports::Ports;
 use super::end::{End, fill};
 use super::liveness::{Action, Path};
-use super::packet::{Body, Datagram, Endpoint, Packet, Segment, Side};
+use super::packet::{Body, Datagram, Endpoint, Header, Packet, Segment, Side};
 use super::socket::{Attachment, Protocol, SocketRef, State};
 use super::stream::{Extent, SEGMENT_BYTES_MAX, Stream};
 use crate::HostId;
@@ -199,11 +199,12 @@ impl Stack {
         &mut self,
         socket: &SocketRef,
         destination: Option<SocketAddr>,
+        header: Header,
         bytes: Vec<u8>,
     ) -> Result<(), Errno> {
         let (remote, destination) = self.route(destination.or(socket.peer()).ok_or(Errno::EDESTADDRREQ)?)?;
-        let datagram = Datagram { source: self.source(socket, destination)?, bytes };
-        self.outbox.push(Packet { to: remote, body: Body::Datagram { destination, datagram } });
+        let datagram = Datagram { source: self.source(socket, destination)?, destination, header, bytes };
+        self.outbox.push(Packet { to: remote, body: Body::Datagram(datagram) });
         Ok(())
     }
 
@@ -311,7 +312,7 @@ impl Stack {
                     self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } });
                 }
             }
-            Body::Datagram { destination, datagram } => self.queue_datagram(from, destination, datagram),
+            Body::Datagram(datagram) => self.queue_datagram(from, datagram),
             Body::Unreachable { source, destination } => {
                 if let Some(socket) = self.receiver(Protocol::Udp, source)
                     && socket.peer() == Some(destination)
@@ -417,8 +418,8 @@ impl Stack {
         self.outbox.push(Packet { to: remote, body: Body::Reset { to: endpoint.other() } });
     }
 
-    fn queue_datagram(&mut self, from: HostId, destination: SocketAddr, datagram: Datagram) {
-        let source = datagram.source;
+    fn queue_datagram(&mut self, from: HostId, datagram: Datagram) {
+        let Datagram { source, destination, .. } = datagram;
         let Some(socket) = self.receiver(Protocol::Udp, destination) else {
             return self.outbox.push(Packet { to: from, body: Body::Unreachable { source, destination } });
         };

@@ -113,3 +113,8 @@ fn proc_lists_a_listener_under_the_inode_of_its_descriptor() {
 fn threads_that_wait_at_a_rewritten_call_site_go_on() {
     check("rewritten_site");
 }
+
+#[test]
+fn a_datagram_has_the_control_messages_that_its_receiver_has_asked_for() {
+    check("packet_info");
+}

@@ -1,6 +1,8 @@
 //! What cannot be simulated ends the simulation with the name of a system call.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
+use std::{fs, thread};
 
 use procsim::{Config, Error, Obstacle, Preemption};
 
@@ -25,7 +27,7 @@ fn an_unsupported_call_is_named() {
 #[test]
 #[ignore = "long"]
 fn a_spin_loop_that_never_ends_is_named_by_the_call_before_it() {
-    check("spin", Duration::from_millis(300), &Obstacle::Spin("close".to_owned()));
+    check("spin", Duration::from_millis(300), &Obstacle::Spin("write".to_owned()));
 }
 
 #[test]
@@ -37,4 +39,21 @@ fn a_call_that_blocks_in_the_kernel_is_named() {
 #[test]
 fn a_program_that_overwrites_the_shared_page_is_named() {
     check("stray_write", Duration::MAX, &Obstacle::Overwrite);
+}
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the interruption comes from outside, in real time")]
+fn an_interruption_ends_an_endless_computation() {
+    let config = Config { spin_limit: Duration::MAX, ..config(1, Preemption::Never) };
+    let Some(mut cluster) = Cluster::new(&config) else { return };
+    cluster.probe(A, "spin");
+    let output = cluster.simulation.storage(A).join("output");
+    let interrupter = thread::spawn(move || {
+        while fs::metadata(&output).is_ok_and(|output| output.len() == 0) {
+            thread::yield_now();
+        }
+        config.interrupted.store(true, Ordering::Relaxed);
+    });
+    assert!(matches!(cluster.try_run_until(60.0), Err(Error::Interrupted)));
+    interrupter.join().expect("it does not panic");
 }

@@ -323,6 +323,19 @@ static void listed_socket(void) {
             say("state %x, same port %d\n", state, port == ntohs(address.sin_port));
 }
 
+static void packet_info(void) {
+    struct sockaddr_in address;
+    char control[256];
+    int receiver = bound(SOCK_DGRAM, &address), sender = socket(AF_INET, SOCK_DGRAM, 0);
+    struct msghdr message = {.msg_iov = &(struct iovec){buffer, 1}, .msg_iovlen = 1, .msg_control = control, .msg_controllen = sizeof control};
+    setsockopt(receiver, IPPROTO_IP, IP_PKTINFO, &(int){1}, sizeof(int)), setsockopt(receiver, IPPROTO_IP, IP_RECVTTL, &(int){1}, sizeof(int));
+    setsockopt(sender, IPPROTO_IP, IP_TTL, &(int){7}, sizeof(int));
+    sendto(sender, "x", 1, 0, (void *)&address, sizeof address), recvmsg(receiver, &message, 0);
+    for (struct cmsghdr *header = CMSG_FIRSTHDR(&message); header; header = CMSG_NXTHDR(&message, header))
+        if (header->cmsg_type == IP_PKTINFO) say("to %s\n", inet_ntoa(((struct in_pktinfo *)CMSG_DATA(header))->ipi_addr));
+        else say("type %d: %d\n", header->cmsg_type, *(int *)CMSG_DATA(header));
+}
+
 static void say_cancelled(void *unused) { say("cancelled\n"); }
 
 static void *read_one_byte(void *descriptor) {
@@ -353,5 +366,6 @@ int main(int count, char **arguments) {
     PROBE(wait_for_all) PROBE(datagram_size) PROBE(inode_numbers) PROBE(two_signalfds) PROBE(robust_mutex)
     PROBE(default_scheduler) PROBE(floating_point_loop) PROBE(main_thread) PROBE(interrupted_calls) PROBE(duplicated_timer)
     PROBE(deadlock) PROBE(large_sendfile) PROBE(file_times) PROBE(fifo) PROBE(time_wait) PROBE(listed_socket) PROBE(rewritten_site)
+    PROBE(packet_info)
     return 2;
 }

@@ -232,7 +232,7 @@ static void race(void) {
 }
 
 static void spin(void) {
-    for (close(9);;) counter++;
+    for (write(1, "spinning\n", 9);;) counter++;
 }
 
 static volatile int flag;
