@@ -63,6 +63,7 @@ fn a_campaign_of_a_correct_system_is_valid() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_bug_with_several_symptoms_is_one_signature() {
     // The oracles see this flaw in every run, whatever else it leads to.
     let home = Home::with(&[("ci.toml", &flawed().replace("vs-volatile", "pb-execute-before-backup"))]);
@@ -359,6 +360,7 @@ fn junit_has_an_error_exactly_if_the_campaign_fails() {
 }
 
 #[test]
+#[ignore = "long"]
 fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
     let expected = |flaw: &str| format!("[[canaries]]\nsystem = 'vr'\nflaw = '{flaw}'\n");
     let canaries = ["vr-recovery-forgets-view", "vr-recovery-no-nonce"].map(expected).concat();

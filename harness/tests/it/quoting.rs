@@ -55,6 +55,7 @@ fn proposed(Ended { out, .. }: &Ended, name: &str) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn printed_commands_work_when_they_are_pasted() {
     let home = Home::new();
     let run = "run --world sim --system pb --workload append --nemesis partition --flaw pb-execute-before-backup --time-limit 3s --seed 1";

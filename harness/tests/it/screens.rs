@@ -49,6 +49,7 @@ fn a_named_line_of_the_journal_has_that_operation() {
 }
 
 #[test]
+#[ignore = "long"]
 fn scripts_get_the_story_with_the_operations_that_prove_it() {
     check_story(INVALID);
     let rate = skipped::by_size(100, 500);

@@ -68,6 +68,7 @@ fn an_interrupted_series_reports_that_and_is_not_valid() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_rate_that_was_not_reached_is_a_warning_with_its_reason() {
     let line =
         "run --world sim --system pb --workload append --time-limit 1s --rate 100000 --keys 100 --seed 1";

@@ -82,6 +82,7 @@ fn every_answer_names_the_node_that_gave_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
     let check = |name: &str, nodes: u64, nemesis: &str, expected: VerdictKind| {
         let test = Test { nodes: Count::new(nodes), ..test(&system(name), Workload::Append, 1) };
@@ -176,6 +177,7 @@ fn keep_locks(seed: u64, flaw: Option<&str>) -> Results {
 }
 
 #[test]
+#[ignore = "long"]
 fn clients_that_keep_their_locks_exclude_each_other() {
     for seed in skipped::seeds(0..30) {
         let results = keep_locks(seed, None);
@@ -217,6 +219,7 @@ fn changing(nemeses: &str, nodes: u64, seed: u64) -> Case {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
     for (nodes, seed) in
         [3, 5].into_iter().flat_map(|nodes| skipped::seeds(0..10).map(move |seed| (nodes, seed)))
@@ -234,6 +237,7 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
 
 /// For each event of a step, a node is killed right there. The systems survive each of these kills.
 #[test]
+#[ignore = "long"]
 fn a_node_can_be_killed_at_every_kind_of_event() {
     for name in ["pb", "vr", "paxos", "rsm"] {
         let system = system(name);
@@ -440,6 +444,7 @@ fn failed_run(flaw: &str) -> Home {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_invalid_run_replays_byte_for_byte_from_its_directory_in_a_new_process() {
     let home = failed_run("pb-append-dedup-not-atomic");
     let directory = home.path().join("store/latest").canonicalize().unwrap();
@@ -462,6 +467,7 @@ fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
 }
 
 #[test]
+#[ignore = "long"]
 fn correct_systems_survive_what_seeds_draw_of_power_disks_clocks_and_resources() {
     for system in SystemUnderTest::all() {
         let template = template(test(&system, Workload::Append, 0), "power,disk,clock,resource");

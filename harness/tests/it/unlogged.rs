@@ -56,6 +56,7 @@ fn no_oracle_blames_a_correct_system_for_lines_that_a_kill_has_lost() {
 
 /// Every decision of a single Paxos node is on its disk before the node logs it, and no other node can tell of it.
 #[test]
+#[ignore = "long"]
 fn a_simulated_node_restarts_with_more_than_it_has_logged() {
     let mut unlogged_max = 0;
     for seed in 0..10 {

@@ -12,11 +12,14 @@ pub(crate) const TESTS: &[Test] = &[
         let options = "--workload lock --nemesis pause-clients --fail-fast --time-limit 60s \
                        --concurrency 6 --keys 6 --ops-per-key 10000 --hold 300ms";
         let (ended, results) = run("none", "plain", options);
-        // Which of the two is seen first depends on who asks first.
-        let is_lost =
-            |anomaly: &Value| anomaly["kind"] == "mutual-exclusion" || anomaly["kind"] == "lost-lock";
-        assert!(list(&results["anomalies"]).iter().any(is_lost), "{}", ended.said);
-        ended.says(&["its lease ended while its client was paused"]);
+        let has = |kind: &str| list(&results["anomalies"]).iter().any(|anomaly| anomaly["kind"] == kind);
+        // Which of these two is seen first depends on who asks first.
+        if has("mutual-exclusion") || has("lost-lock") {
+            ended.says(&["its lease ended while its client was paused"]);
+        } else {
+            // The client was paused before it learned of its lock, so others only saw that lock come and go.
+            assert!(has("starved"), "{}", ended.said);
+        }
     }),
     ("a_line_that_is_no_answer_shifts_no_answers", || {
         let (ended, results) = run("none", "chatty", "--workload register --rate 100 --time-limit 10s");

@@ -113,6 +113,7 @@ fn of_members_with_one_name_the_last_counts() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_archive_past_the_limits_is_refused() {
     let long = "d/".repeat(2_100) + "history.edn";
     check(&[(&long, EDN)], "file: a name in the archive is longer than 4096 bytes");

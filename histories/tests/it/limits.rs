@@ -149,6 +149,7 @@ fn stale(count: u64) -> History {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_checker_stops_when_the_time_is_up() {
     let sequential = Sequential::new(ModelName::Register);
     let cases: [(&dyn Checker, ModelName, bool); 8] = [

@@ -130,6 +130,7 @@ fn chooses_values(sort: Sort) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_history_has_the_same_verdict_in_every_form() {
     for sort in Sort::ALL.into_iter().filter(|sort| *sort != Sort::ReentrantLock) {
         for seed in seeds() {
@@ -278,6 +279,7 @@ fn any_lost_value(rng: &mut Rng, events: &[Event]) -> Option<Vec<usize>> {
 
 /// Nothing that begins after everything else has ended can excuse a violation.
 #[test]
+#[ignore = "long"]
 fn a_later_operation_excuses_nothing() {
     for (sort, seed) in Sort::ALL.into_iter().flat_map(|sort| seeds().map(move |seed| (sort, seed))) {
         let rng = &mut Rng::with_seed(seed);

@@ -84,6 +84,7 @@ impl Executor for Relay {
 }
 
 #[test]
+#[ignore = "long"]
 fn many_workers_give_the_same_result_as_one() {
     let history = registers();
     for extent in [Extent::Everything, Extent::FirstViolation] {

@@ -7,10 +7,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
-use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic};
+use iced_x86::{Instruction, Mnemonic};
 use libc::user_regs_struct;
 
 use crate::descriptor::Inode;
+use crate::instructions::decodings_from;
 use crate::tracee::Tracee;
 
 /// The opcode of both. The next byte selects the instruction and its register.
@@ -19,9 +20,6 @@ const SELECTOR_MIN: u8 = 0xf0;
 
 /// `ud0`, which compilers do not emit. It takes the place of [`OPCODE`].
 const TRAP: [u8; 2] = [0x0f, 0xff];
-
-/// Decoding begins so many bytes before a match. It falls into step with the real instructions after a few of them.
-const DECODE_DISTANCES: [usize; 4] = [61, 97, 128, 199];
 
 /// The carry flag must be used by one of so many instructions.
 const FOLLOWING_INSTRUCTIONS: usize = 6;
@@ -113,11 +111,7 @@ fn search(tracee: &Tracee, addresses: Range<u64>) -> Vec<usize> {
 }
 
 fn is_instruction(code: &[u8], site: usize) -> bool {
-    DECODE_DISTANCES.into_iter().all(|distance| {
-        let start = site.saturating_sub(distance);
-        let decoder = Decoder::with_ip(64, &code[start..], start as u64, DecoderOptions::NONE);
-        let mut instructions =
-            decoder.into_iter().skip_while(|instruction| instruction.next_ip() <= site as u64);
+    decodings_from(code, site).all(|mut instructions| {
         let is_random = |found: Instruction| matches!(found.mnemonic(), Mnemonic::Rdrand | Mnemonic::Rdseed);
         instructions.next().is_some_and(is_random)
             && instructions.take(FOLLOWING_INSTRUCTIONS).any(uses_carry)

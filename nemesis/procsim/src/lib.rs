@@ -29,6 +29,7 @@ mod filter;
 mod hardware_rng;
 mod host;
 mod inputs;
+mod instructions;
 mod launch;
 mod namespaces;
 mod net;

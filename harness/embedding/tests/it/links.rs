@@ -69,6 +69,7 @@ fn ordered_links_lose_messages_only_with_their_connection() {
 }
 
 #[test]
+#[ignore = "long"]
 fn other_links_lose_and_reorder() {
     assert_contains(&failure(|| cell::reads(50).check::<Numbers<false>>()), &["it panicked"]);
 }

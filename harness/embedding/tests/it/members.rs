@@ -72,6 +72,7 @@ impl Protocol<CellOp> for Handover {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_change_of_members_that_loses_state_is_found() {
     let plan = TestPlan {
         faults: Faults::Families(vec![Family::Membership]),

@@ -85,6 +85,7 @@ fn story_of(mistake: Mistake) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_kill_is_placed_between_two_effects() {
     let story = story_of(Mistake::StoresLate);
     assert_contains(

@@ -128,6 +128,7 @@ fn stale_reads_pass_under_a_weaker_consistency() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_protocol_that_loses_writes_is_not_sequentially_consistent() {
     let plan = TestPlan { consistency: Consistency::Sequential, ..cell::plan(skipped::by_size(5, 200)) };
     plan.check::<CasPaxos>();

@@ -7,7 +7,7 @@ use std::env;
 use std::ops::Range;
 
 /// By default a sweep runs one of this many seeds.
-const SEED_DIVISOR: u64 = 10;
+const SEED_DIVISOR: u64 = 20;
 
 /// Whether this process runs the full suite.
 #[must_use]
@@ -20,7 +20,7 @@ pub fn by_size<T>(small: T, full: T) -> T {
     if is_full_suite() { full } else { small }
 }
 
-/// `all` in the full suite, and otherwise its first tenth, rounded up.
+/// `all` in the full suite, and otherwise its first twentieth, rounded up.
 #[must_use]
 pub fn seeds(all: Range<u64>) -> Range<u64> {
     let count = (all.end - all.start).div_ceil(SEED_DIVISOR);

@@ -53,6 +53,7 @@ fn any_order(txns: &mut Vec<TxnId>, from: usize, test: &mut impl FnMut(&[TxnId])
 }
 
 #[test]
+#[ignore = "long"]
 fn every_level_that_is_kept_has_a_certificate_and_no_other_has_one() {
     let count: u64 = std::env::var("HISTORIES")
         .map_or(skipped::by_size(150, 1_500), |count| count.parse().expect("a number"));

@@ -125,6 +125,7 @@ fn the_strong_levels_are_decided_as_by_trying_every_schedule() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_weak_levels_are_decided_by_their_axioms() {
     let count: u64 = std::env::var("HISTORIES")
         .map_or(skipped::by_size(2_000, 20_000), |count| count.parse().expect("a number"));

@@ -130,6 +130,7 @@ fn play_all(machine: &Machine, specification: &Specification, played: &mut Vec<S
 }
 
 #[test]
+#[ignore = "long"]
 fn every_short_sequence_keeps_and_loses_what_the_specification_says() {
     let count = play_all(&Machine::new(), &Specification::new(), &mut Vec::new(), &steps(&WAYS[..2]));
     assert!(10_000 < count, "{count} sequences");

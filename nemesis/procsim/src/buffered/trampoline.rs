@@ -6,6 +6,7 @@
 //! * `syscall; cmp rax, N`: the jump replaces both. Other threads may be stopped between the two, and signal frames may return there. So
 //!   the trampoline is placed such that the jump has an `int3` at that address, and [`after_breakpoint`] tells where to go on.
 
+use crate::instructions::{DISTANCE_MAX, decodings_from};
 use crate::procfs::Mapping;
 use crate::sys::{PROCSIM_TRAMPOLINE_CODE, TRAMPOLINE_BYTES};
 use crate::tracee::{Call, SYSCALL_INSTRUCTION, Tracee};
@@ -13,7 +14,6 @@ use crate::vdso::PAGE_BYTES;
 
 pub(crate) const BREAKPOINT: u8 = 0xcc;
 const MOV_EAX: u8 = 0xb8;
-const REX_B: u8 = 0x41;
 const CMP_RAX: [u8; 2] = [0x48, 0x3d];
 const JMP: u8 = 0xe9;
 const NOP: u8 = 0x90;
@@ -55,12 +55,18 @@ enum Shape {
 impl Site {
     /// The site of `call`, which returns to `after_call`.
     pub(crate) fn find(tracee: &Tracee, call: Call, after_call: u64) -> Option<Self> {
-        let [prefix, mov @ .., _, _] =
-            *tracee.read(after_call.wrapping_sub(8), 8).ok()?.first_chunk::<8>()?;
+        let before_bytes = DISTANCE_MAX + JUMP_BYTES + SYSCALL_INSTRUCTION.len();
+        let before = tracee.read(after_call.wrapping_sub(before_bytes as u64), before_bytes).ok()?;
+        let mov: [u8; JUMP_BYTES] = *before[DISTANCE_MAX..].first_chunk()?;
+        let is_mov = mov[0] == MOV_EAX
+            && mov[1..] == (call.number as u32).to_le_bytes()
+            && decodings_from(&before, DISTANCE_MAX).all(|mut instructions| {
+                instructions.next().is_some_and(|first| first.ip() == DISTANCE_MAX as u64)
+            });
         let cmp: [u8; CMP_BYTES] = *tracee.read(after_call, CMP_BYTES).ok()?.first_chunk()?;
         if matches!(mov, [JMP, ..]) || site_of(tracee, after_call.wrapping_sub(DONE as u64)).is_some() {
             None
-        } else if prefix != REX_B && mov[0] == MOV_EAX && mov[1..] == (call.number as u32).to_le_bytes() {
+        } else if is_mov {
             Some(Self { after_call, shape: Shape::MovBefore(mov) })
         } else if cmp.starts_with(&CMP_RAX) {
             Some(Self { after_call, shape: Shape::CmpAfter(cmp) })

@@ -81,8 +81,12 @@ impl Step<'_> {
             }
             outcome => outcome?,
         };
-        let must_yield = matches!(outcome, Outcome::Yield(_))
-            || matches!(outcome, Outcome::Return(_)) && self.host.scheduler.must_yield(self.thread.id);
+        let must_yield = match outcome {
+            Outcome::Yield(_) => true,
+            // A call that a signal has ended must be followed by that signal at once.
+            Outcome::Return(0..) => self.host.scheduler.must_yield(self.thread.id),
+            Outcome::Return(_) | Outcome::Pass | Outcome::Wait(_) | Outcome::Killed => false,
+        };
         match outcome {
             Outcome::Wait(wait) => {
                 self.thread.progress.has_waited = true;

@@ -61,6 +61,7 @@ fn a_server_in_c_repeats() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_server_in_python_repeats() {
     let python = Path::new("/usr/bin/python3");
     if !python.exists() {

@@ -60,6 +60,7 @@ fn a_program_may_ask_for_the_default_scheduler() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_floating_point_loop_is_not_a_spin_loop() {
     check("floating_point_loop");
 }

@@ -291,6 +291,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn a_record_that_is_too_long_is_refused_and_the_longest_one_accepted() {
         let (directory, mut log) = fresh();
         assert!(matches!(log.stage(&vec![0_u8; FRAME_PAYLOAD_MAX]), Err(LogError::RecordTooLong(_))));

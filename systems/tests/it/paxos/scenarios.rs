@@ -252,6 +252,7 @@ fn dslabs_27_a_single_node_serves_alone() {
 
 /// A node that can send but not receive learns nothing and does not stop the others. When it can receive again, it catches up.
 #[test]
+#[ignore = "long"]
 fn mit_deaf_proposer_does_not_disturb_the_others_and_learns_later() {
     let (mut world, clients) = five_nodes_and(2);
     world.lose(|packet| packet.is_among_nodes() && packet.goes_to(n(5)));

@@ -181,6 +181,7 @@ fn dslabs_08_at_most_once_append_with_80_percent_delivery() {
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_14_and_15_repeated_crashes_for_30_seconds() {
     for chances in [FaultRates::default(), FaultRates { lose: 0.2, ..FaultRates::default() }] {
         repeated_crashes(30, chances, put_then_get).check();

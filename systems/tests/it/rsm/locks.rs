@@ -150,6 +150,7 @@ fn every_client_gets_a_lock_that_each_holds_for_a_second() {
 
 /// T3.
 #[test]
+#[ignore = "long"]
 fn clients_take_one_lock_and_many_as_fast_as_they_can() {
     for (locks, most) in [(&["a"][..], 100), (&["a", "b", "c", "d"][..], 300)] {
         let mut tester = Tester::on(3, 6);

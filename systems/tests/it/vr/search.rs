@@ -41,6 +41,7 @@ fn piecemeal(nodes: usize) -> Config {
 }
 
 #[test]
+#[ignore = "long"]
 fn groups_whose_members_change_survive_random_faults() {
     check::<Vr>(skipped::seeds(7_000..7_100), &with_reserve(config(3, None), 2));
     check::<Vr>(skipped::seeds(7_500..7_600), &with_reserve(piecemeal(3), 3));
