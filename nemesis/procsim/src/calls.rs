@@ -256,6 +256,9 @@ impl Step<'_> {
     }
 
     fn copy_descriptor(&mut self, number: i32) -> Result<OwnedFd, StepError> {
+        if number < 0 {
+            return Err(Errno::EBADF.into());
+        }
         // The descriptors of a process are those of its first thread.
         match pidfd_getfd(&self.process().pidfd, number, PidfdGetfdFlags::empty()) {
             Err(rustix::io::Errno::BADF) => Err(Errno::EBADF.into()),
