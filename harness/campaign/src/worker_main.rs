@@ -165,8 +165,9 @@ impl Worker<'_> {
         let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
         // Beside a known anomaly, a smaller case only has to show the new one.
         let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
-        let symptoms = Some(Symptoms::of(&results, Some(directory)));
-        let mut tries = Attempts { signature, symptoms, ..Attempts::new(self.store.clone(), Some(within)) };
+        let symptoms = Symptoms::of(&results, Some(directory));
+        let mut tries =
+            Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) }.with_symptoms(symptoms);
         let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
         let shrunk = shrinker.shrink_failing(Case::load(directory, self.registry)?, results, |_, _| {})?;
         let StoredRun { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;

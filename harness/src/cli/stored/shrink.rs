@@ -172,9 +172,9 @@ impl ShrinkArgs {
             repetitions: self.repetitions.get(),
             interrupted: interrupt::flag()?,
             jobs: Jobs::new(jobs),
-            symptoms: Some(Symptoms::of(&results, Some(&original.directory))),
             ..Attempts::new(scratch, Some(within - for_repetitions))
-        };
+        }
+        .with_symptoms(Symptoms::of(&results, Some(&original.directory)));
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL));
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
         tries.until = tries.until.map(|until| until + for_repetitions);

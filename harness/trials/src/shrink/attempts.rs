@@ -34,8 +34,6 @@ pub struct Attempts {
     pub seeds: u64,
     /// The signature that a smaller case must have, too.
     pub signature: Option<Signature>,
-    /// Those of the original run. A smaller run of processes must show the same alarm, exit, invariant or assertion.
-    pub symptoms: Option<Symptoms>,
     /// The time of the machine's clock at which the attempts end.
     pub until: Option<Duration>,
     pub interrupted: Arc<AtomicBool>,
@@ -64,12 +62,18 @@ impl Attempts {
             repetitions: 1,
             seeds: 13,
             signature: None,
-            symptoms: None,
             until,
             interrupted,
             failed: None,
             jobs: Jobs::new(1),
         }
+    }
+
+    /// Accepts a run of processes only if it shows the same alarm, exit, invariant or assertion as the original one.
+    #[must_use]
+    pub fn with_symptoms(mut self, symptoms: Symptoms) -> Self {
+        self.jobs.symptoms = Some(symptoms);
+        self
     }
 
     fn accepts(&self, case: &Case, failure: &Failure, results: &Results) -> bool {

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use record::aggregate::symptoms::Symptoms;
 use record::results::Results;
 use record::store::layout;
 use record::store::tidy::remove_run;
@@ -21,6 +22,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The real runs that are in progress. They are cancelled and removed when this is dropped.
 #[derive(Debug)]
 pub struct Jobs {
+    /// Those of the original run. A smaller run must show the same alarm, exit, invariant or assertion.
+    pub(super) symptoms: Option<Symptoms>,
     count_max: usize,
     running: Vec<Job>,
     /// Those that were asked to end.
@@ -38,7 +41,7 @@ impl Jobs {
     /// Makes at most this many runs at a time.
     #[must_use]
     pub const fn new(count_max: usize) -> Self {
-        Self { count_max, running: Vec::new(), cancelled: Vec::new() }
+        Self { symptoms: None, count_max, running: Vec::new(), cancelled: Vec::new() }
     }
 
     pub(super) const fn has_room(&self) -> bool {

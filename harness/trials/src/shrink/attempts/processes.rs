@@ -86,7 +86,7 @@ impl Attempts {
             let symptoms = Symptoms::of(&results, Some(&directory));
             failure.kinds.is_empty() || failure.kinds.iter().any(|kind| original.recurs_in(*kind, &symptoms))
         };
-        if !self.accepts(case, failure, &results) || !self.symptoms.as_ref().is_none_or(has_symptom) {
+        if !self.accepts(case, failure, &results) || !self.jobs.symptoms.as_ref().is_none_or(has_symptom) {
             remove_run(&directory);
             return None;
         }
