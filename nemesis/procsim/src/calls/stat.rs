@@ -91,7 +91,8 @@ impl Step<'_> {
     /// The links in `/proc/PID/fd` name pipes and sockets by their inodes.
     pub(super) fn read_link(&mut self, call: Call) -> Handled {
         let path = usize::from(call.kind() == Some(Sysno::readlinkat));
-        let (buffer, room) = (call.args[path + 1], call.args[path + 2] as usize);
+        let buffer = call.args[path + 1];
+        let room = call.args[path + 2] as usize;
         if !self.thread.tracee.read_path(call.args[path])?.last().is_some_and(u8::is_ascii_digit) {
             return Ok(Outcome::Pass);
         }

@@ -227,7 +227,8 @@ impl Network {
     /// Sends datagrams over a copy of a link, so that the test changes nothing.
     pub(crate) fn probe(&self, now: Time, from: HostId, to: HostId) -> LinkProbe {
         let original = self.link(from, to);
-        let (sender, receiver) = (HostId(0), HostId(1));
+        let sender = HostId(0);
+        let receiver = HostId(1);
         let mut copy = Self::new(2, now.0);
         copy.has_power = vec![self.has_power(from), self.has_power(to)];
         copy.link_mut(sender, receiver).is_cut = original.is_cut;
