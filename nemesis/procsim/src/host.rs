@@ -173,6 +173,11 @@ impl Host {
         })
     }
 
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        self.scheduler.reseed(stream(seed, Purpose::Scheduling(self.id)));
+        self.entropy = stream(seed, Purpose::Entropy(self.id));
+    }
+
     pub(crate) const fn is_running(&self) -> bool {
         self.boot.is_some()
     }

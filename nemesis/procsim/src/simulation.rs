@@ -103,6 +103,12 @@ impl Simulation {
         result.map(|()| std::mem::take(&mut self.shared.events))
     }
 
+    /// From now on, threads, links and random bytes follow `seed`. What programs have drawn already stays.
+    pub fn reseed(&mut self, seed: u64) {
+        self.hosts.iter_mut().for_each(|host| host.reseed(seed));
+        self.network.reseed(seed);
+    }
+
     /// A path of a host's storage, for this process. The storage outlives the host's programs.
     #[must_use]
     pub fn storage(&self, host: HostId) -> PathBuf {

@@ -54,6 +54,9 @@ pub trait World {
         Vec::new()
     }
 
+    /// From now on, the choices of a simulation of processes follow `seed`.
+    fn reseed(&mut self, _seed: u64) {}
+
     /// Whether the user asked the run to end.
     fn interrupted(&self) -> bool;
 

@@ -331,6 +331,10 @@ impl World for TracedWorld {
         self.cluster.shortages()
     }
 
+    fn reseed(&mut self, seed: u64) {
+        self.cluster.simulation.reseed(seed);
+    }
+
     fn interrupted(&self) -> bool {
         self.failure.is_some()
     }

@@ -46,12 +46,19 @@ enum Parked {
     ForChild,
 }
 
+/// At one in so many calls, a thread of a host is switched, stalled or preempted.
+#[derive(Debug, Clone, Copy)]
+struct Odds {
+    switch: u32,
+    stall: Option<NonZeroU32>,
+    preempt: Option<NonZeroU32>,
+}
+
 #[derive(Debug)]
 pub(crate) struct Scheduler {
     rng: ChaCha8Rng,
-    switch_one_in: u32,
-    stall_one_in: Option<NonZeroU32>,
-    preempt_one_in: Option<NonZeroU32>,
+    preemption: Preemption,
+    odds: Odds,
     runnable: Vec<ThreadId>,
     /// The thread of the last step, while it is runnable.
     current: Option<ThreadId>,
@@ -79,21 +86,25 @@ impl Wait {
     }
 }
 
+impl Odds {
+    fn draw(rng: &mut ChaCha8Rng, preemption: Preemption) -> Self {
+        let switch = SWITCH_ONE_IN[rng.random_range(0..SWITCH_ONE_IN.len())];
+        let stall = STALL_ONE_IN[rng.random_range(0..STALL_ONE_IN.len())];
+        let preempt = PREEMPT_ONE_IN[rng.random_range(0..PREEMPT_ONE_IN.len())];
+        match preemption {
+            Preemption::Never => Self { switch, stall: None, preempt: None },
+            Preemption::Seeded => Self { switch, stall, preempt },
+            Preemption::OneIn(calls) => Self { switch, stall, preempt: Some(calls) },
+        }
+    }
+}
+
 impl Scheduler {
     pub(super) fn new(mut rng: ChaCha8Rng, preemption: Preemption) -> Self {
-        let switch_one_in = SWITCH_ONE_IN[rng.random_range(0..SWITCH_ONE_IN.len())];
-        let stall_one_in = STALL_ONE_IN[rng.random_range(0..STALL_ONE_IN.len())];
-        let preempt_one_in = PREEMPT_ONE_IN[rng.random_range(0..PREEMPT_ONE_IN.len())];
-        let (stall_one_in, preempt_one_in) = match preemption {
-            Preemption::Never => (None, None),
-            Preemption::Seeded => (stall_one_in, preempt_one_in),
-            Preemption::OneIn(calls) => (stall_one_in, Some(calls)),
-        };
         Self {
+            odds: Odds::draw(&mut rng, preemption),
             rng,
-            switch_one_in,
-            stall_one_in,
-            preempt_one_in,
+            preemption,
             runnable: Vec::new(),
             current: None,
             calls_left: 0,
@@ -107,6 +118,11 @@ impl Scheduler {
             polled: Vec::new(),
             needs_poll: false,
         }
+    }
+
+    pub(super) fn reseed(&mut self, mut rng: ChaCha8Rng) {
+        self.odds = Odds::draw(&mut rng, self.preemption);
+        self.rng = rng;
     }
 
     pub(super) const fn has_runnable(&self) -> bool {
@@ -135,12 +151,12 @@ impl Scheduler {
                 [only] => Some(only),
                 _ => Some(self.runnable[self.rng.random_range(0..self.runnable.len())]),
             };
-            self.calls_left = (0..).take_while(|_| !self.rng.random_ratio(1, self.switch_one_in)).count();
+            self.calls_left = (0..).take_while(|_| !self.rng.random_ratio(1, self.odds.switch)).count();
         } else {
             self.calls_left -= 1;
         }
         let calls = 1 + std::mem::take(&mut self.buffered_calls);
-        if let (Some(thread), Some(one_in)) = (self.current, self.stall_one_in)
+        if let (Some(thread), Some(one_in)) = (self.current, self.odds.stall)
             && self.rng.random_ratio(calls.min(one_in.get()), one_in.get())
         {
             self.stall(thread, now);
@@ -195,7 +211,7 @@ impl Scheduler {
 
     /// Whether the current thread is preempted after its call, and after how many instructions.
     pub(super) fn draw_preemption(&mut self) -> Option<u32> {
-        self.draw(self.preempt_one_in).then(|| self.rng.random_range(1..=PREEMPT_INSTRUCTIONS_MAX))
+        self.draw(self.odds.preempt).then(|| self.rng.random_range(1..=PREEMPT_INSTRUCTIONS_MAX))
     }
 
     pub(super) fn stall(&mut self, thread: ThreadId, now: Time) {

@@ -144,6 +144,14 @@ impl Network {
         }
     }
 
+    pub(crate) fn reseed(&mut self, seed: u64) {
+        for (from, links) in (0..).map(HostId).zip(&mut self.links) {
+            for (to, link) in (0..).map(HostId).zip(links) {
+                link.rng = stream(seed, Purpose::Link { from, to });
+            }
+        }
+    }
+
     pub(crate) fn send(&mut self, now: Time, from: HostId, Packet { to, body }: Packet) {
         let traffic = &mut self.link_mut(from, to).traffic;
         match body {
