@@ -3,6 +3,7 @@
 mod buffering;
 mod exec;
 mod exit;
+mod guest;
 mod process;
 mod scheduler;
 mod step;

@@ -4,6 +4,8 @@
 //! not traced and does nothing: it ignores SIGCHLD, so the kernel reaps orphans at once, and it ends when the simulation closes a pipe,
 //! also by being killed. The third is traced, and becomes the program.
 
+pub(crate) mod guest;
+
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::net::Ipv4Addr;

@@ -20,6 +20,7 @@ mod buffered;
 mod calls;
 mod clock;
 mod cpu;
+pub mod debug;
 mod descriptor;
 mod devices;
 mod disk;

@@ -1,5 +1,7 @@
 //! The hosts of a simulation, the network between them, and the loop that runs them.
 
+mod debug;
+
 use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
 use std::path::PathBuf;

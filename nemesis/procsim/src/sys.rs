@@ -1,5 +1,6 @@
 //! All `unsafe` code of this crate, behind safe functions.
 
+pub(crate) mod debug;
 mod trampoline;
 
 use std::arch::global_asm;

@@ -1,6 +1,7 @@
 //! A simulated run of an external system. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
 
 mod costs;
+pub mod debug;
 mod periodic_check;
 mod progress;
 mod recording;

@@ -8,6 +8,7 @@ mod clients;
 mod cluster;
 mod environment;
 mod export;
+mod fork;
 mod hosts;
 mod lifetimes;
 mod logs;
@@ -40,6 +41,7 @@ use crate::real::Disks;
 pub use contract::NotSimulated;
 
 pub use self::environment::Environment;
+pub use self::fork::Forked;
 
 /// The longest virtual time for which the simulation runs at once, so that logs are measured and progress is shown.
 const ADVANCE_MAX: Duration = Duration::from_millis(100);

@@ -1,0 +1,1 @@
+//! Looks inside the programs of a simulation while they are stopped.

@@ -1,0 +1,1 @@
+//! Runs one more program on a host that runs.

@@ -1,0 +1,1 @@
+//! Starts a program in the namespaces of a host that runs.

@@ -1,0 +1,1 @@
+//! The unsafe calls of the module `debug`.
