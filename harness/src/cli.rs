@@ -55,7 +55,9 @@ enum Command {
     Replay(stored::replay::ReplayArgs),
     /// Finds the smallest case that fails in the same way as a recorded run
     Shrink(stored::shrink::ShrinkArgs),
-    /// Explains what went wrong in a recorded run: the cause, what clients saw, and what each node believed
+    /// Finds the moment at which the failure of a simulated run became inevitable
+    Explain(stored::explain::ExplainArgs),
+    /// Shows what went wrong in a recorded run: the cause, what clients saw, and what each node believed
     Inspect(stored::inspect::InspectArgs),
     /// Shows all runs of a store in the browser
     #[cfg(feature = "serve")]
@@ -126,6 +128,7 @@ impl Cli {
             Command::Crash(args) => args.execute(),
             Command::Replay(args) => args.execute(registry),
             Command::Shrink(args) => args.execute(registry),
+            Command::Explain(args) => args.execute(registry),
             Command::Inspect(args) => args.execute(),
             #[cfg(feature = "serve")]
             Command::Serve(args) => args.execute(),

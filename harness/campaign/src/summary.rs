@@ -228,7 +228,7 @@ impl Summary {
 
     /// Number and rate of the runs, in a sentence.
     pub(crate) fn runs(&self) -> String {
-        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = self.total.sum();
+        let Counts { runs, valid, unknown, invalid, branches, cpu_s, .. } = self.total.sum();
         let seconds = self.total.seconds;
         if self.total.cells.is_empty() {
             let cases = counted(self.regressions.len() as u64, "recorded case");
@@ -241,7 +241,11 @@ impl Summary {
             };
         }
         let rate = runs as f64 / seconds.max(1e-9);
-        let runs = counted(runs, "run");
+        let runs = match branches {
+            0 => counted(runs, "run"),
+            1 => format!("{} and 1 branch", counted(runs, "run")),
+            _ => format!("{} and {branches} branches", counted(runs, "run")),
+        };
         format!(
             "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {rate:.1} runs per second, {cpu_s:.0} s of CPU time"
         )

@@ -82,6 +82,13 @@ impl Totals {
                 0 < *redrawn,
                 format!("  redrawn     {redrawn} settings, because their runs had tested too little\n"),
             ),
+            only(
+                0 < self.counts.branches,
+                format!(
+                    "  branches    {} more runs, each of which interrupted a node in the middle of a change\n",
+                    self.counts.branches
+                ),
+            ),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             format!("  done        {operations} operations, {faults} faults\n"),
             format!("  time        {took_s:.1} s: {:.1} runs per second", runs as f64 / took_s),
@@ -107,7 +114,8 @@ impl Totals {
             "asked": self.asked, "runs": runs, "valid": valid, "unknown": unknown, "invalid": invalid,
             "not_judged": self.not_judged, "interrupted": self.interrupted,
             "first_seed": self.first_seed, "last_seed": self.last_seed(),
-            "operations": operations, "faults": faults, "redrawn": self.redrawn, "duration_s": length_s,
+            "operations": operations, "faults": faults, "branches": self.counts.branches,
+            "redrawn": self.redrawn, "duration_s": length_s,
             "not_exercised": self.counts.not_exercised,
             "not_valid": not_valid.collect::<Value>(), "results": results.collect::<io::Result<Vec<_>>>()?,
         }))

@@ -1,5 +1,6 @@
 //! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::time::Duration;
@@ -22,6 +23,7 @@ use trials::flaw_search::{FlawSearch, templates};
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
+use trials::search::{Explored, Search};
 use trials::shrink::{Attempts, Shrinker};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
 use worlds::host::machine_time;
@@ -48,6 +50,7 @@ struct Worker<'a> {
     cells: Vec<Cell>,
     known: BTreeSet<Signature>,
     store: Store,
+    search: RefCell<Search>,
 }
 
 /// What the cases of a cell are made from, and how they are run.
@@ -70,7 +73,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
     };
     let cells = cells.iter().map(cell).collect::<io::Result<_>>()?;
-    let worker = Worker { registry, cells, known, store: Store::at(store) };
+    let worker = Worker { registry, cells, known, store: Store::at(store), search: RefCell::default() };
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
@@ -80,15 +83,21 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
 
 impl Worker<'_> {
     fn answer(&self, job: &Job) -> io::Result<Answer> {
+        if !matches!(job, Job::Run { .. }) {
+            // Its snapshot would keep this process on one CPU.
+            self.search.take();
+        }
         match job {
             Job::Run { cell, seed } => self.run(&self.cells[*cell], *seed).map(Answer::Ran),
             Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
             Job::Shrink { run, within_s } => {
                 self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
             }
-            Job::Replay { case } => self
-                .run_case(&Case::load(&RunDirectory::open(case), self.registry)?, RunOptions::SILENT)
-                .map(Answer::Ran),
+            Job::Replay { case } => {
+                let case = Case::load(&RunDirectory::open(case), self.registry)?;
+                let run = || Ok((trials::run(&case, &self.store, RunOptions::SILENT)?, 0));
+                self.outcome_of(&case, run).map(Answer::Ran)
+            }
             Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
         }
     }
@@ -98,6 +107,7 @@ impl Worker<'_> {
         if template.test.execution().has_processes() {
             return self.run_processes(cell, seed);
         }
+        self.search.take();
         let before = cpu_s();
         let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)?;
         let analyzed = &run.trial.judgement;
@@ -110,7 +120,15 @@ impl Worker<'_> {
         let mut redrawn = 0;
         loop {
             let seed = seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP);
-            let outcome = self.run_case(&cell.template.case(seed, 0)?, cell.options)?;
+            let case = cell.template.case(seed, 0)?;
+            let outcome = self.outcome_of(&case, || {
+                let is_new = |results: &Results| {
+                    Signature::of(&beyond(&self.known, results)).is_some_and(|it| !self.known.contains(&it))
+                };
+                let Explored { run, branches, .. } =
+                    self.search.borrow_mut().run(&case, &self.store, cell.options, &is_new)?;
+                Ok((run, branches))
+            })?;
             match outcome
                 .failure
                 .as_ref()
@@ -125,16 +143,20 @@ impl Worker<'_> {
         }
     }
 
-    /// Runs a case. The directory stays only if the run is not valid.
-    fn run_case(&self, case: &Case, options: RunOptions) -> io::Result<Outcome> {
+    /// Runs a case with `run`, which also counts its branches. The directory stays only if the run is not valid.
+    fn outcome_of(
+        &self,
+        case: &Case,
+        run: impl FnOnce() -> io::Result<(StoredRun, u64)>,
+    ) -> io::Result<Outcome> {
         // A simulation keeps one CPU busy, with this process or one of its programs.
         let spent_s = || match case.test.execution() {
             Execution::Traced => Ok(machine_time().as_secs_f64()),
             Execution::Lab | Execution::InProcess => children_cpu_s(),
         };
         let before = spent_s()?;
-        let StoredRun { folder: directory, results } = trials::run(case, &self.store, options)?;
-        let mut outcome = Outcome::of(&beyond(&self.known, &results), None);
+        let (StoredRun { folder: directory, results }, branches) = run()?;
+        let mut outcome = Outcome { branches, ..Outcome::of(&beyond(&self.known, &results), None) };
         outcome.cpu_s = spent_s()? - before;
         match &mut outcome.failure {
             Some(failure) => failure.record = Some(directory.path().to_owned()),

@@ -183,7 +183,8 @@ impl<'run> Interpreter<'run> {
                 }
                 primaries.look(self.context.world, self.processes.size());
             }
-            let draw = if self.must_stop() { Draw::Done } else { self.draw(load)? };
+            let is_over = self.must_stop() || self.faults.is_load_over(self.now());
+            let draw = if is_over { Draw::Done } else { self.draw(load)? };
             let learn = |invocation: &_, completion: &_| load.learn(invocation, completion);
             match draw {
                 Draw::Drawn => self.take(self.now(), learn)?,

@@ -6,6 +6,7 @@
 //!
 //! This crate starts no node as a process. The executors that do are in `trials`.
 
+pub mod bisection;
 mod compat;
 pub mod config;
 mod executor;

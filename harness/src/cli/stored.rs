@@ -1,7 +1,8 @@
-//! The commands that work on stored runs: `inspect`, `replay`, `shrink`, `serve` and `tidy`.
+//! The commands that work on stored runs: `inspect`, `replay`, `shrink`, `explain`, `serve` and `tidy`.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod environment;
+pub mod explain;
 pub mod inspect;
 pub mod replay;
 #[cfg(feature = "serve")]

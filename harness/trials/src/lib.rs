@@ -10,6 +10,7 @@ mod compat;
 pub mod config;
 pub mod flaw_search;
 pub mod runner;
+pub mod search;
 pub mod shrink;
 
 #[cfg(feature = "builtin")]

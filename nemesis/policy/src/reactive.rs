@@ -2,6 +2,7 @@
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
 //! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`] and [`files`] define them.
+//! A simulated run also offers moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
 //! parameter. So this module is as pure as the rest of the policy.
@@ -15,16 +16,18 @@ use std::time::Duration;
 use replication_core::NodeId;
 
 use self::script::Script;
+use self::windows::Moment;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::profile::Selection;
 use crate::roster::Roster;
-use crate::schedule::{DrawError, Schedule};
+use crate::schedule::{DrawError, Interruption, Schedule};
 use crate::trigger::{Occurrence, Trigger};
 
 mod elections;
 mod failover;
 mod files;
+mod interruptions;
 mod observed;
 mod recording;
 mod restarts;
@@ -32,6 +35,15 @@ mod scheduler;
 mod script;
 mod single;
 mod steps;
+mod windows;
+
+pub use self::windows::Focus;
+
+/// A run offers one branch for so much of its time limit.
+const TIME_PER_BRANCH: Duration = Duration::from_millis(1_500);
+
+/// With [`Focus::Any`], the offers begin with one of so many parts of the first half of the run.
+const FIRST_HALF_PARTS: u32 = 4;
 
 /// The settings of a reactive nemesis.
 #[derive(Debug, Clone)]
@@ -85,6 +97,9 @@ pub struct Reactive {
     script: Script,
     /// `None` once the time for faults is over.
     scenarios: Option<Pin<Box<dyn Future<Output = ()>>>>,
+    /// The moment among the latest events.
+    moment: Option<Moment>,
+    offers: u64,
 }
 
 impl Reactive {
@@ -95,7 +110,52 @@ impl Reactive {
     pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
         let script = Script::new(config);
         let scheduler = scheduler::Scheduler::new(script.clone())?;
-        Ok(Self { script, scenarios: Some(Box::pin(scheduler.run())) })
+        Ok(Self { script, scenarios: Some(Box::pin(scheduler.run())), moment: None, offers: 0 })
+    }
+
+    /// The same nemesis for a run from which branches may leave. Its nodes need disks that report what happens to files.
+    #[must_use]
+    pub fn with_focus(self, focus: Focus) -> Self {
+        self.script.set_focus(focus);
+        self
+    }
+
+    /// Looks at the events of `now`, before they are noted. Returns how a branch should interrupt a node, if this is a moment to try.
+    pub fn offer(&mut self, occurrences: &[Occurrence], now: Duration) -> Option<Interruption> {
+        let script = &self.script;
+        self.moment = None;
+        let focus = script.focus()?;
+        let failover = script.failover_time().typical();
+        let moments = occurrences.iter().filter_map(|event| script.windows().note(event, now, failover));
+        self.moment = moments.last();
+        let moment = self.moment.as_ref()?;
+
+        let ReactiveConfig { seed, time_limit, .. } = *script.config();
+        let are_others_down = script.down_nodes().iter().any(|node| *node != moment.node);
+        let is_in_focus = match focus {
+            Focus::BareQuorum => are_others_down,
+            Focus::Any => {
+                let part = (seed / 4 % u64::from(FIRST_HALF_PARTS)) as u32;
+                time_limit / 2 * part / FIRST_HALF_PARTS <= now
+            }
+        };
+        let has_time = now + (2 * failover).min(time_limit / 4) < script.window().end;
+        let offers_max = time_limit.as_millis() / TIME_PER_BRANCH.as_millis();
+        if !is_in_focus || !has_time || offers_max <= u128::from(self.offers) {
+            return None;
+        }
+        let interruption = interruptions::choose(script, moment, seed.wrapping_add(self.offers))?;
+        let is_new = script.windows().offer(moment, are_others_down);
+        self.offers += u64::from(is_new);
+        is_new.then_some(interruption)
+    }
+
+    /// Replaces all scenarios by the interruption of the moment that [`Reactive::offer`] has just seen. Returns whether it has seen one.
+    pub fn interrupt(&mut self, interruption: Interruption) -> bool {
+        let Some(moment) = self.moment.take() else { return false };
+        self.scenarios = Some(Box::pin(interruptions::interrupt(self.script.clone(), moment, interruption)));
+        self.script.wake();
+        true
     }
 
     /// The nemeses whose faults it draws.

@@ -18,10 +18,12 @@ use crate::span::Span;
 use crate::target::{Target, list};
 use crate::trigger::{Spot, Visibility};
 
+mod branch;
 mod draw;
 mod file;
 mod repetition;
 
+pub use branch::{Branch, Continuation, Interruption, Remainder};
 pub use draw::DrawError;
 pub use file::{ScheduleError, kills_expendable};
 
@@ -31,6 +33,8 @@ pub struct Schedule {
     episodes: Vec<Episode>,
     /// Empty unless `episodes` is.
     reactive: Selection,
+    /// In the order of their times.
+    branches: Vec<Branch>,
 }
 
 /// An episode that cannot be part of a schedule, and why.
@@ -78,7 +82,7 @@ impl Schedule {
             }
         }
         episodes.sort_by_key(|episode| (episode.from, episode.id));
-        Ok(Self { episodes, reactive: Selection::default() })
+        Ok(Self { episodes, ..Self::default() })
     }
 
     /// A schedule whose faults `nemeses` draw during a real run. `None` if one of them has a fixed cadence, and draws before the run.
@@ -92,13 +96,27 @@ impl Schedule {
                 .map_err(|reason| DrawError::new(nemesis, reason))?;
         }
         let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.cadence == Cadence::Apart);
-        Ok(can_react.then(|| Self { episodes: Vec::new(), reactive: nemeses.clone() }))
+        Ok(can_react.then(|| Self { reactive: nemeses.clone(), ..Self::default() }))
     }
 
     /// The nemeses that draw its faults during the run, if it is reactive.
     #[must_use]
     pub fn reactive_nemeses(&self) -> Option<&Selection> {
         Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
+    }
+
+    /// The same up to `branch`, which replaces the branches that are not earlier.
+    #[must_use]
+    pub fn with_branch(mut self, branch: Branch) -> Self {
+        self.branches.retain(|earlier| earlier.at < branch.at);
+        self.branches.push(branch);
+        self
+    }
+
+    /// Where a simulated run of processes leaves its faults, the earliest first.
+    #[must_use]
+    pub fn branches(&self) -> &[Branch] {
+        &self.branches
     }
 
     /// The families of its faults, or of those that will be drawn.

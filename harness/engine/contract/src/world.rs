@@ -1,9 +1,11 @@
 //! Where a run takes place: real processes on this machine, or a simulation.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::time::Duration;
 
 use histories::{Completion, Invocation, Key, Process};
+use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Cluster, Verification};
 use replication_core::NodeId;
 
@@ -56,6 +58,14 @@ pub trait World {
 
     /// From now on, the choices of a simulation of processes follow `seed`.
     fn reseed(&mut self, _seed: u64) {}
+
+    /// Lets a world with snapshots copy the run now. The copy gets the branch that it has to take. `offer` is what the nemesis suggests.
+    ///
+    /// # Errors
+    /// When the run is not to go on.
+    fn branch(&mut self, _offer: Option<Branch>) -> io::Result<Option<Branch>> {
+        Ok(None)
+    }
 
     /// Whether the user asked the run to end.
     fn interrupted(&self) -> bool;

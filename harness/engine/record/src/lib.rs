@@ -4,6 +4,7 @@
 //! judge fills these types and the reports read them, in memory or from the files of any earlier version.
 
 pub mod aggregate;
+pub mod causality;
 mod compat;
 pub mod crash;
 pub mod crash_test;

@@ -214,6 +214,12 @@ impl RunDirectory {
         self.path.join("calls.log")
     }
 
+    /// `causality.json`: when its failure became inevitable.
+    #[must_use]
+    pub fn causality(&self) -> PathBuf {
+        self.path.join("causality.json")
+    }
+
     /// `messages.jsonl`: the messages around the first thing that went wrong.
     #[must_use]
     pub fn messages(&self) -> PathBuf {

@@ -10,6 +10,7 @@
 mod campaign;
 #[cfg(feature = "terminal")]
 pub mod campaign_history;
+pub mod causality;
 #[cfg(feature = "terminal")]
 mod compat;
 #[cfg(feature = "terminal")]

@@ -1,6 +1,7 @@
 //! `report.html`: one file that opens from disk and loads nothing. It contains the story as text; the rest is drawn by the scripts in
 //! `harness/engine/report/page` from [`data::Data`].
 
+mod causality;
 #[cfg(feature = "terminal")]
 mod crash_test;
 mod cycles;
@@ -16,12 +17,13 @@ use std::path::Path;
 #[cfg(feature = "terminal")]
 pub use crash_test::crash_test_page;
 use data::Data;
+use record::causality::Causality;
 use record::fault::FaultRecord;
 use record::results::latency::Speed;
 use record::results::{OpCounts, Results};
-use record::store::{ORIGINAL, SHRUNK};
+use record::store::{ORIGINAL, RunDirectory, SHRUNK, files};
 use record::story::Story;
-use record::text::quoting::html as escaped;
+use record::text::quoting::{html as escaped, shell};
 
 use crate::run::Run;
 
@@ -50,7 +52,13 @@ const SECTIONS: &str = include_str!("../page/sections.html");
 /// The page about the run in `directory`, beside the smallest case if there is one.
 #[must_use]
 pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> String {
-    let page = page(run, story, again);
+    let mut page = page(run, story, again);
+    let run_directory = RunDirectory::open(directory);
+    if let Ok(found) = files::read_json::<Causality>(&run_directory.causality()) {
+        let section = causality::html(&found, &run.results, &shell(run_directory.name()));
+        // Right after the headline and the first finding.
+        page = page.replacen("</dl>\n", &format!("</dl>\n{section}"), 1);
+    }
     let link = |name: &str, text: &str| {
         let is_there = directory.join(name).exists();
         is_there.then(|| format!("<p><a href=\"{name}/report.html\">{text}</a></p>\n"))

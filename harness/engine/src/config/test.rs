@@ -73,6 +73,12 @@ pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 /// The highest default rate of traced programs. More operations cost CPU time, and hardly find more.
 const TRACED_RATE_MAX: f64 = 50.0;
 
+/// See [`Test::start_seed`].
+pub const SAME_START_STEP: u64 = 1_000_000;
+
+/// Runs with the same start also share what their programs have drawn until then, such as the first election timeouts.
+const SEEDS_PER_START: u64 = 16;
+
 /// The settings of a run. Together with a schedule of faults they make a [`crate::config::case::Case`].
 ///
 /// As it is stored, a test only names its system and the file of its workload: reading a `Test<SystemName, PathBuf>` opens no other file
@@ -270,6 +276,13 @@ impl Test {
         Execution::of(self.world, &*self.system)
     }
 
+    /// The seed with which simulated processes start. Neighbouring seeds share it, and so do those that differ by a multiple of
+    /// [`SAME_START_STEP`], so that their runs can begin with one snapshot.
+    #[must_use]
+    pub const fn start_seed(&self) -> u64 {
+        self.seed % SAME_START_STEP / SEEDS_PER_START
+    }
+
     /// Replaces the system under test with another build.
     pub fn take_system(&mut self, system: SystemUnderTest) {
         self.system_commit = system.commit();
@@ -363,6 +376,11 @@ impl Test {
         let world = self.world.name();
         let execution = self.execution();
         let possible = execution.families(&*self.system);
+        if !schedule.branches().is_empty() && execution != Execution::Traced {
+            return Err(refuse(format!(
+                "{name}: only a simulated run of a system with a manifest can branch"
+            )));
+        }
         let is_unknown = |trigger: &&nemesis_policy::Trigger| {
             trigger.event == nemesis_policy::Event::Change
                 && !system.value_names().contains(&trigger.detail.as_str())

@@ -1,6 +1,7 @@
 //! Injects the faults of a schedule. When a fault is due, its target is resolved; then it is recorded, injected, verified and healed. The
 //! faults of a reactive schedule take the same path, when its nemesis asks for them.
 
+mod branches;
 mod injection;
 mod reactive;
 mod repair;
@@ -20,6 +21,7 @@ use nemesis_policy::{
 use record::fault::{FINAL_KILL, FaultRecord};
 use record::text::duration::nanos;
 
+use self::branches::Branches;
 use crate::Case;
 use crate::config::test::Execution;
 use crate::generator::is_read;
@@ -45,6 +47,7 @@ pub struct Faults {
     reactive: Option<Reactive>,
     /// What `reactive` has drawn, once the load is over.
     drawn: Option<Schedule>,
+    branches: Branches,
     /// `None` in runs that do not need to know it.
     primary: Option<LatestPrimary>,
     renaming: Renaming,
@@ -103,6 +106,7 @@ impl Faults {
             agenda: Agenda::new(schedule),
             reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(test, nemeses)),
             drawn: None,
+            branches: Branches::of(schedule),
             primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
             execution: test.execution(),
@@ -123,7 +127,7 @@ impl Faults {
         let healing = self.repaired.values().min().copied();
         match &self.reactive {
             Some(reactive) => healing.or_else(|| reactive.next_due()),
-            None => healing.into_iter().chain(self.agenda.next_due()).min(),
+            None => [healing, self.agenda.next_due(), self.branches.next_due()].into_iter().flatten().min(),
         }
     }
 
@@ -163,6 +167,11 @@ impl Faults {
         if self.primary.is_some() && self.watched.is_empty() {
             self.watch(context);
         }
+        let mut early = Vec::new();
+        if self.execution == Execution::Traced {
+            early = context.world.cluster().occurrences();
+            self.branch(&early, context)?;
+        }
         self.heal_repaired(context)?;
         while let Some(edge) = self.agenda.take_due(context.world.now()) {
             match edge.phase {
@@ -177,6 +186,7 @@ impl Faults {
             }
         }
         let mut occurrences = std::mem::take(&mut self.acknowledgements);
+        occurrences.append(&mut early);
         occurrences.append(&mut context.world.cluster().occurrences());
         occurrences.iter().try_for_each(|occurrence| self.react(occurrence, context))?;
         self.run_reactive_commands(context)

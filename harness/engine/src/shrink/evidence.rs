@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nemesis_policy::{Episode, FaultId};
-use record::Moment;
 use record::aggregate::failure::Failure;
 use record::results::Results;
 use replication_core::NodeId;
@@ -26,7 +25,7 @@ pub(super) struct Evidence<'a> {
 impl Evidence<'_> {
     /// `case` without the faults that were skipped or began after the anomaly, and with a load that ends soon after it.
     pub(super) fn trim(self, case: &Case) -> Case {
-        let shown = self.shown();
+        let shown = self.failure.shown_in(self.results);
         let is_needed = |episode: &&Episode| {
             let record = self.results.faults.iter().find(|fault| fault.id == episode.id.0);
             let begin = record.map_or(episode.from, |fault| Duration::from_nanos(fault.begin_ns));
@@ -61,19 +60,5 @@ impl Evidence<'_> {
     /// The nodes that a fault hit.
     pub(super) fn nodes(&self, FaultId(id): FaultId) -> &[NodeId] {
         self.results.faults.iter().find(|fault| fault.id == id).map_or(&[], |fault| &fault.nodes)
-    }
-
-    /// When the failure first showed. Only a story has the times of anomalies that operations prove.
-    fn shown(self) -> Option<Duration> {
-        let anomalies = self
-            .results
-            .anomalies
-            .iter()
-            .map(|anomaly| (anomaly.kind, anomaly.at_ns.map(Moment::after_begin)));
-        let findings = self.results.story.iter().flat_map(|story| &story.findings);
-        let all = anomalies.chain(findings.map(|finding| (finding.kind, finding.at)));
-        let Moment(ns) =
-            all.filter(|(kind, _)| self.failure.kinds.contains(kind)).filter_map(|(_, at)| at).min()?;
-        Some(Duration::from_nanos(ns.max(0).unsigned_abs()))
     }
 }

@@ -2,19 +2,20 @@
 //! short and likely to fail come first, and none is repeated before all have been tried.
 
 mod pauses;
+mod single_faults;
 mod subsets;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Family, FaultId, Target};
+use nemesis_policy::{Episode, Family, Fault, FaultId, Target};
 use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
 
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};
 use crate::Case;
-use crate::config::test::{Execution, Test};
+use crate::config::test::{Execution, SAME_START_STEP, Test};
 use crate::generator::Load;
 
 /// Lower limits of the proposals.
@@ -42,6 +43,8 @@ enum Step {
     OnlyFaults(BTreeSet<FaultId>),
     /// The same as early as possible, and with the seed of this number.
     Reseeded(BTreeSet<FaultId>, u64),
+    /// The single fault with this position among [`single_faults::of`] replaces all others, with the seed of this number.
+    Replaced(usize, u64),
     OnlyNode(FaultId, NodeId),
     PausesOf(Duration),
     FaultOf(FaultId, Duration),
@@ -66,6 +69,7 @@ impl Proposals {
             (fewer_faults(case, evidence), self.repetitions),
             (simpler(case, evidence), self.repetitions.min(SIMPLER_REPETITIONS_MAX)),
         ];
+        let replacements = single_faults::of(case, evidence);
         let rounds = groups.into_iter().flat_map(|(steps, repetitions)| {
             (0..repetitions).flat_map(move |round| steps.clone().into_iter().map(move |step| (round, step)))
         });
@@ -75,7 +79,7 @@ impl Proposals {
                 return None;
             }
             *tried += 1;
-            let smaller = step.apply(case, round).filter(|smaller| smaller != case)?;
+            let smaller = step.apply(case, round, &replacements).filter(|smaller| smaller != case)?;
             Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
     }
@@ -87,7 +91,13 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let Some(suspects) = subsets.next() else { return Vec::new() };
     let mut steps = vec![Step::OnlyFaults(suspects.clone())];
     if case.test.execution() == Execution::Traced && !suspects.is_empty() {
-        steps.extend((1..=SUSPECT_SEEDS).map(|number| Step::Reseeded(suspects.clone(), number)));
+        let replacements = single_faults::of(case, evidence).len();
+        for number in 1..=SUSPECT_SEEDS {
+            steps.push(Step::Reseeded(suspects.clone(), number));
+            steps.extend((0..replacements).map(|position| Step::Replaced(position, number)));
+            // If no short case fails, the longer ones must still get their turn.
+            steps.extend(subsets.next().map(Step::OnlyFaults));
+        }
     }
     steps.extend(subsets.map(Step::OnlyFaults));
     steps
@@ -119,19 +129,23 @@ fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
 }
 
 impl Step {
-    /// A traced case that has passed would pass again, so it gets another seed whenever the step proposes it again.
+    /// A traced case that has passed would pass again, so it gets another seed whenever the step proposes it again. All those
+    /// seeds share their start.
     fn seed(&self, test: &Test, round: u64) -> u64 {
-        match (test.execution(), self) {
-            (Execution::Traced, Self::OnlyFaults(_)) => test.seed.wrapping_add(round / 2),
-            // Far from the seeds of the other steps.
-            (Execution::Traced, Self::Reseeded(_, number)) => test.seed.wrapping_add(1_000 * number + round),
-            (Execution::Traced, _) => test.seed.wrapping_add(round),
-            (Execution::Lab | Execution::InProcess, _) => test.seed,
-        }
+        let number = match (test.execution(), self) {
+            (Execution::Traced, Self::OnlyFaults(_)) => round / 2,
+            // Apart from the seeds of the other steps.
+            (Execution::Traced, Self::Reseeded(_, number) | Self::Replaced(_, number)) => {
+                number + (SUSPECT_SEEDS + 1) * (round + 1)
+            }
+            (Execution::Traced, _) => round,
+            (Execution::Lab | Execution::InProcess, _) => 0,
+        };
+        test.seed.wrapping_add(number * SAME_START_STEP)
     }
 
     /// `case` after this step. `None` if that is not a valid case.
-    fn apply(&self, case: &Case, round: u64) -> Option<Case> {
+    fn apply(&self, case: &Case, round: u64, replacements: &[(Fault, Target)]) -> Option<Case> {
         match self {
             Self::OnlyFaults(ids) => {
                 let smaller = with_only(case, ids)?;
@@ -139,6 +153,9 @@ impl Step {
                 if round.is_multiple_of(2) { pauses::close_gaps(case, &smaller) } else { Some(smaller) }
             }
             Self::Reseeded(ids, _) => pauses::begin_early(&pauses::close_gaps(case, &with_only(case, ids)?)?),
+            Self::Replaced(position, _) => {
+                single_faults::case_with(case, replacements.get(*position)?.clone())
+            }
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
             }

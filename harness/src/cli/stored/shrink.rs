@@ -4,7 +4,7 @@
 //! case failed.
 
 mod conditions;
-mod goal;
+pub(super) mod goal;
 
 use std::io::{self, IsTerminal, Write as _};
 use std::path::PathBuf;

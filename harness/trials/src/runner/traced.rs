@@ -1,51 +1,51 @@
 //! A simulated run of an external system. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
 
+mod branches;
+pub mod causality;
+mod children;
 mod costs;
 pub mod debug;
+mod output;
 mod periodic_check;
 mod progress;
 mod recording;
+mod search;
+mod simulator;
+mod snapshots;
 
-use std::cell::RefCell;
 use std::fs::File;
-use std::io::{self, BufReader, BufWriter, Write};
+use std::io::{self, BufWriter, Write};
 use std::ops::Range;
-use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use contract::World;
 use contract::observations::Observations;
-use engine::runner::size_limit::SizeLimited;
-use engine::runner::{Aborted, execute};
-use histories::journal::{Header, Journal};
 use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
 use record::store::{RunDirectory, Store, layout};
 use record::text::duration::nanos;
 use report::progress_bar::ProgressMode;
-use serde_json::Value;
 use worlds::host::machine_time;
-use worlds::real::Disks;
-use worlds::traced::{Trace, TracedConfig, TracedWorld, client_host};
+use worlds::traced::{TracedWorld, client_host};
 
 use self::costs::Costs;
-use self::periodic_check::{PeriodicCheck, Tee};
 use self::progress::SimulationProgress;
+use self::simulator::{Simulated, Simulator};
 use crate::Registry;
 use crate::config::case::Case;
 use crate::config::test::Test;
-use crate::config::test_file::{self, TestFile};
-use crate::generator::Generator;
-use crate::interpreter::faults::FaultContext;
+use crate::config::test_file::TestFile;
 use crate::judge::analyzed_run::AnalyzedRun;
 use crate::runner::processes::{self, Ended};
 use crate::runner::{interrupt, real};
 use crate::{Executor, RunOptions, StoredRun};
 
 pub use recording::Recorded;
+pub(crate) use search::explore;
+pub(crate) use snapshots::Snapshots;
 
 /// What a run is compared with.
 #[derive(Debug, Clone, Default)]
@@ -64,25 +64,19 @@ pub struct LoggedCalls {
     pub period: Range<Duration>,
 }
 
-/// A simulation that has ended.
-struct Simulated {
-    /// What has ended it early.
-    error: Option<io::Error>,
-    observations: Observations,
-    trace: Trace,
-    journal: Vec<u8>,
+/// What a run is made for.
+#[derive(Debug, Clone, Copy)]
+enum Purpose<'a> {
+    /// It is kept, with the data of its nodes unless it is valid.
+    Record(&'a Replay<'a>),
+    /// Only its results and its logs matter. If it is wanted after all, it is made again.
+    Trial,
 }
 
 /// The executor of simulated processes.
 #[derive(Debug)]
 pub(crate) struct Tracer {
     pub(crate) options: RunOptions,
-}
-
-impl Simulated {
-    fn was_interrupted(&self) -> bool {
-        self.error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::Interrupted)
-    }
 }
 
 impl Executor for Tracer {
@@ -100,11 +94,7 @@ impl Executor for Tracer {
 
     /// Repeats the run, so that the results of the new one say whether it was the same.
     fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
-        let mut case = Case::load(earlier, &Registry::new(Vec::new()))?;
-        if let Some(recorded) = Recorded::read(earlier)? {
-            recorded.restore_schedule(&mut case)?;
-        }
-        run(&case, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
+        run(&exact_case(earlier)?, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
     }
 }
 
@@ -115,9 +105,7 @@ impl Executor for Tracer {
 pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>) -> io::Result<StoredRun> {
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
-    // From its copy of the system, like every later replay.
-    let stored = Case::load(&directory, &Registry::new(Vec::new()))?;
-    let results = run_in(&stored, &directory, options, replay)?;
+    let results = run_in(&stored_case(&directory)?, &directory, options, replay)?;
     real::limit_disk_use(store, &directory);
     Ok(StoredRun { folder: directory, results })
 }
@@ -129,8 +117,27 @@ fn run_in(
     options: RunOptions,
     replay: &Replay<'_>,
 ) -> io::Result<Results> {
-    let analyzed = attempt(case, directory, options, replay)
-        .unwrap_or_else(|error| processes::failed(case, directory, &error, &Observations::default()));
+    keep(case, directory, attempt(case, directory, options, replay))
+}
+
+/// The case in `directory`, with its copy of the system. Every run uses that, like its replays.
+fn stored_case(directory: &RunDirectory) -> io::Result<Case> {
+    Case::load(directory, &Registry::new(Vec::new()))
+}
+
+/// The same with the schedule that repeats its run exactly.
+fn exact_case(directory: &RunDirectory) -> io::Result<Case> {
+    let mut case = stored_case(directory)?;
+    if let Some(recorded) = Recorded::read(directory)? {
+        recorded.restore_schedule(&mut case)?;
+    }
+    Ok(case)
+}
+
+/// Writes the results of a run, which may be that the harness has failed.
+fn keep(case: &Case, directory: &RunDirectory, analyzed: io::Result<AnalyzedRun>) -> io::Result<Results> {
+    let analyzed =
+        analyzed.unwrap_or_else(|error| processes::failed(case, directory, &error, &Observations::default()));
     processes::write(&analyzed, directory)?;
     // The verdict counts, also if the list cannot be written.
     drop(layout::list(directory.path()));
@@ -152,30 +159,54 @@ fn attempt(
     options: RunOptions,
     replay: &Replay<'_>,
 ) -> io::Result<AnalyzedRun> {
-    let test = &case.test;
-    let progress = SimulationProgress::new(options.progress, "simulated", test.time_limit);
-    let mut world = new_world(case, &progress)?;
-    world.simulation().record_checksums(Box::new(BufWriter::new(File::create(directory.call_checksums())?)));
+    let progress = SimulationProgress::new(options.progress, "simulated", case.test.time_limit);
+    let mut simulator = Simulator::new(case, progress)?;
+    simulator.mover()(directory)?;
     if let Some(earlier) = replay.of {
-        compare_with(&mut world, earlier)?;
+        simulator.compare_with(earlier)?;
     }
     if let Some(LoggedCalls { began, period }) = &replay.log_calls {
         let origin = began.saturating_sub(MONOTONIC_AT_START);
         let start = if period.start.is_zero() { Duration::ZERO } else { origin + period.start };
         let out = Box::new(BufWriter::new(File::create(directory.call_log())?));
-        world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
+        simulator.world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
     }
     let began = machine_time();
-    let simulated = simulate(case, &mut world, directory.create_journal()?, progress);
+    let simulated = simulator.simulate(case);
     if options.progress != ProgressMode::None {
-        show_costs(test, &mut world, machine_time().saturating_sub(began))?;
+        show_costs(&case.test, &mut simulator.world, machine_time().saturating_sub(began))?;
     }
+    conclude(case, directory, simulator.world, simulated, Purpose::Record(replay), options)
+}
+
+/// Runs `case` in a `simulator` that may have started its cluster already, and writes the run to `directory`.
+fn run_with(
+    mut simulator: Simulator,
+    case: &Case,
+    directory: &RunDirectory,
+    purpose: Purpose<'_>,
+) -> io::Result<Results> {
+    simulator.mover()(directory)?;
+    let simulated = simulator.simulate(case);
+    keep(case, directory, conclude(case, directory, simulator.world, simulated, purpose, RunOptions::SILENT))
+}
+
+/// Copies the files of a simulation that has ended to `directory`, and judges it.
+fn conclude(
+    case: &Case,
+    directory: &RunDirectory,
+    world: TracedWorld,
+    simulated: io::Result<Simulated>,
+    purpose: Purpose<'_>,
+    options: RunOptions,
+) -> io::Result<AnalyzedRun> {
     world.export_logs(directory.path())?;
     let simulated = simulated?;
     if !simulated.was_interrupted() {
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
     let mut analyzed = judge(case, directory, &world, &simulated)?;
+    let Purpose::Record(replay) = purpose else { return Ok(analyzed) };
     if analyzed.results.verdict != VerdictKind::Valid
         && let Err(error) = world.export_data(directory.path(), &*interrupted()?)
     {
@@ -189,7 +220,7 @@ fn attempt(
         _ if simulated.was_interrupted() => None,
         Some(earlier) => Some(recording::compare(earlier, &simulated.trace, &simulated.journal)?),
         // A case that is being shrunk is repeated at the end.
-        None if analyzed.results.verdict == VerdictKind::Invalid && !test.shrunk => {
+        None if analyzed.results.verdict == VerdictKind::Invalid && !case.test.shrunk => {
             repeat(case, directory, options)
         }
         None => None,
@@ -242,9 +273,9 @@ fn repeat(case: &Case, first: &RunDirectory, options: RunOptions) -> Option<Repe
     let second = || {
         let progress =
             SimulationProgress::new(options.progress, "second run, simulated", case.test.time_limit);
-        let mut world = new_world(case, &progress)?;
-        compare_with(&mut world, first)?;
-        let simulated = simulate(case, &mut world, io::sink(), progress)?;
+        let mut simulator = Simulator::new(case, progress)?;
+        simulator.compare_with(first)?;
+        let simulated = simulator.simulate(case)?;
         match simulated.error {
             Some(error) => Err(error),
             None => recording::compare(first, &simulated.trace, &simulated.journal),
@@ -255,68 +286,6 @@ fn repeat(case: &Case, first: &RunDirectory, options: RunOptions) -> Option<Repe
         Err(error) if error.kind() == io::ErrorKind::Interrupted => None,
         Err(error) => Some(Repetition::Differs { first_difference: format!("its end: {error}") }),
     }
-}
-
-fn new_world(Case { test, schedule }: &Case, progress: &SimulationProgress) -> io::Result<TracedWorld> {
-    let progress = progress.clone();
-    // Where the system came from is nothing that a program may see.
-    let for_clients = Test { origin: Some(PathBuf::new()), system_commit: None, ..test.clone() };
-    let config = TracedConfig {
-        cluster_config: test.cluster_config(),
-        seed: test.seed,
-        // Only a disk stamps files with the time of their node.
-        disks: if schedule.needs_disks() || schedule.needs_clocks() { Disks::Faulty } else { Disks::Host },
-        write_client_files: &|directory| test_file::write(&for_clients, &RunDirectory::open(directory)),
-        interrupted: interrupted()?,
-        progress: Rc::new(move |stage, now| progress.show(stage, now)),
-    };
-    TracedWorld::new(test.system.processes()?, &config)
-}
-
-fn compare_with(world: &mut TracedWorld, earlier: &RunDirectory) -> io::Result<()> {
-    world
-        .simulation()
-        .compare_checksums(Box::new(BufReader::new(fs_err::File::open(earlier.call_checksums())?)));
-    Ok(())
-}
-
-/// Afterwards no program of `world` runs, also after an error.
-fn simulate(
-    case: &Case,
-    world: &mut TracedWorld,
-    file: impl Write,
-    mut progress: SimulationProgress,
-) -> io::Result<Simulated> {
-    let test = &case.test;
-    let copy = RefCell::default();
-    let run = || -> Result<Observations, Aborted> {
-        let mut load = test.operations();
-        load.prepare(&interrupted()?);
-        world.start(test.system.processes()?)?;
-        let header = header(test, world);
-        let mut journal = Journal::create(Tee { file, copy: &copy }, &header)?;
-        let mut check = PeriodicCheck::new(test, &copy);
-        let context = FaultContext { world: &mut *world, recorder: &mut SizeLimited::new(&mut journal) };
-        execute(case, &mut load, context, &mut progress, check.as_mut().map(|check| check as _))
-    };
-    let (observations, error) = match run() {
-        Ok(observations) => (observations, None),
-        Err(Aborted { error, observations, .. }) => (*observations, Some(error)),
-    };
-    progress.end();
-    // If the simulation could not go on, that is the cause of any other error.
-    let error = world.take_failure().or(error);
-    Ok(Simulated { error, observations, trace: world.finish()?, journal: copy.take() })
-}
-
-/// Without the paths of this run's files, so that the journal of a replay has the same bytes.
-fn header(test: &Test, world: &TracedWorld) -> Header {
-    let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
-    header.test["system"] = test.system.name().into();
-    if let Some(Value::String(path)) = header.test.get_mut("workload-file") {
-        *path = path.rsplit('/').next().unwrap_or_default().to_owned();
-    }
-    header
 }
 
 /// One flag for all runs of this process, which may be thousands.

@@ -4,7 +4,7 @@
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use record::aggregate::symptoms::Symptoms;
@@ -12,8 +12,10 @@ use record::results::Results;
 use record::store::layout;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
-use rustix::process::{Pid, Signal, kill_process};
+use rustix::process::{Pid, Signal, WaitOptions, kill_process, waitpid};
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+use crate::runner::traced::Snapshots;
 use crate::{Case, Registry, RunOptions, StoredRun, executor};
 
 /// Time between two checks whether a run has ended. The name of a run has milliseconds, so it also separates two starts.
@@ -28,20 +30,30 @@ pub struct Jobs {
     running: Vec<Job>,
     /// Those that were asked to end.
     cancelled: Vec<Job>,
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    snapshots: Option<Box<Snapshots>>,
 }
 
 #[derive(Debug)]
 struct Job {
     case: Case,
     directory: RunDirectory,
-    process: Child,
+    /// `None` once it has been waited for.
+    process: Option<Pid>,
 }
 
 impl Jobs {
     /// Makes at most this many runs at a time.
     #[must_use]
     pub const fn new(count_max: usize) -> Self {
-        Self { symptoms: None, count_max, running: Vec::new(), cancelled: Vec::new() }
+        Self {
+            symptoms: None,
+            count_max,
+            running: Vec::new(),
+            cancelled: Vec::new(),
+            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+            snapshots: None,
+        }
     }
 
     pub(super) const fn has_room(&self) -> bool {
@@ -55,12 +67,26 @@ impl Jobs {
     /// Starts a run of `case` in `store`.
     pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
         let directory = case.create_in(store)?;
-        let mut command = Command::new(worlds::host::this_program()?);
-        command.arg("run-folder").arg(fs_err::canonicalize(directory.path())?);
-        // In a group of its own, because Ctrl-C is this process's to handle.
-        let process = command.stdin(Stdio::null()).process_group(0).spawn()?;
-        self.running.push(Job { case, directory, process });
+        let process = match self.resume(&case, &directory)? {
+            Some(process) => process,
+            None => spawn(&directory)?,
+        };
+        self.running.push(Job { case, directory, process: Some(process) });
         Ok(())
+    }
+
+    /// Begins a simulated run at the snapshot of its start, if there can be one.
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    fn resume(&mut self, case: &Case, directory: &RunDirectory) -> io::Result<Option<Pid>> {
+        if case.test.execution() != crate::config::test::Execution::Traced {
+            return Ok(None);
+        }
+        self.snapshots.get_or_insert_default().spawn(case, directory)
+    }
+
+    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    fn resume(&self, _: &Case, _: &RunDirectory) -> io::Result<Option<Pid>> {
+        Ok(None)
     }
 
     /// Waits for a moment. Returns a run that has ended, if there is one.
@@ -79,7 +105,7 @@ impl Jobs {
     pub(super) fn cancel(&mut self, obsolete: impl Fn(&Case) -> bool) {
         for job in self.running.extract_if(.., |job| obsolete(&job.case)) {
             // The process has not been waited for, so this fails only if it has ended.
-            let _ = kill_process(Pid::from_child(&job.process), Signal::TERM);
+            let _ = job.process.map(|process| kill_process(process, Signal::TERM));
             self.cancelled.push(job);
         }
     }
@@ -88,6 +114,8 @@ impl Jobs {
     pub(super) fn cancel_all(&mut self) {
         self.cancel(|_| true);
         self.cancelled.drain(..).for_each(Job::remove);
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        drop(self.snapshots.take());
     }
 }
 
@@ -99,15 +127,27 @@ impl Drop for Jobs {
 
 impl Job {
     fn has_ended(&mut self) -> bool {
-        !matches!(self.process.try_wait(), Ok(None))
+        self.process =
+            self.process.filter(|pid| matches!(waitpid(Some(*pid), WaitOptions::NOHANG), Ok(None)));
+        self.process.is_none()
     }
 
-    fn remove(mut self) {
+    fn remove(self) {
+        let wait = |process| rustix::io::retry_on_intr(|| waitpid(Some(process), WaitOptions::empty()));
+        let has_ended = self.process.is_none_or(|process| wait(process).is_ok());
         // A run that is cancelled at its very start has not listed its files.
-        if self.process.wait().is_ok() && layout::list(self.directory.path()).is_ok() {
+        if has_ended && layout::list(self.directory.path()).is_ok() {
             remove_run(&self.directory);
         }
     }
+}
+
+/// Runs the case in `directory` in a new process.
+fn spawn(directory: &RunDirectory) -> io::Result<Pid> {
+    let mut command = Command::new(worlds::host::this_program()?);
+    command.arg("run-folder").arg(fs_err::canonicalize(directory.path())?);
+    // In a group of its own, because Ctrl-C is this process's to handle.
+    Ok(Pid::from_child(&command.stdin(Stdio::null()).process_group(0).spawn()?))
 }
 
 /// The process of a job: runs the case in `directory`, and returns its exit code.
@@ -140,7 +180,7 @@ mod tests {
         fs_err::write(directory.system().join("client.py"), "").unwrap();
         fs_err::write(directory.path().join(".tmp0123456789abcdef"), "half of the results")
             .expect("it is writable");
-        Job { case, directory: directory.clone(), process: Command::new("true").spawn().unwrap() }.remove();
+        Job { case, directory: directory.clone(), process: None }.remove();
         assert!(!directory.path().exists());
     }
 }

@@ -3,6 +3,7 @@
 //! Everything that touches a node runs inside the simulation, as it does inside the lab: the process that watches each node, its probes,
 //! and the clients. Only the interpreter stays outside. Nothing here depends on real time, so a seed gives the same run every time.
 
+mod brancher;
 pub mod client_host;
 mod clients;
 mod cluster;
@@ -27,6 +28,7 @@ use contract::observations::UnexpectedExit;
 use contract::{BrokenProgram, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
+use nemesis::schedule::Branch;
 use nemesis::{Cluster, Verification};
 use procsim::{Input, MONOTONIC_AT_START, Simulation, Summary};
 use replication::NodeId;
@@ -40,6 +42,7 @@ use crate::real::Disks;
 
 pub use contract::NotSimulated;
 
+pub use self::brancher::Brancher;
 pub use self::environment::Environment;
 pub use self::fork::Forked;
 
@@ -89,6 +92,7 @@ pub struct TracedWorld {
     failure: Option<io::Error>,
     /// The time that the interpreter has waited for since then.
     skipped: Duration,
+    brancher: Option<Rc<dyn Brancher>>,
 }
 
 /// What the programs of a run did and read.
@@ -116,12 +120,18 @@ impl TracedWorld {
             start: Duration::ZERO,
             failure: None,
             skipped: Duration::ZERO,
+            brancher: None,
         })
     }
 
     /// For recording and comparing its system calls.
     pub const fn simulation(&mut self) -> &mut Simulation {
         &mut self.cluster.simulation
+    }
+
+    /// Lets `brancher` decide where the run branches.
+    pub fn branch_with(&mut self, brancher: Rc<dyn Brancher>) {
+        self.brancher = Some(brancher);
     }
 
     /// Starts the nodes and the clients. Returns when the cluster serves requests, and the clients have tried their operations.
@@ -335,6 +345,13 @@ impl World for TracedWorld {
 
     fn reseed(&mut self, seed: u64) {
         self.cluster.simulation.reseed(seed);
+    }
+
+    fn branch(&mut self, offer: Option<Branch>) -> io::Result<Option<Branch>> {
+        match self.brancher.clone() {
+            Some(brancher) if self.failure.is_none() => brancher.branch(self, offer),
+            Some(_) | None => Ok(None),
+        }
     }
 
     fn interrupted(&self) -> bool {

@@ -57,6 +57,23 @@ pub(super) async fn catch_up(script: &Script) -> Option<()> {
     Some(())
 }
 
+/// Backups miss some writes. They return when the other backups are down, so that there is no quorum until they have caught up.
+pub(super) async fn bare_quorum(script: &Script) -> Option<()> {
+    let mut excluded = Vec::from_iter(script.primary());
+    let lagging = script.minority_with(script.pick(&script.replicas_except(&excluded))?, &excluded);
+    let absence = script.crash(&lagging).await?;
+    let timeout = script.failover_time().timeout();
+    script.writes_within(script.number(5..=20), timeout).await;
+    excluded.extend(&lagging);
+    let others = script.minority_with(script.pick(&script.replicas_except(&excluded))?, &excluded);
+    script.crash(&others).await?;
+    script.sleep(script.failovers(0.2..=1.0)).await;
+    script.end([absence]).await;
+    script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
+    script.writes_within(1, timeout).await;
+    Some(())
+}
+
 /// The services, such as a view service, crash and restart. Half of the time the primary is cut off meanwhile, so that they hear first from
 /// nodes that know less.
 pub(super) async fn service_restart(script: &Script) -> Option<()> {

@@ -10,7 +10,7 @@ use rand::seq::SliceRandom;
 
 use super::script::Script;
 use super::single::{Attacks, Length};
-use super::{LastCopy, elections, files, restarts};
+use super::{Focus, LastCopy, elections, files, restarts};
 use crate::episode::Episode;
 use crate::fault::Family;
 use crate::schedule::DrawError;
@@ -67,6 +67,7 @@ enum Scenario {
     HeldLink,
     TotalCrash,
     CatchUp,
+    BareQuorum,
     ServiceRestart,
     InterruptedChanges,
     LastCopy,
@@ -116,6 +117,9 @@ impl Scheduler {
         let Range { start: begin, end } = script.window();
         script.noting_files(script.sleep(begin.saturating_sub(script.now()))).await;
         self.usual_success_rate = script.observed().success_rate();
+        if script.focus() == Some(Focus::BareQuorum) && !self.is_possible(Scenario::BareQuorum) {
+            script.set_focus(Focus::Any);
+        }
         for scenario in self.first_round() {
             self.play(scenario).await;
         }
@@ -156,6 +160,9 @@ impl Scheduler {
             round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
         }
         round.shuffle(&mut *self.script.rng());
+        if self.script.focus() == Some(Focus::BareQuorum) {
+            round.push(Scenario::BareQuorum);
+        }
         round
     }
 
@@ -191,6 +198,9 @@ impl Scheduler {
             }
             Scenario::InterruptedChanges => is_durable,
             Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
+            Scenario::BareQuorum => {
+                is_durable && has_quorums && 0 < script.config().roster.spares && script.allows_any(CRASHING)
+            }
             Scenario::ServiceRestart => {
                 !script.config().roster.services.is_empty() && script.allows_any(CRASHING)
             }
@@ -237,6 +247,7 @@ impl Scheduler {
             Scenario::HeldLink => elections::held_link(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,
+            Scenario::BareQuorum => restarts::bare_quorum(script).await,
             Scenario::ServiceRestart => restarts::service_restart(script).await,
             Scenario::InterruptedChanges => files::interrupted_changes(script).await,
             Scenario::LastCopy => restarts::last_copy(script).await,

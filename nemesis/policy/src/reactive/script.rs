@@ -1,6 +1,6 @@
 //! What a scenario can do: begin and end faults, wait, and draw random numbers.
 
-use std::cell::{Ref, RefCell, RefMut};
+use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::poll_fn;
 use std::ops::Range;
@@ -16,6 +16,7 @@ use super::failover::FailoverTime;
 use super::files::FileMoments;
 use super::observed::Observed;
 use super::recording::{Mark, Recording, StartCondition};
+use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::action::{Action, Plan};
 use crate::episode::FaultId;
@@ -24,7 +25,7 @@ use crate::profile::quiet_period;
 use crate::resolution::resolve;
 use crate::schedule::Schedule;
 use crate::target::Target;
-use crate::trigger::{Occurrence, Trigger};
+use crate::trigger::{Event, Occurrence, Trigger};
 
 /// Time between two checks of a condition that no event announces.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -40,6 +41,9 @@ struct Shared {
     observed: RefCell<Observed>,
     failover: RefCell<FailoverTime>,
     file_moments: RefCell<FileMoments>,
+    /// `None` if no branch can leave the run.
+    focus: Cell<Option<Focus>>,
+    windows: RefCell<Windows>,
     control: RefCell<Control>,
 }
 
@@ -97,6 +101,36 @@ impl Script {
 
     pub(super) fn file_moments(&self) -> RefMut<'_, FileMoments> {
         self.0.file_moments.borrow_mut()
+    }
+
+    pub(super) fn windows(&self) -> RefMut<'_, Windows> {
+        self.0.windows.borrow_mut()
+    }
+
+    pub(super) fn focus(&self) -> Option<Focus> {
+        self.0.focus.get()
+    }
+
+    pub(super) fn set_focus(&self, focus: Focus) {
+        self.0.focus.set(Some(focus));
+    }
+
+    pub(super) fn active_faults(&self) -> Vec<FaultId> {
+        self.0.control.borrow().recording.active()
+    }
+
+    /// The nodes that active faults keep from running.
+    pub(super) fn down_nodes(&self) -> Vec<NodeId> {
+        self.0.control.borrow().down.values().flatten().copied().collect()
+    }
+
+    /// Marks the start of a scenario that replaces the current one at an event.
+    pub(super) fn resume_at(&self, start_condition: StartCondition) {
+        self.begin_scenario();
+        let mut control = self.0.control.borrow_mut();
+        control.wait = Wait::Over(start_condition);
+        control.notes_files = false;
+        self.0.focus.set(None);
     }
 
     pub(super) fn now(&self) -> Duration {
@@ -166,8 +200,12 @@ impl Script {
 
     /// Ends all faults, the newest first.
     pub(super) async fn end_all(&self) {
-        let active = self.0.control.borrow().recording.active();
-        for id in active.into_iter().rev() {
+        self.end_by_ids(self.active_faults()).await;
+    }
+
+    /// Ends those of these faults that are active, the last first.
+    pub(super) async fn end_by_ids(&self, ids: Vec<FaultId>) {
+        for id in ids.into_iter().rev() {
             self.end_by_id(id).await;
         }
     }
@@ -238,7 +276,10 @@ impl Script {
         control.recording.active().contains(&id).then_some(())?;
         let start_condition = control.start_condition().cloned();
         control.recording.end(id, self.mark(), start_condition.as_ref(), slack);
-        self.0.observed.borrow_mut().starting.extend(control.down.remove(&id).unwrap_or_default());
+        for node in control.down.remove(&id).unwrap_or_default() {
+            self.0.observed.borrow_mut().starting.insert(node);
+            self.windows().note_restart(node, self.now(), self.config().recovery);
+        }
         Some(Command::End(id))
     }
 
@@ -256,6 +297,8 @@ impl Script {
             observed: RefCell::default(),
             failover: RefCell::new(FailoverTime::new(config.detector, end - begin)),
             file_moments: RefCell::default(),
+            focus: Cell::new(None),
+            windows: RefCell::default(),
             control: RefCell::default(),
             config,
         }))
@@ -268,6 +311,11 @@ impl Script {
         }
         if self.0.control.borrow().notes_files && !self.is_over() {
             triggers.extend(FileMoments::EVENTS.map(Trigger::next));
+        }
+        if self.focus().is_some() && !self.is_over() {
+            let events: &[Event] =
+                if self.windows().is_any_open(self.now()) { &Windows::EVENTS } else { &[Event::FileRename] };
+            triggers.extend(events.iter().copied().map(Trigger::next));
         }
         triggers
     }
@@ -289,6 +337,11 @@ impl Script {
                 control.wakes_at = Duration::ZERO;
             }
         }
+    }
+
+    /// Lets the next step come at once.
+    pub(super) fn wake(&self) {
+        self.0.control.borrow_mut().wakes_at = Duration::ZERO;
     }
 
     pub(super) fn note_failure(&self) {

@@ -1,11 +1,14 @@
 //! Schedules as TOML files that people can read and edit.
 
+mod branches;
+
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
 
 use serde::Deserialize;
 use toml::Spanned;
 
+use self::branches::{RawBranch, WrittenBranch};
 use super::repetition::Repetition;
 use super::{EpisodeError, Problem, Schedule};
 use crate::episode::{Episode, FaultId, Triggers};
@@ -18,8 +21,11 @@ use crate::toml_error::TomlError;
 use crate::trigger::Trigger;
 
 /// The version of the file format. In the first version, `kill` hits only nodes that the system claims to continue without. The third has
-/// `reactive` and `primary`.
-const FORMAT: i64 = 3;
+/// `reactive` and `primary`, and the fourth has branches.
+const FORMAT: i64 = 4;
+
+/// The version of files that need nothing of the fourth.
+const FORMAT_WITHOUT_BRANCHES: i64 = 3;
 
 /// The version of files that need nothing of the third, so that earlier builds can read them.
 const FORMAT_WITHOUT_ROLES: i64 = 2;
@@ -56,6 +62,8 @@ struct RawFile {
     reactive: Option<Spanned<String>>,
     #[serde(default)]
     fault: Vec<Spanned<RawEpisode>>,
+    #[serde(default)]
+    branch: Vec<Spanned<RawBranch>>,
 }
 
 #[derive(Deserialize)]
@@ -106,18 +114,35 @@ impl Schedule {
                 format!("it has {} bytes; the limit is {BYTES_MAX}", text.len()),
             ));
         }
-        let raw: RawFile = toml::from_str(text).map_err(|error| at.syntax(&error))?;
+        let mut raw: RawFile = toml::from_str(text).map_err(|error| at.syntax(&error))?;
         check_format(raw.format.as_ref(), &at)?;
+        let branches = std::mem::take(&mut raw.branch);
+        branches.into_iter().try_fold(Self::without_branches(raw, roster, &at)?, |schedule, raw| {
+            let start = raw.span().start;
+            let wrong = |problem| at.error(Some(start), None, format!("`branch`: {problem}"));
+            let branch = raw.into_inner().parse().map_err(wrong)?;
+            if schedule.branches.last().is_some_and(|last| branch.at <= last.at) {
+                return Err(wrong("it must be later than the one before it".to_owned()));
+            }
+            Ok(schedule.with_branch(branch))
+        })
+    }
+
+    fn without_branches(
+        raw: RawFile,
+        roster: &Roster,
+        at: &SourcePosition<'_>,
+    ) -> Result<Self, ScheduleError> {
         if let Some(names) = &raw.reactive {
             let wrong = |problem| at.error(Some(names.span().start), None, format!("`reactive`: {problem}"));
             return reactive(names.get_ref(), raw.fault.len(), roster).map_err(wrong);
         }
-        let kill = if kills_expendable(text) { Fault::KillExpendable } else { Fault::Kill };
+        let kill = if kills_expendable(at.text) { Fault::KillExpendable } else { Fault::Kill };
         let entries: Vec<Entry> = (1..)
             .zip(raw.fault)
-            .map(|(number, raw)| entry(number, raw, kill, roster, &at))
+            .map(|(number, raw)| entry(number, raw, kill, roster, at))
             .collect::<Result<_, _>>()?;
-        let (starts, episodes) = episodes(entries, roster, &at)?;
+        let (starts, episodes) = episodes(entries, roster, at)?;
         Self::new(episodes, roster).map_err(|EpisodeError { id, index, problem }| {
             at.error(starts.get(index).copied(), Some(id), problem.to_string())
         })
@@ -127,14 +152,21 @@ impl Schedule {
 impl fmt::Display for Schedule {
     /// The file that [`Schedule::parse`] reads back.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if let Some(nemeses) = self.reactive_nemeses() {
-            return write!(f, "{REACTIVE_HEADER}\nformat = {FORMAT}\nreactive = \"{nemeses}\"\n");
-        }
         let has_roles =
             self.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
-        let format = if has_roles { FORMAT } else { FORMAT_WITHOUT_ROLES };
-        write!(f, "{HEADER}\nformat = {format}\n")?;
-        self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))
+        let format = if !self.branches.is_empty() {
+            FORMAT
+        } else if has_roles || self.reactive_nemeses().is_some() {
+            FORMAT_WITHOUT_BRANCHES
+        } else {
+            FORMAT_WITHOUT_ROLES
+        };
+        match self.reactive_nemeses() {
+            Some(nemeses) => write!(f, "{REACTIVE_HEADER}\nformat = {format}\nreactive = \"{nemeses}\"\n")?,
+            None => write!(f, "{HEADER}\nformat = {format}\n")?,
+        }
+        self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))?;
+        self.branches.iter().try_for_each(|branch| write!(f, "\n{}", WrittenBranch(branch)))
     }
 }
 

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::time::Duration;
 
 use histories::AnomalyKind;
 
+use crate::Moment;
+use crate::aggregate::symptoms::Symptoms;
 use crate::results::{Cause, Results};
+use crate::store::RunDirectory;
 
 /// How a run failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,6 +36,27 @@ impl Failure {
         let shown = kinds(results);
         let is_bare = self.kinds.is_empty() && shown.is_empty();
         results.cause == Some(self.cause) && (is_bare || !self.kinds.is_disjoint(&shown))
+    }
+
+    /// Whether the run with these `results`, in `directory`, has one of its anomalies, with the same details as the `original` run.
+    #[must_use]
+    pub fn recurs_in(&self, original: &Symptoms, results: &Results, directory: &RunDirectory) -> bool {
+        if self.kinds.is_empty() {
+            return self.is_that_of(results);
+        }
+        let symptoms = Symptoms::of(results, Some(directory));
+        self.kinds.iter().any(|kind| original.recurs_in(*kind, &symptoms))
+    }
+
+    /// When it first showed in the run with these `results`. Only a story has the times of anomalies that operations prove.
+    #[must_use]
+    pub fn shown_in(&self, results: &Results) -> Option<Duration> {
+        let anomalies =
+            results.anomalies.iter().map(|anomaly| (anomaly.kind, anomaly.at_ns.map(Moment::after_begin)));
+        let findings = results.story.iter().flat_map(|story| &story.findings);
+        let all = anomalies.chain(findings.map(|finding| (finding.kind, finding.at)));
+        let Moment(ns) = all.filter(|(kind, _)| self.kinds.contains(kind)).filter_map(|(_, at)| at).min()?;
+        Some(Duration::from_nanos(ns.max(0).unsigned_abs()))
     }
 }
 

@@ -20,6 +20,9 @@ pub struct Outcome {
     pub operations: u64,
     /// Number of faults that were injected.
     pub faults: u64,
+    /// Number of further runs that branched from it.
+    #[serde(default)]
+    pub branches: u64,
     /// Number of settings that were drawn before, and gave vacuous runs.
     pub redrawn: u32,
     /// Length of the run, in simulated time if it was simulated.
@@ -72,6 +75,7 @@ impl Outcome {
             verdict: results.verdict,
             operations: results.ops.invoked,
             faults: results.injected().count() as u64,
+            branches: 0,
             redrawn: 0,
             length_s: results.duration().as_secs_f64(),
             cpu_s: 0.0,
@@ -106,6 +110,7 @@ impl Outcome {
             verdict,
             operations: 0,
             faults: 0,
+            branches: 0,
             redrawn: 0,
             length_s: 0.0,
             cpu_s: 0.0,

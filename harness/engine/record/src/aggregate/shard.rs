@@ -55,6 +55,9 @@ pub struct Counts {
     pub invalid: u64,
     pub operations: u64,
     pub faults: u64,
+    /// Further runs that branched from these.
+    #[serde(default)]
+    pub branches: u64,
     /// Length of all runs together, in simulated time if they were simulated.
     pub length_s: f64,
     /// CPU time of all runs together.
@@ -183,6 +186,7 @@ impl Counts {
         }
         self.operations += outcome.operations;
         self.faults += outcome.faults;
+        self.branches += outcome.branches;
         self.length_s += outcome.length_s;
         self.cpu_s += outcome.cpu_s;
         for situation in &outcome.not_exercised {
@@ -228,6 +232,7 @@ impl Counts {
         self.invalid += other.invalid;
         self.operations += other.operations;
         self.faults += other.faults;
+        self.branches += other.branches;
         self.length_s += other.length_s;
         self.cpu_s += other.cpu_s;
         for (situation, runs) in &other.not_exercised {

@@ -20,7 +20,7 @@ use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 14] = [
+const FILES: [&str; 15] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -33,6 +33,7 @@ const FILES: [&str; 14] = [
     "simulation.json",
     "calls.bin",
     "calls.log",
+    "causality.json",
     SHRUNK,
     ORIGINAL,
 ];

@@ -133,7 +133,10 @@ impl Tidied {
 }
 
 /// The runs that have ended, the oldest first. Those of campaigns are not among them.
-fn finished_runs(root: &Path) -> io::Result<Vec<RunDirectory>> {
+///
+/// # Errors
+/// When a directory cannot be read.
+pub fn finished_runs(root: &Path) -> io::Result<Vec<RunDirectory>> {
     let mut runs = Vec::new();
     for kind in directories(root)? {
         runs.extend(directories(&kind)?.into_iter().map(RunDirectory::open));

@@ -3,13 +3,14 @@
 use std::io;
 use std::time::Duration;
 
-use nemesis_policy::reactive::{Command, LastCopy, ReactiveConfig, Snapshot};
+use nemesis_policy::reactive::{Command, Focus, LastCopy, ReactiveConfig, Snapshot};
 use nemesis_policy::{Action, FaultId, Reactive, Selection, Verification};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 
 use super::{Active, FaultContext, Faults};
 use crate::Test;
+use crate::config::test::Execution;
 
 /// Why a reactive nemesis has no fault in a run.
 const NO_TARGET: &str = "the nemesis found nothing to affect before the load was over";
@@ -83,5 +84,10 @@ pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
         // A manifest with `durable = false` is promised that.
         last_copy: if test.system.manifest().is_some() { LastCopy::Spared } else { LastCopy::Risked },
     };
-    Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test")
+    let nemesis =
+        Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test");
+    match Focus::of(test.seed) {
+        Some(focus) if test.execution() == Execution::Traced => nemesis.with_focus(focus),
+        Some(_) | None => nemesis,
+    }
 }

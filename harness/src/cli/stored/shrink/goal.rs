@@ -12,7 +12,7 @@ use trials::config::test::Execution;
 
 use crate::cli::CliError;
 
-pub(super) struct Goal {
+pub(in crate::cli::stored) struct Goal {
     pub failure: Failure,
     /// The other kinds of anomalies of the run.
     others: Vec<AnomalyKind>,
@@ -20,7 +20,11 @@ pub(super) struct Goal {
 
 impl Goal {
     /// The goal for a run with these `results`: the kind of anomaly with this `name`, or else the first one of its report.
-    pub(super) fn of(results: &Results, execution: Execution, name: Option<&str>) -> Result<Self, CliError> {
+    pub(in crate::cli::stored) fn of(
+        results: &Results,
+        execution: Execution,
+        name: Option<&str>,
+    ) -> Result<Self, CliError> {
         let mut failure = Failure::of(results)
             .ok_or_else(|| CliError::arguments("the run is valid: there is nothing to shrink"))?;
         let all: BTreeSet<AnomalyKind> = results.anomalies.iter().map(|anomaly| anomaly.kind).collect();

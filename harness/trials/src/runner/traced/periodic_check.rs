@@ -1,8 +1,6 @@
 //! Checks the history of a simulated run from time to time, so that the run can stop at an anomaly. Unlike the watch of a real run, it
 //! does not depend on real time: a replay stops at the same moment.
 
-use std::cell::RefCell;
-use std::io::{self, Write};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
@@ -12,6 +10,7 @@ use engine::runner::stop_condition::StopCondition;
 use histories::AnomalyKind;
 use record::fault::FaultRecord;
 
+use super::output::Output;
 use crate::Test;
 use crate::runner::anomaly_watch::{anomalies_in, history_so_far};
 
@@ -23,19 +22,13 @@ const STEPS_MAX: u64 = 5_000;
 
 pub(super) struct PeriodicCheck<'a> {
     test: &'a Test,
-    journal: &'a RefCell<Vec<u8>>,
+    journal: &'a Output,
     due: Duration,
-}
-
-/// Writes a journal to `file`, and keeps a `copy`.
-pub(super) struct Tee<'a, W> {
-    pub(super) file: W,
-    pub(super) copy: &'a RefCell<Vec<u8>>,
 }
 
 impl<'a> PeriodicCheck<'a> {
     /// `None` if `test` never stops early.
-    pub(super) fn new(test: &'a Test, journal: &'a RefCell<Vec<u8>>) -> Option<Self> {
+    pub(super) fn new(test: &'a Test, journal: &'a Output) -> Option<Self> {
         (!test.fail_fast.is_never()).then_some(Self { test, journal, due: PAUSE_MIN })
     }
 }
@@ -53,23 +46,11 @@ impl StopCondition for PeriodicCheck<'_> {
         }
         self.due = now + PAUSE_MIN.max(now / 10);
         // If the journal cannot be read, the judge of the finished run reports that.
-        let Ok(history) = history_so_far(self.journal.borrow().clone(), now) else { return false };
+        let Ok(history) = history_so_far(self.journal.bytes().to_vec(), now) else { return false };
         let steps = AtomicU64::new(0);
         let mut found =
             anomalies_in(self.test, &history, &|| steps.fetch_add(1, Ordering::Relaxed) < STEPS_MAX);
         found.extend(unexpected_exits.first().map(|_| AnomalyKind::Departed));
         self.test.fail_fast.stops_at(&found)
-    }
-}
-
-impl<W: Write> Write for Tee<'_, W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let written = self.file.write(bytes)?;
-        self.copy.borrow_mut().extend(&bytes[..written]);
-        Ok(written)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.file.flush()
     }
 }

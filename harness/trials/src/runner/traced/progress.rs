@@ -37,6 +37,10 @@ impl SimulationProgress {
         Self(Rc::new(RefCell::new(line)))
     }
 
+    pub(super) fn silent() -> Self {
+        Self::new(ProgressMode::None, "", Duration::ZERO)
+    }
+
     /// Shows a `stage` in which the interpreter does not run, and which has lasted for the simulated time `now`.
     pub(super) fn show(&self, stage: Stage, now: Duration) {
         let what = match stage {

@@ -82,10 +82,7 @@ impl Attempts {
         StoredRun { folder: directory, results }: StoredRun,
         failure: &Failure,
     ) -> Option<Results> {
-        let has_symptom = |original: &Symptoms| {
-            let symptoms = Symptoms::of(&results, Some(&directory));
-            failure.kinds.is_empty() || failure.kinds.iter().any(|kind| original.recurs_in(*kind, &symptoms))
-        };
+        let has_symptom = |original: &Symptoms| failure.recurs_in(original, &results, &directory);
         if !self.accepts(case, failure, &results) || !self.jobs.symptoms.as_ref().is_none_or(has_symptom) {
             remove_run(&directory);
             return None;

@@ -1,0 +1,69 @@
+//! `causality.json`: how often the futures of a failing run fail too, from points along it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::Moment;
+
+/// What `tribunal explain` has found.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Causality {
+    /// The failure that was looked for, as `violation: stale-read`.
+    pub failure: String,
+    /// In the order of their times.
+    pub points: Vec<Point>,
+    /// `None` if the share of futures that fail has no clear jump.
+    pub jump: Option<Jump>,
+    /// What each node printed around the jump.
+    pub logs: BTreeMap<String, Excerpt>,
+}
+
+/// The futures that branched at one moment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Point {
+    #[serde(rename = "at_ns")]
+    pub at: Moment,
+    pub trials: u32,
+    pub failed: u32,
+}
+
+/// The two neighbouring points between which the failure became all but certain.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Jump {
+    pub before: Point,
+    pub after: Point,
+}
+
+/// Lines of a node's output.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Excerpt {
+    /// The last ones before the jump.
+    pub before: Vec<String>,
+    /// The first ones during it.
+    pub during: Vec<String>,
+}
+
+impl Causality {
+    /// Without excerpts of logs.
+    #[must_use]
+    pub const fn new(failure: String, points: Vec<Point>, jump: Option<Jump>) -> Self {
+        Self { failure, points, jump, logs: BTreeMap::new() }
+    }
+
+    /// The number of all futures.
+    #[must_use]
+    pub fn trials(&self) -> u64 {
+        self.points.iter().map(|point| u64::from(point.trials)).sum()
+    }
+}
+
+impl Point {
+    /// The share of its futures that failed.
+    #[must_use]
+    pub fn share(self) -> f64 {
+        f64::from(self.failed) / f64::from(self.trials.max(1))
+    }
+}

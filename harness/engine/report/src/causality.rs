@@ -1,0 +1,121 @@
+//! When a failure became inevitable, in words.
+
+use histories::plain;
+use record::Moment;
+use record::causality::{Causality, Jump, Point};
+use record::counted;
+use record::fault::FaultRecord;
+use record::results::Results;
+
+/// The width of a full bar.
+const BAR_CHARS: f64 = 20.0;
+
+/// A longer line of a log is cut.
+const LINE_CHARS_MAX: usize = 200;
+
+/// The answer in one line.
+#[must_use]
+pub fn headline(causality: &Causality) -> String {
+    let all = |is_so: fn(&Point) -> bool| causality.points.iter().all(is_so);
+    match causality.jump {
+        Some(Jump { before, after }) => {
+            let how = if after.failed == after.trials { "inevitable" } else { "likely" };
+            format!("The failure became {how} between {} and {}", before.at, after.at)
+        }
+        None if causality.points.is_empty() => "No future was run to its end".to_owned(),
+        None if all(|point| point.failed == point.trials) => {
+            "There is no jump: every future fails, so the failure needs none of the faults".to_owned()
+        }
+        None if all(|point| point.failed == 0) => {
+            "There is no jump: no future fails, so the failure was decided after the load".to_owned()
+        }
+        None => "There is no clear jump: no single moment decides the failure".to_owned(),
+    }
+}
+
+/// The evidence for the headline.
+#[must_use]
+pub fn evidence(causality: &Causality) -> String {
+    let all = format!(
+        "{} branched from {} of the run, each with another seed and without further faults.",
+        counted(causality.trials(), "future"),
+        counted(causality.points.len() as u64, "point")
+    );
+    match causality.jump {
+        Some(Jump { before, after }) => format!(
+            "{} of {} futures from {} fail in the same way, and {} of {} from {}. {all}",
+            before.failed, before.trials, before.at, after.failed, after.trials, after.at
+        ),
+        None => all,
+    }
+}
+
+/// The faults that began or ended during the jump, and those that were active throughout.
+#[must_use]
+pub fn faults(Jump { before, after }: Jump, results: &Results) -> Vec<String> {
+    let is_within = |at: Moment| before.at <= at && at < after.at;
+    let describe = |fault: &FaultRecord| {
+        let what = fault.label();
+        if is_within(fault.begin()) {
+            Some(format!("at {} began: {what} ({})", fault.begin(), fault.resolved))
+        } else if is_within(fault.end()) {
+            Some(format!("at {} ended: {what}", fault.end()))
+        } else {
+            fault.is_on(before.at).then(|| format!("since {}: {what}", fault.begin()))
+        }
+    };
+    results.injected().filter_map(describe).collect()
+}
+
+/// What each node printed. The lines of the jump are marked with `>`.
+#[must_use]
+pub fn logs(causality: &Causality) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (node, excerpt) in &causality.logs {
+        let marked = excerpt
+            .before
+            .iter()
+            .map(|line| (' ', line))
+            .chain(excerpt.during.iter().map(|line| ('>', line)));
+        let line = |(mark, line): (char, &String)| {
+            let line = &line[..line.floor_char_boundary(LINE_CHARS_MAX)];
+            format!("{mark} {}  {}", plain(node), plain(line))
+        };
+        lines.extend(marked.map(line));
+    }
+    lines
+}
+
+/// Commands that look at the jump of the run called `name`, which is quoted for a shell, each with its purpose.
+#[must_use]
+pub fn commands(Jump { before, after }: Jump, name: &str) -> [(&'static str, String); 3] {
+    let [from, to] = [before, after].map(|point| format!("{:.6}s", point.at.0 as f64 / 1e9));
+    [
+        ("timeline", format!("tribunal inspect {name} --at {from}")),
+        ("stacks", format!("tribunal inspect {name} --at {from} --stacks")),
+        ("calls", format!("tribunal replay {name} --calls {from}..{to}")),
+    ]
+}
+
+/// All of it, for a terminal.
+#[must_use]
+pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
+    let section = |heading: &str, lines: Vec<String>| {
+        let lines: String = lines.iter().map(|line| format!("  {line}\n")).collect();
+        if lines.is_empty() { lines } else { format!("\n{heading}\n{lines}") }
+    };
+    let row = |point: &Point| {
+        let bar = "#".repeat((BAR_CHARS * point.share()).round() as usize);
+        let at = point.at.to_string();
+        format!("{at:>10}  {:>2} of {:<2}  {bar}", point.failed, point.trials).trim_end().to_owned()
+    };
+    let mut text = format!("{}\n  {}\n", headline(causality), evidence(causality));
+    text += &section("Futures that fail", causality.points.iter().map(row).collect());
+    if let Some(jump) = causality.jump {
+        text += &section("Faults then", faults(jump, results).iter().map(|fault| plain(fault)).collect());
+        text += &section("What the nodes printed", logs(causality));
+        text += "\n";
+        text.extend(commands(jump, name).map(|(purpose, command)| format!("  {purpose:<10}{command}\n")));
+    }
+    text
+}

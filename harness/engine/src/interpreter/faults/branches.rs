@@ -1,0 +1,119 @@
+//! Takes the branches of a schedule, and lets the world begin further ones.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use nemesis_policy::schedule::{Branch, Continuation, Remainder};
+use nemesis_policy::{Agenda, Episode, FaultId, Occurrence, Schedule, Triggers};
+
+use super::{FaultContext, Faults};
+
+/// Where a run is among its branches.
+#[derive(Debug)]
+pub(super) struct Branches {
+    /// Those of the schedule that are still to come, the next one last.
+    pending: Vec<Branch>,
+    /// The faults of the schedule.
+    planned: Vec<Episode>,
+    /// A run can branch only once at each time.
+    last_look: Option<Duration>,
+    load_end: LoadEnd,
+    /// When the faults end that were active at the last branch.
+    ends: BTreeMap<FaultId, Duration>,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum LoadEnd {
+    AtTimeLimit,
+    WithNemesis,
+    At(Duration),
+}
+
+impl Branches {
+    pub(super) fn of(schedule: &Schedule) -> Self {
+        Self {
+            pending: schedule.branches().iter().rev().cloned().collect(),
+            planned: schedule.episodes().to_vec(),
+            last_look: None,
+            load_end: LoadEnd::AtTimeLimit,
+            ends: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn next_due(&self) -> Option<Duration> {
+        self.ends.values().min().copied()
+    }
+}
+
+impl Faults {
+    /// Whether a branch has ended the load before its time limit.
+    pub(crate) fn is_load_over(&self, now: Duration) -> bool {
+        match self.branches.load_end {
+            LoadEnd::AtTimeLimit => false,
+            LoadEnd::WithNemesis => self.reactive.as_ref().is_none_or(|nemesis| nemesis.next_due().is_none()),
+            LoadEnd::At(until) => until <= now,
+        }
+    }
+
+    /// Branches if that is due. The `occurrences` have not been reacted to yet.
+    pub(super) fn branch(
+        &mut self,
+        occurrences: &[Occurrence],
+        context: &mut FaultContext<'_>,
+    ) -> io::Result<()> {
+        let now = context.world.now();
+        let offer = self.reactive.as_mut().and_then(|reactive| reactive.offer(occurrences, now));
+        if self.branches.last_look != Some(now) {
+            self.branches.last_look = Some(now);
+            if let Some(branch) = context.world.branch(offer.map(|how| Branch::interrupting(now, how)))? {
+                self.branches.pending = vec![branch];
+            }
+            if let Some(branch) = self.branches.pending.pop_if(|branch| branch.at <= now) {
+                self.take(branch, context)?;
+            }
+        }
+        let due: Vec<_> = self.branches.ends.extract_if(.., |_, end| *end <= now).collect();
+        due.into_iter().try_for_each(|(id, _)| self.end(id, context))
+    }
+
+    fn take(&mut self, branch: Branch, context: &mut FaultContext<'_>) -> io::Result<()> {
+        match branch.continuation {
+            Continuation::Interrupt(how) => {
+                // With other programs than those of the recorded run, there may be no such moment.
+                let has_begun = self.reactive.as_mut().is_some_and(|reactive| reactive.interrupt(how));
+                if has_begun {
+                    self.branches.load_end = LoadEnd::WithNemesis;
+                }
+            }
+            Continuation::WithoutNewFaults(remainder) => self.begin_no_more(&remainder, context),
+            other => return Err(io::Error::other(format!("a run cannot go on like this: {other:?}"))),
+        }
+        Ok(())
+    }
+
+    fn begin_no_more(&mut self, remainder: &Remainder, context: &mut FaultContext<'_>) {
+        let now = context.world.now();
+        context.world.reseed(remainder.seed);
+        let end = |id: &FaultId| (*id, remainder.ends.get(id).map_or(now, |end| now.max(*end)));
+        self.branches.ends = self.active.keys().map(end).collect();
+        self.branches.load_end = LoadEnd::At(remainder.until);
+
+        let mut begun = match self.reactive.take() {
+            Some(reactive) => reactive.schedule(now).episodes().to_vec(),
+            None => std::mem::take(&mut self.branches.planned),
+        };
+        begun.retain(|episode| self.records.iter().any(|record| record.id == episode.id.0));
+        for episode in &mut begun {
+            if let Some(end) = self.branches.ends.get(&episode.id) {
+                episode.until = (*end).clamp(episode.from + Duration::from_nanos(1), Episode::UNTIL_MAX);
+                episode.triggers = Triggers { on: episode.triggers.on.take(), ..Triggers::default() };
+            }
+        }
+        self.drawn = Schedule::new(begun.clone(), context.world.cluster().roster()).ok();
+        self.branches.planned = begun;
+        self.agenda = Agenda::new(&Schedule::default());
+        self.waiting.clear();
+        self.watch(context);
+    }
+}

@@ -1,0 +1,90 @@
+//! `tribunal explain` on a platform that simulates processes.
+
+use std::io::{self, Write as _};
+use std::slice;
+
+use campaign::pool::processors;
+use record::causality::Causality;
+use record::counted;
+use record::exit_code::{INVALID, UNKNOWN};
+use record::results::{Results, VerdictKind};
+use record::store::tidy::remove_store;
+use record::store::{RunDirectory, Store, files};
+use record::text::quantity::Count;
+use record::text::quoting::{path, shell};
+use report::terminal;
+use trials::config::test::Execution;
+use trials::judge::analyzed_run::rewrite_page;
+use trials::runner::traced::causality::{CausalityError, Question};
+use trials::{Case, RunOptions, StoredRun};
+
+use super::{ExplainArgs, Registry};
+use crate::cli::CliError;
+use crate::cli::stored::environment;
+use crate::cli::stored::replay::find;
+use crate::cli::stored::shrink::goal::Goal;
+
+impl ExplainArgs {
+    /// Prints when the failure became inevitable, and adds that to the page of the run. The exit code is that of an invalid run, or of
+    /// an unknown one if there is no clear jump.
+    ///
+    /// # Errors
+    /// When there is no such run, or it is not an invalid run of simulated processes.
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
+        let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
+        if case.test.execution() != Execution::Traced {
+            return Err(CliError::arguments(
+                "explain needs a run of a system with a manifest and --world sim",
+            ));
+        }
+        environment::restore(&directory)?;
+        let results = Results::read(&directory.results()).map_err(CliError::arguments)?;
+        if results.verdict != VerdictKind::Invalid {
+            return Err(CliError::arguments("the run is not invalid: there is nothing to explain"));
+        }
+        case.test.system.check_installed().map_err(CliError::arguments)?;
+        trials::check(slice::from_ref(&case), RunOptions::SILENT)?;
+        let goal = Goal::of(&results, Execution::Traced, self.anomaly.as_deref())?;
+        terminal::print(&format!("{goal}\n"))?;
+
+        let run = StoredRun { folder: directory, results };
+        let scratch = Store::at(self.store.join(format!("explain-{}", std::process::id())));
+        fs_err::create_dir_all(&self.store)?;
+        // This fails if it exists, so everything in it is from this command.
+        fs_err::create_dir(scratch.root())?;
+        let jobs = self.jobs.map_or_else(processors, Count::size);
+        let question =
+            Question { run: &run, failure: &goal.failure, scratch: &scratch, jobs, budget: self.budget };
+        let answer = question.answer(show_progress);
+        remove_store(&scratch)?;
+        match answer {
+            Ok(causality) => Ok(conclude(&run, &causality)?),
+            Err(CausalityError::Io(error)) => Err(error.into()),
+            Err(error) => {
+                terminal::print(&format!("{}\n", histories::plain(&error.to_string())))?;
+                Ok(UNKNOWN)
+            }
+        }
+    }
+}
+
+fn show_progress(causality: &Causality, refusal: Option<&str>) {
+    let so_far = causality.jump.map_or_else(
+        || "no clear jump yet".to_owned(),
+        |jump| format!("between {} and {}", jump.before.at, jump.after.at),
+    );
+    let slowly = refusal.map_or_else(String::new, |reason| {
+        format!("; without snapshots, because {}", histories::plain(reason))
+    });
+    // If standard error is closed, the search goes on without progress.
+    drop(writeln!(io::stderr(), "{}: {so_far}{slowly}", counted(causality.trials(), "future")));
+}
+
+fn conclude(StoredRun { folder: directory, results }: &StoredRun, causality: &Causality) -> io::Result<u8> {
+    terminal::print(&format!("\n{}", report::causality::text(causality, results, &shell(directory.path()))))?;
+    files::write(&directory.causality(), files::json(causality)?)?;
+    rewrite_page(directory)?;
+    terminal::print(&format!("  page      {}\n", path(&directory.report())))?;
+    Ok(if causality.jump.is_some() { INVALID } else { UNKNOWN })
+}

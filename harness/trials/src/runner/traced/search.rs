@@ -1,0 +1,134 @@
+//! One seed of a series or a campaign: its run from the snapshot of the started cluster, and the branches that its nemesis offers.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::time::Duration;
+
+use nemesis::schedule::Branch;
+use record::aggregate::signature::Signature;
+use record::results::{Repetition, Results, VerdictKind};
+use record::store::tidy::{finished_runs, remove_run, remove_store};
+use record::store::{RunDirectory, Store};
+use worlds::host::machine_time;
+use worlds::traced::TracedWorld;
+
+use super::branches::{Branches, Plan};
+use super::children::{exit_after, wait_until_at_most};
+use super::simulator::Simulator;
+use super::snapshots::{Resumed, Snapshots};
+use super::{Purpose, Replay, Tracer, conclude, keep, stored_case};
+use crate::runner::real;
+use crate::search::Explored;
+use crate::{Case, Executor, RunOptions, StoredRun};
+
+/// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
+const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
+
+/// Takes every branch that is offered.
+struct Offers {
+    /// By the machine's clock.
+    until: Duration,
+}
+
+impl Plan for Offers {
+    fn branches(&mut self, _: &mut TracedWorld, offer: Option<Branch>) -> Option<Vec<Branch>> {
+        Some(if machine_time() < self.until { Vec::from_iter(offer) } else { Vec::new() })
+    }
+}
+
+/// Runs `case` and its branches, and keeps in `store` the run that says most. `is_new` tells the failures that are not known.
+pub(crate) fn explore(
+    snapshots: &mut Snapshots,
+    case: &Case,
+    store: &Store,
+    is_new: &dyn Fn(&Results) -> bool,
+) -> io::Result<Explored> {
+    case.test.system.check_installed().map_err(io::Error::other)?;
+    let directory = case.create_in(store)?;
+    let stored = stored_case(&directory)?;
+    let scratch = Store::at(store.root().join(format!("branches-{}-{}", std::process::id(), case.test.seed)));
+    // This fails if it exists, so everything in it is from this run.
+    fs_err::create_dir(scratch.root())?;
+    let explored = run_all(snapshots.resume(case, &stored), &stored, &directory, &scratch).and_then(|()| {
+        let results = Results::read(&directory.results())
+            .map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
+        choose(StoredRun { folder: directory, results }, &scratch, store, is_new)
+    });
+    remove_store(&scratch)?;
+    explored
+}
+
+fn run_all(
+    resumed: io::Result<Resumed>,
+    case: &Case,
+    directory: &RunDirectory,
+    scratch: &Store,
+) -> io::Result<()> {
+    let run = |simulator: Box<Simulator>| {
+        simulator.mover()(directory)?;
+        let until = machine_time() + BRANCHING_TIME_MAX;
+        let branches = Branches::new(&simulator, case, scratch, 1, Offers { until });
+        let (world, simulated) = branches.simulate(*simulator);
+        let purpose = Purpose::Record(&Replay::default());
+        keep(case, directory, conclude(case, directory, world, simulated, purpose, RunOptions::SILENT))?;
+        branches.finish(|| machine_time() < until).map(drop)
+    };
+    match resumed {
+        Ok(Resumed::Elsewhere(child)) => wait_until_at_most(0, &mut vec![child]),
+        Ok(Resumed::InChild(simulator)) => exit_after(|| run(simulator)),
+        Ok(Resumed::Here(simulator)) => run(simulator),
+        Err(error) => keep(case, directory, Err(error)).map(drop),
+    }
+}
+
+/// The `trunk`, or the branch that replaces it: a new failure comes before a known one, and a rare one before a frequent one.
+fn choose(
+    trunk: StoredRun,
+    scratch: &Store,
+    store: &Store,
+    is_new: &dyn Fn(&Results) -> bool,
+) -> io::Result<Explored> {
+    let read = |directory: RunDirectory| {
+        Some(StoredRun { results: Results::read(&directory.results()).ok()?, folder: directory })
+    };
+    let branches: Vec<StoredRun> = finished_runs(scratch.root())?.into_iter().filter_map(read).collect();
+    let is_invalid = |run: &&StoredRun| run.results.verdict == VerdictKind::Invalid;
+    let invalid: Vec<&StoredRun> = [&trunk].into_iter().chain(&branches).filter(is_invalid).collect();
+    let mut counts: BTreeMap<_, usize> = BTreeMap::new();
+    for run in &invalid {
+        *counts.entry(Signature::of(&run.results)).or_default() += 1;
+    }
+    let best =
+        invalid.into_iter().min_by_key(|run| (!is_new(&run.results), counts[&Signature::of(&run.results)]));
+    // A known failure of a branch must not hide that the trunk has tested too little.
+    let replaces_trunk = |run: &&StoredRun| {
+        run.folder.path() != trunk.folder.path()
+            && (is_new(&run.results) || trunk.results.verdict == VerdictKind::Valid)
+    };
+    let run = match best.filter(replaces_trunk) {
+        Some(branch) => {
+            let adopted = adopt(branch, store)?;
+            remove_run(&trunk.folder);
+            adopted
+        }
+        None => trunk,
+    };
+    real::limit_disk_use(store, &run.folder);
+    Ok(Explored { run, branches: branches.len() as u64 })
+}
+
+/// Runs a `branch` again from the start. If that does not fail, the branch itself is kept, because its history did happen.
+fn adopt(branch: &StoredRun, store: &Store) -> io::Result<StoredRun> {
+    let again = Tracer { options: RunOptions::SILENT }.adopt(&branch.folder, store)?;
+    if again.results.verdict == VerdictKind::Invalid {
+        return Ok(again);
+    }
+    remove_run(&again.folder);
+    let directory = store.take(&branch.folder)?;
+    let repetition =
+        again.results.repetition.filter(|repetition| !matches!(repetition, Repetition::Exact { .. }));
+    let results = Results { repetition, ..branch.results.clone() };
+    record::store::files::write(&directory.results(), record::store::files::json(&results)?)?;
+    record::store::layout::list(directory.path())?;
+    Ok(StoredRun { folder: directory, results })
+}

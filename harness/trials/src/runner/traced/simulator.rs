@@ -1,0 +1,167 @@
+//! Simulates one case: starts its cluster, and runs its load.
+
+use std::io::{self, Cursor};
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use contract::World;
+use contract::observations::Observations;
+use engine::runner::size_limit::SizeLimited;
+use engine::runner::{Aborted, execute};
+use histories::journal::{Header, Journal};
+use record::store::RunDirectory;
+use record::text::duration::nanos;
+use serde_json::Value;
+use worlds::real::Disks;
+use worlds::traced::{Trace, TracedConfig, TracedWorld};
+
+use super::interrupted;
+use super::output::Output;
+use super::periodic_check::PeriodicCheck;
+use super::progress::SimulationProgress;
+use crate::config::test_file;
+use crate::generator::Generator;
+use crate::interpreter::faults::FaultContext;
+use crate::{Case, Test};
+
+/// A world, and what it has written so far.
+pub(super) struct Simulator {
+    pub(super) world: TracedWorld,
+    pub(super) journal: Output,
+    checksums: Output,
+    progress: SimulationProgress,
+    has_started: bool,
+}
+
+/// All that the start of a cluster depends on. Cases that agree in it are the same until their load begins.
+#[derive(Debug, PartialEq)]
+pub(super) struct StartSettings {
+    test: Test,
+    disks: Disks,
+}
+
+/// A simulation that has ended.
+pub(super) struct Simulated {
+    /// What has ended it early.
+    pub(super) error: Option<io::Error>,
+    pub(super) observations: Observations,
+    pub(super) trace: Trace,
+    pub(super) journal: Vec<u8>,
+}
+
+impl StartSettings {
+    pub(super) fn of(Case { test, schedule }: &Case) -> Self {
+        let usual = Test::new(test.system.clone(), test.workload, test.world);
+        // Only a disk reports what happens to files, and stamps them with the time of their node.
+        let needs_disks = !test.nemesis.is_empty()
+            || schedule.reactive_nemeses().is_some()
+            || schedule.needs_disks()
+            || schedule.needs_clocks();
+        Self {
+            test: Test {
+                seed: test.start_seed(),
+                // Where the system came from is nothing that a program may see.
+                origin: Some(PathBuf::new()),
+                system_commit: None,
+                nemesis: usual.nemesis,
+                rate: usual.rate,
+                load: usual.load,
+                keys: usual.keys,
+                time_limit: usual.time_limit,
+                shrunk: usual.shrunk,
+                fail_fast: usual.fail_fast,
+                ..test.clone()
+            },
+            disks: if needs_disks { Disks::Faulty } else { Disks::Host },
+        }
+    }
+}
+
+impl Simulated {
+    pub(super) fn was_interrupted(&self) -> bool {
+        self.error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::Interrupted)
+    }
+}
+
+impl Simulator {
+    /// Creates the hosts of `case`, on which nothing runs yet.
+    pub(super) fn new(case: &Case, progress: SimulationProgress) -> io::Result<Self> {
+        let StartSettings { test, disks } = StartSettings::of(case);
+        let line = progress.clone();
+        let config = TracedConfig {
+            cluster_config: test.cluster_config(),
+            seed: test.seed,
+            disks,
+            write_client_files: &|directory| test_file::write(&test, &RunDirectory::open(directory)),
+            interrupted: interrupted()?,
+            progress: Rc::new(move |stage, now| line.show(stage, now)),
+        };
+        let mut world = TracedWorld::new(test.system.processes()?, &config)?;
+        let checksums = Output::default();
+        world.simulation().record_checksums(Box::new(checksums.clone()));
+        Ok(Self { world, journal: Output::default(), checksums, progress, has_started: false })
+    }
+
+    /// Compares each system call with that of the run in `earlier`.
+    pub(super) fn compare_with(&mut self, earlier: &RunDirectory) -> io::Result<()> {
+        // A branch would share the offset of an open file.
+        let checksums = fs_err::read(earlier.call_checksums())?;
+        self.world.simulation().compare_checksums(Box::new(Cursor::new(checksums)));
+        Ok(())
+    }
+
+    /// Returns a function that makes a directory that of this run.
+    pub(super) fn mover(&self) -> impl Fn(&RunDirectory) -> io::Result<()> + use<> {
+        let journal = self.journal.clone();
+        let checksums = self.checksums.clone();
+        move |directory| {
+            let moved = journal.move_to(&directory.journal());
+            checksums.move_to(&directory.call_checksums()).and(moved)
+        }
+    }
+
+    /// Starts the cluster and the clients, unless that has been done.
+    pub(super) fn start(&mut self, case: &Case) -> io::Result<()> {
+        if !self.has_started {
+            self.has_started = true;
+            self.world.start(case.test.system.processes()?)?;
+        }
+        Ok(())
+    }
+
+    /// Afterwards no program runs, also after an error.
+    pub(super) fn simulate(&mut self, case: &Case) -> io::Result<Simulated> {
+        let (observations, error) = match self.run(case) {
+            Ok(observations) => (observations, None),
+            Err(Aborted { error, observations, .. }) => (*observations, Some(error)),
+        };
+        self.progress.end();
+        // If the simulation could not go on, that is the cause of any other error.
+        let error = self.world.take_failure().or(error);
+        let trace = self.world.finish()?;
+        io::Write::flush(&mut self.journal)?;
+        Ok(Simulated { error, observations, trace, journal: self.journal.bytes().to_vec() })
+    }
+
+    fn run(&mut self, case: &Case) -> Result<Observations, Aborted> {
+        let test = &case.test;
+        let mut load = test.operations();
+        load.prepare(&interrupted()?);
+        self.start(case)?;
+        self.world.reseed(test.seed);
+        let mut journal = Journal::create(self.journal.clone(), &header(test, &self.world))?;
+        let mut check = PeriodicCheck::new(test, &self.journal);
+        let context = FaultContext { world: &mut self.world, recorder: &mut SizeLimited::new(&mut journal) };
+        execute(case, &mut load, context, &mut self.progress, check.as_mut().map(|check| check as _))
+    }
+}
+
+/// Without the paths of this run's files, so that the journal of a replay has the same bytes.
+fn header(test: &Test, world: &TracedWorld) -> Header {
+    let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
+    header.test["system"] = test.system.name().into();
+    if let Some(Value::String(path)) = header.test.get_mut("workload-file") {
+        *path = path.rsplit('/').next().unwrap_or_default().to_owned();
+    }
+    header
+}

@@ -1,0 +1,52 @@
+//! Runs the seeds of a series or a campaign, one after another. Simulated processes start from a snapshot, and branch.
+
+use std::io;
+
+use record::results::Results;
+use record::store::Store;
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+use crate::runner::traced::{Snapshots, explore};
+use crate::{Case, RunOptions, StoredRun};
+
+/// What one seed has shown.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Explored {
+    /// The run of the seed, or one of its branches that has failed.
+    pub run: StoredRun,
+    /// How many branches were run.
+    pub branches: u64,
+}
+
+/// It keeps a snapshot from one run to the next, and forks. So its process must have only one thread.
+#[derive(Debug, Default)]
+pub struct Search {
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    snapshots: Snapshots,
+}
+
+impl Search {
+    /// Like [`run`](crate::run). `is_new` tells the failures that are not known.
+    ///
+    /// # Errors
+    /// When the run cannot be written, or the world cannot be set up.
+    #[cfg_attr(
+        not(all(target_os = "linux", target_arch = "x86_64")),
+        expect(unused_variables, reason = "only simulated processes branch")
+    )]
+    pub fn run(
+        &mut self,
+        case: &Case,
+        store: &Store,
+        options: RunOptions,
+        is_new: &dyn Fn(&Results) -> bool,
+    ) -> io::Result<Explored> {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        if case.test.execution() == crate::config::test::Execution::Traced {
+            return explore(&mut self.snapshots, case, store, is_new);
+        }
+        *self = Self::default();
+        Ok(Explored { run: crate::run(case, store, options)?, branches: 0 })
+    }
+}

@@ -1,0 +1,89 @@
+//! What a branch does to a node in the middle of a [window](super::windows), and the faults that expose the damage.
+
+use replication_core::NodeId;
+
+use super::script::{Injected, Script};
+use super::windows::{Activity, Moment};
+use crate::fault::{Family, Fault};
+use crate::schedule::Interruption;
+use crate::target::sample;
+
+/// The way in which the node of `moment` is interrupted. The `turn` chooses among those that the user has asked for.
+pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Interruption> {
+    let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
+    // A power loss leaves every state that a kill does, and more. Nobody waits for a node that restarts.
+    let crash = [(Family::Power, Interruption::Power), (Family::Kill, Interruption::Kill)]
+        .into_iter()
+        .find(|(family, _)| is_durable && script.allows(*family))
+        .map(|(_, crash)| crash);
+    let can_stall = script.can_fail_over() && script.allows_any(&[Family::Pause, Family::Partition]);
+    let stall = (can_stall && moment.activity != Activity::Restarting).then_some(Interruption::Stall);
+    if turn % 3 == 2 { stall.or(crash) } else { crash.or(stall) }
+}
+
+/// Interrupts the node, and then makes the system rely on it.
+pub(super) async fn interrupt(script: Script, moment: Moment, interruption: Interruption) {
+    let node = moment.node;
+    script.resume_at(moment.start_condition);
+    // A scenario that cannot continue ends early. Its faults so far still count.
+    let _ = match interruption {
+        Interruption::Kill => crash(&script, node, Fault::Kill).await,
+        Interruption::Power => crash(&script, node, Fault::Power).await,
+        Interruption::Stall => stall(&script, node).await,
+    };
+    script.end_all().await;
+    script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
+    script.let_clients_work().await;
+}
+
+/// The node crashes, and the nodes that know more than it leave. It then forms a quorum with those that were absent.
+async fn crash(script: &Script, node: NodeId, fault: Fault) -> Option<()> {
+    let earlier = script.active_faults();
+    let informed = best_informed(script, node);
+    let crash = script.inject(fault, &[node]).await?;
+    if !informed.is_empty() {
+        script.remove(&informed).await;
+    }
+    script.end_by_ids(earlier).await;
+    script.end([crash]).await;
+    let is_back = |starting: &NodeId| informed.contains(starting);
+    script.until(script.config().recovery, |observed| observed.starting.iter().all(is_back)).await;
+    let timeout = script.failover_time().timeout();
+    script.writes_within(1, timeout).await;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// The others go on without the node. It then finishes what it was doing, while their primary is away.
+async fn stall(script: &Script, node: NodeId) -> Option<()> {
+    let earlier = script.active_faults();
+    let stall = match script.inject(Fault::Pause, &[node]).await {
+        Some(pause) => pause,
+        None => script.cut_off(&[node]).await?,
+    };
+    script.end_by_ids(earlier).await;
+    if script.primary() == Some(node) {
+        script.failover(&[node]).await?;
+    }
+    script.let_clients_work().await;
+    let informed = best_informed(script, node);
+    let removal: Vec<Injected> = script.remove(&informed).await;
+    script.end([stall]).await;
+    removal.first()?;
+    script.failover(&informed).await?;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// As many other running nodes as the system can lose, the primary first.
+fn best_informed(script: &Script, node: NodeId) -> Vec<NodeId> {
+    let mut excluded = script.down_nodes();
+    excluded.push(node);
+    let running = script.replicas_except(&excluded);
+    let primary = script.primary().filter(|primary| running.contains(primary));
+    let first = primary.or_else(|| sample(&running, 1, &mut script.rng()).into_iter().next());
+    match first {
+        Some(first) if 0 < script.config().roster.spares => script.minority_with(first, &excluded),
+        Some(_) | None => Vec::new(),
+    }
+}

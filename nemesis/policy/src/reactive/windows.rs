@@ -1,0 +1,209 @@
+//! Finds the moments of a simulated run at which a branch should interrupt a node.
+//!
+//! A *window* is the time in which a node restarts and catches up, or changes its role. Each write, sync and rename in it is a moment, and
+//! so is the first sync or rename of any other kind of file, such as a snapshot. A moment is offered only if none like it was before.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use replication_core::NodeId;
+
+use super::files::pattern;
+use super::recording::StartCondition;
+use crate::trigger::{Event, Occurrence, Spot, Trigger};
+
+/// A window is searched up to this repetition of an operation on one kind of file. The first often writes only a header.
+const REPETITIONS_MAX: u32 = 3;
+
+/// Further kinds of operations in one window are not counted.
+const KINDS_MAX: usize = 64;
+
+/// Which moments of a run are offered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Focus {
+    /// The run lets a node catch up while others are down, so that a quorum depends on it. Only such windows count.
+    BareQuorum,
+    /// All, from a time on that the seed chooses.
+    Any,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Windows {
+    open: BTreeMap<NodeId, Window>,
+    offered: BTreeSet<Likeness>,
+}
+
+#[derive(Debug)]
+struct Window {
+    activity: Activity,
+    opened: Duration,
+    closes: Duration,
+    /// How often each event has happened in it, by its name and the pattern of its file.
+    counts: BTreeMap<(&'static str, String), u32>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Activity {
+    Restarting,
+    ChangingRole,
+    Serving,
+}
+
+/// An event at which a node can be interrupted.
+#[derive(Debug, Clone)]
+pub(super) struct Moment {
+    pub(super) node: NodeId,
+    pub(super) activity: Activity,
+    /// How a schedule names it.
+    pub(super) start_condition: StartCondition,
+}
+
+/// What makes two moments alike.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Likeness {
+    activity: Activity,
+    are_others_down: bool,
+    event: &'static str,
+    file: String,
+    repetition: u32,
+}
+
+impl Focus {
+    /// That of the run with this seed. Every second run has none, and no branches.
+    #[must_use]
+    pub const fn of(seed: u64) -> Option<Self> {
+        match seed % 4 {
+            1 => Some(Self::BareQuorum),
+            3 => Some(Self::Any),
+            _ => None,
+        }
+    }
+}
+
+impl Windows {
+    /// The events of files that are observed while a window is open.
+    pub(super) const EVENTS: [Event; 3] = [Event::FileWrite, Event::FileSync, Event::FileRename];
+
+    pub(super) fn is_any_open(&self, now: Duration) -> bool {
+        self.open.values().any(|window| now < window.closes)
+    }
+
+    /// The window stays open until the node is ready, and for a while after that.
+    pub(super) fn note_restart(&mut self, node: NodeId, now: Duration, timeout: Duration) {
+        self.open.insert(node, Window::new(Activity::Restarting, now, now + timeout));
+    }
+
+    /// The moment that an event is, if any. A window lasts for `length` after the event that opens it, or after its node became ready.
+    pub(super) fn note(
+        &mut self,
+        occurrence: &Occurrence,
+        now: Duration,
+        length: Duration,
+    ) -> Option<Moment> {
+        let &Occurrence { event, ref detail, node } = occurrence;
+        let node = node?;
+        self.open.retain(|_, window| now < window.closes);
+        match event {
+            Event::NewPrimary | Event::ViewChange => {
+                self.open
+                    .entry(node)
+                    .or_insert_with(|| Window::new(Activity::ChangingRole, now, now + length));
+                return None;
+            }
+            Event::Ready => {
+                self.open.entry(node).and_modify(|window| window.closes = now + length);
+                return None;
+            }
+            Event::FirstMessage | Event::FileWrite | Event::FileSync | Event::FileRename => {}
+            _ => return None,
+        }
+        let file = pattern(detail);
+        let (activity, since, count) = match self.open.get_mut(&node) {
+            Some(window) => (window.activity, window.opened, window.count(event, &file)?),
+            None if matches!(event, Event::FileSync | Event::FileRename) => (Activity::Serving, now, 1),
+            None => return None,
+        };
+        let trigger = Trigger { count, event, detail: file, spot: Spot::At(node) };
+        Some(Moment { node, activity, start_condition: StartCondition { trigger, since, node: Some(node) } })
+    }
+
+    /// Whether no moment like this one has been offered. It counts as offered afterwards.
+    pub(super) fn offer(&mut self, moment: &Moment, are_others_down: bool) -> bool {
+        let Trigger { count, event, detail, .. } = &moment.start_condition.trigger;
+        self.offered.insert(Likeness {
+            activity: moment.activity,
+            are_others_down,
+            event: event.into(),
+            file: detail.clone(),
+            repetition: *count,
+        })
+    }
+}
+
+impl Window {
+    const fn new(activity: Activity, opened: Duration, closes: Duration) -> Self {
+        Self { activity, opened, closes, counts: BTreeMap::new() }
+    }
+
+    /// Counts an event. `None` if it is beyond the limits.
+    fn count(&mut self, event: Event, file: &str) -> Option<u32> {
+        let kind = (event.into(), file.to_owned());
+        if KINDS_MAX <= self.counts.len() && !self.counts.contains_key(&kind) {
+            return None;
+        }
+        let count = self.counts.entry(kind).or_default();
+        *count = count.saturating_add(1);
+        (*count <= REPETITIONS_MAX).then_some(*count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SECOND: Duration = Duration::from_secs(1);
+
+    /// The triggers of the moments that are offered if n1 restarts at 1 s, and has these events at these seconds.
+    fn offered(events: &[(u32, Event, &str)]) -> Vec<String> {
+        let node = NodeId::replica(1);
+        let mut windows = Windows::default();
+        windows.note_restart(node, SECOND, 10 * SECOND);
+        let mut offered = Vec::new();
+        for &(second, event, detail) in events {
+            let occurrence = Occurrence { event, detail: detail.to_owned(), node: Some(node) };
+            let Some(moment) = windows.note(&occurrence, second * SECOND, 2 * SECOND) else { continue };
+            let is_new = windows.offer(&moment, false);
+            if is_new {
+                offered.push(moment.start_condition.trigger.to_string());
+            }
+        }
+        offered
+    }
+
+    #[test]
+    fn the_first_writes_of_each_kind_of_file_in_a_window_are_offered() {
+        let writes = ["log.1", "epoch", "log.1", "log.2", "log.2"].map(|name| (2, Event::FileWrite, name));
+        assert_eq!(
+            offered(&writes),
+            [
+                "file-write log.* at n1",
+                "file-write epoch at n1",
+                "2 file-write log.* at n1",
+                "3 file-write log.* at n1"
+            ]
+        );
+    }
+
+    #[test]
+    fn after_a_window_only_a_new_kind_of_sync_or_rename_is_offered() {
+        let events = [
+            (2, Event::Ready, ""),
+            (5, Event::FileWrite, "wal"),
+            (5, Event::FileSync, "wal"),
+            (6, Event::FileSync, "wal"),
+            (7, Event::FileRename, "7.snap"),
+        ];
+        assert_eq!(offered(&events), ["file-sync wal at n1", "file-rename *.snap at n1"]);
+    }
+}

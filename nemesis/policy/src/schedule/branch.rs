@@ -1,0 +1,68 @@
+//! The points at which a simulated run of processes leaves another one. Up to its branch, it is that run exactly.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use strum::{Display, EnumString};
+
+use crate::episode::FaultId;
+
+/// Where a run leaves the run of the same schedule without this branch, and how it goes on.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Branch {
+    /// The run branches the first time that the nemesis looks at it from this time on, before any fault begins or ends then.
+    pub at: Duration,
+    pub continuation: Continuation,
+}
+
+/// What happens after a branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Continuation {
+    /// The node that is about to do something is interrupted, and the reactive nemesis tries to expose the damage. Then the load ends.
+    Interrupt(Interruption),
+    WithoutNewFaults(Remainder),
+}
+
+/// How a node is interrupted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Display, EnumString)]
+#[strum(serialize_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Interruption {
+    Kill,
+    Power,
+    /// It is paused, or else cut off, until the others have gone on without it.
+    Stall,
+}
+
+/// The rest of a run in which no further fault begins.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Remainder {
+    /// Chooses threads, latencies and random bytes from now on.
+    pub seed: u64,
+    /// When the active faults end. One that is not listed ends at once.
+    pub ends: BTreeMap<FaultId, Duration>,
+    /// When the load ends.
+    pub until: Duration,
+}
+
+impl Branch {
+    /// A branch that interrupts a node.
+    #[must_use]
+    pub const fn interrupting(at: Duration, interruption: Interruption) -> Self {
+        Self { at, continuation: Continuation::Interrupt(interruption) }
+    }
+
+    /// A branch after which no fault begins. See [`Remainder`].
+    #[must_use]
+    pub const fn without_new_faults(
+        at: Duration,
+        seed: u64,
+        ends: BTreeMap<FaultId, Duration>,
+        until: Duration,
+    ) -> Self {
+        Self { at, continuation: Continuation::WithoutNewFaults(Remainder { seed, ends, until }) }
+    }
+}
