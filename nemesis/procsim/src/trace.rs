@@ -7,8 +7,16 @@ use std::io::{self, Read, Write};
 use std::ops::Range;
 use std::time::Duration;
 
+use nix::unistd::Pid;
+
+use crate::debug::breakpoint::Watch;
+use crate::debug::call_details::{Describer, Details};
+use crate::debug::threads;
 use crate::time::Time;
 use crate::tracee::Call;
+
+/// The result of a call that has taken longer is listed with its own time.
+const LISTED_TOGETHER_MAX: Duration = Duration::from_micros(10);
 
 /// Where the system calls of a period are listed, one on each line.
 pub struct CallLog {
@@ -47,6 +55,10 @@ pub(crate) struct Trace {
     pub(crate) checksums: Option<Box<dyn Write>>,
     pub(crate) expected_checksums: Option<Box<dyn Read>>,
     pub(crate) log: Option<CallLog>,
+    /// The host, thread and program of the last line of the log.
+    last_listed: String,
+    pub(crate) describer: Describer,
+    pub(crate) watch: Option<Watch>,
 }
 
 /// A trapped or buffered call.
@@ -64,11 +76,26 @@ pub(crate) struct Entry<'a> {
 impl Trace {
     pub(crate) const fn new() -> Self {
         let summary = Summary { calls: 0, hash: 0, divergence: None };
-        Self { summary, last_time: Time(0), checksums: None, expected_checksums: None, log: None }
+        Self {
+            summary,
+            last_time: Time(0),
+            checksums: None,
+            expected_checksums: None,
+            log: None,
+            last_listed: String::new(),
+            describer: Describer::new(),
+            watch: None,
+        }
     }
 
     /// Other registers are left out: unused ones may hold the number of the CPU, or of an inode.
-    pub(crate) fn add_call(&mut self, entry: &Entry<'_>, program: impl Fn() -> String) -> io::Result<()> {
+    pub(crate) fn add_call(
+        &mut self,
+        entry: &Entry<'_>,
+        tid: Pid,
+        describe: impl FnOnce(&mut Describer) -> Details,
+    ) -> io::Result<()> {
+        let program = || threads::name(tid);
         let &Entry { time, host, thread, call, instruction_pointer, stack_pointer, result } = entry;
         self.summary.calls += 1;
         self.last_time = time;
@@ -92,20 +119,43 @@ impl Trace {
                 self.diverge(format!("{} by thread {thread} ({}) of {host}", call.name(), program()));
             }
         }
-        if let Some(CallLog { period, origin, out }) = &mut self.log
-            && period.contains(&time.since_start())
-        {
-            let seconds = time.since_start().as_secs_f64() - origin.as_secs_f64();
+        if self.is_listing(time) {
+            let Details { data, callers } = describe(&mut self.describer);
             let args = call.args.map(|arg| format!("{arg:#x}")).join(", ");
             let result = result.map(|result| format!(" = {result}")).unwrap_or_default();
-            writeln!(
-                out,
-                "{seconds:.6} {host} {thread} {} {}({args}){result} at {instruction_pointer:#x}",
-                program(),
-                call.name()
-            )?;
+            let text = format!("{}({args}){result}{data} at {instruction_pointer:#x}{callers}", call.name());
+            self.list(time, format!("{host} {thread} {}", program()), &text)?;
         }
         Ok(())
+    }
+
+    pub(crate) fn is_listing(&self, time: Time) -> bool {
+        self.log.as_ref().is_some_and(|log| log.period.contains(&time.since_start()))
+    }
+
+    /// Lists the `result` of a call of `thread`: below the call if that was the last one, and otherwise on a line of its own.
+    pub(crate) fn list_result(
+        &mut self,
+        time: Time,
+        thread: &str,
+        call: Call,
+        result: &str,
+    ) -> io::Result<()> {
+        if self.last_listed == thread && time <= self.last_time + LISTED_TOGETHER_MAX {
+            self.annotate(|| result.to_owned())
+        } else {
+            self.list(time, thread.to_owned(), &format!("{} resumed {result}", call.name()))
+        }
+    }
+
+    pub(crate) const fn divergence(&self) -> Option<&Divergence> {
+        self.summary.divergence.as_ref()
+    }
+
+    /// Compares no more calls, and forgets a difference after the time `at`.
+    pub(crate) fn end_comparison(&mut self, at: Duration) {
+        self.expected_checksums = None;
+        self.summary.divergence.take_if(|divergence| at < divergence.time);
     }
 
     /// Adds the result of a call. That of a call which is passed to the kernel is not known, and shows only in what the program does next.
@@ -148,6 +198,14 @@ impl Trace {
             log.out.flush()?;
         }
         Ok(self.summary.clone())
+    }
+
+    fn list(&mut self, time: Time, thread: String, text: &str) -> io::Result<()> {
+        let Some(CallLog { origin, out, .. }) = &mut self.log else { return Ok(()) };
+        let seconds = time.since_start().as_secs_f64() - origin.as_secs_f64();
+        writeln!(out, "{seconds:.6} {thread} {text}")?;
+        self.last_listed = thread;
+        Ok(())
     }
 
     fn diverge(&mut self, call: String) {

@@ -65,7 +65,9 @@ impl Step<'_> {
                 stack_pointer: 0,
                 result: Some(record.result),
             };
-            self.shared.trace.add_call(&entry, || procfs::name(tid))?;
+            self.shared
+                .trace
+                .add_call(&entry, tid, |describer| describer.buffered(&self.thread.tracee, record))?;
             self.host.spend_call();
             self.host.scheduler.note_buffered_call();
             match record.call.kind() {

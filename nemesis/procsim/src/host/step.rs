@@ -15,7 +15,7 @@ use crate::buffered::trampoline::{self, BREAKPOINT};
 use crate::clock::Clock;
 use crate::error::StepError;
 use crate::launch::Role;
-use crate::procfs::{self, Status};
+use crate::procfs::Status;
 use crate::spin::{Halt, Spin};
 use crate::time::nanos;
 use crate::trace::Entry;
@@ -66,6 +66,10 @@ enum Next {
 impl Step<'_> {
     /// Returns how the thread or its process is ending, if it is.
     pub(super) fn run(&mut self) -> Result<Option<Exit>, StepError> {
+        let is_held = self.check_breakpoint()?;
+        if is_held {
+            return Ok(None);
+        }
         if let Some(spin) = self.thread.spin.take() {
             return self.continue_spin(spin);
         }
@@ -96,6 +100,7 @@ impl Step<'_> {
             Outcome::Killed => return Ok(Some(Exit::Process)),
             Outcome::Return(result) | Outcome::Yield(result) => {
                 self.shared.trace.add_result(result);
+                self.list_result(call, result)?;
                 self.thread.tracee.set_result(result)?;
             }
             Outcome::Pass => {}
@@ -122,6 +127,11 @@ impl Step<'_> {
         self.host.processes.get_mut(&self.thread.process).expect("a thread belongs to a process")
     }
 
+    /// The thread's call stays pending until something wakes it.
+    pub(crate) fn hold(&mut self) {
+        self.host.scheduler.park(self.thread.id, Wait::FOREVER);
+    }
+
     /// The clock that the thread reads.
     pub(crate) fn own_clock(&self) -> Clock {
         let is_observer = self.thread.process == ProcessId::FIRST && self.host.first_role == Role::Observer;
@@ -142,8 +152,12 @@ impl Step<'_> {
                 Next::Exit(exit) => return Ok(Some(exit)),
             };
             self.publish(self.host.scheduler.calls_without_choice());
-            self.thread.tracee.resume(signal)?;
-            let halt = self.shared.spins.wait(&self.thread.tracee)?;
+            let halt = if self.shared.trace.is_listing(self.host.now) {
+                self.resume_and_observe(signal)?
+            } else {
+                self.thread.tracee.resume(signal)?;
+                self.shared.spins.wait(&self.thread.tracee)?
+            };
             self.account()?;
             next = self.react_to_halt(halt, call)?;
         }
@@ -226,19 +240,19 @@ impl Step<'_> {
 
     fn record_call(&mut self) -> io::Result<()> {
         let tid = self.thread.tracee.tid();
-        let regs = self.thread.tracee.load_call()?;
-        let (instruction_pointer, stack_pointer) = (regs.rip, regs.rsp);
+        let regs = *self.thread.tracee.load_call()?;
         let entry = Entry {
             time: self.host.now,
             host: &self.host.name,
             thread: self.thread.id.0,
             call: self.thread.tracee.pending_call().expect("it was just loaded"),
-            instruction_pointer,
-            stack_pointer,
+            instruction_pointer: regs.rip,
+            stack_pointer: regs.rsp,
             result: None,
         };
         self.shared.profiler.note_call(self.thread.program, entry.call);
-        self.shared.trace.add_call(&entry, || procfs::name(tid))
+        let tracee = &self.thread.tracee;
+        self.shared.trace.add_call(&entry, tid, |describer| describer.pending(tracee, entry.call, &regs))
     }
 
     /// Adds the thread that the last call has created, and returns its process.
@@ -284,6 +298,7 @@ impl Step<'_> {
         }
         self.shared.trace.annotate(|| format!("signal {signal} to thread {}", self.thread.id.0))?;
         self.move_thread(trampoline::original_address)?;
+        self.check_breakpoint_at_signal(signal)?;
         self.refresh_own_signalfds()?;
         // The first thread of a process can be reaped only after the others.
         let has_siblings = self.host.threads.values().any(|other| other.process == self.thread.process);

@@ -1,6 +1,7 @@
 //! Runs small programs in simulations.
 
 mod cluster;
+mod debug;
 mod disks;
 mod echo;
 mod generated;
