@@ -11,6 +11,7 @@ mod coverage;
 mod crash;
 mod crashes;
 mod deaths;
+mod debug;
 mod directories;
 mod fail_fast;
 mod failover;

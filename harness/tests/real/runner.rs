@@ -8,9 +8,9 @@ use rustix::process::geteuid;
 
 use crate::turns::Kind;
 use crate::{
-    DOCTOR, cases, cluster, coverage, crash, deaths, directories, fail_fast, faulty_systems, flaws, foreign,
-    foreign_logs, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, runs,
-    scenario, traced,
+    DOCTOR, cases, cluster, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws,
+    foreign, foreign_logs, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive,
+    runs, scenario, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -54,6 +54,7 @@ const LONG: &[&str] = &[
     "a_simulated_failure_shrinks_to_a_case_that_replays_exactly",
     "a_simulated_full_disk_has_room_again_while_the_server_runs",
     "a_simulated_log_is_truncated_at_the_same_moment_each_time",
+    "a_simulated_node_can_be_inspected_at_any_moment",
     "a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described",
     "a_simulated_power_loss_takes_only_what_was_not_synced",
     "a_simulated_replay_has_the_recorded_variables_unless_they_lead_nowhere",
@@ -120,7 +121,8 @@ const WAITING: &[&[Test]] = &[
 ];
 
 /// Tests that keep a CPU busy, and whose result does not depend on how much of it they get.
-const COMPUTING: &[&[Test]] = &[traced::TESTS, crash::TESTS, crash::controls::TESTS, crash::reports::TESTS];
+const COMPUTING: &[&[Test]] =
+    &[traced::TESTS, debug::TESTS, crash::TESTS, crash::controls::TESTS, crash::reports::TESTS];
 
 pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();

@@ -18,6 +18,11 @@ const RESTORED_VARIABLE: &str = "TRIBUNAL_RESTORED_VARIABLES";
 
 /// Returns only if the variables are those of the run in `directory` already, or cannot be used. Call it before any other output.
 pub(super) fn restore(directory: &RunDirectory) -> io::Result<()> {
+    restore_with(directory, terminal::print)
+}
+
+/// The same for a command that has another way to `print` the row that says so.
+pub(super) fn restore_with(directory: &RunDirectory, print: fn(&str) -> io::Result<()>) -> io::Result<()> {
     let Some(recorded) = Recorded::read(directory)? else { return Ok(()) };
     let Some(environment) = recorded.environment() else { return Ok(()) };
     let differences = plain(&environment.differences(&Environment::current()).join(", "));
@@ -26,11 +31,11 @@ pub(super) fn restore(directory: &RunDirectory) -> io::Result<()> {
     }
     let lost = plain(&recorded.lost_programs().join(", "));
     if !lost.is_empty() {
-        return terminal::print(&format!(
+        return print(&format!(
             "  variables   the current {differences}, because the recorded PATH no longer finds {lost}\n"
         ));
     }
-    terminal::print(&format!("  variables   the recorded {differences}\n"))?;
+    print(&format!("  variables   the recorded {differences}\n"))?;
     let mut arguments = env::args_os();
     let mut command = Command::new(this_program()?);
     command.arg0(arguments.next().unwrap_or_default()).args(arguments).env(RESTORED_VARIABLE, "1");

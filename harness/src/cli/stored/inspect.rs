@@ -1,25 +1,27 @@
 //! `tribunal inspect`: what happened in a recorded run, in the terminal.
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod debug;
 mod json;
+mod moment;
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
-use record::Moment;
-use record::store::{SHRUNK, Store};
+use record::store::{RunDirectory, SHRUNK, Store};
 use record::text::quoting::shell;
 use report::{Run, Selection, Timeline, terminal};
 
+use self::moment::At;
 use super::replay;
 use crate::cli::CliError;
-use crate::cli::duration::{nanos, parse};
 use crate::cli::output::next_steps;
 
 /// Which run, and what of it.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  tribunal inspect latest\n  tribunal inspect latest --key k1\n  \
-    tribunal inspect latest --node n2 --around 9.4s")]
+    tribunal inspect latest --node n2 --at 9.4s\n  tribunal inspect latest --node n2 --at 9.4s --stacks\n  \
+    tribunal inspect latest --node n2 --at failure --exec 'ls -l'")]
 pub struct InspectArgs {
     /// A run's directory, its name in the store, or latest
     run: String,
@@ -32,15 +34,48 @@ pub struct InspectArgs {
     /// Show everything this node logged, and the operations it answered
     #[arg(long)]
     node: Option<String>,
-    /// Show what happened around this time [default: when it went wrong]
-    #[arg(long, value_parser = parse)]
-    around: Option<Duration>,
+    /// The moment to show: a time of the report, such as 4.25s, or failure [default: failure]
+    #[arg(long, visible_alias = "at", value_name = "TIME", value_parser = At::parse, allow_hyphen_values = true)]
+    around: Option<At>,
     /// Print the whole story as one JSON document, with the operations that prove it and the next commands
     #[arg(long, conflicts_with_all = ["key", "process", "node", "around"])]
     json: bool,
     /// Where runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
+    #[command(flatten)]
+    inside: InsideArgs,
+}
+
+/// What to look at in a replay that is stopped at the moment.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Inside a node, for a simulated run of a system with a manifest")]
+#[group(id = "inside", conflicts_with_all = ["key", "process", "json"])]
+struct InsideArgs {
+    /// Print the stacks of all threads [default: of all nodes]
+    #[arg(long)]
+    stacks: bool,
+    /// Copy the node's data and logs as they were
+    #[arg(long)]
+    files: bool,
+    /// Write core files of the node's servers, and print the gdb commands that open them
+    #[arg(long)]
+    core: bool,
+    /// Attach gdb to the node's server
+    #[arg(long, conflicts_with_all = ["exec", "shell"])]
+    gdb: bool,
+    /// Run this shell command in the node, inside the simulation, and exit with its code
+    #[arg(long, value_name = "COMMAND", conflicts_with = "shell")]
+    exec: Option<String>,
+    /// Run commands from standard input in the same way; simulated time stands still between them
+    #[arg(long)]
+    shell: bool,
+    /// The process for --stacks, --core and --gdb, by the id that --stacks shows
+    #[arg(long, requires = "node")]
+    pid: Option<i32>,
+    /// Where --files and --core create their directory [default: the current directory]
+    #[arg(long, value_name = "DIRECTORY")]
+    out: Option<PathBuf>,
 }
 
 impl InspectArgs {
@@ -49,6 +84,16 @@ impl InspectArgs {
     /// # Errors
     /// When there is no such run, or its files cannot be read.
     pub fn execute(self) -> Result<u8, CliError> {
+        self.inside.check()?;
+        if self.inside.options().next().is_some() {
+            let directory = replay::find(&self.store, &self.run)?;
+            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+            return self.look_inside(&directory);
+            #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+            return Err(self
+                .inside
+                .refusal(&format!("only Linux on x86-64 can replay {}", shell(directory.path()))));
+        }
         let is_whole =
             self.key.is_none() && self.process.is_none() && self.node.is_none() && self.around.is_none();
         if is_whole && let Some((directory, results)) = Store::at(&self.store).find_crash_test(&self.run) {
@@ -73,10 +118,61 @@ impl InspectArgs {
                 terminal::print(&format!("  smallest  tribunal inspect {}\n", shell(smallest)))?;
             }
         } else {
-            let around = self.around.map(|at| Moment::after_begin(nanos(at)));
+            let around = self.around.and_then(At::time);
+            let commands = self.commands_for_moment(&directory);
             let selection = Selection { key: self.key, process: self.process, node: self.node, around };
-            terminal::print(&Timeline::of(&run, &selection).to_string())?;
+            terminal::print(&format!("{}{commands}", Timeline::of(&run, &selection)))?;
         }
         Ok(0)
+    }
+
+    /// The commands that look inside a node at the moment that was asked for. Empty if the run has none.
+    fn commands_for_moment(&self, directory: &RunDirectory) -> String {
+        let Some(at) = self.around else { return String::new() };
+        if !directory.simulation().exists() {
+            return String::new();
+        }
+        let run = format!("tribunal inspect {} --at {at}", shell(directory.path()));
+        let of_node = format!("{run} --node {}", shell(self.node.as_deref().unwrap_or("n1")));
+        let stacks = if self.node.is_some() { &of_node } else { &run };
+        format!(
+            "\n  stacks    {stacks} --stacks\n  files     {of_node} --files\n  core      {of_node} --core\n  \
+             gdb       {of_node} --gdb\n  shell     {of_node} --shell\n"
+        )
+    }
+}
+
+impl InsideArgs {
+    /// Those that were given, and ask for a replay.
+    fn options(&self) -> impl Iterator<Item = &'static str> {
+        let all = [
+            ("--stacks", self.stacks),
+            ("--files", self.files),
+            ("--core", self.core),
+            ("--gdb", self.gdb),
+            ("--exec", self.exec.is_some()),
+            ("--shell", self.shell),
+        ];
+        all.into_iter().filter(|(_, is_given)| *is_given).map(|(option, _)| option)
+    }
+
+    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    fn needs_node(&self) -> bool {
+        self.options().any(|option| option != "--stacks")
+    }
+
+    fn check(&self) -> Result<(), CliError> {
+        if self.pid.is_some() && !(self.stacks || self.core || self.gdb) {
+            Err(CliError::arguments("--pid needs --stacks, --core or --gdb"))
+        } else if self.out.is_some() && !(self.files || self.core) {
+            Err(CliError::arguments("--out needs --files or --core"))
+        } else {
+            Ok(())
+        }
+    }
+
+    fn refusal(&self, reason: &str) -> CliError {
+        let option = self.options().next().unwrap_or_default();
+        CliError::arguments(format!("{option} needs a simulated run of a system with a manifest: {reason}"))
     }
 }

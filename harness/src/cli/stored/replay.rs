@@ -5,7 +5,7 @@
 
 mod outcomes;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod traced;
+pub(super) mod traced;
 
 use std::ops::Range;
 use std::path::{Path, PathBuf};

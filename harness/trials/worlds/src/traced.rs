@@ -7,6 +7,7 @@ mod brancher;
 pub mod client_host;
 mod clients;
 mod cluster;
+pub mod debug;
 mod environment;
 mod export;
 mod fork;
@@ -35,6 +36,7 @@ use replication::NodeId;
 
 use self::clients::ClientChannel;
 use self::cluster::TracedCluster;
+use self::debug::Debugger;
 use self::logs::Logs;
 use self::protocol::{Reply, Request};
 use crate::DiskState;
@@ -93,6 +95,7 @@ pub struct TracedWorld {
     /// The time that the interpreter has waited for since then.
     skipped: Duration,
     brancher: Option<Rc<dyn Brancher>>,
+    debugger: Option<Debugger>,
 }
 
 /// What the programs of a run did and read.
@@ -121,6 +124,7 @@ impl TracedWorld {
             failure: None,
             skipped: Duration::ZERO,
             brancher: None,
+            debugger: None,
         })
     }
 
@@ -139,30 +143,7 @@ impl TracedWorld {
     /// # Errors
     /// When a node exits, the cluster does not serve in time, a client fails, or a program cannot be simulated.
     pub fn start(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
-        self.cluster.start_all()?;
-        let limit = system.forms_within();
-        while !self.cluster.observer().formed() {
-            if limit <= self.cluster.simulation.now() {
-                let missing =
-                    self.cluster.observer().missing().map(|what| format!(": {what}")).unwrap_or_default();
-                return Err(BrokenProgram::error(format!(
-                    "the cluster did not serve within {limit:?}{missing}"
-                )));
-            }
-            self.advance(limit)?;
-            self.cluster.check_running()?;
-        }
-        self.stage = Some(Stage::WarmingUp);
-        self.clients.start(&mut self.cluster)?;
-        let warmed_up = self.request(&Request::WarmUp, TracedCluster::check_running)?;
-        if let Reply::Checked(Err(reason)) = warmed_up {
-            return Err(BrokenProgram::error(reason));
-        }
-        // How the nodes are installed is not under test.
-        self.cluster.simulation.sync_disks()?;
-        self.start = self.cluster.simulation.now();
-        self.stage = None;
-        Ok(())
+        self.start_cluster(system).map_err(|error| self.note_abort(error))
     }
 
     /// What the clock of the event logs showed when the load began.
@@ -210,6 +191,33 @@ impl TracedWorld {
         self.cluster.disk_states.all()
     }
 
+    fn start_cluster(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
+        self.cluster.start_all()?;
+        let limit = system.forms_within();
+        while !self.cluster.observer().formed() {
+            if limit <= self.cluster.simulation.now() {
+                let missing =
+                    self.cluster.observer().missing().map(|what| format!(": {what}")).unwrap_or_default();
+                return Err(BrokenProgram::error(format!(
+                    "the cluster did not serve within {limit:?}{missing}"
+                )));
+            }
+            self.advance(limit)?;
+            self.cluster.check_running()?;
+        }
+        self.stage = Some(Stage::WarmingUp);
+        self.clients.start(&mut self.cluster)?;
+        let warmed_up = self.request(&Request::WarmUp, TracedCluster::check_running)?;
+        if let Reply::Checked(Err(reason)) = warmed_up {
+            return Err(BrokenProgram::error(reason));
+        }
+        // How the nodes are installed is not under test.
+        self.cluster.simulation.sync_disks()?;
+        self.start = self.cluster.simulation.now();
+        self.stage = None;
+        Ok(())
+    }
+
     /// Runs the simulation until something happens, at the latest until the virtual time `until`.
     fn advance(&mut self, mut until: Duration) -> io::Result<()> {
         until = until.min(self.cluster.simulation.now() + ADVANCE_MAX);
@@ -220,7 +228,7 @@ impl TracedWorld {
         if self.clients.has_unsent() {
             until = until.min(self.cluster.simulation.now() + FLUSH_INTERVAL);
         }
-        for event in self.cluster.simulation.run_until(until).map_err(io_error)? {
+        for event in self.run_until(until)? {
             match event {
                 procsim::Event::Wrote { host } if host == clients => {
                     if self.clients.receive()? {

@@ -61,7 +61,7 @@ impl ReplayArgs {
 }
 
 /// A row with what has changed since the run was recorded. Empty if nothing has.
-fn changes(recorded: &Recorded, case: &Case) -> String {
+pub(in crate::cli::stored) fn changes(recorded: &Recorded, case: &Case) -> String {
     let program = (case.test.commit != COMMIT)
         .then(|| format!("tribunal itself (the run is by commit {})", case.test.commit));
     let all: Vec<String> = program.into_iter().chain(recorded.changed_inputs(case)).collect();

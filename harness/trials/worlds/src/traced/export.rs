@@ -54,7 +54,7 @@ pub(super) fn data(
 }
 
 /// Does nothing if `from` does not exist, or is a pipe or a socket.
-fn copy(from: &Path, to: &Path, interrupted: &AtomicBool) -> io::Result<()> {
+pub(super) fn copy(from: &Path, to: &Path, interrupted: &AtomicBool) -> io::Result<()> {
     continue_unless(interrupted)?;
     let kind = match from.symlink_metadata() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
