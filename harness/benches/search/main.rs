@@ -3,12 +3,13 @@
 //!     cargo bench -p tribunal --bench search -- [--program OTHER_TRIBUNAL] [NAME ..]
 //!
 //! Nodes have no oracles, alarms or invariants here, so only what clients see counts. The table has the median time from the start of the
-//! load to the anomaly, and the pace of the nemesis.
+//! load to the anomaly, and the pace of the nemesis. With `--series`, it has the real time that simulated runs and their branches need.
 
 #![expect(clippy::disallowed_methods, reason = "it makes real runs in several threads, and times them")]
 
 mod built_in;
 mod outcome;
+mod series;
 mod subject;
 
 use std::error::Error;
@@ -31,6 +32,9 @@ struct Options {
     /// The build of tribunal to measure
     #[arg(long, default_value = env!("CARGO_BIN_EXE_tribunal"))]
     program: PathBuf,
+    /// Search for each bug with simulated runs on all CPUs, for at most --seconds, also in real systems
+    #[arg(long)]
+    series: bool,
     /// Runs for each bug
     #[arg(long, default_value = "3")]
     runs: u64,
@@ -67,13 +71,20 @@ fn main() -> ExitCode {
     }
 }
 
+impl Options {
+    fn selects(&self, name: &str) -> bool {
+        self.names.is_empty() || self.names.iter().any(|part| name.contains(part))
+    }
+}
+
 fn measure(options: &Options) -> Result<(), Box<dyn Error>> {
-    let is_named = |subject: &Subject| {
-        options.names.is_empty() || options.names.iter().any(|name| subject.name().contains(name))
-    };
-    let subjects: Vec<Subject> = Subject::all().into_iter().filter(is_named).collect();
     let temporary = tempfile::tempdir()?;
     let store = options.store.as_deref().unwrap_or(temporary.path());
+    if options.series {
+        return series::measure(options, store);
+    }
+    let subjects: Vec<Subject> =
+        Subject::all().into_iter().filter(|subject| options.selects(&subject.name())).collect();
     let seeds = options.seed..options.seed + options.runs;
     let jobs = Mutex::new(seeds.flat_map(|seed| subjects.iter().map(move |subject| (*subject, seed))));
     let next_job = || jobs.lock().expect("no thread panics").next();

@@ -269,6 +269,7 @@ impl Failure {
         let group = groups[0];
         let first = group.first();
         let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
+        let with_branches = if group.failure.is_of_branch { " --runs 2" } else { "" };
         Self {
             signature: group.failure.signature.clone(),
             also: groups[1..].iter().map(|group| group.failure.signature.clone()).collect(),
@@ -281,7 +282,7 @@ impl Failure {
             reason: group.failure.reason.clone(),
             record: group.failure.record.clone(),
             shrunk: group.shrunk.clone(),
-            command: plan.goals.cells[first.cell].command(first.seed),
+            command: plan.goals.cells[first.cell].command(first.seed) + with_branches,
             groups: groups.iter().copied().cloned().collect(),
         }
     }

@@ -24,7 +24,7 @@ use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
 use trials::search::{Explored, Search};
-use trials::shrink::{Attempts, Shrinker};
+use trials::shrink::{Attempts, Shrinker, exact_schedule};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
 use worlds::host::machine_time;
 
@@ -95,7 +95,7 @@ impl Worker<'_> {
             }
             Job::Replay { case } => {
                 let case = Case::load(&RunDirectory::open(case), self.registry)?;
-                let run = || Ok((trials::run(&case, &self.store, RunOptions::SILENT)?, 0));
+                let run = || trials::run(&case, &self.store, RunOptions::SILENT).map(Explored::from);
                 self.outcome_of(&case, run).map(Answer::Ran)
             }
             Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
@@ -125,9 +125,7 @@ impl Worker<'_> {
                 let is_new = |results: &Results| {
                     Signature::of(&beyond(&self.known, results)).is_some_and(|it| !self.known.contains(&it))
                 };
-                let Explored { run, branches, .. } =
-                    self.search.borrow_mut().run(&case, &self.store, cell.options, &is_new)?;
-                Ok((run, branches))
+                self.search.borrow_mut().run(&case, &self.store, cell.options, &is_new)
             })?;
             match outcome
                 .failure
@@ -143,23 +141,22 @@ impl Worker<'_> {
         }
     }
 
-    /// Runs a case with `run`, which also counts its branches. The directory stays only if the run is not valid.
-    fn outcome_of(
-        &self,
-        case: &Case,
-        run: impl FnOnce() -> io::Result<(StoredRun, u64)>,
-    ) -> io::Result<Outcome> {
+    /// Runs a case with `run`. The directory stays only if the run is not valid.
+    fn outcome_of(&self, case: &Case, run: impl FnOnce() -> io::Result<Explored>) -> io::Result<Outcome> {
         // A simulation keeps one CPU busy, with this process or one of its programs.
         let spent_s = || match case.test.execution() {
             Execution::Traced => Ok(machine_time().as_secs_f64()),
             Execution::Lab | Execution::InProcess => children_cpu_s(),
         };
         let before = spent_s()?;
-        let (StoredRun { folder: directory, results }, branches) = run()?;
+        let Explored { run: StoredRun { folder: directory, results }, branches, is_branch, .. } = run()?;
         let mut outcome = Outcome { branches, ..Outcome::of(&beyond(&self.known, &results), None) };
         outcome.cpu_s = spent_s()? - before;
         match &mut outcome.failure {
-            Some(failure) => failure.record = Some(directory.path().to_owned()),
+            Some(failure) => {
+                failure.record = Some(directory.path().to_owned());
+                failure.is_of_branch = is_branch;
+            }
             None => _ = remove_run(&directory),
         }
         Ok(outcome)
@@ -190,8 +187,10 @@ impl Worker<'_> {
         let symptoms = Symptoms::of(&results, Some(directory));
         let mut tries =
             Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) }.with_symptoms(symptoms);
-        let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX);
-        let shrunk = shrinker.shrink_failing(Case::load(directory, self.registry)?, results, |_, _| {})?;
+        let case = Case::load(directory, self.registry)?;
+        let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX)
+            .with_exact_schedule(exact_schedule(&case, directory)?);
+        let shrunk = shrinker.shrink_failing(case, results, |_, _| {})?;
         let StoredRun { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;
         directory.link_shrunk(&smaller)?;
         rewrite_page(&smaller)?;

@@ -12,6 +12,7 @@ pub mod config;
 mod executor;
 #[cfg(test)]
 mod fixtures;
+pub mod future;
 pub mod generator;
 pub mod interpreter;
 pub mod judge;

@@ -15,12 +15,13 @@ mod single_attempt;
 use std::io;
 use std::time::Duration;
 
+use nemesis_policy::{Episode, Schedule};
 use record::aggregate::failure::Failure;
 use record::results::Results;
 
 use self::evidence::Evidence;
 use self::real::Proposals;
-use self::reduction::{smaller_than, with_test};
+use self::reduction::{smaller_than, with_faults, with_test};
 use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
 use crate::config::test::Execution;
@@ -78,12 +79,19 @@ pub struct Shrinker<'a, C> {
     failure: Failure,
     tried: u64,
     tries_max: u64,
+    exact_schedule: Option<Schedule>,
 }
 
 impl<'a, C: Reproducer> Shrinker<'a, C> {
     /// Tries at most `tries_max` cases with `reproducer`. Each must fail in the same way as `failure`.
     pub fn new(reproducer: &'a mut C, failure: Failure, tries_max: u64) -> Self {
-        Self { reproducer, failure, tried: 0, tries_max }
+        Self { reproducer, failure, tried: 0, tries_max, exact_schedule: None }
+    }
+
+    /// The same for a simulated run of processes that only this `schedule` repeats exactly, because its faults were drawn meanwhile.
+    #[must_use]
+    pub fn with_exact_schedule(self, schedule: Schedule) -> Self {
+        Self { exact_schedule: Some(schedule), ..self }
     }
 
     /// Shrinks `case`. Returns `None` if it does not fail. `watch` is called with every new smallest case.
@@ -145,13 +153,16 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         let failure = self.failure.clone();
         (case.test.shrunk, case.test.fail_fast) = (true, FailFast::AnyOf(failure.kinds.clone()));
         let mut proposals = Proposals::new(self.reproducer.repetitions());
+        let schedule = self.exact_schedule.take().unwrap_or_else(|| case.schedule.clone());
+        let mut exact = Case { schedule, ..case.clone() };
         loop {
             let evidence = Evidence { results: &results, failure: &failure };
             case = evidence.trim(&case);
             watch(&case, self.tried);
-            let failing = self.first_failing(proposals.smaller_than(&case, evidence))?;
+            let failing = self.first_failing(proposals.smaller_than(&case, &exact, evidence))?;
             let Some(failing) = failing else { return Ok((case, results)) };
-            (case, results) = failing;
+            (exact, results) = failing;
+            case = if exact.schedule.branches().is_empty() { exact.clone() } else { as_run(&case, &results) };
         }
     }
 
@@ -165,6 +176,13 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         self.tried += 1;
         self.reproducer.reproduce(case, &self.failure)
     }
+}
+
+/// `case` with only the faults that have begun in the run with these `results`.
+fn as_run(case: &Case, results: &Results) -> Case {
+    let has_begun = |episode: &&Episode| results.injected().any(|fault| fault.id == episode.id.0);
+    let begun = case.schedule.episodes().iter().filter(has_begun).cloned().collect();
+    with_faults(case, begun).unwrap_or_else(|| case.clone())
 }
 
 /// What [`Reproducer::first_failing`] does unless cases run side by side.

@@ -4,6 +4,7 @@
 //! the program itself. On a machine that cannot open a lab, the tests are reported as ignored, with the reason.
 #![expect(clippy::disallowed_methods, reason = "tests of real processes wait for them, with a limit")]
 
+mod branches;
 mod cases;
 mod clients;
 mod cluster;

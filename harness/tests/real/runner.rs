@@ -8,9 +8,9 @@ use rustix::process::geteuid;
 
 use crate::turns::Kind;
 use crate::{
-    DOCTOR, cases, cluster, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws,
-    foreign, foreign_logs, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive,
-    runs, scenario, traced,
+    DOCTOR, branches, cases, cluster, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems,
+    flaws, foreign, foreign_logs, invariants, kafka, library, machines, maelstrom, maelstrom_protocol,
+    reactive, runs, scenario, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -18,6 +18,11 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start",
+    "branches_give_the_same_run_without_snapshots",
+    "the_branches_of_a_correct_system_are_valid",
+    "explain_points_at_the_planted_line",
+    "explain_admits_that_there_is_no_jump",
     "a_base_excuses_no_other_system_and_a_case_needs_no_results",
     "a_broken_program_for_maelstrom_is_blamed_for_what_it_did",
     "a_campaign_reduces_a_failing_run_of_real_processes",
@@ -121,8 +126,14 @@ const WAITING: &[&[Test]] = &[
 ];
 
 /// Tests that keep a CPU busy, and whose result does not depend on how much of it they get.
-const COMPUTING: &[&[Test]] =
-    &[traced::TESTS, debug::TESTS, crash::TESTS, crash::controls::TESTS, crash::reports::TESTS];
+const COMPUTING: &[&[Test]] = &[
+    traced::TESTS,
+    branches::TESTS,
+    debug::TESTS,
+    crash::TESTS,
+    crash::controls::TESTS,
+    crash::reports::TESTS,
+];
 
 pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();

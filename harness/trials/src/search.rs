@@ -17,6 +17,14 @@ pub struct Explored {
     pub run: StoredRun,
     /// How many branches were run.
     pub branches: u64,
+    /// Whether `run` is one of them.
+    pub is_branch: bool,
+}
+
+impl From<StoredRun> for Explored {
+    fn from(run: StoredRun) -> Self {
+        Self { run, branches: 0, is_branch: false }
+    }
 }
 
 /// It keeps a snapshot from one run to the next, and forks. So its process must have only one thread.
@@ -47,6 +55,6 @@ impl Search {
             return explore(&mut self.snapshots, case, store, is_new);
         }
         *self = Self::default();
-        Ok(Explored { run: crate::run(case, store, options)?, branches: 0 })
+        crate::run(case, store, options).map(Explored::from)
     }
 }

@@ -3,6 +3,13 @@
 mod attempts;
 mod jobs;
 
+use std::io;
+
+use nemesis::Schedule;
+use record::store::RunDirectory;
+
+use crate::Case;
+
 pub use attempts::{Attempts, Repeated};
 pub use engine::shrink::{End, Reproducer, Shrinker, Shrunk};
 pub use jobs::Jobs;
@@ -10,3 +17,25 @@ pub(crate) use jobs::run_directory;
 
 #[doc(hidden)]
 pub use crate::compat::in_shrink::*;
+
+/// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.
+///
+/// # Errors
+/// When the files of the run cannot be read.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub fn exact_schedule(case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {
+    let mut exact = case.clone();
+    if let Some(recorded) = crate::runner::traced::Recorded::read(directory)? {
+        recorded.restore_schedule(&mut exact)?;
+    }
+    Ok(exact.schedule)
+}
+
+/// The schedule of `case`, because this platform simulates no processes.
+///
+/// # Errors
+/// Never.
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+pub fn exact_schedule(case: &Case, _: &RunDirectory) -> io::Result<Schedule> {
+    Ok(case.schedule.clone())
+}

@@ -89,7 +89,7 @@ pub fn logs(causality: &Causality) -> Vec<String> {
 /// Commands that look at the jump of the run called `name`, which is quoted for a shell, each with its purpose.
 #[must_use]
 pub fn commands(Jump { before, after }: Jump, name: &str) -> [(&'static str, String); 3] {
-    let [from, to] = [before, after].map(|point| format!("{:.6}s", point.at.0 as f64 / 1e9));
+    let [from, to] = [before, after].map(|point| format!("{:.6}s", (point.at.0 / 1_000) as f64 / 1e6));
     [
         ("timeline", format!("tribunal inspect {name} --at {from}")),
         ("stacks", format!("tribunal inspect {name} --at {from} --stacks")),

@@ -16,8 +16,8 @@ use record::fault::FaultRecord;
 use record::results::Repetition;
 use record::results::latency::Latency;
 use record::results::{Cause, Results, VerdictKind};
-use record::store::RunDirectory;
-use record::store::files;
+use record::store::file_list::FileList;
+use record::store::{ORIGINAL, RunDirectory, SHRUNK, files};
 use record::text::quoting::shell;
 use record::{NodeOutput, OperationNaming, Story};
 use report::Run;
@@ -246,5 +246,6 @@ fn write_page(directory: &RunDirectory, run: &Run, story: &Story) -> io::Result<
 /// When a file cannot be read or written.
 pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
     let run = Run::read(directory.path())?;
-    write_page(directory, &run, &run.story())
+    write_page(directory, &run, &run.story())?;
+    FileList::update(directory.path(), &["report.html", "causality.json", SHRUNK, ORIGINAL])
 }

@@ -2,6 +2,7 @@
 //! short and likely to fail come first, and none is repeated before all have been tried.
 
 mod pauses;
+mod prefixes;
 mod single_faults;
 mod subsets;
 
@@ -45,6 +46,8 @@ enum Step {
     Reseeded(BTreeSet<FaultId>, u64),
     /// The single fault with this position among [`single_faults::of`] replaces all others, with the seed of this number.
     Replaced(usize, u64),
+    /// The run itself, up to this fault.
+    Before(FaultId),
     OnlyNode(FaultId, NodeId),
     PausesOf(Duration),
     FaultOf(FaultId, Duration),
@@ -59,11 +62,13 @@ impl Proposals {
         Self { repetitions, tried: BTreeMap::new() }
     }
 
-    /// Cases that are smaller than `case`: first those with fewer faults. Each counts as tried when it is taken.
+    /// Cases that are smaller than `case`: first those with fewer faults. Each counts as tried when it is taken. `exact` is the
+    /// case that repeats the run of the `evidence`.
     pub(super) fn smaller_than<'a>(
         &'a mut self,
         case: &'a Case,
-        evidence: Evidence<'_>,
+        exact: &'a Case,
+        evidence: Evidence<'a>,
     ) -> impl Iterator<Item = Case> + use<'a> {
         let groups: [(Vec<Step>, u64); 2] = [
             (fewer_faults(case, evidence), self.repetitions),
@@ -79,6 +84,9 @@ impl Proposals {
                 return None;
             }
             *tried += 1;
+            if let Step::Before(cut) = step {
+                return prefixes::before(exact, evidence, cut, round);
+            }
             let smaller = step.apply(case, round, &replacements).filter(|smaller| smaller != case)?;
             Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
@@ -92,10 +100,12 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let mut steps = vec![Step::OnlyFaults(suspects.clone())];
     if case.test.execution() == Execution::Traced && !suspects.is_empty() {
         let replacements = single_faults::of(case, evidence).len();
+        let mut cuts = prefixes::cuts(evidence).into_iter();
         for number in 1..=SUSPECT_SEEDS {
             steps.push(Step::Reseeded(suspects.clone(), number));
             steps.extend((0..replacements).map(|position| Step::Replaced(position, number)));
             // If no short case fails, the longer ones must still get their turn.
+            steps.extend(cuts.next().map(Step::Before));
             steps.extend(subsets.next().map(Step::OnlyFaults));
         }
     }
@@ -156,6 +166,7 @@ impl Step {
             Self::Replaced(position, _) => {
                 single_faults::case_with(case, replacements.get(*position)?.clone())
             }
+            Self::Before(_) => None,
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
             }

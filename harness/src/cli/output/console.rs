@@ -90,14 +90,20 @@ impl Reporter for Console {
 fn failure(
     seed: u64,
     verdict: VerdictKind,
-    FailureInfo { cause, reason, .. }: &FailureInfo,
+    FailureInfo { cause, reason, is_of_branch, .. }: &FailureInfo,
     record: Option<&Path>,
 ) -> String {
     let verdict = verdict.name().to_uppercase();
     let replay =
         record.map_or_else(String::new, |path| format!("\n  replay     {}", next_steps::replay(path)));
-    let again = next_steps::same_with_seed(seed);
-    format!("{verdict} ({cause}) with seed {seed}, commit {COMMIT}: {reason}{replay}\n  run again  {again}\n")
+    let (again, which) = if *is_of_branch {
+        (next_steps::same_with_branches(seed), "in a branch of")
+    } else {
+        (next_steps::same_with_seed(seed), "with")
+    };
+    format!(
+        "{verdict} ({cause}) {which} seed {seed}, commit {COMMIT}: {reason}{replay}\n  run again  {again}\n"
+    )
 }
 
 #[cfg(test)]

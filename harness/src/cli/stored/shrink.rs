@@ -28,7 +28,7 @@ use report::terminal;
 use trials::config::test::Execution;
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::interrupt;
-use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk};
+use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk, exact_schedule};
 use trials::{Case, RunOptions, StoredRun, Test};
 
 use super::replay::find;
@@ -175,13 +175,19 @@ impl ShrinkArgs {
             ..Attempts::new(scratch, Some(within - for_repetitions))
         }
         .with_symptoms(Symptoms::of(&results, Some(&original.directory)));
-        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL));
+        let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL))
+            .with_exact_schedule(exact_schedule(&original.case, &original.directory)?);
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
         tries.until = tries.until.map(|until| until + for_repetitions);
         if is_traced {
             tries.repetitions = 1;
         }
-        let Repeated { runs, failed } = tries.repeat(&shrunk.case, &original.failure)?;
+        let Repeated { runs, failed } = if is_traced && tries.failed.is_some() {
+            // It is replayed when it is kept.
+            Repeated { runs: 1, failed: 1 }
+        } else {
+            tries.repeat(&shrunk.case, &original.failure)?
+        };
         if tries.failed.is_none() {
             terminal::print(&nothing_removed(search(&shrunk), runs, failed))?;
             return Ok(UNKNOWN);

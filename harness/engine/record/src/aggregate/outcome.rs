@@ -54,6 +54,9 @@ pub struct FailureInfo {
     pub digest: Option<u64>,
     /// Directory of the run, if it was kept.
     pub record: Option<PathBuf>,
+    /// Whether a branch has failed, and not the run of the seed itself. Only a series runs branches.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_branch: bool,
 }
 
 impl Outcome {
@@ -69,6 +72,7 @@ impl Outcome {
                 reason: reason(results),
                 digest: history.map(digest_of),
                 record: None,
+                is_of_branch: false,
             });
         Self {
             seed: results.seed,
@@ -101,6 +105,7 @@ impl Outcome {
             reason,
             digest: None,
             record: None,
+            is_of_branch: false,
         };
         let verdict = VerdictKind::Unknown;
         let failure = Some(failure);

@@ -73,6 +73,17 @@ impl FileList {
         files::write(&directory.join(LIST), files::json(self)?)
     }
 
+    /// Lists anew these entries at the top of `directory`, which a command has just written. Does nothing if it has no list.
+    ///
+    /// # Errors
+    /// When its list cannot be read or written.
+    pub fn update(directory: &Path, names: &[&str]) -> io::Result<()> {
+        let Some(mut written) = Self::read(directory)? else { return Ok(()) };
+        let entry = |name: &&str| Some((key(Path::new(name)), Entry::at(&directory.join(name))?));
+        written.entries.extend(names.iter().filter_map(entry));
+        written.write(directory)
+    }
+
     /// Whether the entry at `path` within `directory` is listed, and still as it was then.
     #[must_use]
     pub fn is_unchanged(&self, directory: &Path, path: &Path) -> bool {

@@ -11,8 +11,9 @@ use std::time::Duration;
 
 use contract::World;
 use engine::bisection::Bisection;
+use engine::future;
+use nemesis::safe_open;
 use nemesis::schedule::Branch;
-use nemesis::{FaultId, safe_open};
 use procsim::HostId;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
@@ -174,12 +175,8 @@ impl Round {
     }
 
     fn future(&mut self, now: Duration) -> Branch {
-        let end = |fault: &FaultRecord| Duration::from_nanos(fault.repaired_ns.unwrap_or(fault.end_ns));
-        let is_active = |fault: &&FaultRecord| Duration::from_nanos(fault.begin_ns) < now && now < end(fault);
-        let ends =
-            self.faults.iter().filter(is_active).map(|fault| (FaultId(fault.id), end(fault))).collect();
         self.next_seed += 1;
-        Branch::without_new_faults(now, self.next_seed, ends, self.load_end)
+        future::without_new_faults(&self.faults, now, self.next_seed, self.load_end)
     }
 }
 

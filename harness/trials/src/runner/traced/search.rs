@@ -105,7 +105,9 @@ fn choose(
         run.folder.path() != trunk.folder.path()
             && (is_new(&run.results) || trunk.results.verdict == VerdictKind::Valid)
     };
-    let run = match best.filter(replaces_trunk) {
+    let failed_branch = best.filter(replaces_trunk);
+    let is_branch = failed_branch.is_some();
+    let run = match failed_branch {
         Some(branch) => {
             let adopted = adopt(branch, store)?;
             remove_run(&trunk.folder);
@@ -114,7 +116,7 @@ fn choose(
         None => trunk,
     };
     real::limit_disk_use(store, &run.folder);
-    Ok(Explored { run, branches: branches.len() as u64 })
+    Ok(Explored { run, branches: branches.len() as u64, is_branch })
 }
 
 /// Runs a `branch` again from the start. If that does not fail, the branch itself is kept, because its history did happen.

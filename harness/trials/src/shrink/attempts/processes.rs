@@ -56,8 +56,11 @@ impl Attempts {
             if let Some((case, run)) = self.jobs.poll()?
                 && let Some(results) = self.keep_if_failed(&case, run, failure)
             {
-                let faults = case.schedule.episodes().len();
-                self.jobs.cancel(|other| faults <= other.schedule.episodes().len());
+                // The faults of a branch are not those of its schedule.
+                let faults =
+                    |case: &Case| case.schedule.branches().is_empty().then(|| case.schedule.episodes().len());
+                self.jobs
+                    .cancel(|other| faults(&case).zip(faults(other)).is_none_or(|(own, other)| own <= other));
                 return Ok(Some((case, results)));
             }
         }

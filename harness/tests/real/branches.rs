@@ -1,0 +1,114 @@
+//! Runs that branch from simulated runs: the search of narrow windows, and `explain`.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::program::Workdir;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
+    ("branches_give_the_same_run_without_snapshots", without_snapshots),
+    ("the_branches_of_a_correct_system_are_valid", correct_system),
+    ("explain_points_at_the_planted_line", planted_line),
+    ("explain_admits_that_there_is_no_jump", no_jump),
+    ("explain_refuses_what_it_cannot_explain", refusals),
+];
+
+/// With so many keys, later writes do not hide a loss.
+const LOAD: &str =
+    "run --world sim --system planted.toml --workload register --concurrency 2 --rate 20 --keys 30";
+
+/// Seed 1 has branches, and seed 2 has none.
+const KILLS: &str = "--nemesis kill --time-limit 4s --seed 1";
+
+fn planted(bug: &str) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("planted.py", include_str!("planted.py"));
+    let manifest = format!(
+        "nodes = 1\nrun = 'exec python3 -S planted.py {bug}'\nready = {{ tcp = '{{ip}}:8000' }}\ndetects-within = '200ms'\n\
+         client = 'exec python3 -S planted.py client {{name}}'\noffers = ['read', 'write']\n"
+    );
+    workdir.write("planted.toml", manifest);
+    workdir
+}
+
+/// The directory of the first invalid run of a series, and its journal.
+fn first_failure(workdir: &Workdir, summary: &str) -> (String, String) {
+    let summary: Value = serde_json::from_str(summary).expect("the summary is JSON");
+    let run = summary["not_valid"][0]["record"].as_str().expect("a failing run is kept").to_owned();
+    let journal = workdir.read(&format!("{run}/journal.jsonl"));
+    (run, journal)
+}
+
+fn narrow_window() {
+    let workdir = planted("rewrite");
+    workdir.call(&format!("{LOAD} {KILLS}")).exits(0);
+    let series = workdir.call(&format!("{LOAD} {KILLS} --runs 2 --json")).exits(1);
+    let (run, _) = first_failure(&workdir, &series.printed);
+    assert_eq!(workdir.json(&format!("{run}/results.json"))["repetition"]["result"], "exact");
+    let schedule = workdir.read(&format!("{run}/schedule.toml"));
+    assert!(schedule.contains("on = \"file-write log at n1\""), "{schedule}");
+    workdir.call(&format!("replay {run}")).exits(1).says(&["exact       1 of 1"]);
+    let left: Vec<_> = fs::read_dir(workdir.path("store")).expect("there is a store").flatten().collect();
+    assert_eq!(left.len(), 2, "only the runs and a link to the latest are left: {left:?}");
+}
+
+fn without_snapshots() {
+    let [with, without] = ["on", "off"].map(|snapshots| {
+        let workdir = planted("rewrite");
+        let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
+        command
+            .args(format!("{LOAD} {KILLS} --runs 2 --json").split(' '))
+            .env("TRIBUNAL_SNAPSHOTS", snapshots);
+        let series = workdir.spawn(&mut command).end().exits(1);
+        let (run, journal) = first_failure(&workdir, &series.printed);
+        (journal, workdir.json(&format!("{run}/simulation.json"))["hash"].clone())
+    });
+    assert_eq!(with, without);
+}
+
+fn correct_system() {
+    planted("none")
+        .call(&format!("{LOAD} {KILLS} --runs 4"))
+        .exits(0)
+        .says(&["4 valid", "  branches    4 more runs"]);
+}
+
+fn planted_line() {
+    let workdir = planted("rare");
+    let series =
+        workdir.call(&format!("{LOAD} --time-limit 4s --seed 1 --runs 100 --fail-fast --json")).exits(1);
+    let (run, _) = first_failure(&workdir, &series.printed);
+    workdir.call(&format!("explain {run}")).exits(1).says(&["became inevitable between", "> n1  doomed at"]);
+
+    let log = workdir.read(&format!("{run}/n1/stdout.log"));
+    let doomed: i64 =
+        log.split_whitespace().last().and_then(|ns| ns.parse().ok()).expect("it has printed the time");
+    let number = |value: &Value| value.as_i64().expect("it is a time");
+    let doomed = doomed - number(&workdir.json(&format!("{run}/results.json"))["began_ns"]);
+    let jump = &workdir.json(&format!("{run}/causality.json"))["jump"];
+    let [before, after] = ["before", "after"].map(|side| number(&jump[side]["at_ns"]));
+    assert!(before <= doomed && doomed <= after && after - before <= 200_000_000, "{doomed}: {jump}");
+    assert!(
+        workdir.read(&format!("{run}/report.html")).contains("<h2>The failure became inevitable between")
+    );
+
+    // The latest run of a kind is never removed.
+    workdir.call(&format!("{LOAD} --time-limit 500ms"));
+    workdir.call("tidy --to 1B").exits(0);
+    assert!(!workdir.path(&run).exists());
+}
+
+fn no_jump() {
+    let workdir = planted("certain");
+    workdir.call(&format!("{LOAD} --time-limit 4s --seed 1")).exits(1);
+    workdir.call("explain latest").exits(2).says(&["There is no jump: every future fails"]);
+}
+
+fn refusals() {
+    let workdir = planted("none");
+    workdir.call("run --world sim --system vr --workload register --time-limit 1s").exits(0);
+    workdir.call("explain latest").exits(254).says(&["a system with a manifest"]);
+}

@@ -1,0 +1,75 @@
+"""Durable registers on one node, with a planted bug.
+
+Usage: planted.py BUG, or planted.py client HOST
+  none     no bug
+  rewrite  a restart rewrites the log in place, so a crash in the middle of that loses everything
+  rare     at its 30th request, one time in eight, it prints the time, and decides to forget everything 30 requests later
+  certain  the same every time
+"""
+
+import json
+import os
+import socket
+import sys
+import time
+
+PORT = 8000
+
+
+def client(host):
+    for line in sys.stdin:
+        try:
+            with socket.create_connection((host, PORT), timeout=1) as node:
+                node.sendall(line.encode())
+                answer = node.recv(4096).decode() or '{"info": "closed"}'
+        except ConnectionRefusedError:
+            answer = '{"fail": "refused"}'
+        except OSError:
+            answer = '{"info": "lost"}'
+        print(answer, flush=True)
+
+
+def recover(bug):
+    values = {}
+    if os.path.exists("log"):
+        with open("log") as log:
+            values.update(json.loads(line) for line in log)
+    name = "log" if bug == "rewrite" else "new"
+    log = os.open(name, os.O_WRONLY | os.O_CREAT)
+    lines = [json.dumps(entry).encode() + b"\n" for entry in values.items()]
+    os.ftruncate(log, 0)
+    os.write(log, b"".join(lines))
+    os.fsync(log)
+    os.rename(name, "log")
+    return values, log
+
+
+def serve(bug):
+    values, log = recover(bug)
+    listener = socket.create_server(("", PORT))
+    print("serving", flush=True)
+    forgets_at = None
+    number = 0
+    while True:
+        with listener.accept()[0] as connection:
+            request = connection.recv(4096)
+            if not request:
+                continue
+            question = json.loads(request)
+            number += 1
+            if number == 30 and (bug == "certain" or (bug == "rare" and os.urandom(1)[0] < 32)):
+                print("doomed at", time.monotonic_ns(), flush=True)
+                forgets_at = number + 30
+            if number == forgets_at:
+                values.clear()
+            if question["f"] == "write":
+                values[question["key"]] = question["value"]
+                os.write(log, json.dumps([question["key"], question["value"]]).encode() + b"\n")
+            answer = values.get(question["key"]) if question["f"] == "read" else None
+            connection.sendall(json.dumps({"ok": answer}).encode())
+
+
+if sys.argv[1] == "client":
+    client(sys.argv[2])
+else:
+    serve(sys.argv[1])
