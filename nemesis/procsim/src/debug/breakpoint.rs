@@ -124,7 +124,9 @@ fn cause_among(earlier: &[Ending], effect: Ending) -> Option<usize> {
     match effect.cause {
         Cause::Signal(_) => None,
         Cause::Exit(0) if effect.process == ProcessId::FIRST.0 => {
-            last(ProcessId::INIT, POLLING_TIME_MAX, &|_| true).or_else(|| of_child(&is_same))
+            let of_daemon = |has_code| last(ProcessId::INIT, POLLING_TIME_MAX, has_code);
+            let is_signal = |other| SIGNAL_BASE < other;
+            of_daemon(&is_signal).or_else(|| of_daemon(&|_| true)).or_else(|| of_child(&is_same))
         }
         Cause::Exit(_) => of_child(&is_same).or_else(|| of_child(&|other| other != 0)),
     }

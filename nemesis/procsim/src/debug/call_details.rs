@@ -162,7 +162,7 @@ impl Step<'_> {
 
     /// Adds the result of a read to the list, with its data.
     pub(crate) fn list_result(&mut self, call: Call, result: i64) -> std::io::Result<()> {
-        if !is_read(call) || !self.shared.trace.is_listing(self.host.now) {
+        if !self.shared.trace.is_listing(self.host.now) || !is_read(call) {
             return Ok(());
         }
         let tracee = &self.thread.tracee;

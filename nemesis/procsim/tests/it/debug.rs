@@ -155,6 +155,18 @@ fn a_process_is_alive_at_its_exit_and_at_its_fatal_signal() {
 }
 
 #[test]
+fn the_crash_of_a_daemon_is_the_cause_of_a_later_exit() {
+    let script = "(sh -c 'sleep 0.1; kill -SEGV $$' & sleep 0.2 &); sleep 0.25; exit 0";
+    let Some(mut cluster) = started(Path::new("sh"), &["-c", script]) else { return };
+    cluster.simulation.set_breakpoint(Breakpoint::Never);
+    cluster.run_until(1.0);
+    assert_eq!(
+        cluster.simulation.cause_of_exit(A).map(|ending| ending.cause),
+        Some(Cause::Signal(libc::SIGSEGV))
+    );
+}
+
+#[test]
 fn gdb_opens_a_core_file() {
     let Some((cluster, process)) = before_end("crash", Cause::Signal(libc::SIGSEGV)) else { return };
     let directory = tempfile::tempdir().unwrap();
