@@ -125,7 +125,8 @@ impl Session {
         ))?;
         let mut gdb = Command::new("gdb");
         gdb.args(["-q", "-iex", &format!("set sysroot /proc/{pid}/root")]);
-        gdb.args(["-ex", "set scheduler-locking on"]);
+        // The signals that have stopped its threads may still be pending.
+        gdb.args(["-ex", "handle SIGSTOP nostop noprint nopass", "-ex", "set scheduler-locking on"]);
         if let Some(thread) = stopped.ending_thread(node, process) {
             gdb.args(["-ex", &format!("thread {thread}")]);
         }
