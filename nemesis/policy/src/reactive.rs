@@ -126,14 +126,15 @@ impl Reactive {
         self.moment = None;
         let focus = script.focus()?;
         let failover = script.failover_time().typical();
-        let moments = occurrences.iter().filter_map(|event| script.windows().note(event, now, failover));
-        self.moment = moments.last();
+        for occurrence in occurrences {
+            self.moment = script.windows().note(occurrence, now, failover).or(self.moment.take());
+        }
         let moment = self.moment.as_ref()?;
 
         let ReactiveConfig { seed, time_limit, .. } = *script.config();
-        let are_others_down = script.down_nodes().iter().any(|node| *node != moment.node);
+        let others_down = script.down_nodes().iter().filter(|node| **node != moment.node).count();
         let is_in_focus = match focus {
-            Focus::BareQuorum => are_others_down,
+            Focus::BareQuorum => 0 < others_down,
             Focus::Any => {
                 let part = (seed / 4 % u64::from(FIRST_HALF_PARTS)) as u32;
                 time_limit / 2 * part / FIRST_HALF_PARTS <= now
@@ -145,7 +146,7 @@ impl Reactive {
             return None;
         }
         let interruption = interruptions::choose(script, moment, seed.wrapping_add(self.offers))?;
-        let is_new = script.windows().offer(moment, are_others_down);
+        let is_new = script.windows().offer(moment, others_down);
         self.offers += u64::from(is_new);
         is_new.then_some(interruption)
     }

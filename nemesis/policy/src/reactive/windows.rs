@@ -63,7 +63,7 @@ pub(super) struct Moment {
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Likeness {
     activity: Activity,
-    are_others_down: bool,
+    others_down: usize,
     event: &'static str,
     file: String,
     repetition: u32,
@@ -129,11 +129,11 @@ impl Windows {
     }
 
     /// Whether no moment like this one has been offered. It counts as offered afterwards.
-    pub(super) fn offer(&mut self, moment: &Moment, are_others_down: bool) -> bool {
+    pub(super) fn offer(&mut self, moment: &Moment, others_down: usize) -> bool {
         let Trigger { count, event, detail, .. } = &moment.start_condition.trigger;
         self.offered.insert(Likeness {
             activity: moment.activity,
-            are_others_down,
+            others_down,
             event: event.into(),
             file: detail.clone(),
             repetition: *count,
@@ -173,7 +173,7 @@ mod tests {
         for &(second, event, detail) in events {
             let occurrence = Occurrence { event, detail: detail.to_owned(), node: Some(node) };
             let Some(moment) = windows.note(&occurrence, second * SECOND, 2 * SECOND) else { continue };
-            let is_new = windows.offer(&moment, false);
+            let is_new = windows.offer(&moment, 0);
             if is_new {
                 offered.push(moment.start_condition.trigger.to_string());
             }
