@@ -116,6 +116,11 @@ impl Step<'_> {
             | sched_rr_get_interval => self.scheduling_policy(call),
             getpriority | setpriority => self.priority(call),
 
+            shmget | semget => {
+                self.host.uncopied = Some("System V shared memory or semaphores");
+                Ok(Outcome::Pass)
+            }
+
             // These would only change the real machine's speed.
             ioprio_set | sync_file_range | readahead | mlock | mlock2 | mlockall | munlock | munlockall => {
                 SUCCESS
@@ -191,11 +196,9 @@ impl Step<'_> {
             | listxattr
             | llistxattr
             | flistxattr
-            | shmget
             | shmat
             | shmdt
             | shmctl
-            | semget
             | semctl
             | capget
             | capset

@@ -36,6 +36,11 @@ impl Drop for Pin {
     }
 }
 
+/// Moves another thread to the CPU of the calling one.
+pub(crate) fn follow(tid: nix::unistd::Pid) -> io::Result<()> {
+    Ok(sched_setaffinity(rustix::process::Pid::from_raw(tid.as_raw()), &sched_getaffinity(None)?)?)
+}
+
 fn claim(cpu: usize) -> io::Result<UnixDatagram> {
     UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(format!("procsim-cpu-{cpu}"))?)
 }

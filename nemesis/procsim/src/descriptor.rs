@@ -99,6 +99,23 @@ impl Descriptor {
         Ok(Self { file, inode, kind, flags: Cell::new(None) })
     }
 
+    /// A duplicate, after its file has been replaced by one with this `inode`.
+    pub(crate) fn with_inode(&self, inode: Inode) -> io::Result<Self> {
+        let kind = match &self.kind {
+            Kind::File => Kind::File,
+            Kind::Random => Kind::Random,
+            Kind::Pipe => Kind::Pipe,
+            Kind::Internet(socket) => Kind::Internet(socket.clone()),
+            Kind::Socket => Kind::Socket,
+            Kind::Timer { id, writer } => Kind::Timer { id: *id, writer: writer.try_clone()? },
+            Kind::Signals { signals, writer } => {
+                Kind::Signals { signals: signals.clone(), writer: writer.try_clone()? }
+            }
+            Kind::Anonymous => Kind::Anonymous,
+        };
+        Ok(Self { file: self.file.try_clone()?, inode, kind, flags: self.flags.clone() })
+    }
+
     /// Whether the simulation knows more about it than the kernel does.
     pub(crate) const fn is_simulated(&self) -> bool {
         matches!(self.kind, Kind::Internet(_) | Kind::Timer { .. } | Kind::Signals { .. })

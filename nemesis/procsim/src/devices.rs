@@ -11,6 +11,7 @@ use rustix::net::{AddressFamily, SocketType, socket};
 
 use crate::descriptor::Inode;
 use crate::procfs;
+use crate::snapshot::Translation;
 
 /// The devices get minor numbers from here on.
 const FIRST_MINOR: u32 = 1 << 16;
@@ -72,6 +73,16 @@ impl Devices {
     /// Whether programs keep files on it.
     pub(crate) fn is_storage(&self, device: u64) -> bool {
         self.find(device).is_some_and(|(_, inodes)| inodes == Inodes::Repeat)
+    }
+
+    pub(crate) fn translate(&mut self, translation: &Translation) {
+        for (device, inodes) in &mut self.devices {
+            // The file systems of a host that has ended are gone, and a copy may have the number of one.
+            let unchanged = if *inodes == Inodes::Renumbered { *device } else { 0 };
+            *device = translation.device(*device).unwrap_or(unchanged);
+        }
+        self.numbers =
+            self.numbers.iter().map(|(inode, number)| (translation.inode(*inode), *number)).collect();
     }
 
     pub(crate) fn number_of(&mut self, inode: Inode) -> u64 {

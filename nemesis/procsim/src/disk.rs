@@ -20,6 +20,7 @@ use nix::errno::Errno;
 use crate::clock::Clock;
 use crate::descriptor::Inode;
 use crate::error::StepError;
+use crate::snapshot::Translation;
 use crate::time::Time;
 use mirror::Mirror;
 use open_sync::OpenSyncs;
@@ -61,6 +62,21 @@ impl Disk {
 
     pub(crate) fn has(&self, inode: Inode) -> bool {
         self.mirror.id_of(inode).is_some()
+    }
+
+    /// The file with the highest number that it has had.
+    pub(crate) const fn last_inode(&self) -> Option<Inode> {
+        self.mirror.last_inode
+    }
+
+    /// Whether inotify has reported a change that it has not followed yet.
+    pub(crate) fn has_notifications(&self) -> io::Result<bool> {
+        self.mirror.has_notifications()
+    }
+
+    /// After its descriptors have been made to refer to copies.
+    pub(crate) fn translate(&mut self, translation: &Translation) -> io::Result<()> {
+        self.mirror.translate(translation)
     }
 
     /// Stamps files with the time of this clock.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::clock::UNIX_TIME_AT_START;
 use crate::descriptor::Inode;
+use crate::snapshot::Translation;
 
 /// As in a `timespec`. It may be before 1970.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -49,6 +50,11 @@ impl FileTimes {
 
     pub(crate) fn remove(&mut self, inode: Inode) {
         self.0.remove(&inode);
+    }
+
+    pub(crate) fn translate(&mut self, translation: &Translation) {
+        self.0.retain(|inode, _| translation.device(inode.device).is_some());
+        self.0 = self.0.iter().map(|(inode, times)| (translation.inode(*inode), *times)).collect();
     }
 
     /// Forgets the files of all other devices.

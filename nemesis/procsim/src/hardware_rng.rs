@@ -42,6 +42,11 @@ pub(crate) struct Code {
 pub(crate) struct Sites(BTreeMap<Code, Vec<usize>>);
 
 impl Sites {
+    /// The number of a device that is gone is used again.
+    pub(crate) fn forget_devices(&mut self, is_gone: impl Fn(u64) -> bool) {
+        self.0.retain(|code, _| !is_gone(code.inode.device));
+    }
+
     /// Replaces the instructions in `code`, which a process has mapped at `address`.
     pub(crate) fn patch(&mut self, tracee: &Tracee, address: u64, code: Code) -> io::Result<()> {
         let sites = self.0.entry(code).or_insert_with(|| search(tracee, address..address + code.length));

@@ -6,6 +6,7 @@ mod exit;
 mod guest;
 mod process;
 mod scheduler;
+mod snapshot;
 mod step;
 mod timers;
 
@@ -36,12 +37,13 @@ use crate::net::Stack;
 use crate::procfs;
 use crate::profile::Profiler;
 use crate::random::{Purpose, stream};
+use crate::snapshot::Image;
 use crate::spin::Detector;
 use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
 
-pub(crate) use process::{Priority, Process, ProcessId, Thread, ThreadId};
+pub(crate) use process::{Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
 pub(crate) use scheduler::{Scheduler, Wait};
 pub(crate) use step::{Outcome, Step};
 pub(crate) use timers::{Setting, Target, Timer, TimerId, Timers};
@@ -102,6 +104,7 @@ pub(crate) struct Shared {
 pub(crate) struct Host {
     pub(crate) id: HostId,
     pub(crate) name: String,
+    pub(crate) address: Ipv4Addr,
     /// Hosts run in parallel in virtual time, so each has its own present.
     pub(crate) now: Time,
     pub(crate) cpu_time: Duration,
@@ -129,6 +132,16 @@ pub(crate) struct Host {
     pub(crate) power_losses: u64,
     pub(crate) vdso: Vdso,
     pub(crate) namespaces: Namespaces,
+    /// That of the newest thread.
+    pub(crate) last_id: ThreadId,
+    /// The options of `prctl` that programs have passed to the kernel.
+    pub(crate) settings: Vec<i32>,
+    /// What programs have used that a snapshot cannot copy.
+    pub(crate) uncopied: Option<&'static str>,
+    /// Kept for further snapshots of the same moment.
+    pub(crate) image: Option<Rc<Image>>,
+    /// The highest inode number that programs have used, by device.
+    last_inodes: BTreeMap<u64, u64>,
     buffer: Buffer,
     first_role: Role,
     boot: Option<Boot>,
@@ -146,6 +159,7 @@ impl Host {
         Ok(Self {
             id,
             name: config.name.clone(),
+            address: config.address,
             now: Time(0),
             cpu_time: Duration::ZERO,
             clock: Clock::CORRECT,
@@ -167,6 +181,11 @@ impl Host {
             power_losses: 0,
             vdso: Vdso::new()?,
             namespaces: Namespaces::create(&config.name, config.address)?,
+            last_id: ThreadId::FIRST,
+            settings: Vec::new(),
+            uncopied: None,
+            image: None,
+            last_inodes: BTreeMap::new(),
             buffer: Buffer::default(),
             first_role: Role::Ordinary,
             boot: None,
@@ -192,7 +211,12 @@ impl Host {
         self.processes.insert(ProcessId::FIRST, Process::first(thread.tracee.tid())?);
         self.devices = Devices::of(thread.tracee.tid())?;
         // Its other file systems are new.
-        self.file_times.keep_only(self.namespaces.storage_device()?);
+        let storage = self.namespaces.storage_device()?;
+        self.file_times.keep_only(storage);
+        self.last_inodes.retain(|device, _| *device == storage);
+        self.settings.clear();
+        self.uncopied = None;
+        self.image = None;
         let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();
         let prepared = prepared.map_err(|error| self.explain(error, &thread));
         self.add_thread(thread);
@@ -213,6 +237,7 @@ impl Host {
 
     /// Wakes the threads whose time has come, and lets one thread make a step.
     pub(crate) fn step(&mut self, shared: &mut Shared) -> Result<(), Error> {
+        self.image = None;
         self.scheduler.wake_due(self.now);
         if self.timers.next_due() <= self.now {
             self.fire_timers()?;
@@ -269,6 +294,7 @@ impl Host {
     }
 
     fn add_thread(&mut self, thread: Box<Thread>) {
+        self.last_id = thread.id;
         self.scheduler.add(thread.id);
         self.threads.insert(thread.id, thread);
     }

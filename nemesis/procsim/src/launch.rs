@@ -9,7 +9,7 @@ pub(crate) mod guest;
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
 use std::net::Ipv4Addr;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, IntoRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
@@ -20,7 +20,8 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::stat::{Mode, umask};
 use nix::sys::{prctl, ptrace};
 use nix::unistd::{Pid, setpgid};
-use rustix::thread::{CapabilitySet, CapabilitySets, set_capabilities};
+use rustix::fs::{OFlags, openat};
+use rustix::thread::{CapabilitySet, CapabilitySets, configure_capability_in_ambient_set, set_capabilities};
 
 use crate::namespaces::Namespaces;
 use crate::tracee::{Stop, Tracee};
@@ -29,6 +30,10 @@ use crate::{filter, sys};
 /// The same on every machine, because programs size tables by them.
 const LIMITS: [(Resource, u64); 3] =
     [(Resource::RLIMIT_CORE, 0), (Resource::RLIMIT_NOFILE, 16_384), (Resource::RLIMIT_STACK, 8 << 20)];
+
+/// A descriptor that `prepare` leaves to the program gets a number above this. A lower one would depend on what the simulation has open,
+/// and would change the numbers of the program's own.
+const PASSED_DESCRIPTOR_MIN: i32 = 128;
 
 /// The path by which programs open their vDSO: process 1 has it open.
 pub(crate) const VDSO_PATH: &[u8] = b"/proc/1/fd/1\0";
@@ -67,6 +72,8 @@ struct Launch<'a> {
     /// Is closed to end process 1.
     lifeline: PipeReader,
     machine_proc: File,
+    /// For a stub: the id that the newest thread of the original has.
+    last_id: Option<i32>,
 }
 
 /// Tries whether this machine can run simulations.
@@ -92,11 +99,32 @@ pub(crate) fn start(
     vdso: &OwnedFd,
     program: Program<'_>,
 ) -> io::Result<(Boot, Tracee)> {
+    launch(namespaces, vdso, program, None)
+}
+
+/// The same for the stub from which a snapshot builds its processes. It keeps the capability to choose ids, and has no seccomp filter.
+pub(crate) fn start_stub(
+    namespaces: &Namespaces,
+    vdso: &OwnedFd,
+    command: Command,
+    prepare: &dyn Fn(&mut Command) -> io::Result<()>,
+    last_id: i32,
+) -> io::Result<(Boot, Tracee)> {
+    launch(namespaces, vdso, Program { command, role: Role::Ordinary, prepare }, Some(last_id))
+}
+
+fn launch(
+    namespaces: &Namespaces,
+    vdso: &OwnedFd,
+    program: Program<'_>,
+    last_id: Option<i32>,
+) -> io::Result<(Boot, Tracee)> {
     let name = program.command.get_program().display().to_string();
     let (mut reports, report) = io::pipe()?;
     let (traced, mut traced_writer) = io::pipe()?;
     let (lifeline, lifeline_writer) = io::pipe()?;
-    let launch = Launch { program, vdso, report, traced, lifeline, machine_proc: File::open("/proc")? };
+    let launch =
+        Launch { program, vdso, report, traced, lifeline, machine_proc: File::open("/proc")?, last_id };
     let child = sys::fork(|| launch.run(namespaces))?;
     let boot = Boot { child, lifeline: Some(lifeline_writer) };
     let mut pid = [0; 4];
@@ -177,6 +205,7 @@ impl Launch<'_> {
         mount(Some("proc"), "/proc", Some("proc"), flags, None::<&str>)?;
         sys::close_all_on_exec()?;
         umask(Mode::from_bits_truncate(0o022));
+        while self.machine_proc.try_clone()?.into_raw_fd() < PASSED_DESCRIPTOR_MIN {}
         (self.program.prepare)(&mut self.program.command)?;
         // The program starts when this pipe is closed, after process 1 has put its vDSO in place.
         let (mut ready, ready_writer) = io::pipe()?;
@@ -213,8 +242,21 @@ impl Launch<'_> {
         }
         personality::set(Persona::ADDR_NO_RANDOMIZE)?;
         prctl::set_no_new_privs()?;
-        sys::install_seccomp_filter(&filter::instructions())?;
+        match self.last_id {
+            None => sys::install_seccomp_filter(&filter::instructions())?,
+            Some(last_id) => self.become_stub(last_id)?,
+        }
         Err(self.program.command.exec())
+    }
+
+    fn become_stub(&self, last_id: i32) -> io::Result<()> {
+        // The file is about the writer's namespace. The host's own `/proc` may be read-only.
+        let file =
+            openat(&self.machine_proc, "sys/kernel/ns_last_pid", OFlags::WRONLY, rustix::fs::Mode::empty())?;
+        File::from(file).write_all(last_id.to_string().as_bytes())?;
+        let kept = CapabilitySet::CHECKPOINT_RESTORE;
+        set_capabilities(None, CapabilitySets { effective: kept, permitted: kept, inheritable: kept })?;
+        Ok(configure_capability_in_ambient_set(kept, true)?)
     }
 }
 

@@ -38,6 +38,7 @@ mod procfs;
 mod profile;
 mod random;
 mod simulation;
+mod snapshot;
 mod spin;
 #[expect(unsafe_code, reason = "fork, shared memory, and the system calls that nix and rustix lack")]
 mod sys;
@@ -54,5 +55,5 @@ pub use launch::{Program, Role, check};
 pub use namespaces::STORAGE;
 pub use net::{Hold, LinkConditions, LinkProbe, Traffic};
 pub use profile::{Profile, ProgramCost};
-pub use simulation::{Config, Simulation};
+pub use simulation::{Config, Forked, Simulation, Surroundings};
 pub use trace::{CallLog, Divergence, Summary};

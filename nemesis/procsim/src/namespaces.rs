@@ -5,15 +5,17 @@
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::unistd::{getegid, geteuid, sethostname};
-use rustix::net::{AddressFamily, SocketType, socket};
+use rustix::net::{AddressFamily, SocketType, netlink, socket};
+use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
 
+use crate::host::open_pidfd;
 use crate::launch::reap;
 use crate::sys;
 
@@ -38,6 +40,8 @@ const KINDS: [(&str, CloneFlags); 4] = [
 pub(crate) struct Namespaces {
     handles: Vec<File>,
     storage: File,
+    /// A netlink socket that lists the Unix sockets, if the kernel has that protocol.
+    diagnostics: Option<OwnedFd>,
 }
 
 impl Namespaces {
@@ -50,7 +54,9 @@ impl Namespaces {
             if let Err(error) = set_up(name, address) {
                 let _ = write!(error_writer, "{error}");
             }
-            sys::close_all_but(&[release_reader.as_raw_fd()]);
+            // It gets the lowest number.
+            let _diagnostics = socket(AddressFamily::NETLINK, SocketType::RAW, Some(netlink::SOCK_DIAG));
+            sys::close_all_but(&[libc::STDIN_FILENO, release_reader.as_raw_fd()]);
             i32::from(release_reader.read(&mut [0]).is_err())
         })?;
         drop(error_writer);
@@ -61,7 +67,9 @@ impl Namespaces {
             }
             let open = |(kind, _)| File::open(format!("/proc/{child}/ns/{kind}"));
             let handles = KINDS.into_iter().map(open).collect::<io::Result<_>>()?;
-            Ok(Self { handles, storage: File::open(format!("/proc/{child}/root{STORAGE}"))? })
+            let diagnostics =
+                pidfd_getfd(open_pidfd(child)?, libc::STDIN_FILENO, PidfdGetfdFlags::empty()).ok();
+            Ok(Self { handles, storage: File::open(format!("/proc/{child}/root{STORAGE}"))?, diagnostics })
         });
         drop(release);
         reap(child);
@@ -74,6 +82,20 @@ impl Namespaces {
             setns(handle, kind)?;
         }
         Ok(())
+    }
+
+    /// The descriptor of the storage must refer to that of `copy` already. It stays, because its number is part of paths.
+    pub(crate) fn replace_with(&mut self, copy: Self) {
+        self.handles = copy.handles;
+        self.diagnostics = copy.diagnostics;
+    }
+
+    pub(crate) fn socket_diagnostics(&self) -> io::Result<&OwnedFd> {
+        self.diagnostics.as_ref().ok_or_else(|| io::Error::other("the kernel does not list its sockets"))
+    }
+
+    pub(crate) fn open_storage(&self) -> io::Result<OwnedFd> {
+        Ok(self.storage.try_clone()?.into())
     }
 
     pub(crate) fn storage_device(&self) -> io::Result<u64> {

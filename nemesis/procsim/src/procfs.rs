@@ -129,6 +129,13 @@ pub(crate) fn run_state(tid: Pid) -> io::Result<(RunState, Duration)> {
     Ok((state, CLOCK_TICK * ticks))
 }
 
+/// The fields of `/proc/PID/stat`. The first two, its id and its name, are left empty.
+pub(crate) fn stat(pid: Pid) -> io::Result<Vec<String>> {
+    let stat = read(&format!("/proc/{pid}/stat"))?;
+    let after_name = stat.rsplit(')').next().unwrap_or_default().split_ascii_whitespace();
+    Ok(["", ""].into_iter().chain(after_name).map(str::to_owned).collect())
+}
+
 /// The name of a thread's program.
 pub(crate) fn name(tid: Pid) -> String {
     read(&format!("/proc/{tid}/comm")).unwrap_or_default().trim_end().to_owned()
@@ -138,7 +145,7 @@ pub(crate) fn mappings(tid: Pid) -> io::Result<Vec<Mapping>> {
     Ok(read(&format!("/proc/{tid}/maps"))?.lines().filter_map(mapping).collect())
 }
 
-fn mapping(line: &str) -> Option<Mapping> {
+pub(crate) fn mapping(line: &str) -> Option<Mapping> {
     let hex = |text| u64::from_str_radix(text, 16).ok();
     let mut fields = line.splitn(6, ' ');
     let (start, end) = fields.next()?.split_once('-')?;
@@ -164,7 +171,7 @@ pub(crate) fn memory_file_systems(process: &str) -> io::Result<Vec<(u64, String)
 }
 
 /// Names of programs and paths need not be UTF-8.
-fn read(path: &str) -> io::Result<String> {
+pub(crate) fn read(path: &str) -> io::Result<String> {
     let mut bytes = Vec::with_capacity(4096);
     // Through `take`, so that the size of the file, which is 0, is not asked for.
     File::open(path)?.take(u64::MAX).read_to_end(&mut bytes)?;

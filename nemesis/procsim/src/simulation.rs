@@ -1,6 +1,7 @@
 //! The hosts of a simulation, the network between them, and the loop that runs them.
 
 mod debug;
+mod fork;
 
 use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
@@ -31,6 +32,8 @@ use crate::{
     Summary, Traffic,
 };
 
+pub use fork::{Forked, Surroundings};
+
 /// How to set up a simulation.
 #[derive(Debug, Clone)]
 pub struct Config {
@@ -53,7 +56,8 @@ pub struct Simulation {
     shared: Shared,
     interrupted: Arc<AtomicBool>,
     watchdog: Ticker,
-    _pin: Pin,
+    /// `None` after a fork, until programs run again.
+    pin: Option<Pin>,
 }
 
 impl Simulation {
@@ -84,7 +88,7 @@ impl Simulation {
             },
             interrupted: Arc::clone(&config.interrupted),
             watchdog: Ticker::new()?,
-            _pin: pin,
+            pin: Some(pin),
         })
     }
 
@@ -99,6 +103,7 @@ impl Simulation {
     /// # Errors
     /// When the simulation cannot go on.
     pub fn run_until(&mut self, until: Duration) -> Result<Vec<Event>, Error> {
+        self.pin()?;
         self.watchdog.set_period(WATCHDOG_PERIOD)?;
         let result = self.run_hosts(Time::at(until));
         self.watchdog.set_period(Duration::ZERO)?;
@@ -122,6 +127,7 @@ impl Simulation {
     /// # Errors
     /// When the program cannot be started or traced.
     pub fn start(&mut self, host: HostId, program: Program<'_>) -> Result<(), Error> {
+        self.pin()?;
         self.check_all_connections();
         self.network.switch_on(self.now, host);
         self.host_at_present(host);

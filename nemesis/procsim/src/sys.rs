@@ -1,6 +1,7 @@
 //! All `unsafe` code of this crate, behind safe functions.
 
 pub(crate) mod debug;
+pub(crate) mod snapshot;
 mod trampoline;
 
 use std::arch::global_asm;

@@ -121,6 +121,11 @@ impl Tracee {
         self.tid
     }
 
+    /// From now on it is this thread, which is stopped at the same place.
+    pub(crate) const fn replace_with(&mut self, tid: Pid) {
+        self.tid = tid;
+    }
+
     /// Kills its whole process.
     pub(crate) fn kill(&self) {
         // It fails only if the process has ended.

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
+use crate::sys::snapshot::PROCSIM_SCRIPT_CODE;
 use crate::sys::{PROCSIM_VDSO_CODE, SharedPage};
 use crate::time::nanos;
 use crate::tracee::SYSCALL_INSTRUCTION;
@@ -35,6 +36,9 @@ pub(crate) const SCRATCH_ADDRESS: u64 = PAGE_ADDRESS + 8 * SCRATCH as u64;
 
 /// A `syscall` instruction for those calls. It follows the functions.
 pub(crate) const SYSCALL_ADDRESS: u64 = IMAGE_ADDRESS + (CODE + FUNCTIONS.len() * FUNCTION_BYTES) as u64;
+
+/// The loop that makes several calls for a snapshot. It follows that instruction.
+pub(crate) const SCRIPT_ADDRESS: u64 = SYSCALL_ADDRESS + SYSCALL_INSTRUCTION.len() as u64;
 
 /// How long a read of the clock takes.
 pub(crate) const READ_NS: u64 = 50;
@@ -85,6 +89,19 @@ impl Vdso {
 
     pub(crate) fn page(&self) -> &[AtomicU64] {
         self.page.words()
+    }
+
+    /// The words of the shared page.
+    pub(crate) fn save(&self) -> Vec<u64> {
+        self.page().iter().map(|word| word.load(Relaxed)).collect()
+    }
+
+    pub(crate) fn load(&self, saved: &[u64]) {
+        self.page().iter().zip(saved).for_each(|(word, saved)| word.store(*saved, Relaxed));
+    }
+
+    pub(crate) fn replace_with(&mut self, copy: Self) {
+        *self = Self { published_ns: self.published_ns, ..copy };
     }
 
     /// Sets the clocks before a thread runs.
@@ -151,7 +168,7 @@ fn image() -> Vec<u8> {
     put(HASH_TABLE, &fields(&hash_table));
     put(SYMBOLS, &symbols);
     put(STRINGS, strings.as_bytes());
-    put(CODE, &[&PROCSIM_VDSO_CODE[..], &SYSCALL_INSTRUCTION].concat());
+    put(CODE, &[&PROCSIM_VDSO_CODE[..], &SYSCALL_INSTRUCTION, &PROCSIM_SCRIPT_CODE].concat());
     image
 }
 

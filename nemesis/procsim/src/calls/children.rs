@@ -24,6 +24,10 @@ const COMPILER_THREADS: [&[u8]; 4] = [b"C1 Compiler", b"C2 Compiler", b"JVMCI", 
 const THREAD_NAME_BYTES: usize = 16;
 
 const PR_GET_AUXV: i32 = 0x4155_5856;
+const PR_SET_SYSCALL_USER_DISPATCH: i32 = 59;
+
+/// A snapshot asks each thread for these only if a program has set them.
+const COPIED_SETTINGS: [i32; 3] = [libc::PR_SET_PDEATHSIG, libc::PR_SET_KEEPCAPS, libc::PR_SET_TIMERSLACK];
 
 /// The offset of the child's id in a `siginfo_t`.
 const SIGINFO_PID: u64 = 16;
@@ -101,7 +105,15 @@ impl Step<'_> {
             // The kernel's copy of the auxiliary vector names the kernel's vDSO.
             PR_GET_AUXV | libc::PR_SET_TSC | libc::PR_SET_SECCOMP => Err(Errno::EINVAL.into()),
             libc::PR_SET_CHILD_SUBREAPER => Err(StepError::unsupported("prctl with PR_SET_CHILD_SUBREAPER")),
-            _ => Ok(Outcome::Pass),
+            option => {
+                if matches!(option, libc::PR_SET_MM | libc::PR_SET_MDWE | PR_SET_SYSCALL_USER_DISPATCH) {
+                    self.host.uncopied = Some("what prctl has changed about memory or system calls");
+                }
+                if COPIED_SETTINGS.contains(&option) && !self.host.settings.contains(&option) {
+                    self.host.settings.push(option);
+                }
+                Ok(Outcome::Pass)
+            }
         }
     }
 }

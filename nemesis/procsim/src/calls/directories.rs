@@ -156,6 +156,7 @@ impl Step<'_> {
     /// A file has lost a name. `stat` is from before.
     fn note_removal(&mut self, stat: &Stat) {
         let inode = Inode::of(stat);
+        self.host.note_inode(inode);
         let has_other_names =
             1 < stat.st_nlink && FileType::from_raw_mode(stat.st_mode) != FileType::Directory;
         let mut descriptors = self.host.processes.values().flat_map(|process| process.descriptors.values());

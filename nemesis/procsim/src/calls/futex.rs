@@ -9,6 +9,7 @@ use crate::descriptor::Inode;
 use crate::error::StepError;
 use crate::host::{Host, Outcome, ProcessId, Step, ThreadId, Wait};
 use crate::procfs;
+use crate::snapshot::Translation;
 use crate::tracee::Call;
 
 const ANY_BITS: u32 = u32::MAX;
@@ -41,6 +42,14 @@ pub(crate) struct FutexQueue(Vec<Waiter>);
 impl FutexQueue {
     pub(crate) fn remove(&mut self, thread: ThreadId) {
         self.0.retain(|waiter| waiter.thread != thread);
+    }
+
+    pub(crate) fn translate(&mut self, translation: &Translation) {
+        for waiter in &mut self.0 {
+            if let Key::Shared { inode, .. } = &mut waiter.key {
+                *inode = translation.inode(*inode);
+            }
+        }
     }
 
     fn contains(&self, thread: ThreadId) -> bool {

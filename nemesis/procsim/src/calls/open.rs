@@ -42,6 +42,7 @@ impl Step<'_> {
             return Ok(Outcome::Return(number.into()));
         }
         let descriptor = self.descriptor(number)?;
+        self.host.note_inode(descriptor.inode);
         let device = self.host.devices.find(descriptor.inode.device).map(|(_, inodes)| inodes);
         let is_of_kernel = match device {
             Some(inodes) => inodes == Inodes::Hidden,

@@ -21,6 +21,7 @@ const ERESTARTSYS: i64 = 512;
 impl Host {
     /// Sends SIGTERM to every process.
     pub(crate) fn terminate(&mut self) -> io::Result<()> {
+        self.image = None;
         let processes: Vec<_> = self.processes.iter().map(|(id, process)| (*id, process.pid)).collect();
         for (id, pid) in processes {
             kill(pid, Signal::SIGTERM)?;

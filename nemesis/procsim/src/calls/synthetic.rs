@@ -8,6 +8,7 @@ use crate::clock::{ClockKind, MONOTONIC_AT_START, UNIX_TIME_AT_START};
 use crate::host::{Process, ProcessId, Step};
 use crate::net::{Family, Protocol};
 use crate::procfs::{self, Status};
+use crate::snapshot::original_path;
 
 /// What every process is said to use, in pages of 4 KiB.
 const VIRTUAL_PAGES: u64 = 65_536;
@@ -165,10 +166,25 @@ fn sysfs_file(path: &[&str]) -> Contents {
     }
 }
 
-/// The real mappings, without the numbers of devices and inodes.
+/// The real mappings, without the numbers of devices and inodes. Neighbours are joined whenever the kernel could have done so, because
+/// whether it has depends on their history, which a snapshot does not copy.
 fn maps(process: &Process) -> io::Result<String> {
+    let mut mappings = procfs::mappings(process.pid)?;
+    mappings.dedup_by(|next, first| {
+        let length = first.addresses.end - first.addresses.start;
+        let is_continued = first.addresses.end == next.addresses.start
+            && (&first.permissions, first.inode) == (&next.permissions, next.inode)
+            && (first.inode.is_none() || first.offset + length == next.offset)
+            && (first.path == next.path || first.path.is_empty() && next.path == "[heap]");
+        if is_continued {
+            first.addresses.end = next.addresses.end;
+            first.path.clone_from(&next.path);
+        }
+        is_continued
+    });
     let mut text = String::new();
-    for procfs::Mapping { addresses, permissions, offset, path, .. } in procfs::mappings(process.pid)? {
+    for procfs::Mapping { addresses, permissions, offset, path, .. } in mappings {
+        let path = original_path(&path);
         writeln!(
             text,
             "{:08x}-{:08x} {permissions} {offset:08x} 00:00 0 {path}",

@@ -20,6 +20,7 @@ use rustix::io::Errno;
 use crate::clock::Clock;
 use crate::descriptor::Inode;
 use crate::namespaces::STORAGE_BYTES;
+use crate::snapshot::Translation;
 use crate::time::Time;
 
 /// Files are copied and compared in chunks of this size.
@@ -28,12 +29,20 @@ const CHUNK_BYTES: u64 = 256 << 10;
 /// Linux limits both the value of an extended attribute and the list of their names to this.
 const EXTENDED_BYTES_MAX: usize = 64 << 10;
 
+const WATCHED: WatchFlags = WatchFlags::CREATE
+    .union(WatchFlags::DELETE)
+    .union(WatchFlags::MOVE)
+    .union(WatchFlags::MODIFY)
+    .union(WatchFlags::ATTRIB);
+
 #[derive(Debug)]
 pub(super) struct Mirror {
     /// Its root has one entry for each directory, named by its index.
     pub(super) volume: Volume,
     /// A copy of the host's clock.
     pub(super) clock: Clock,
+    /// The file with the highest number that it has had.
+    pub(super) last_inode: Option<Inode>,
     inotify: OwnedFd,
     /// The regular files and directories.
     files: BTreeMap<FileId, Mirrored>,
@@ -73,6 +82,7 @@ impl Mirror {
         let mut mirror = Self {
             volume: Volume::new(attributes(0o755, SystemTime::UNIX_EPOCH), 2 * STORAGE_BYTES),
             clock: Clock::CORRECT,
+            last_inode: None,
             inotify: inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?,
             files: BTreeMap::new(),
             ids: BTreeMap::new(),
@@ -97,6 +107,24 @@ impl Mirror {
 
     pub(super) fn first_inode(&self, inode: Inode) -> Option<Inode> {
         self.first_inodes.get(&self.id_of(inode)?).copied()
+    }
+
+    pub(super) fn has_notifications(&self) -> io::Result<bool> {
+        Ok(rustix::io::ioctl_fionread(&self.inotify)? != 0)
+    }
+
+    pub(super) fn translate(&mut self, translation: &Translation) -> io::Result<()> {
+        let of_files = self.files.values_mut().map(|file| &mut file.inode);
+        for inode in of_files.chain(self.first_inodes.values_mut()).chain(&mut self.last_inode) {
+            *inode = translation.inode(*inode);
+        }
+        self.ids = self.ids.iter().map(|(inode, id)| (translation.inode(*inode), *id)).collect();
+        self.inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
+        for id in std::mem::take(&mut self.directories).into_values() {
+            self.directories
+                .insert(inotify::add_watch(&self.inotify, path_of(&self.files[&id].handle), WATCHED)?, id);
+        }
+        Ok(())
     }
 
     /// The time of a file that is changed at `now`.
@@ -210,14 +238,10 @@ impl Mirror {
     fn attach_handle(&mut self, id: FileId, handle: File, name: OsString) -> io::Result<()> {
         let stat = fstat(&handle)?;
         if FileType::from_raw_mode(stat.st_mode) == FileType::Directory {
-            let events = WatchFlags::CREATE
-                | WatchFlags::DELETE
-                | WatchFlags::MOVE
-                | WatchFlags::MODIFY
-                | WatchFlags::ATTRIB;
-            self.directories.insert(inotify::add_watch(&self.inotify, path_of(&handle), events)?, id);
+            self.directories.insert(inotify::add_watch(&self.inotify, path_of(&handle), WATCHED)?, id);
         }
         let inode = Inode::of(&stat);
+        self.last_inode = self.last_inode.max(Some(inode));
         self.volume.hold(id);
         self.ids.insert(inode, id);
         self.first_inodes.entry(id).or_insert(inode);

@@ -53,6 +53,7 @@ impl Host {
     /// Does nothing if the process has ended.
     pub(crate) fn kill_process(&mut self, id: ProcessId) {
         let Some(process) = self.processes.get(&id) else { return };
+        self.image = None;
         // It fails only if something else has killed the process.
         let _ = kill(process.pid, Signal::SIGKILL);
         self.reap_process(id, None);

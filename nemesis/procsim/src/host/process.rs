@@ -110,10 +110,9 @@ impl ThreadId {
 
 impl Process {
     pub(super) fn first(pid: Pid) -> io::Result<Self> {
-        let raw = rustix::process::Pid::from_raw(pid.as_raw()).expect("a process id is positive");
         Ok(Self {
             pid,
-            pidfd: pidfd_open(raw, PidfdFlags::empty())?,
+            pidfd: open_pidfd(pid)?,
             parent: ProcessId::INIT,
             descriptors: BTreeMap::new(),
             buffered: buffered::Descriptors::new(),
@@ -174,4 +173,9 @@ impl Thread {
     pub(crate) const fn is_leader(&self) -> bool {
         self.id.0 == self.process.0
     }
+}
+
+pub(crate) fn open_pidfd(pid: Pid) -> io::Result<OwnedFd> {
+    let pid = rustix::process::Pid::from_raw(pid.as_raw()).expect("a process id is positive");
+    Ok(pidfd_open(pid, PidfdFlags::empty())?)
 }

@@ -299,6 +299,14 @@ impl Scheduler {
         Ok(())
     }
 
+    pub(super) fn polled_descriptors(&self) -> impl Iterator<Item = &Rc<Descriptor>> {
+        self.polled.iter().map(|(_, descriptor, _)| descriptor)
+    }
+
+    pub(super) fn polled_descriptors_mut(&mut self) -> impl Iterator<Item = &mut Rc<Descriptor>> {
+        self.polled.iter_mut().map(|(_, descriptor, _)| descriptor)
+    }
+
     fn take_off_cpu(&mut self, thread: ThreadId) {
         self.runnable.retain(|other| *other != thread);
         if self.current == Some(thread) {

@@ -57,6 +57,13 @@ impl Setting {
 }
 
 impl Timers {
+    pub(super) fn counters_mut(&mut self) -> impl Iterator<Item = &mut Weak<Descriptor>> {
+        self.all.values_mut().filter_map(|(timer, _)| match &mut timer.target {
+            Target::Counter(counter) => Some(counter),
+            Target::Nothing | Target::Signal { .. } => None,
+        })
+    }
+
     pub(crate) fn add(&mut self, timer: Timer) -> TimerId {
         let is_closed =
             |timer: &Timer| matches!(&timer.target, Target::Counter(counter) if counter.strong_count() == 0);

@@ -8,7 +8,7 @@ mod ports;
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -26,6 +26,7 @@ use super::stream::{Extent, SEGMENT_BYTES_MAX, Stream};
 use crate::HostId;
 use crate::descriptor::{Descriptor, Inode};
 use crate::error::StepError;
+use crate::snapshot::Translation;
 use crate::time::Time;
 
 /// How often connections are checked for timeouts.
@@ -113,6 +114,23 @@ impl Stack {
     /// All sockets that programs have, with the inodes of their ends.
     pub(crate) fn sockets(&self) -> impl Iterator<Item = (&SocketRef, Inode)> {
         self.attached.values().filter_map(|socket| Some((socket, socket.get().attachment.as_ref()?.inode)))
+    }
+
+    /// All that it has open.
+    pub(crate) fn descriptors(&self) -> Vec<RawFd> {
+        let our_end =
+            |socket: &SocketRef| Some(socket.get().attachment.as_ref()?.our_end.as_fd().as_raw_fd());
+        self.attached.values().filter_map(our_end).chain([self.epoll.as_raw_fd()]).collect()
+    }
+
+    pub(crate) fn translate(&mut self, translation: &Translation) {
+        for (inode, socket) in std::mem::take(&mut self.by_inode) {
+            let inode = translation.inode(inode);
+            if let Some(attachment) = &mut socket.get_mut().attachment {
+                attachment.inode = inode;
+            }
+            self.by_inode.insert(inode, socket);
+        }
     }
 
     pub(crate) const fn failures(&self) -> u64 {

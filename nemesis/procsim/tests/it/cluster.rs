@@ -15,11 +15,12 @@ pub(crate) const B: HostId = HostId(1);
 static PROBE: LazyLock<PathBuf> = LazyLock::new(|| compile("probe"));
 pub(crate) static COMPARED: LazyLock<PathBuf> = LazyLock::new(|| compile("compared"));
 pub(crate) static GENERATED: LazyLock<PathBuf> = LazyLock::new(|| compile("generated"));
+pub(crate) static INHERITED: LazyLock<PathBuf> = LazyLock::new(|| compile("inherited"));
 pub(crate) static ECHO: LazyLock<PathBuf> = LazyLock::new(|| compile("echo"));
 
 pub(crate) struct Cluster {
     pub(crate) simulation: Simulation,
-    _alone: MutexGuard<'static, ()>,
+    _alone: Option<MutexGuard<'static, ()>>,
 }
 
 /// No other thread may start a process during a simulation.
@@ -83,7 +84,12 @@ impl Cluster {
             skipped::because("process-simulation", error);
             return None;
         }
-        Some(Self { simulation: Simulation::new(config).expect("the check has passed"), _alone: alone })
+        Some(Self { simulation: Simulation::new(config).expect("the check has passed"), _alone: Some(alone) })
+    }
+
+    /// For a process that has one thread, and whose parent has made one with [`Self::new`].
+    pub(crate) fn in_own_process(config: &Config) -> Self {
+        Self { simulation: Simulation::new(config).expect("the check has passed"), _alone: None }
     }
 
     pub(crate) fn start(&mut self, host: HostId, program: &Path, args: &[&str]) {

@@ -9,3 +9,4 @@ mod linux;
 mod native;
 mod network;
 mod obstacles;
+mod snapshots;

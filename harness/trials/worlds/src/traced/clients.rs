@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
+use std::os::fd::{AsFd, BorrowedFd};
 
 use histories::Completion;
 use rustix::io::ioctl_fionbio;
@@ -46,6 +47,11 @@ impl ClientChannel {
         let (input, output) = self.their_ends.take().expect("the clients are started once");
         cluster.simulation.watch_writes(cluster.hosts.clients(), &output)?;
         cluster.hosts.start_clients(&mut cluster.simulation, input, output)
+    }
+
+    /// Our ends of both pipes.
+    pub(super) fn pipes(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
+        [self.requests.as_fd(), self.replies.as_fd()].into_iter()
     }
 
     pub(super) fn send(&mut self, request: &Request) {

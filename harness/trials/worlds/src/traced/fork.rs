@@ -2,7 +2,10 @@
 
 use std::io;
 
+use procsim::Surroundings;
+
 use super::TracedWorld;
+use super::cluster::TracedCluster;
 
 /// On which side of [`TracedWorld::fork`] a process is.
 #[derive(Debug)]
@@ -22,6 +25,13 @@ impl TracedWorld {
     /// # Errors
     /// When the machine lacks resources.
     pub fn fork(&mut self) -> io::Result<Forked> {
-        Ok(Forked::Refused("this build takes no snapshots".to_owned()))
+        let TracedCluster { simulation, hosts, .. } = &mut self.cluster;
+        let pipes = Vec::from_iter(self.clients.pipes().map(|pipe| (hosts.clients(), pipe)));
+        let prepare = |host, command: &mut _| hosts.prepare(host, command);
+        Ok(match simulation.fork(Surroundings { prepare: &prepare, pipes: &pipes })? {
+            procsim::Forked::Parent(child) => Forked::Parent(child),
+            procsim::Forked::Child => Forked::Child,
+            procsim::Forked::Refused(reason) => Forked::Refused(reason),
+        })
     }
 }

@@ -140,12 +140,12 @@ impl Hosts {
     }
 
     pub(super) fn start_node(&self, simulation: &mut Simulation, id: HostId) -> io::Result<()> {
-        let NodeProgram { program, args, files } = &self.programs[usize::from(id.0)];
+        let NodeProgram { program, args, .. } = &self.programs[usize::from(id.0)];
         let [stdout, stderr] = OUTPUTS.map(|name| append_to(&self.home(simulation, id).join(name)));
         let mut command = command(program);
         command.args(args).current_dir(Path::new(VIEW).join(self.name(id).as_str()));
         command.stdin(Stdio::null()).stdout(stdout?).stderr(stderr?);
-        start(simulation, id, command, files)
+        self.start(simulation, id, command)
     }
 
     pub(super) fn start_clients(
@@ -158,7 +158,21 @@ impl Hosts {
         let stderr = append_to(&self.home(simulation, id).join(OUTPUTS[1]))?;
         let mut command = command(Path::new("/proc/self/exe"));
         command.args(["clients", VIEW]).current_dir(VIEW).stdin(input).stdout(output).stderr(stderr);
-        start(simulation, id, command, &Files::Isolated(self.client_directories.clone()))
+        self.start(simulation, id, command)
+    }
+
+    /// Gives the calling process the files of a host, before it starts `command`.
+    pub(super) fn prepare(&self, id: HostId, command: &mut Command) -> io::Result<()> {
+        name_hosts(&Path::new(STORAGE).join(HOSTS_FILE))?;
+        match self.programs.get(usize::from(id.0)) {
+            Some(node) => node.files.apply(command),
+            None => Files::Isolated(self.client_directories.clone()).apply(command),
+        }
+    }
+
+    fn start(&self, simulation: &mut Simulation, id: HostId, command: Command) -> io::Result<()> {
+        let prepare = |command: &mut Command| self.prepare(id, command);
+        simulation.start(id, Program { command, role: Role::Observer, prepare: &prepare }).map_err(io_error)
     }
 
     fn all(&self) -> impl Iterator<Item = (HostId, NodeId)> {
@@ -202,14 +216,6 @@ impl Paths<'_> {
             path.to_owned()
         }
     }
-}
-
-fn start(simulation: &mut Simulation, id: HostId, command: Command, files: &Files) -> io::Result<()> {
-    let prepare = |command: &mut Command| {
-        name_hosts(&Path::new(STORAGE).join(HOSTS_FILE))?;
-        files.apply(command)
-    };
-    simulation.start(id, Program { command, role: Role::Observer, prepare: &prepare }).map_err(io_error)
 }
 
 fn command(program: &Path) -> Command {
