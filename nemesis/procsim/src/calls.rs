@@ -116,6 +116,10 @@ impl Step<'_> {
             | sched_rr_get_interval => self.scheduling_policy(call),
             getpriority | setpriority => self.priority(call),
 
+            inotify_add_watch => {
+                self.host.watched_events |= call.args[2] as u32;
+                Ok(Outcome::Pass)
+            }
             shmget | semget => {
                 self.host.uncopied = Some("System V shared memory or semaphores");
                 Ok(Outcome::Pass)
@@ -181,7 +185,6 @@ impl Step<'_> {
             | epoll_create1
             | inotify_init
             | inotify_init1
-            | inotify_add_watch
             | inotify_rm_watch
             | memfd_create
             | pidfd_open

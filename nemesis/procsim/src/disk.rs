@@ -69,9 +69,9 @@ impl Disk {
         self.mirror.last_inode
     }
 
-    /// Whether inotify has reported a change that it has not followed yet.
-    pub(crate) fn has_notifications(&self) -> io::Result<bool> {
-        self.mirror.has_notifications()
+    /// Takes what inotify has reported, and follows it later. A child process then has it too.
+    pub(crate) fn queue_notifications(&mut self) -> io::Result<()> {
+        self.mirror.queue_notifications()
     }
 
     /// After its descriptors have been made to refer to copies.

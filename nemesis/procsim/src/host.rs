@@ -136,6 +136,8 @@ pub(crate) struct Host {
     pub(crate) last_id: ThreadId,
     /// The options of `prctl` that programs have passed to the kernel.
     pub(crate) settings: Vec<i32>,
+    /// All events for which programs have asked inotify.
+    pub(crate) watched_events: u32,
     /// What programs have used that a snapshot cannot copy.
     pub(crate) uncopied: Option<&'static str>,
     /// Kept for further snapshots of the same moment.
@@ -183,6 +185,7 @@ impl Host {
             namespaces: Namespaces::create(&config.name, config.address)?,
             last_id: ThreadId::FIRST,
             settings: Vec::new(),
+            watched_events: 0,
             uncopied: None,
             image: None,
             last_inodes: BTreeMap::new(),
@@ -215,6 +218,7 @@ impl Host {
         self.file_times.keep_only(storage);
         self.last_inodes.retain(|device, _| *device == storage);
         self.settings.clear();
+        self.watched_events = 0;
         self.uncopied = None;
         self.image = None;
         let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();

@@ -7,6 +7,7 @@
 mod descriptions;
 mod epoll;
 mod family;
+mod inotify;
 mod memory;
 mod mounts;
 mod pipes;
@@ -28,7 +29,6 @@ use self::family::{Family, Stub};
 use self::mounts::View;
 use self::process::ProcessImage;
 use crate::descriptor::Inode;
-use crate::disk::Disk;
 use crate::host::{Host, ProcessId};
 use crate::launch::Boot;
 use crate::namespaces::Namespaces;
@@ -138,9 +138,6 @@ impl Image {
 
     /// Runs in the child. The descriptors of this process then refer to the copies. After a failure, the process must exit.
     pub(crate) fn copy(&self, host: &Host, context: Context<'_>) -> Result<Copy, Failure> {
-        if host.disk.as_ref().map_or(Ok(false), Disk::has_notifications)? {
-            return refuse("a disk that has not seen the last change of a file");
-        }
         let mut descriptions = Descriptions::of(host, &context.pipes, context.own)?;
         let namespaces = Namespaces::create(&host.name, host.address)?;
         let vdso = Vdso::new()?;
@@ -154,14 +151,18 @@ impl Image {
             let stub =
                 stub.insert(Stub::start(&namespaces, &vdso, context.prepare, family, descriptors_max)?);
             view.add_mounts(host, stub, &descriptions, context.budget)?;
-            descriptions.copy(host, &mut view, Some(stub), context.budget)?;
+            threads = stub.become_family(family)?;
+            descriptions.copy(host, &mut view, Some(stub), &threads, context.budget)?;
             let mapped = memory::open_files(self, &descriptions, &mut view, context.budget)?;
-            threads = stub.become_family(family, self, (&descriptions, &mapped), context.budget)?;
+            for process in self.processes.values() {
+                process.fill(&threads, &stub.control, (&descriptions, &mapped), context.budget)?;
+            }
         } else {
-            descriptions.copy(host, &mut view, None, context.budget)?;
+            descriptions.copy(host, &mut view, None, &threads, context.budget)?;
         }
-        let translation = view.finish()?;
-        descriptions.finish(&translation)?;
+        view.finish()?;
+        descriptions.finish(&view)?;
+        let translation = view.into_translation();
         vdso.load(&host.vdso.save());
         Ok(Copy { namespaces, vdso, boot: stub.map(Stub::into_boot), threads, translation })
     }

@@ -44,6 +44,8 @@ pub(super) struct Mirror {
     /// The file with the highest number that it has had.
     pub(super) last_inode: Option<Inode>,
     inotify: OwnedFd,
+    /// What was read from it before a snapshot.
+    queued: Vec<Notification>,
     /// The regular files and directories.
     files: BTreeMap<FileId, Mirrored>,
     ids: BTreeMap<Inode, FileId>,
@@ -84,6 +86,7 @@ impl Mirror {
             clock: Clock::CORRECT,
             last_inode: None,
             inotify: inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?,
+            queued: Vec::new(),
             files: BTreeMap::new(),
             ids: BTreeMap::new(),
             first_inodes: BTreeMap::new(),
@@ -109,8 +112,9 @@ impl Mirror {
         self.first_inodes.get(&self.id_of(inode)?).copied()
     }
 
-    pub(super) fn has_notifications(&self) -> io::Result<bool> {
-        Ok(rustix::io::ioctl_fionread(&self.inotify)? != 0)
+    pub(super) fn queue_notifications(&mut self) -> io::Result<()> {
+        self.queued = self.take_notifications()?;
+        Ok(())
     }
 
     pub(super) fn translate(&mut self, translation: &Translation) -> io::Result<()> {
@@ -385,10 +389,10 @@ impl Mirror {
         }
     }
 
-    fn take_notifications(&self) -> io::Result<Vec<Notification>> {
+    fn take_notifications(&mut self) -> io::Result<Vec<Notification>> {
         let mut buffer = [MaybeUninit::uninit(); 2048];
         let mut reader = inotify::Reader::new(&self.inotify, &mut buffer);
-        let mut notifications = Vec::new();
+        let mut notifications = std::mem::take(&mut self.queued);
         loop {
             let event = match reader.next() {
                 Err(Errno::AGAIN) => return Ok(notifications),

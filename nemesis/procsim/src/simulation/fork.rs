@@ -14,6 +14,7 @@ use nix::unistd::{Pid, getppid};
 use super::Simulation;
 use crate::HostId;
 use crate::cpu::Pin;
+use crate::disk::Disk;
 use crate::launch::reap;
 use crate::snapshot::{Budget, Context, Failure, Image, own_descriptors};
 use crate::sys::{self, Ticker};
@@ -75,6 +76,7 @@ impl Simulation {
         }
         let mut images = Vec::new();
         for host in &mut self.hosts {
+            host.disk.iter_mut().try_for_each(Disk::queue_notifications).map_err(Failure::Broken)?;
             let image = match host.image.take() {
                 Some(image) => image,
                 None => Rc::new(Image::of(host).map_err(|failure| failure.on(&host.name))?),

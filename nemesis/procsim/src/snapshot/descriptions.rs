@@ -9,7 +9,9 @@ use std::io;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::path::Path;
 
+use nix::unistd::Pid;
 use rustix::event::{EventfdFlags, PollFd, PollFlags, epoll, eventfd};
+use rustix::fs::inotify::CreateFlags;
 use rustix::fs::{
     FileType, MemfdFlags, Mode, OFlags, SealFlags, SeekFrom, Stat, fchmod, fcntl_add_seals, fcntl_get_seals,
     fcntl_getfl, fcntl_setfl, fstat, major, memfd_create, open, readlink, seek,
@@ -20,9 +22,10 @@ use syscalls::Sysno;
 use super::family::{Control, Stub};
 use super::mounts::{DELETED, Location, View, reopen};
 use super::script::Script;
-use super::{Budget, Failure, number, pipes, refuse, sockets, tmpfs};
+use super::{Budget, Failure, inotify, number, pipes, refuse, sockets, tmpfs};
 use crate::descriptor::{Inode, poll_now};
-use crate::host::{Host, ProcessId};
+use crate::host::{Host, ProcessId, open_pidfd};
+use crate::launch::reap;
 use crate::procfs;
 use crate::sys::snapshot as sys;
 
@@ -118,6 +121,8 @@ impl Descriptions {
             }
         }
         all.claim(host, own)?;
+        all.inotifies()
+            .try_for_each(|description| inotify::check(description, host, all.inotifies().count()))?;
         Ok(all)
     }
 
@@ -143,12 +148,13 @@ impl Descriptions {
         (self.list[table.program].copied(), self.list[table.directory].copied())
     }
 
-    /// Copies all of them. Instances of epoll are still empty.
+    /// Copies all of them. Instances of epoll and inotify are still empty.
     pub(super) fn copy(
         &mut self,
         host: &Host,
         view: &mut View,
         stub: Option<&Stub>,
+        tids: &BTreeMap<i32, Pid>,
         budget: &mut Budget,
     ) -> Result<(), Failure> {
         self.writers = sockets::copy(&mut self.list, &host.namespaces, stub)?;
@@ -161,7 +167,7 @@ impl Descriptions {
                 }
                 _ => {
                     for index in indices {
-                        self.list[*index].copy = Some(self.list[*index].copy_alone(view)?);
+                        self.list[*index].copy = Some(self.list[*index].copy_alone(view, tids)?);
                     }
                 }
             }
@@ -199,13 +205,14 @@ impl Descriptions {
     }
 
     /// After the file systems are finished. The descriptors of this process then refer to the copies.
-    pub(super) fn finish(self, translation: &super::Translation) -> Result<(), Failure> {
+    pub(super) fn finish(self, view: &View) -> Result<(), Failure> {
         for description in self.list.iter().filter(|description| description.kind() == FileType::Directory) {
-            if translation.device(description.stat.st_dev).is_some() {
+            if !view.is_of_machine(Inode::of(&description.stat)) {
                 description.translate_position()?;
             }
         }
         super::epoll::copy(&self.list, &self.writers)?;
+        self.inotifies().try_for_each(|description| inotify::copy_watches(description, view))?;
         for description in &self.list {
             description
                 .own_numbers
@@ -213,6 +220,10 @@ impl Descriptions {
                 .try_for_each(|number| sys::replace(*number, description.copied()))?;
         }
         Ok(())
+    }
+
+    fn inotifies(&self) -> impl Iterator<Item = &Description> {
+        self.list.iter().filter(|description| description.is_inotify())
     }
 
     /// Adds the other descriptors of this process that refer to the host's files, pipes and descriptions.
@@ -284,6 +295,14 @@ impl Description {
         self.path == b"anon_inode:[eventpoll]"
     }
 
+    pub(super) fn is_inotify(&self) -> bool {
+        self.path == b"anon_inode:inotify"
+    }
+
+    pub(super) fn is_pidfd(&self) -> bool {
+        self.path == b"anon_inode:[pidfd]"
+    }
+
     pub(super) fn copied(&self) -> &OwnedFd {
         self.copy.as_ref().expect("all descriptions are copied first")
     }
@@ -298,10 +317,17 @@ impl Description {
     }
 
     /// For one that has no state in common with other descriptions.
-    fn copy_alone(&self, view: &mut View) -> Result<OwnedFd, Failure> {
+    fn copy_alone(&self, view: &mut View, tids: &BTreeMap<i32, Pid>) -> Result<OwnedFd, Failure> {
         let location = self.location()?;
         match self.kind() {
             _ if self.is_epoll() => Ok(epoll::create(epoll::CreateFlags::CLOEXEC)?),
+            _ if self.is_inotify() => Ok(rustix::fs::inotify::init(CreateFlags::CLOEXEC)?),
+            _ if self.is_pidfd() && !self.flags.contains(OFlags::EXCL) => {
+                let id = field(&self.info, "NSpid:").rsplit('\t').next().and_then(|id| id.parse().ok());
+                Ok(id
+                    .and_then(|id| tids.get(&id))
+                    .map_or_else(pidfd_of_reaped_process, |pid| open_pidfd(*pid))?)
+            }
             _ if self.path == b"anon_inode:[eventfd]" => {
                 let mode = match field(&self.info, "eventfd-semaphore:") {
                     "0" => EventfdFlags::empty(),
@@ -370,6 +396,13 @@ pub(super) fn events_of(file: &OwnedFd) -> io::Result<PollFlags> {
     let mut polled = [PollFd::new(file, PollFlags::all())];
     poll_now(&mut polled)?;
     Ok(polled[0].revents())
+}
+
+fn pidfd_of_reaped_process() -> io::Result<OwnedFd> {
+    let child = crate::sys::fork(|| libc::EXIT_SUCCESS)?;
+    let pidfd = open_pidfd(child);
+    reap(child);
+    pidfd
 }
 
 fn copy_memfd(list: &mut [Description], indices: &[usize], budget: &mut Budget) -> Result<(), Failure> {

@@ -67,7 +67,9 @@ pub(super) fn copy(list: &[Description], writers: &BTreeMap<usize, usize>) -> Re
         };
         match writers.get(&entry.description) {
             Some(writer) if !is_noticed(*writer) => of_silent.insert(entry.description, *writer),
-            _ => return refuse("an instance of epoll that watches a full pipe or socket"),
+            _ => {
+                return refuse("an instance of epoll that watches a Unix listener, or a full pipe or socket");
+            }
         };
     }
     let files = list.iter().map(|description| &description.original).collect();
@@ -101,12 +103,18 @@ impl Instance {
                 candidate.stat.st_ino == inode
                     && sys::is_watched(&candidate.original, epoll, descriptor, *earlier).is_ok_and(|is| is)
             };
-            let watched = list.iter().position(is_watched).filter(|index| !list[*index].is_epoll());
+            let watched = list
+                .iter()
+                .position(is_watched)
+                .filter(|index| !list[*index].is_epoll() && !list[*index].is_inotify());
             *earlier += 1;
             let (Some(watched), 0) = (watched, event.events & libc::EPOLLEXCLUSIVE as u32) else {
-                return refuse("an instance of epoll that watches another one, or uses EPOLLEXCLUSIVE");
+                return refuse(
+                    "an instance of epoll that watches another one or inotify, or uses EPOLLEXCLUSIVE",
+                );
             };
-            let is_silent = events_of(&list[watched].original)?.is_empty();
+            // A pidfd stays ready once it is, so it has no place in the list before.
+            let is_silent = !list[watched].is_pidfd() && events_of(&list[watched].original)?.is_empty();
             entries.push(Entry { description: watched, number: descriptor, event, is_silent });
         }
         Ok(Self { description, entries, ready_list: Vec::new() })

@@ -16,11 +16,11 @@ use rustix::net::{SendAncillaryBuffer, SendAncillaryMessage, SendFlags, sendmsg}
 use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
 use syscalls::Sysno;
 
-use super::descriptions::{Descriptions, numbers_in};
-use super::memory::{self, MappedFiles};
+use super::descriptions::numbers_in;
+use super::memory;
 use super::script::{Finished, Script, WORKSPACE_ADDRESS, WORKSPACE_BYTES};
 use super::thread::name_of;
-use super::{Budget, Failure, Image, number, refuse};
+use super::{Failure, number, refuse};
 use crate::host::{Host, ProcessId, open_pidfd};
 use crate::launch::{self, Boot, VDSO_PATH, reap};
 use crate::namespaces::Namespaces;
@@ -71,7 +71,7 @@ pub(super) struct Stub {
     pub(super) pid: Pid,
     /// The descriptors that `prepare` has left to the program.
     pub(super) inherited: Vec<OwnedFd>,
-    control: Control,
+    pub(super) control: Control,
 }
 
 /// What the stub and its clones have in common.
@@ -152,43 +152,40 @@ impl Stub {
         let (boot, mut tracee) =
             launch::start_stub(namespaces, vdso.file(), command, prepare, family.last_id)?;
         let boot = ManuallyDrop::new(boot);
-        let (control, inherited) = Self::empty(&mut tracee, socket, descriptors_max as u64)?;
+        let (control, inherited) = Self::empty(&mut tracee, socket, descriptors_max.max(PASSED_MAX) as u64)?;
         Ok(Self { boot, pid: tracee.tid(), inherited, control })
     }
 
-    /// Creates sockets in the host's network namespace: a pair for each of `kinds`.
-    pub(super) fn socket_pairs(&self, kinds: &[i32]) -> io::Result<Vec<[OwnedFd; 2]>> {
+    /// Creates Unix sockets in the host's network namespace. `call` is `socket` or `socketpair`, and is made for each of `kinds`.
+    pub(super) fn sockets<const N: usize>(
+        &self,
+        call: Sysno,
+        kinds: &[i32],
+    ) -> io::Result<Vec<[OwnedFd; N]>> {
         let pidfd = open_pidfd(self.pid)?;
-        let mut pairs = Vec::new();
-        for kinds in kinds.chunks(PASSED_MAX) {
+        let mut sockets = Vec::new();
+        // They get the numbers from 0 on.
+        for kinds in kinds.chunks(PASSED_MAX / N) {
             let mut script = Script::in_workspace();
-            let mut create = |kind: &i32| {
-                let numbers = script.reserve(8);
-                script.call(Sysno::socketpair, &[libc::AF_UNIX as u64, *kind as u64, 0, numbers]);
-                numbers
-            };
-            let addresses: Vec<u64> = kinds.iter().map(&mut create).collect();
-            let created = self.run(script)?;
-            for address in addresses {
-                let end =
-                    |at| pidfd_getfd(&pidfd, i32::from_ne_bytes(created.bytes(at)), PidfdGetfdFlags::empty());
-                pairs.push([end(address)?, end(address + 4)?]);
+            let numbers = script.reserve(8);
+            for kind in kinds {
+                script.call(call, &[libc::AF_UNIX as u64, *kind as u64, 0, numbers]);
+            }
+            self.run(script)?;
+            for first in (0..).step_by(N).take(kinds.len()) {
+                let take = |number| pidfd_getfd(&pidfd, number, PidfdGetfdFlags::empty());
+                let taken: Vec<OwnedFd> = (first..).take(N).map(take).collect::<Result<_, _>>()?;
+                sockets.push(taken.try_into().expect("so many were taken"));
             }
             let mut script = Script::in_workspace();
             self.control.close_others(&mut script);
             self.run(script)?;
         }
-        Ok(pairs)
+        Ok(sockets)
     }
 
-    /// Returns the id on the machine of each thread.
-    pub(super) fn become_family(
-        &self,
-        family: &Family,
-        image: &Image,
-        files: (&Descriptions, &MappedFiles),
-        budget: &mut Budget,
-    ) -> Result<BTreeMap<i32, Pid>, Failure> {
+    /// Clones it into empty processes. Returns the id on the machine of each thread and zombie.
+    pub(super) fn become_family(&self, family: &Family) -> Result<BTreeMap<i32, Pid>, Failure> {
         let tids = [(ProcessId::FIRST.0, self.pid)].into();
         let mut builder = Builder { family, regs: &self.control.regs, tids };
         let temporary = builder.add_orphans()?;
@@ -198,9 +195,6 @@ impl Stub {
             builder.remove(id);
         }
         builder.end_zombies()?;
-        for process in image.processes.values() {
-            process.fill(&builder.tids, &self.control, files, budget)?;
-        }
         Ok(builder.tids)
     }
 
@@ -294,7 +288,7 @@ impl Builder<'_> {
             let is_led_by_other = session != id && session != OUTER_SESSION;
             if is_led_by_other && !members.contains_key(&session) && !temporary.contains(&session) {
                 self.clone_one(first, session, libc::CLONE_PARENT, 0)?;
-                self.run(session, |script| drop(script.call(Sysno::setsid, &[])))?;
+                self.run(session, |script| _ = script.call(Sysno::setsid, &[]))?;
                 temporary.push(session);
             } else if is_led_by_other
                 && !temporary.contains(&session)
@@ -339,23 +333,23 @@ impl Builder<'_> {
             if Status::of(self.tids[&id])?.id("NSpgid") == group {
                 continue;
             }
-            let join = |script: &mut Script| drop(script.call(Sysno::setpgid, &[0, group as u64]));
+            let join = |script: &mut Script| _ = script.call(Sysno::setpgid, &[0, group as u64]);
             if self.tids.contains_key(&group) || revived.contains(&group) {
                 self.run(id, join)?;
                 continue;
             }
             // The leader of the group has ended, so a child takes its place for a moment.
             self.clone_one(id, group, 0, 0)?;
-            self.run(group, |script| drop(script.call(Sysno::setpgid, &[0, 0])))?;
+            self.run(group, |script| _ = script.call(Sysno::setpgid, &[0, 0]))?;
             self.run(id, join)?;
             self.remove(group);
-            self.run(id, |script| drop(script.call(Sysno::wait4, &[group as u64, 0, libc::__WALL as u64])))?;
+            self.run(id, |script| _ = script.call(Sysno::wait4, &[group as u64, 0, libc::__WALL as u64]))?;
             revived.push(group);
         }
         Ok(())
     }
 
-    fn end_zombies(&mut self) -> Result<(), Failure> {
+    fn end_zombies(&self) -> Result<(), Failure> {
         for (id, member) in &self.family.members {
             let Some((status, name)) = &member.end else { continue };
             let mut script = Script::in_workspace();
@@ -365,7 +359,7 @@ impl Builder<'_> {
                 script.call(Sysno::kill, &[*id as u64, libc::WTERMSIG(*status) as u64]);
             }
             script.call(Sysno::exit_group, &[libc::WEXITSTATUS(*status) as u64]);
-            let tid = self.tids.remove(id).expect("it was created");
+            let tid = self.tids[id];
             sys::swap_signal_mask(tid, 0)?;
             if member.exit_signal != libc::SIGCHLD as u64 || script.run_to_exit(tid, self.regs)? != *status {
                 return refuse(format!("a zombie with the status {status}"));

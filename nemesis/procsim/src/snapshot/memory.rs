@@ -144,6 +144,11 @@ impl Memory {
             let Some(parked) = control.parked.get(path) else { return refuse(path) };
             move_mapping(script, *parked, addresses.end - addresses.start, addresses.start);
         }
+        // The program can be replaced only while it is not mapped. An empty auxiliary vector leaves the old one.
+        let layout = [&self.layout[..], &[0, program << 32]].concat();
+        let address = script.put_words(&layout);
+        let args = [libc::PR_SET_MM as u64, libc::PR_SET_MM_MAP as u64, address, 8 * layout.len() as u64];
+        script.call(Sysno::prctl, &args);
         let mut files = first_file as u64..;
         for Region { mapping, flags, advice, .. } in &self.regions {
             let Range { start, end } = mapping.addresses;
@@ -159,11 +164,6 @@ impl Memory {
                 script.call(Sysno::madvise, &[start, end - start, *advice as u64]);
             }
         }
-        // An empty auxiliary vector leaves the old one, which programs cannot read.
-        let layout = [&self.layout[..], &[0, program << 32]].concat();
-        let address = script.put_words(&layout);
-        let args = [libc::PR_SET_MM as u64, libc::PR_SET_MM_MAP as u64, address, 8 * layout.len() as u64];
-        script.call(Sysno::prctl, &args);
         Ok(())
     }
 

@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use nix::unistd::Pid;
 use rustix::fs::{AtFlags, Mode, OFlags, ResolveFlags, StatxFlags, fstat, open, openat2, statx};
@@ -170,9 +170,17 @@ impl View {
     }
 
     /// After all files have been opened.
-    pub(super) fn finish(self) -> Result<Translation, Failure> {
-        self.copies.iter().try_for_each(Tmpfs::finish)?;
-        Ok(self.translation)
+    pub(super) fn finish(&self) -> Result<(), Failure> {
+        self.copies.iter().try_for_each(Tmpfs::finish)
+    }
+
+    /// Those of the original and of the copy, for this process. `None` unless the file is the host's own, and has a name.
+    pub(super) fn paths_of(&self, inode: Inode) -> Option<[PathBuf; 2]> {
+        self.copies.iter().find(|copy| copy.devices[0] == inode.device)?.paths_of(inode.number)
+    }
+
+    pub(super) fn into_translation(self) -> Translation {
+        self.translation
     }
 }
 

@@ -1,4 +1,4 @@
-//! Connected Unix sockets with their bytes. Those that stand for TCP and UDP sockets are among them.
+//! Unix sockets with their bytes. Those that stand for TCP and UDP sockets are among them.
 //!
 //! How much a socket can send depends on the memory that its unread messages take. So the copy gets the same messages, not only the same
 //! bytes.
@@ -11,9 +11,10 @@ use rustix::event::PollFlags;
 use rustix::fs::FileType;
 use rustix::io::ioctl_fionread;
 use rustix::net::{
-    AddressFamily, RecvAncillaryBuffer, RecvFlags, ReturnFlags, SendFlags, Shutdown, SocketFlags, SocketType,
-    recv, recvmsg, send, shutdown, socketpair,
+    AddressFamily, RecvAncillaryBuffer, RecvFlags, ReturnFlags, SendFlags, Shutdown, SocketAddrUnix,
+    SocketFlags, SocketType, bind, getsockname, listen, recv, recvmsg, send, shutdown, socketpair,
 };
+use syscalls::Sysno;
 
 use super::descriptions::{Description, events_of};
 use super::family::Stub;
@@ -35,11 +36,13 @@ const MESSAGE_BYTES_MAX: usize = 36_544;
 
 // From `linux/unix_diag.h` and `net/sock.h`.
 const SOCK_DIAG_BY_FAMILY: u32 = 20;
-const SHOW_NAME_AND_PEER: u32 = 5;
+const SHOW_NAME_PEER_AND_QUEUES: u32 = 0x15;
 const ATTRIBUTE_NAME: u32 = 0;
 const ATTRIBUTE_PEER: u32 = 2;
+const ATTRIBUTE_QUEUES: u32 = 4;
 const ATTRIBUTE_SHUTDOWN: u32 = 6;
 const ESTABLISHED: u8 = 1;
+const LISTENING: u8 = 10;
 const HEADER_BYTES: usize = 16;
 const SHUTDOWNS: [(u8, Shutdown); 2] = [(1, Shutdown::Read), (2, Shutdown::Write)];
 
@@ -52,6 +55,8 @@ struct Diagnosis {
     /// The inode of its peer, or 0 if that is closed.
     peer: u64,
     shutdown: u8,
+    /// Of a listener.
+    backlog: i32,
 }
 
 /// Measures the memory that a message takes.
@@ -76,49 +81,87 @@ pub(super) fn copy(
     }
     let Some(stub) = stub else { return refuse("a socket of a host that does not run") };
     let diagnoses = diagnose(namespaces.socket_diagnostics()?)?;
+    let mut single = Vec::new();
     let mut pairs = Vec::new();
     for (inode, index) in &by_inode {
         let Some(diagnosis) = diagnoses.get(inode) else {
             return refuse("a netlink socket, or a socket of the machine");
         };
+        if diagnosis.state != ESTABLISHED {
+            single.push((*index, diagnosis));
+            continue;
+        }
         let peer = by_inode.get(&diagnosis.peer).copied();
         let is_mutual = diagnosis.peer == 0
             || peer.is_some() && diagnoses.get(&diagnosis.peer).is_some_and(|peer| peer.peer == *inode);
-        if diagnosis.has_name || diagnosis.state != ESTABLISHED || !is_mutual {
-            return refuse("a Unix socket that has a name, or is not one of a pair");
+        if diagnosis.has_name || !is_mutual {
+            return refuse("a connection to a Unix socket that has a name");
         }
         peers.extend(peer.map(|peer| (*index, peer)));
         if diagnosis.peer < *inode {
             pairs.push((*index, peer, diagnosis));
         }
     }
-    let created = stub.socket_pairs(&Vec::from_iter(pairs.iter().map(|(.., diagnosis)| diagnosis.kind)))?;
+    let kinds = Vec::from_iter(single.iter().map(|(_, diagnosis)| diagnosis.kind));
+    for ((index, diagnosis), [copy]) in single.into_iter().zip(stub.sockets(Sysno::socket, &kinds)?) {
+        copy_single(&list[index].original, diagnosis, &copy)?;
+        list[index].copy = Some(copy);
+    }
+    let kinds = Vec::from_iter(pairs.iter().map(|(.., diagnosis)| diagnosis.kind));
+    let created = stub.sockets(Sysno::socketpair, &kinds)?;
     let mut sizes = Sizes::new()?;
     for ((index, peer, diagnosis), [one, other]) in pairs.into_iter().zip(created) {
-        let original = &list[index].original;
-        let original_peer = peer.map(|peer| &list[peer].original);
-        copy_options(original, &one)?;
-        if let Some(original_peer) = original_peer {
-            copy_options(original_peer, &other)?;
-            copy_messages([original_peer, &other], (Some(original), &one), diagnosis.kind, &mut sizes)?;
-        } else if events_of(original)?.contains(PollFlags::ERR) {
-            // Its peer was closed with unread bytes.
-            send(&one, &[0], SendFlags::DONTWAIT)?;
-        }
-        copy_messages([original, &one], (original_peer, &other), diagnosis.kind, &mut sizes)?;
-        for (socket, diagnosis) in [(&one, Some(diagnosis)), (&other, diagnoses.get(&diagnosis.peer))] {
-            for (_, how) in
-                SHUTDOWNS.iter().filter(|(bit, _)| diagnosis.is_some_and(|found| found.shutdown & bit != 0))
-            {
-                shutdown(socket, *how)?;
-            }
-        }
+        let original_peer = peer.map(|peer| (&list[peer].original, &diagnoses[&diagnosis.peer]));
+        copy_pair((&list[index].original, diagnosis), original_peer, [&one, &other], &mut sizes)?;
         list[index].copy = Some(one);
         if let Some(peer) = peer {
             list[peer].copy = Some(other);
         }
     }
     Ok(peers)
+}
+
+/// For a socket that listens, or is not connected.
+fn copy_single(original: &OwnedFd, diagnosis: &Diagnosis, copy: &OwnedFd) -> Result<(), Failure> {
+    if events_of(original)?.contains(PollFlags::IN) || diagnosis.shutdown != 0 {
+        return refuse("a Unix socket with unread datagrams, or with connections that wait");
+    }
+    copy_options(original, copy)?;
+    if diagnosis.has_name {
+        let name = SocketAddrUnix::try_from(getsockname(original)?)?;
+        if name.abstract_name().is_none() {
+            return refuse(format!("the Unix socket {name:?}, which is bound to a path"));
+        }
+        bind(copy, &name)?;
+    }
+    if diagnosis.state == LISTENING {
+        listen(copy, diagnosis.backlog)?;
+    }
+    Ok(())
+}
+
+/// The `peer` may be closed. Then the caller closes its copy.
+fn copy_pair(
+    (original, diagnosis): (&OwnedFd, &Diagnosis),
+    peer: Option<(&OwnedFd, &Diagnosis)>,
+    [one, other]: [&OwnedFd; 2],
+    sizes: &mut Sizes,
+) -> Result<(), Failure> {
+    copy_options(original, one)?;
+    if let Some((peer, _)) = peer {
+        copy_options(peer, other)?;
+        copy_messages([peer, other], (Some(original), one), diagnosis.kind, sizes)?;
+    } else if events_of(original)?.contains(PollFlags::ERR) {
+        // Its peer was closed with unread bytes.
+        send(one, &[0], SendFlags::DONTWAIT)?;
+    }
+    copy_messages([original, one], (peer.map(|(peer, _)| peer), other), diagnosis.kind, sizes)?;
+    for (socket, bits) in [(one, diagnosis.shutdown), (other, peer.map_or(0, |(_, peer)| peer.shutdown))] {
+        for (_, how) in SHUTDOWNS.iter().filter(|(bit, _)| bits & bit != 0) {
+            shutdown(socket, *how)?;
+        }
+    }
+    Ok(())
 }
 
 fn copy_options(original: &OwnedFd, copy: &OwnedFd) -> Result<(), Failure> {
@@ -196,7 +239,7 @@ fn peek_messages(socket: &OwnedFd, length: usize) -> Result<Vec<Vec<u8>>, Failur
 /// All Unix sockets of a network namespace, by their inodes.
 fn diagnose(netlink: &OwnedFd) -> io::Result<BTreeMap<u64, Diagnosis>> {
     let kind = SOCK_DIAG_BY_FAMILY | ((libc::NLM_F_REQUEST | libc::NLM_F_DUMP) as u32) << 16;
-    let request = [40, kind, 0, 0, libc::AF_UNIX as u32, u32::MAX, 0, SHOW_NAME_AND_PEER, 0, 0];
+    let request = [40, kind, 0, 0, libc::AF_UNIX as u32, u32::MAX, 0, SHOW_NAME_PEER_AND_QUEUES, 0, 0];
     send(netlink, request.map(u32::to_ne_bytes).as_flattened(), SendFlags::empty())?;
     let word =
         |bytes: &[u8], at: usize| bytes[at..].first_chunk().map_or(0, |word| u32::from_ne_bytes(*word));
@@ -220,6 +263,7 @@ fn diagnose(netlink: &OwnedFd) -> io::Result<BTreeMap<u64, Diagnosis>> {
                 match word(attributes, 0) >> 16 {
                     ATTRIBUTE_NAME => diagnosis.has_name = true,
                     ATTRIBUTE_PEER => diagnosis.peer = word(attributes, 4).into(),
+                    ATTRIBUTE_QUEUES => diagnosis.backlog = word(attributes, 8) as i32,
                     ATTRIBUTE_SHUTDOWN => diagnosis.shutdown = attributes[4],
                     _ => {}
                 }

@@ -107,6 +107,12 @@ impl Tmpfs {
         self.files.contains_key(&number)
     }
 
+    pub(super) fn paths_of(&self, number: u64) -> Option<[PathBuf; 2]> {
+        let file = self.files.get(&number).filter(|file| file.stat.is_some())?;
+        let path = file.path.as_ref()?;
+        Some([below(&self.original, path), below(&self.root, path)])
+    }
+
     /// Runs `open` while the file `number` has a name that it has lost, in the directory with the number `directory`.
     pub(super) fn with_name<T>(
         &mut self,
@@ -232,9 +238,7 @@ impl Tmpfs {
     fn copy_permissions(&self, file: &File, copy: &Path) -> Result<(), Failure> {
         let Some(stat) = file.stat.filter(|_| file.kind() != Some(FileType::Symlink)) else { return Ok(()) };
         if let Some(path) = &file.path {
-            let below =
-                |root: &OwnedFd, path| Path::new(&format!("/proc/self/fd/{}", root.as_raw_fd())).join(path);
-            let original = below(&self.original, path.as_path());
+            let original = below(&self.original, path);
             let mut names = [MaybeUninit::uninit(); EXTENDED_BYTES_MAX];
             let (names, _) = llistxattr(&original, &mut names)?;
             for name in names
@@ -317,6 +321,10 @@ fn walk(root: &OwnedFd, path: PathBuf, stat: Stat, files: &mut BTreeMap<u64, Fil
     }
     files.insert(stat.st_ino, File { entries, ..File::new(Some(path), Some(stat)) });
     Ok(())
+}
+
+fn below(root: &OwnedFd, path: &Path) -> PathBuf {
+    Path::new(&format!("/proc/self/fd/{}", root.as_raw_fd())).join(path)
 }
 
 fn temporary_name(number: u64) -> String {

@@ -156,6 +156,13 @@ pub(crate) fn robust_list(tid: Pid) -> io::Result<[u64; 2]> {
     Ok([head, size])
 }
 
+/// Chooses the number of the next watch of an instance of inotify.
+pub(crate) fn set_next_watch(inotify: &OwnedFd, number: i32) -> io::Result<()> {
+    const INOTIFY_IOC_SETNEXTWD: libc::Ioctl = 0x4004_4900;
+    // SAFETY: the request takes no pointer.
+    check(unsafe { libc::ioctl(inotify.as_raw_fd(), INOTIFY_IOC_SETNEXTWD, number as usize) }).map(drop)
+}
+
 /// An option of the level `SOL_SOCKET`, padded with zeros.
 pub(crate) fn socket_option(socket: &OwnedFd, name: i32) -> io::Result<[u8; 16]> {
     let mut value = [0_u8; _];

@@ -150,7 +150,9 @@ fn check_inherited(probe: &str) -> Option<Vec<String>> {
 
 #[test]
 fn a_copy_has_what_the_kernel_keeps_for_its_original() {
-    for probe in ["memory", "signals", "family", "files", "locks", "buffers", "ready_list"] {
+    for probe in
+        ["memory", "signals", "family", "files", "locks", "buffers", "ready_list", "named_sockets", "watches"]
+    {
         let Some(refusals) = check_inherited(probe) else { return };
         assert_eq!(refusals, [""; 0], "{probe}");
     }
@@ -158,7 +160,8 @@ fn a_copy_has_what_the_kernel_keeps_for_its_original() {
 
 #[test]
 fn what_cannot_be_copied_is_refused_by_name_and_stays_unchanged() {
-    for (probe, reason) in [("watch", "inotify"), ("passed_descriptor", "descriptors or credentials")] {
+    for (probe, reason) in [("unread_event", "inotify"), ("passed_descriptor", "descriptors or credentials")]
+    {
         let Some(refusals) = check_inherited(probe) else { return };
         assert!(
             refusals.len() == 2 && refusals.iter().all(|refusal| refusal.contains(reason)),
@@ -188,8 +191,8 @@ fn random_calls_go_on_after_a_fork() {
         forks += 4;
         refused.extend(refusals);
     }
-    eprintln!("{forks} {refused:#?}");
-    assert!(refused.len() <= forks / 4, "{refused:#?}");
+    // Among others, what `sendfile` has queued in a socket is refused.
+    assert!(refused.len() <= forks / 2, "{refused:#?}");
 }
 
 #[test]
@@ -251,7 +254,6 @@ fn the_probes_go_on_after_forks_in_the_middle_of_their_calls() {
         }) else {
             return;
         };
-        eprintln!("{probe} {refusals:#?}");
         assert!(refusals.len() < moments.len(), "{probe}: {refusals:?}");
     }
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <fenv.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
@@ -20,6 +21,7 @@
 #include <sys/shm.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
@@ -112,7 +114,9 @@ static void family(void) {
     pthread_mutexattr_t robust = {0};
     pthread_mutexattr_setrobust(&robust, PTHREAD_MUTEX_ROBUST), pthread_mutex_init(&mutex, &robust);
     pthread_create(&thread, NULL, fork_in_thread, &mutex), usleep(10000);
-    if (!fork()) _exit(2);
+    int zombie = fork();
+    if (!zombie) _exit(2);
+    struct pollfd processes[] = {{syscall(SYS_pidfd_open, zombie, 0), POLLIN}, {syscall(SYS_pidfd_open, getpid(), 0), POLLIN}};
     if (!fork()) raise(SIGTERM);
     if (!fork()) setsid(), fork(), describe_self();
     /* Two orphans, whose session and group have lost their leaders. */
@@ -123,6 +127,7 @@ static void family(void) {
         waitpid(leader, NULL, 0);
     }
     wait_for_forks(), usleep(100000), pthread_join(thread, NULL), SHOW(pthread_mutex_lock(&mutex));
+    SHOW(poll(processes, 2, 0)), SHOW(waitid(P_PIDFD, processes[0].fd, &(siginfo_t){0}, WEXITED | WNOWAIT));
     if (!fork()) _exit(4);
     for (int child, status; (child = wait(&status)) > 0;) printf("child %d: %d\n", child, status);
 }
@@ -201,9 +206,30 @@ static void ready_list(void) {
     SHOW(epoll_ctl(epoll, EPOLL_CTL_MOD, ends[DISABLED][0], &(struct epoll_event){EPOLLIN, {.fd = DISABLED}})), show_events(epoll);
 }
 
-static void watch(void) {
+static void named_sockets(void) {
+    struct sockaddr_un name = {AF_UNIX, "\0name"};
+    int listener = socket(AF_UNIX, SOCK_STREAM, 0), receiver = socket(AF_UNIX, SOCK_DGRAM, 0), client = socket(AF_UNIX, SOCK_STREAM, 0);
+    bind(listener, (void *)&name, sizeof name), listen(listener, 0), bind(receiver, (void *)&name, sizeof name);
+    wait_for_forks();
+    SHOW(connect(client, (void *)&name, sizeof name)), SHOW(connect(socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0), (void *)&name, sizeof name));
+    SHOW(accept(listener, NULL, NULL)), SHOW(sendto(receiver, "ab", 2, 0, (void *)&name, sizeof name)), SHOW(read(receiver, bytes, 9));
+}
+
+static void watches(void) {
     int inotify = inotify_init();
-    inotify_add_watch(inotify, ".", IN_CREATE), wait_for_forks(), mkdir("d", 0700), SHOW(read(inotify, bytes, PAGE));
+    mkdir("a", 0700), mkdir("b", 0700), mkdir("c", 0700);
+    inotify_add_watch(inotify, "a", IN_CREATE), inotify_add_watch(inotify, "b", IN_CREATE), inotify_add_watch(inotify, "c", IN_CREATE);
+    inotify_rm_watch(inotify, 1), read(inotify, bytes, PAGE);
+    int file = creat("f", 0600);
+    inotify_add_watch(inotify, "f", IN_MODIFY), write(file, "x", 1), inotify_rm_watch(inotify, 3);
+    wait_for_forks();
+    SHOW(read(inotify, bytes, PAGE)), SHOW(bytes[0]), SHOW(bytes[4]), SHOW(bytes[16]), SHOW(bytes[21]);
+    mkdir("b/d", 0700), SHOW(read(inotify, bytes, PAGE)), SHOW(bytes[0]), SHOW(inotify_add_watch(inotify, "a", IN_CREATE));
+}
+
+static void unread_event(void) {
+    int inotify = inotify_init();
+    inotify_add_watch(inotify, ".", IN_CREATE), mkdir("d", 0700), wait_for_forks(), SHOW(read(inotify, bytes, PAGE));
 }
 
 static void passed_descriptor(void) {
@@ -219,6 +245,6 @@ static void passed_descriptor(void) {
 int main(int count, char **arguments) {
     setvbuf(stdout, NULL, _IONBF, 0);
     PROBE(memory); PROBE(signals); PROBE(family); PROBE(files); PROBE(locks); PROBE(buffers); PROBE(ready_list);
-    PROBE(watch); PROBE(passed_descriptor);
+    PROBE(named_sockets); PROBE(watches); PROBE(unread_event); PROBE(passed_descriptor);
     return 2;
 }
