@@ -115,6 +115,12 @@ impl Memory {
             memory.add(&rest[..end], flags, &pagemap)?;
             rest = next;
         }
+        let mut buffer = vec![0; BATCH_BYTES as usize];
+        for region in
+            memory.regions.iter_mut().filter(|region| region.mapping.inode.is_none() && region.is_readable())
+        {
+            region.skip_zeros(pid, &mut buffer)?;
+        }
         Ok(memory)
     }
 
@@ -150,21 +156,26 @@ impl Memory {
         let args = [libc::PR_SET_MM as u64, libc::PR_SET_MM_MAP as u64, address, 8 * layout.len() as u64];
         script.call(Sysno::prctl, &args);
         let mut files = first_file as u64..;
-        for Region { mapping, flags, advice, .. } in &self.regions {
+        for region @ Region { mapping, flags, .. } in &self.regions {
             let Range { start, end } = mapping.addresses;
-            let allowed =
-                mapping.permissions.bytes().zip([libc::PROT_READ, libc::PROT_WRITE, libc::PROT_EXEC]);
-            let protection: i32 = allowed.map(|(letter, bit)| if letter == b'-' { 0 } else { bit }).sum();
+            let protection = region.protection_while_copied();
             let file = mapping.inode.and_then(|_| files.next()).unwrap_or(u64::MAX);
-            script.call(
-                Sysno::mmap,
-                &[start, end - start, protection as u64, *flags as u64, file, mapping.offset],
-            );
-            for advice in advice {
+            script.call(Sysno::mmap, &[start, end - start, protection, *flags as u64, file, mapping.offset]);
+        }
+        Ok(())
+    }
+
+    /// Adds the calls that follow [`Self::copy_pages`]. Huge pages would have made that slower.
+    pub(super) fn finish(&self, script: &mut Script) {
+        for region in &self.regions {
+            let Range { start, end } = region.mapping.addresses;
+            if region.protection() != region.protection_while_copied() {
+                script.call(Sysno::mprotect, &[start, end - start, region.protection()]);
+            }
+            for advice in &region.advice {
                 script.call(Sysno::madvise, &[start, end - start, *advice as u64]);
             }
         }
-        Ok(())
     }
 
     pub(super) fn copy_pages(&self, [from, to]: [Pid; 2], budget: &mut Budget) -> Result<(), Failure> {
@@ -178,7 +189,7 @@ impl Memory {
         let copy = File::options().write(true).open(format!("/proc/{to}/mem"))?;
         for region in &self.regions {
             for run in region.own.iter().flat_map(batches) {
-                if !region.mapping.permissions.starts_with("rw") {
+                if !region.is_readable() {
                     original.read_exact_at(&mut buffer[..run.len], run.base as u64)?;
                     copy.write_all_at(&buffer[..run.len], run.base as u64)?;
                     continue;
@@ -239,6 +250,40 @@ impl Memory {
 
     fn mapped(&self) -> impl Iterator<Item = (&Region, Inode)> {
         self.regions.iter().filter_map(|region| Some((region, region.mapping.inode?)))
+    }
+}
+
+impl Region {
+    fn is_readable(&self) -> bool {
+        self.mapping.permissions.starts_with('r')
+    }
+
+    fn protection(&self) -> u64 {
+        let letters =
+            self.mapping.permissions.bytes().zip([libc::PROT_READ, libc::PROT_WRITE, libc::PROT_EXEC]);
+        letters.map(|(letter, bit)| if letter == b'-' { 0 } else { bit as u64 }).sum()
+    }
+
+    fn protection_while_copied(&self) -> u64 {
+        let is_written = self.is_readable() && !self.own.is_empty();
+        self.protection() | if is_written { libc::PROT_WRITE as u64 } else { 0 }
+    }
+
+    /// New anonymous memory is zeros anyway, and so are most pages that an allocator has touched.
+    fn skip_zeros(&mut self, pid: Pid, buffer: &mut [u8]) -> io::Result<()> {
+        static ZEROS: [u8; PAGE_BYTES] = [0; _];
+        for batch in std::mem::take(&mut self.own).iter().flat_map(batches) {
+            let buffer = &mut buffer[..batch.len];
+            if process_vm_readv(pid, &mut [IoSliceMut::new(buffer)], &[batch])? < batch.len {
+                return Err(io::Error::other("memory is missing"));
+            }
+            for (address, page) in (batch.base as u64..).step_by(PAGE_BYTES).zip(buffer.chunks(PAGE_BYTES)) {
+                if page != ZEROS {
+                    add_page(&mut self.own, address);
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -365,15 +410,19 @@ fn own_pages(pagemap: &File, addresses: &Range<u64>) -> io::Result<Vec<Range<u64
         let mut address = start;
         for [.., flags] in entries.as_chunks::<8>().0 {
             if flags & (PRESENT | SWAPPED) != 0 && flags & OF_FILE == 0 {
-                match runs.last_mut() {
-                    Some(run) if run.end == address => run.end += PAGE,
-                    _ => runs.push(address..address + PAGE),
-                }
+                add_page(&mut runs, address);
             }
             address += PAGE;
         }
     }
     Ok(runs)
+}
+
+fn add_page(runs: &mut Vec<Range<u64>>, address: u64) {
+    match runs.last_mut() {
+        Some(run) if run.end == address => run.end += PAGE,
+        _ => runs.push(address..address + PAGE),
+    }
 }
 
 fn batches(addresses: &Range<u64>) -> impl Iterator<Item = RemoteIoVec> {

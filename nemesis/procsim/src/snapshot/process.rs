@@ -144,6 +144,7 @@ impl ProcessImage {
 
     fn last_settings(&self) -> Script {
         let mut script = Script::in_workspace();
+        self.memory.finish(&mut script);
         script.call(Sysno::prctl, &[libc::PR_SET_DUMPABLE as u64, self.is_dumpable.into()]);
         let word = |libc::sock_filter { code, jt, jf, k }| {
             u64::from(code) | u64::from(jt) << 16 | u64::from(jf) << 24 | u64::from(k) << 32
