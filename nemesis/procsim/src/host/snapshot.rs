@@ -1,6 +1,7 @@
 //! Makes a host in a child process refer to the copies of its programs and files.
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::io;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
@@ -61,11 +62,15 @@ impl Host {
         }
         let mut translated: BTreeMap<*const Descriptor, [Rc<Descriptor>; 2]> = BTreeMap::new();
         let mut translate = |descriptor: &mut Rc<Descriptor>| {
-            if !translated.contains_key(&Rc::as_ptr(descriptor)) {
-                let copy = Rc::new(descriptor.with_inode(translation.inode(descriptor.inode))?);
-                translated.insert(Rc::as_ptr(descriptor), [Rc::clone(descriptor), copy]);
-            }
-            *descriptor = Rc::clone(&translated[&Rc::as_ptr(descriptor)][1]);
+            // The original is kept, so that no other descriptor gets its address.
+            let [_, copy] = match translated.entry(Rc::as_ptr(descriptor)) {
+                Entry::Occupied(known) => known.into_mut(),
+                Entry::Vacant(new) => {
+                    let copy = descriptor.with_inode(translation.inode(descriptor.inode))?;
+                    new.insert([Rc::clone(descriptor), Rc::new(copy)])
+                }
+            };
+            *descriptor = Rc::clone(copy);
             io::Result::Ok(())
         };
         for (id, process) in &mut self.processes {

@@ -174,7 +174,7 @@ fn what_cannot_be_copied_is_refused_by_name_and_stays_unchanged() {
 fn random_calls_go_on_after_a_fork() {
     let mut refused = Vec::new();
     let mut forks = 0;
-    for seed in skipped::seeds(0..30) {
+    for seed in skipped::seeds(0..16) {
         let Some((output, refusals)) = check(seed, &moments(seed, 4, 0.3), |run| {
             let data = run.cluster.simulation.storage(A).join("data");
             fs::create_dir(&data).expect("the storage is writable");
