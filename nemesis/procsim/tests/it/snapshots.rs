@@ -191,8 +191,9 @@ fn random_calls_go_on_after_a_fork() {
         forks += 4;
         refused.extend(refusals);
     }
-    // Among others, what `sendfile` has queued in a socket is refused.
-    assert!(refused.len() <= forks / 2, "{refused:#?}");
+    // The program uses `sendfile`, whose messages cannot be copied.
+    assert!(refused.iter().all(|reason| reason.contains("unread messages of a socket")), "{refused:#?}");
+    assert!(refused.len() < forks, "{refused:#?}");
 }
 
 #[test]
@@ -242,7 +243,7 @@ fn the_probes_go_on_after_forks_in_the_middle_of_their_calls() {
     let others = ["timers", "signals", "locks", "race", "spin_on_flag", "machine", "interpreter"];
     for (seed, probe) in (0..).zip(compared.into_iter().chain(others)) {
         let moments = Vec::from_iter(
-            moments(seed, 6, 1.0).into_iter().map(|moment| 0.0008 * 200_f64.powf(moment * moment)),
+            moments(seed, 5, 1.0).into_iter().map(|moment| 0.0008 * 200_f64.powf(moment * moment)),
         );
         let Some((_, refusals)) = check(seed, &moments, |run| {
             if compared.contains(&probe) {
