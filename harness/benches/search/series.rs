@@ -4,7 +4,7 @@ use std::error::Error;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::sync::mpsc;
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
@@ -102,9 +102,14 @@ fn search(
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
         scope.spawn(move || lines.filter(counts).try_for_each(|line| sender.send((began.elapsed(), line))));
-        let found = reports.recv_timeout(Duration::from_secs(options.seconds.into())).ok();
+        let found = reports.recv_timeout(Duration::from_secs(options.seconds.into()));
         kill_process(Pid::from_child(&series), Signal::TERM)?;
         series.wait()?;
-        Ok(found)
+        match found {
+            Err(RecvTimeoutError::Disconnected) => {
+                Err(format!("the series of {} has ended", case.name).into())
+            }
+            found => Ok(found.ok()),
+        }
     })
 }

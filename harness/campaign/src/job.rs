@@ -45,7 +45,7 @@ pub(crate) enum Job {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Answer {
     /// The result of the run.
-    Ran(Outcome),
+    Ran(Box<Outcome>),
     /// The run is in this directory.
     Kept(PathBuf),
     Shrunk(Shrunk),
@@ -79,7 +79,7 @@ impl Answer {
     /// The result of a run or a replay, or why there is none.
     pub(crate) fn outcome(self) -> Result<Outcome, String> {
         match self {
-            Self::Ran(outcome) => Ok(outcome),
+            Self::Ran(outcome) => Ok(*outcome),
             Self::Failed(reason) => Err(reason),
             answer => unreachable!("a worker answered a run with {answer:?}"),
         }

@@ -33,6 +33,8 @@ pub struct Totals {
     not_judged: u64,
     /// Number of settings that were drawn again because their runs were vacuous.
     redrawn: u64,
+    /// Why the first run that had no snapshot had none.
+    snapshot_refusal: Option<String>,
     interrupted: bool,
     not_valid: Vec<NotValid>,
 }
@@ -89,6 +91,9 @@ impl Totals {
                     self.counts.branches
                 ),
             ),
+            self.snapshot_refusal.as_ref().map_or_else(String::new, |reason| {
+                format!("  snapshots   some runs began at the start instead: {}\n", histories::plain(reason))
+            }),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             format!("  done        {operations} operations, {faults} faults\n"),
             format!("  time        {took_s:.1} s: {:.1} runs per second", runs as f64 / took_s),
@@ -132,6 +137,7 @@ impl Totals {
 
     pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.counts.add(outcome);
+        self.snapshot_refusal = self.snapshot_refusal.take().or_else(|| outcome.snapshot_refusal.clone());
         self.redrawn += u64::from(outcome.redrawn);
         self.tally.add(outcome.verdict, outcome.failure.as_ref().map(|failure| failure.cause));
         self.code = self.exit_code();

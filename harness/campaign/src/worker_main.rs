@@ -88,7 +88,7 @@ impl Worker<'_> {
             self.search.take();
         }
         match job {
-            Job::Run { cell, seed } => self.run(&self.cells[*cell], *seed).map(Answer::Ran),
+            Job::Run { cell, seed } => self.run(&self.cells[*cell], *seed).map(Box::new).map(Answer::Ran),
             Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
             Job::Shrink { run, within_s } => {
                 self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
@@ -96,7 +96,7 @@ impl Worker<'_> {
             Job::Replay { case } => {
                 let case = Case::load(&RunDirectory::open(case), self.registry)?;
                 let run = || trials::run(&case, &self.store, RunOptions::SILENT).map(Explored::from);
-                self.outcome_of(&case, run).map(Answer::Ran)
+                self.outcome_of(&case, run).map(Box::new).map(Answer::Ran)
             }
             Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
         }
@@ -149,8 +149,13 @@ impl Worker<'_> {
             Execution::Lab | Execution::InProcess => children_cpu_s(),
         };
         let before = spent_s()?;
-        let Explored { run: StoredRun { folder: directory, results }, branches, is_branch, .. } = run()?;
-        let mut outcome = Outcome { branches, ..Outcome::of(&beyond(&self.known, &results), None) };
+        let Explored { run: StoredRun { folder: directory, results }, branches, is_branch, refusal, .. } =
+            run()?;
+        let mut outcome = Outcome {
+            branches,
+            snapshot_refusal: refusal,
+            ..Outcome::of(&beyond(&self.known, &results), None)
+        };
         outcome.cpu_s = spent_s()? - before;
         match &mut outcome.failure {
             Some(failure) => {

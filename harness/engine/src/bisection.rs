@@ -38,6 +38,13 @@ pub struct Bisection {
     points: BTreeMap<Duration, Point>,
 }
 
+/// Whether a future has failed like the run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ending {
+    Passed,
+    Failed,
+}
+
 /// A gap between neighbouring points.
 #[derive(Debug, Clone, Copy)]
 struct Split {
@@ -57,11 +64,11 @@ impl Bisection {
     }
 
     /// Counts a future that has branched `at` this time, which may be a little later than was asked for.
-    pub fn record(&mut self, at: Duration, has_failed: bool) {
+    pub fn record(&mut self, at: Duration, ending: Ending) {
         let point = Point { at: Moment::after_begin(nanos(at)), trials: 0, failed: 0 };
         let point = self.points.entry(at).or_insert(point);
         point.trials += 1;
-        point.failed += u32::from(has_failed);
+        point.failed += u32::from(ending == Ending::Failed);
     }
 
     /// The time of each future to try next, the earliest first. There is none when the search is over.
@@ -158,7 +165,8 @@ mod tests {
         for _ in 0..12 {
             for asked in bisection.next_round() {
                 let at = Duration::from_nanos(nanos(asked).next_multiple_of(50_000_000));
-                bisection.record(at, rng.random_bool(share(at.as_secs_f64())));
+                let fails = rng.random_bool(share(at.as_secs_f64()));
+                bisection.record(at, if fails { Ending::Failed } else { Ending::Passed });
             }
         }
         bisection.jump()

@@ -73,7 +73,8 @@ fn correct_system() {
     planted("none")
         .call(&format!("{LOAD} {KILLS} --runs 4"))
         .exits(0)
-        .says(&["4 valid", "  branches    4 more runs"]);
+        .says(&["4 valid", "  branches    4 more runs"])
+        .omits(&["snapshots"]);
 }
 
 fn planted_line() {

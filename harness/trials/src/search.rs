@@ -19,11 +19,13 @@ pub struct Explored {
     pub branches: u64,
     /// Whether `run` is one of them.
     pub is_branch: bool,
+    /// Why the run or a branch had no snapshot, if one had none.
+    pub refusal: Option<String>,
 }
 
 impl From<StoredRun> for Explored {
     fn from(run: StoredRun) -> Self {
-        Self { run, branches: 0, is_branch: false }
+        Self { run, branches: 0, is_branch: false, refusal: None }
     }
 }
 

@@ -16,7 +16,7 @@ use std::time::Duration;
 use replication_core::NodeId;
 
 use self::script::Script;
-use self::windows::Moment;
+use self::windows::{Activity, Moment};
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::profile::Selection;
@@ -134,7 +134,7 @@ impl Reactive {
         let ReactiveConfig { seed, time_limit, .. } = *script.config();
         let others_down = script.down_nodes().iter().filter(|node| **node != moment.node).count();
         let is_in_focus = match focus {
-            Focus::BareQuorum => 0 < others_down,
+            Focus::BareQuorum => 0 < others_down && moment.activity == Activity::Restarting,
             Focus::Any => {
                 let part = (seed / 4 % u64::from(FIRST_HALF_PARTS)) as u32;
                 time_limit / 2 * part / FIRST_HALF_PARTS <= now

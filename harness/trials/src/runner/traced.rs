@@ -161,7 +161,7 @@ fn attempt(
 ) -> io::Result<AnalyzedRun> {
     let progress = SimulationProgress::new(options.progress, "simulated", case.test.time_limit);
     let mut simulator = Simulator::new(case, progress)?;
-    simulator.mover()(directory)?;
+    simulator.outputs.move_to(directory)?;
     if let Some(earlier) = replay.of {
         simulator.compare_with(earlier)?;
     }
@@ -186,7 +186,7 @@ fn run_with(
     directory: &RunDirectory,
     purpose: Purpose<'_>,
 ) -> io::Result<Results> {
-    simulator.mover()(directory)?;
+    simulator.outputs.move_to(directory)?;
     let simulated = simulator.simulate(case);
     keep(case, directory, conclude(case, directory, simulator.world, simulated, purpose, RunOptions::SILENT))
 }

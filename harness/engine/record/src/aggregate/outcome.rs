@@ -23,6 +23,9 @@ pub struct Outcome {
     /// Number of further runs that branched from it.
     #[serde(default)]
     pub branches: u64,
+    /// Why it or a branch could not begin at a snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub snapshot_refusal: Option<String>,
     /// Number of settings that were drawn before, and gave vacuous runs.
     pub redrawn: u32,
     /// Length of the run, in simulated time if it was simulated.
@@ -80,6 +83,7 @@ impl Outcome {
             operations: results.ops.invoked,
             faults: results.injected().count() as u64,
             branches: 0,
+            snapshot_refusal: None,
             redrawn: 0,
             length_s: results.duration().as_secs_f64(),
             cpu_s: 0.0,
@@ -116,6 +120,7 @@ impl Outcome {
             operations: 0,
             faults: 0,
             branches: 0,
+            snapshot_refusal: None,
             redrawn: 0,
             length_s: 0.0,
             cpu_s: 0.0,

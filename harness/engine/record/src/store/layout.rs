@@ -41,6 +41,9 @@ const FILES: [&str; 15] = [
 /// The directories at the top whose contents depend on the system or the workload.
 const TREES: [&str; 3] = ["system", "workload", "clients"];
 
+/// The store of the branches of a run, while it is in progress. They have lists of their own.
+pub const BRANCHES: &str = "branches";
+
 /// The files in the directory of a node.
 const NODE_FILES: [&str; 13] = [
     "stdout.log",

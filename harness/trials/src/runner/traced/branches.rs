@@ -9,13 +9,14 @@ use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
 use nemesis::schedule::Branch;
-use record::results::Results;
+use record::results::{Cause, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store, layout};
 use rustix::process::Pid;
 use worlds::traced::{Brancher, Forked, TracedWorld};
 
 use super::children::{self, exit_after, wait_until_at_most};
+use super::output::Outputs;
 use super::progress::SimulationProgress;
 use super::simulator::{Simulated, Simulator};
 use super::{Purpose, conclude, interrupted, keep, run_with, stored_case};
@@ -33,7 +34,7 @@ pub(super) struct Branches<P> {
     scratch: Store,
     /// How many may run at a time.
     jobs: usize,
-    move_to: Box<dyn Fn(&RunDirectory) -> io::Result<()>>,
+    outputs: Outputs,
     state: RefCell<State<P>>,
 }
 
@@ -60,7 +61,7 @@ impl<P: Plan + 'static> Branches<P> {
             trunk: trunk.clone(),
             scratch: scratch.clone(),
             jobs,
-            move_to: Box::new(simulator.mover()),
+            outputs: simulator.outputs.clone(),
             state: RefCell::new(state),
         })
     }
@@ -155,7 +156,7 @@ impl<P: Plan + 'static> Brancher for Branches<P> {
                 Forked::Parent(child) => state.children.push(child),
                 Forked::Child => {
                     state.own = Some(directory.clone());
-                    (self.move_to)(&directory)?;
+                    self.outputs.move_to(&directory)?;
                     return Ok(Some(branch));
                 }
                 Forked::Refused(reason) => state.refusal = Some(reason),
@@ -166,6 +167,11 @@ impl<P: Plan + 'static> Brancher for Branches<P> {
         }
         Ok(None)
     }
+}
+
+/// Whether a branch has run to its end. One that has tested too little still did not fail.
+pub(super) fn has_verdict(results: &Results) -> bool {
+    !matches!(results.cause, Some(Cause::Interrupted | Cause::Harness | Cause::Unsupported))
 }
 
 /// The name of a run has its seed and the millisecond, in which another branch may have been created.

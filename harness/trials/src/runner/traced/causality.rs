@@ -10,7 +10,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use contract::World;
-use engine::bisection::Bisection;
+use engine::bisection::{Bisection, Ending};
 use engine::future;
 use nemesis::safe_open;
 use nemesis::schedule::Branch;
@@ -19,14 +19,13 @@ use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::causality::{Causality, Excerpt, Jump};
 use record::fault::FaultRecord;
-use record::results::{Cause, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use replication::NodeId;
 use worlds::host::machine_time;
 use worlds::traced::TracedWorld;
 
-use super::branches::{Branches, Plan};
+use super::branches::{Branches, Plan, has_verdict};
 use super::progress::SimulationProgress;
 use super::simulator::Simulator;
 use super::{exact_case, interrupted};
@@ -80,6 +79,8 @@ struct Round {
     /// By the machine's clock.
     deadline: Duration,
     lengths: LogLengths,
+    /// Why a future had no snapshot, if one had none.
+    refusal: Option<String>,
 }
 
 /// For each time of a branch, the length of each output of each node.
@@ -113,6 +114,7 @@ impl Question<'_> {
             nodes: case.test.roster().all_nodes(),
             deadline,
             lengths: LogLengths::default(),
+            refusal: None,
         };
         let mut causality = Causality::new(self.failure.to_string(), Vec::new(), None);
         for _ in 0..ROUNDS_MAX {
@@ -121,16 +123,17 @@ impl Question<'_> {
             {
                 break;
             }
-            let (futures, refusal) = self.run_round(&case, &mut round)?;
+            let futures = self.run_round(&case, &mut round)?;
             for (branch, StoredRun { folder: future, results }) in futures {
                 if has_verdict(&results) {
-                    bisection.record(branch.at, self.failure.recurs_in(&symptoms, &results, &future));
+                    let has_failed = self.failure.recurs_in(&symptoms, &results, &future);
+                    bisection.record(branch.at, if has_failed { Ending::Failed } else { Ending::Passed });
                 }
                 remove_run(&future);
             }
             causality.points = bisection.points();
             causality.jump = bisection.jump();
-            watch(&causality, refusal.as_deref());
+            watch(&causality, round.refusal.as_deref());
         }
         if let Some(jump) = causality.jump {
             causality.logs = round.lengths.excerpts(directory, jump);
@@ -139,17 +142,13 @@ impl Question<'_> {
     }
 
     /// Replays the run up to the last time of the `round`.
-    fn run_round(
-        &self,
-        case: &Case,
-        round: &mut Round,
-    ) -> Result<(Vec<(Branch, StoredRun)>, Option<String>), CausalityError> {
+    fn run_round(&self, case: &Case, round: &mut Round) -> Result<Vec<(Branch, StoredRun)>, CausalityError> {
         let mut simulator = Simulator::new(case, SimulationProgress::silent())?;
         simulator.compare_with(&self.run.folder)?;
         let branches = Branches::new(&simulator, case, self.scratch, self.jobs, round.take());
         let (world, simulated) = branches.simulate(simulator);
         drop(world);
-        *round = branches.with_plan(Round::take);
+        *round = Round { refusal: branches.refusal(), ..branches.with_plan(Round::take) };
         let summary = simulated.map(|simulated| simulated.trace.summary);
         // A replay that ends early lacks the next call of the run.
         let divergence = summary.map(|summary| summary.divergence.filter(|it| it.number <= summary.calls));
@@ -157,7 +156,7 @@ impl Question<'_> {
         let futures = branches.finish(|| is_exact && machine_time() < round.deadline)?;
         match divergence? {
             Some(divergence) => Err(CausalityError::NotExact(divergence.to_string())),
-            None => Ok((futures, branches.refusal())),
+            None => Ok(futures),
         }
     }
 }
@@ -170,6 +169,7 @@ impl Round {
             faults: self.faults.clone(),
             nodes: self.nodes.clone(),
             lengths: std::mem::take(&mut self.lengths),
+            refusal: None,
             ..*self
         }
     }
@@ -230,9 +230,4 @@ impl LogLengths {
         }
         excerpts
     }
-}
-
-/// Whether a future has run to its end. One that has tested too little still did not fail.
-fn has_verdict(results: &Results) -> bool {
-    !matches!(results.cause, Some(Cause::Interrupted | Cause::Harness | Cause::Unsupported))
 }

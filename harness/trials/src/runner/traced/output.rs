@@ -6,6 +6,13 @@ use std::path::Path;
 use std::rc::Rc;
 
 use fs_err::File;
+use record::store::RunDirectory;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Outputs {
+    pub(super) journal: Output,
+    pub(super) checksums: Output,
+}
 
 /// Clones share their contents.
 #[derive(Debug, Clone, Default)]
@@ -19,9 +26,18 @@ struct Contents {
     flushed: usize,
 }
 
+impl Outputs {
+    /// Makes `directory` that of the run.
+    pub(super) fn move_to(&self, directory: &RunDirectory) -> io::Result<()> {
+        // Both must leave the files of the parent, also after an error.
+        let moved = self.journal.move_to(&directory.journal());
+        self.checksums.move_to(&directory.call_checksums()).and(moved)
+    }
+}
+
 impl Output {
     /// From now on, all bytes are flushed to a new file at `path`, the earlier ones too.
-    pub(super) fn move_to(&self, path: &Path) -> io::Result<()> {
+    fn move_to(&self, path: &Path) -> io::Result<()> {
         let contents = &mut *self.0.borrow_mut();
         // After a fork, the old file is the parent's.
         contents.file = None;

@@ -7,12 +7,13 @@ use std::time::Duration;
 use nemesis::schedule::Branch;
 use record::aggregate::signature::Signature;
 use record::results::{Repetition, Results, VerdictKind};
+use record::store::files::{self, optional};
 use record::store::tidy::{finished_runs, remove_run, remove_store};
-use record::store::{RunDirectory, Store};
+use record::store::{RunDirectory, Store, layout};
 use worlds::host::machine_time;
 use worlds::traced::TracedWorld;
 
-use super::branches::{Branches, Plan};
+use super::branches::{Branches, Plan, has_verdict};
 use super::children::{exit_after, wait_until_at_most};
 use super::simulator::Simulator;
 use super::snapshots::{Resumed, Snapshots};
@@ -23,6 +24,9 @@ use crate::{Case, Executor, RunOptions, StoredRun};
 
 /// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
 const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
+
+/// In the scratch store: why a branch had no snapshot. The process of the trunk writes it.
+const REFUSAL_FILE: &str = "refusal.txt";
 
 /// Takes every branch that is offered.
 struct Offers {
@@ -46,16 +50,23 @@ pub(crate) fn explore(
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
     let stored = stored_case(&directory)?;
-    let scratch = Store::at(store.root().join(format!("branches-{}-{}", std::process::id(), case.test.seed)));
-    // This fails if it exists, so everything in it is from this run.
+    let scratch = Store::at(directory.path().join(layout::BRANCHES));
     fs_err::create_dir(scratch.root())?;
     let explored = run_all(snapshots.resume(case, &stored), &stored, &directory, &scratch).and_then(|()| {
         let results = Results::read(&directory.results())
             .map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
-        choose(StoredRun { folder: directory, results }, &scratch, store, is_new)
+        choose(StoredRun { folder: directory.clone(), results }, &scratch, store, is_new)
     });
+    let path = scratch.root().join(REFUSAL_FILE);
+    let refusal = optional(fs_err::read_to_string(&path))?;
+    optional(fs_err::remove_file(&path))?;
     remove_store(&scratch)?;
-    explored
+    let explored = explored?;
+    if explored.is_branch {
+        remove_run(&directory);
+    }
+    real::limit_disk_use(store, &explored.run.folder);
+    Ok(Explored { refusal: snapshots.refusal(case).map(str::to_owned).or(refusal), ..explored })
 }
 
 fn run_all(
@@ -65,13 +76,14 @@ fn run_all(
     scratch: &Store,
 ) -> io::Result<()> {
     let run = |simulator: Box<Simulator>| {
-        simulator.mover()(directory)?;
+        simulator.outputs.move_to(directory)?;
         let until = machine_time() + BRANCHING_TIME_MAX;
         let branches = Branches::new(&simulator, case, scratch, 1, Offers { until });
         let (world, simulated) = branches.simulate(*simulator);
         let purpose = Purpose::Record(&Replay::default());
         keep(case, directory, conclude(case, directory, world, simulated, purpose, RunOptions::SILENT))?;
-        branches.finish(|| machine_time() < until).map(drop)
+        branches.finish(|| machine_time() < until)?;
+        branches.refusal().map_or(Ok(()), |reason| fs_err::write(scratch.root().join(REFUSAL_FILE), reason))
     };
     match resumed {
         Ok(Resumed::Elsewhere(child)) => wait_until_at_most(0, &mut vec![child]),
@@ -81,7 +93,8 @@ fn run_all(
     }
 }
 
-/// The `trunk`, or the branch that replaces it: a new failure comes before a known one, and a rare one before a frequent one.
+/// The `trunk`, or the branch that replaces it: a new failure comes before a known one, a wrong response before any other,
+/// and a rare one before a frequent one.
 fn choose(
     trunk: StoredRun,
     scratch: &Store,
@@ -98,8 +111,11 @@ fn choose(
     for run in &invalid {
         *counts.entry(Signature::of(&run.results)).or_default() += 1;
     }
-    let best =
-        invalid.into_iter().min_by_key(|run| (!is_new(&run.results), counts[&Signature::of(&run.results)]));
+    let rank = |StoredRun { results, .. }: &StoredRun| {
+        let has_wrong_response = results.anomalies.iter().any(|anomaly| !anomaly.ops.is_empty());
+        (!is_new(results), !has_wrong_response, counts[&Signature::of(results)])
+    };
+    let best = invalid.into_iter().min_by_key(|run| rank(run));
     // A known failure of a branch must not hide that the trunk has tested too little.
     let replaces_trunk = |run: &&StoredRun| {
         run.folder.path() != trunk.folder.path()
@@ -108,15 +124,11 @@ fn choose(
     let failed_branch = best.filter(replaces_trunk);
     let is_branch = failed_branch.is_some();
     let run = match failed_branch {
-        Some(branch) => {
-            let adopted = adopt(branch, store)?;
-            remove_run(&trunk.folder);
-            adopted
-        }
+        Some(branch) => adopt(branch, store)?,
         None => trunk,
     };
-    real::limit_disk_use(store, &run.folder);
-    Ok(Explored { run, branches: branches.len() as u64, is_branch })
+    let branches = branches.iter().filter(|branch| has_verdict(&branch.results)).count() as u64;
+    Ok(Explored { run, branches, is_branch, refusal: None })
 }
 
 /// Runs a `branch` again from the start. If that does not fail, the branch itself is kept, because its history did happen.
@@ -130,7 +142,7 @@ fn adopt(branch: &StoredRun, store: &Store) -> io::Result<StoredRun> {
     let repetition =
         again.results.repetition.filter(|repetition| !matches!(repetition, Repetition::Exact { .. }));
     let results = Results { repetition, ..branch.results.clone() };
-    record::store::files::write(&directory.results(), record::store::files::json(&results)?)?;
-    record::store::layout::list(directory.path())?;
+    files::write(&directory.results(), files::json(&results)?)?;
+    layout::list(directory.path())?;
     Ok(StoredRun { folder: directory, results })
 }

@@ -16,7 +16,7 @@ use worlds::real::Disks;
 use worlds::traced::{Trace, TracedConfig, TracedWorld};
 
 use super::interrupted;
-use super::output::Output;
+use super::output::Outputs;
 use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
 use crate::config::test_file;
@@ -27,8 +27,7 @@ use crate::{Case, Test};
 /// A world, and what it has written so far.
 pub(super) struct Simulator {
     pub(super) world: TracedWorld,
-    pub(super) journal: Output,
-    checksums: Output,
+    pub(super) outputs: Outputs,
     progress: SimulationProgress,
     has_started: bool,
 }
@@ -97,9 +96,9 @@ impl Simulator {
             progress: Rc::new(move |stage, now| line.show(stage, now)),
         };
         let mut world = TracedWorld::new(test.system.processes()?, &config)?;
-        let checksums = Output::default();
-        world.simulation().record_checksums(Box::new(checksums.clone()));
-        Ok(Self { world, journal: Output::default(), checksums, progress, has_started: false })
+        let outputs = Outputs::default();
+        world.simulation().record_checksums(Box::new(outputs.checksums.clone()));
+        Ok(Self { world, outputs, progress, has_started: false })
     }
 
     /// Compares each system call with that of the run in `earlier`.
@@ -108,16 +107,6 @@ impl Simulator {
         let checksums = fs_err::read(earlier.call_checksums())?;
         self.world.simulation().compare_checksums(Box::new(Cursor::new(checksums)));
         Ok(())
-    }
-
-    /// Returns a function that makes a directory that of this run.
-    pub(super) fn mover(&self) -> impl Fn(&RunDirectory) -> io::Result<()> + use<> {
-        let journal = self.journal.clone();
-        let checksums = self.checksums.clone();
-        move |directory| {
-            let moved = journal.move_to(&directory.journal());
-            checksums.move_to(&directory.call_checksums()).and(moved)
-        }
     }
 
     /// Starts the cluster and the clients, unless that has been done.
@@ -139,8 +128,8 @@ impl Simulator {
         // If the simulation could not go on, that is the cause of any other error.
         let error = self.world.take_failure().or(error);
         let trace = self.world.finish()?;
-        io::Write::flush(&mut self.journal)?;
-        Ok(Simulated { error, observations, trace, journal: self.journal.bytes().to_vec() })
+        io::Write::flush(&mut self.outputs.journal)?;
+        Ok(Simulated { error, observations, trace, journal: self.outputs.journal.bytes().to_vec() })
     }
 
     fn run(&mut self, case: &Case) -> Result<Observations, Aborted> {
@@ -149,8 +138,8 @@ impl Simulator {
         load.prepare(&interrupted()?);
         self.start(case)?;
         self.world.reseed(test.seed);
-        let mut journal = Journal::create(self.journal.clone(), &header(test, &self.world))?;
-        let mut check = PeriodicCheck::new(test, &self.journal);
+        let mut journal = Journal::create(self.outputs.journal.clone(), &header(test, &self.world))?;
+        let mut check = PeriodicCheck::new(test, &self.outputs.journal);
         let context = FaultContext { world: &mut self.world, recorder: &mut SizeLimited::new(&mut journal) };
         execute(case, &mut load, context, &mut self.progress, check.as_mut().map(|check| check as _))
     }
