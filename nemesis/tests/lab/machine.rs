@@ -10,7 +10,7 @@ use nix::mount::{MsFlags, mount};
 
 use crate::engine::clients;
 use crate::faults;
-use crate::servers::{descriptors, descriptors_of_outer};
+use crate::servers::{STANDARD_DESCRIPTORS, descriptors};
 
 /// Takes features away from the namespaces in which the scenario runs, not from the machine.
 pub(crate) fn missing_parts() {
@@ -91,7 +91,7 @@ pub(crate) fn shared_network() {
 
 /// A process that inherited the lifeline could keep a lab from ending.
 pub(crate) fn inheritance() {
-    assert_eq!(descriptors(), descriptors_of_outer());
+    assert_eq!(descriptors(), STANDARD_DESCRIPTORS);
 }
 
 fn remedy_of_missing(part: Feature) -> String {

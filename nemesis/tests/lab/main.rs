@@ -55,9 +55,9 @@ fn doctor() -> ExitCode {
 fn outer(scenario: &str) -> ExitCode {
     alarm::set(LIMIT_S);
     let args = [ENGINE, scenario].map(Into::into).to_vec();
-    // The process that started the tests may have left some descriptors open.
-    let env = vec![(servers::DESCRIPTORS.into(), servers::descriptors().to_string().into())];
-    match lab::confine(&EngineCommand { args, env }) {
+    // A shell may leave descriptors open. This one is inherited too, unless the lab prevents it.
+    let _stray = nix::unistd::dup(std::io::stderr()).expect("a descriptor is free");
+    match lab::confine(&EngineCommand { args, env: Vec::new() }) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             eprintln!("{error}");

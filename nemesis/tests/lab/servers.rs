@@ -106,18 +106,14 @@ fn environment() -> io::Result<()> {
     println!("pid {}", std::process::id());
     println!("blocked {}", mask.iter().count());
     println!("processes {}", std::fs::read_dir("/proc")?.flatten().filter(is_process).count());
-    println!("descriptors {}", descriptors() == descriptors_of_outer());
+    println!("descriptors {}", descriptors() == STANDARD_DESCRIPTORS);
     println!("greeting {}", std::env::var("GREETING").unwrap_or_default());
     eprintln!("privileges {}", privileges()?);
     stay()
 }
 
-/// The variable that holds how many descriptors the outer process was given.
-pub(crate) const DESCRIPTORS: &str = "LAB_TEST_DESCRIPTORS";
-
-pub(crate) fn descriptors_of_outer() -> usize {
-    std::env::var(DESCRIPTORS).expect("the outer process tells").parse().expect("a number")
-}
+/// Standard input, output and error.
+pub(crate) const STANDARD_DESCRIPTORS: usize = 3;
 
 /// How many descriptors this process has, without the one that reads the directory.
 pub(crate) fn descriptors() -> usize {

@@ -68,13 +68,18 @@ impl Lifeline {
         Ok(self.0.as_raw_fd())
     }
 
-    /// The end inherited under this number. Children do not inherit it.
+    /// The end inherited under this number. Children inherit neither it nor any other descriptor that the user's shell has left open.
     pub(crate) fn inherited(number: RawFd) -> io::Result<Self> {
         if number <= libc::STDERR_FILENO {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         // SAFETY: borrowed for one call, which fails when there is no such descriptor.
         fcntl(unsafe { BorrowedFd::borrow_raw(number) }, FcntlArg::F_SETFD(FdFlag::FD_CLOEXEC))?;
+        // Before Linux 5.11 this fails, and nodes get those descriptors.
+        // SAFETY: with this flag, the call closes nothing.
+        unsafe {
+            libc::syscall(libc::SYS_close_range, libc::STDERR_FILENO + 1, u32::MAX, libc::CLOSE_RANGE_CLOEXEC)
+        };
         // SAFETY: it is open, and nothing else in this process, which has just started, owns it.
         Ok(Self(UnixStream::from(unsafe { OwnedFd::from_raw_fd(number) })))
     }
