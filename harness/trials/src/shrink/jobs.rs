@@ -21,6 +21,12 @@ use crate::{Case, Registry, RunOptions, StoredRun, executor};
 /// Time between two checks whether a run has ended. The name of a run has milliseconds, so it also separates two starts.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+thread_local! {
+    /// A simulation belongs to the thread that traces it, whereas [`Jobs`] can move to another.
+    static SNAPSHOTS: std::cell::RefCell<Snapshots> = std::cell::RefCell::default();
+}
+
 /// The real runs that are in progress. They are cancelled and removed when this is dropped.
 #[derive(Debug)]
 pub struct Jobs {
@@ -30,8 +36,6 @@ pub struct Jobs {
     running: Vec<Job>,
     /// Those that were asked to end.
     cancelled: Vec<Job>,
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    snapshots: Option<Box<Snapshots>>,
 }
 
 #[derive(Debug)]
@@ -46,14 +50,7 @@ impl Jobs {
     /// Makes at most this many runs at a time.
     #[must_use]
     pub const fn new(count_max: usize) -> Self {
-        Self {
-            symptoms: None,
-            count_max,
-            running: Vec::new(),
-            cancelled: Vec::new(),
-            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-            snapshots: None,
-        }
+        Self { symptoms: None, count_max, running: Vec::new(), cancelled: Vec::new() }
     }
 
     pub(super) const fn has_room(&self) -> bool {
@@ -67,26 +64,12 @@ impl Jobs {
     /// Starts a run of `case` in `store`.
     pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
         let directory = case.create_in(store)?;
-        let process = match self.resume(&case, &directory)? {
+        let process = match resume(&case, &directory)? {
             Some(process) => process,
             None => spawn(&directory)?,
         };
         self.running.push(Job { case, directory, process: Some(process) });
         Ok(())
-    }
-
-    /// Begins a simulated run at the snapshot of its start, if there can be one.
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-    fn resume(&mut self, case: &Case, directory: &RunDirectory) -> io::Result<Option<Pid>> {
-        if case.test.execution() != crate::config::test::Execution::Traced {
-            return Ok(None);
-        }
-        self.snapshots.get_or_insert_default().spawn(case, directory)
-    }
-
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    fn resume(&self, _: &Case, _: &RunDirectory) -> io::Result<Option<Pid>> {
-        Ok(None)
     }
 
     /// Waits for a moment. Returns a run that has ended, if there is one.
@@ -115,7 +98,7 @@ impl Jobs {
         self.cancel(|_| true);
         self.cancelled.drain(..).for_each(Job::remove);
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        drop(self.snapshots.take());
+        drop(SNAPSHOTS.take());
     }
 }
 
@@ -140,6 +123,23 @@ impl Job {
             remove_run(&self.directory);
         }
     }
+}
+
+/// Begins a simulated run at the snapshot of its start, if there can be one.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn resume(case: &Case, directory: &RunDirectory) -> io::Result<Option<Pid>> {
+    if case.test.execution() != crate::config::test::Execution::Traced {
+        return Ok(None);
+    }
+    let mut snapshots = SNAPSHOTS.take();
+    let child = snapshots.spawn(case, directory);
+    SNAPSHOTS.set(snapshots);
+    child
+}
+
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+fn resume(_: &Case, _: &RunDirectory) -> io::Result<Option<Pid>> {
+    Ok(None)
 }
 
 /// Runs the case in `directory` in a new process.
