@@ -21,13 +21,13 @@ const FURTHER_POINTS: usize = 4;
 const TRIALS_OF_NEW_POINT: u32 = 2;
 
 /// Both ends of a jump are tried at least this often.
-const TRIALS_OF_JUMP: u32 = 6;
+const TRIALS_OF_JUMP: u32 = 10;
 
 /// The share of failing futures rises by at least this much at a jump.
-const RISE_MIN: f64 = 0.5;
+const RISE_MIN: f64 = 0.6;
 
 /// The log-likelihood by which two rates must explain the results better than one. Chance reaches that in under one search in a hundred.
-const EVIDENCE_MIN: f64 = 7.0;
+const EVIDENCE_MIN: f64 = 8.0;
 
 /// The state of the search.
 #[derive(Debug)]
@@ -198,6 +198,6 @@ mod tests {
             |share: fn(f64) -> f64| (0..SEARCHES).filter(|seed| search(*seed, share).is_some()).count();
         assert_eq!([claims(|_| 0.0), claims(|_| 1.0)], [0, 0]);
         assert!(claims(|_| 0.5) <= 2, "{}", claims(|_| 0.5));
-        assert!(claims(|at| at / 30.0) <= 20, "{}", claims(|at| at / 30.0));
+        assert!(claims(|at| at / 30.0) <= 10, "{}", claims(|at| at / 30.0));
     }
 }
