@@ -26,22 +26,23 @@ pub struct InspectArgs {
     /// A run's directory, its name in the store, or latest
     run: String,
     /// Show the operations on this key
-    #[arg(long)]
+    #[arg(long, help_heading = "Selection")]
     key: Option<String>,
     /// Show the operations of this client process
-    #[arg(long)]
+    #[arg(long, help_heading = "Selection")]
     process: Option<u64>,
     /// Show everything this node logged, and the operations it answered
-    #[arg(long)]
+    #[arg(long, help_heading = "Selection")]
     node: Option<String>,
     /// The moment to show: a time of the report, such as 4.25s, or failure [default: failure]
     #[arg(long, visible_alias = "at", value_name = "TIME", value_parser = At::parse, allow_hyphen_values = true)]
+    #[arg(help_heading = "Selection")]
     around: Option<At>,
     /// Print the whole story as one JSON document, with the operations that prove it and the next commands
-    #[arg(long, conflicts_with_all = ["key", "process", "node", "around"])]
+    #[arg(long, conflicts_with_all = ["key", "process", "node", "around"], help_heading = "Output")]
     json: bool,
     /// Where runs are kept
-    #[arg(long, default_value = "store")]
+    #[arg(long, default_value = "store", help_heading = "Output")]
     store: PathBuf,
     #[command(flatten)]
     inside: InsideArgs,
