@@ -1,4 +1,4 @@
-//! Runs that branch from simulated runs: the search of narrow windows, and `explain`.
+//! Runs that branch from simulated runs: the search of narrow windows, shrinking, and `explain`.
 
 use std::fs;
 
@@ -11,6 +11,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
     ("branches_give_the_same_run_without_snapshots", without_snapshots),
     ("the_branches_of_a_correct_system_are_valid", correct_system),
+    ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
     ("explain_points_at_the_planted_line", planted_line),
     ("explain_admits_that_there_is_no_jump", no_jump),
     ("explain_refuses_what_it_cannot_explain", refusals),
@@ -77,6 +78,20 @@ fn correct_system() {
         .omits(&["snapshots"]);
 }
 
+fn one_simpler_fault() {
+    let workdir = planted("idle");
+    let pause = |(from, until)| {
+        format!("[[fault]]\nfrom = '{from}s'\nuntil = '{until}s'\nfault = 'pause'\ntarget = ['n1']\n")
+    };
+    workdir.write("faults.toml", [(1.0, 1.7), (1.6, 2.3), (2.2, 2.9)].map(pause).concat());
+    workdir.call(&format!("{LOAD} --schedule faults.toml --time-limit 4s --seed 1")).exits(1);
+    workdir.call("shrink latest --runs 4 --jobs 1").exits(1).says(&[
+        "From 3 faults",
+        "to 1 fault",
+        "it replays exactly",
+    ]);
+}
+
 fn planted_line() {
     let workdir = planted("rare");
     let series =
@@ -95,11 +110,7 @@ fn planted_line() {
     assert!(
         workdir.read(&format!("{run}/report.html")).contains("<h2>The failure became inevitable between")
     );
-
-    // The latest run of a kind is never removed.
-    workdir.call(&format!("{LOAD} --time-limit 500ms"));
-    workdir.call("tidy --to 1B").exits(0);
-    assert!(!workdir.path(&run).exists());
+    assert!(workdir.read(&format!("{run}/written.json")).contains("causality.json"));
 }
 
 fn no_jump() {

@@ -5,6 +5,7 @@ Usage: planted.py BUG, or planted.py client HOST
   rewrite  a restart rewrites the log in place, so a crash in the middle of that loses everything
   rare     at its 30th request, one time in eight, it prints the time, and decides to forget everything 30 requests later
   certain  the same every time
+  idle     it forgets everything after 1.5 s without a request
 """
 
 import json
@@ -50,6 +51,7 @@ def serve(bug):
     print("serving", flush=True)
     forgets_at = None
     number = 0
+    last_request = None
     while True:
         with listener.accept()[0] as connection:
             request = connection.recv(4096)
@@ -60,7 +62,9 @@ def serve(bug):
             if number == 30 and (bug == "certain" or (bug == "rare" and os.urandom(1)[0] < 32)):
                 print("doomed at", time.monotonic_ns(), flush=True)
                 forgets_at = number + 30
-            if number == forgets_at:
+            was_idle = last_request is not None and time.monotonic() - last_request > 1.5
+            last_request = time.monotonic()
+            if number == forgets_at or (bug == "idle" and was_idle):
                 values.clear()
             if question["f"] == "write":
                 values[question["key"]] = question["value"]

@@ -21,6 +21,7 @@ const LONG: &[&str] = &[
     "a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start",
     "branches_give_the_same_run_without_snapshots",
     "the_branches_of_a_correct_system_are_valid",
+    "shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is",
     "explain_points_at_the_planted_line",
     "explain_admits_that_there_is_no_jump",
     "a_base_excuses_no_other_system_and_a_case_needs_no_results",

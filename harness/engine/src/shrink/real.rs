@@ -2,7 +2,7 @@
 //! short and likely to fail come first, and none is repeated before all have been tried.
 
 mod pauses;
-mod prefixes;
+pub(super) mod prefixes;
 mod single_faults;
 mod subsets;
 

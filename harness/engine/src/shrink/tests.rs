@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
+use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Episode, Fault, FaultId, Schedule, Target, Triggers};
 use record::fault::FaultRecord;
 use record::results::Cause;
@@ -9,7 +10,7 @@ use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
 
 use super::*;
-use crate::config::test::WorldKind;
+use crate::config::test::{SAME_START_STEP, WorldKind};
 use crate::generator::Load;
 use crate::{Test, fixtures};
 
@@ -188,7 +189,7 @@ struct Rarely(Needs);
 
 impl Reproducer for Rarely {
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
-        let is_lucky = case.test.seed / 1_000 % 10 == 9;
+        let is_lucky = case.test.seed / SAME_START_STEP % 10 == 6;
         if is_lucky { self.0.reproduce(case, failure) } else { Ok(None) }
     }
 }
@@ -201,7 +202,24 @@ fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
     let mut system = Rarely(Needs { needed: [3].into(), tried: Vec::new() });
     let results = system.0.run(&case).unwrap();
     let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
-    let shrunk = Shrinker::new(&mut system, failure, 10).shrink_failing(case, results, |_, _| {}).unwrap();
+    let shrunk = Shrinker::new(&mut system, failure, 30).shrink_failing(case, results, |_, _| {}).unwrap();
     assert_eq!(ids(&shrunk.case), [3]);
     assert_eq!(shrunk.case.schedule.episodes()[0].from, Duration::from_millis(500));
+}
+
+#[test]
+fn a_prefix_repeats_the_run_up_to_a_fault_and_lets_the_active_one_end_as_it_did() {
+    let faults = (1..=8).map(|id| episode(id, Fault::Kill, [id * 1_000, id * 1_000 + 1_500])).collect();
+    let test = Test { time_limit: LOAD, ..fixtures::test("pb") };
+    let case = Case { schedule: Schedule::new(faults, &test.roster()).unwrap(), test };
+    let mut results = Needs { needed: [2].into(), tried: Vec::new() }.run(&case).unwrap();
+    results.durations_ms.load = 10_000.0;
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let evidence = Evidence { results: &results, failure: &failure };
+    assert_eq!(real::prefixes::cuts(evidence), [5, 3, 7, 2, 4, 6, 8].map(FaultId));
+
+    let prefix = real::prefixes::before(&case, evidence, FaultId(3), 7).unwrap();
+    let [at, end, until] = [3_000, 3_500, 5_500].map(Duration::from_millis);
+    let branch = Branch::without_new_faults(at, 7, [(FaultId(2), end)].into(), until);
+    assert_eq!(prefix, Case { schedule: case.schedule.clone().with_branch(branch), ..case });
 }

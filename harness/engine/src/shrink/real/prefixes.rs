@@ -13,7 +13,7 @@ use crate::{Case, future};
 const AFTER_SHOWN: Duration = Duration::from_secs(2);
 
 /// The faults before which to branch: the one after the last suspect, and then those that halve the run again and again.
-pub(super) fn cuts(evidence: Evidence<'_>) -> Vec<FaultId> {
+pub(in crate::shrink) fn cuts(evidence: Evidence<'_>) -> Vec<FaultId> {
     let mut faults: Vec<_> = evidence.results.injected().collect();
     faults.sort_by_key(|fault| fault.begin_ns);
     let suspects = evidence.suspects();
@@ -27,7 +27,12 @@ pub(super) fn cuts(evidence: Evidence<'_>) -> Vec<FaultId> {
 }
 
 /// The case of the run of `exact` without the fault `cut` and the later ones.
-pub(super) fn before(exact: &Case, evidence: Evidence<'_>, cut: FaultId, seed: u64) -> Option<Case> {
+pub(in crate::shrink) fn before(
+    exact: &Case,
+    evidence: Evidence<'_>,
+    cut: FaultId,
+    seed: u64,
+) -> Option<Case> {
     let faults = &evidence.results.faults;
     let at = Duration::from_nanos(faults.iter().find(|fault| fault.id == cut.0)?.begin_ns);
     let load = Duration::from_secs_f64(evidence.results.durations_ms.load / 1e3).min(exact.test.time_limit);

@@ -8,7 +8,7 @@ use proptest::sample::select;
 use super::{draw, roster};
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::{Fault, Shape};
-use crate::schedule::Schedule;
+use crate::schedule::{Branch, Interruption, Schedule};
 use crate::target::Target;
 use crate::trigger::Trigger;
 
@@ -337,8 +337,8 @@ fn the_second_of_two_equal_ids_is_refused() {
 #[test]
 fn syntax_errors_name_the_line() {
     check_refused(
-        "format = 4",
-        "faults.toml, line 1: it has format 4, written by a newer tribunal; this one reads formats up to 3",
+        "format = 5",
+        "faults.toml, line 1: it has format 5, written by a newer tribunal; this one reads formats up to 4",
     );
     check_refused(
         &with("from = 5"),
@@ -382,4 +382,33 @@ fn reactive_nemeses_and_roles_are_read_back_and_their_mistakes_are_named() {
     ] {
         assert!(parse(&text).unwrap_err().contains(problem), "{text}");
     }
+}
+
+#[test]
+fn branches_are_read_back_and_replace_the_later_ones() {
+    let at = Duration::from_nanos;
+    let ends = [(FaultId(1), at(7_000_000_001))].into();
+    let future = Branch::without_new_faults(at(2_000_000_003), 9, ends, at(8_000_000_000));
+    for trunk in [parse(&with("id = 1")).unwrap(), parse("reactive = 'kill'").unwrap()] {
+        let interrupted =
+            trunk.clone().with_branch(Branch::interrupting(at(1_000_000_007), Interruption::Power));
+        let both = interrupted.with_branch(future.clone());
+        assert_eq!(both.branches().len(), 2);
+        assert_eq!(parse(&both.to_string()), Ok(both.clone()));
+        assert!(both.to_string().contains("format = 4") && !trunk.to_string().contains("format = 4"));
+        let earlier = Branch::interrupting(at(5), Interruption::Stall);
+        assert_eq!(both.with_branch(earlier.clone()).branches(), [earlier]);
+    }
+}
+
+#[test]
+fn a_wrong_branch_is_refused_with_its_line() {
+    let check = |fields: &str, problem: &str| {
+        let text = format!("[[branch]]\nat = '1s'\ninterrupt = 'kill'\n[[branch]]\n{fields}");
+        check_refused(&text, &format!("faults.toml, line 4: `branch`: {problem}"));
+    };
+    check("at = '2s'\ninterrupt = 'reboot'", "\"reboot\" is not kill, power or stall");
+    check("at = '2s'\nseed = 1", "it needs either `interrupt`, or `seed` and `until`");
+    check("at = '2s'\nseed = 1\nuntil = '3s'\nends.first = '3s'", "\"first\" is not the id of a fault");
+    check("at = '1s'\ninterrupt = 'kill'", "it must be later than the one before it");
 }
