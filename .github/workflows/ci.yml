@@ -6,7 +6,7 @@ jobs:
     timeout-minutes: 75
     env:
       # The kernel of this image is older than 6.15.
-      TRIBUNAL_MAY_SKIP: porcupine-data tcp-rto-max
+      TRIBUNAL_MAY_SKIP: cpuid-faulting porcupine-data tcp-rto-max
     steps:
       - uses: actions/checkout@v4
         with:

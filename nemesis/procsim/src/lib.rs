@@ -20,6 +20,7 @@ mod buffered;
 mod calls;
 mod clock;
 mod cpu;
+mod cpuid;
 pub mod debug;
 mod descriptor;
 mod devices;
@@ -51,6 +52,7 @@ mod vdso;
 
 pub use crate::calls::signals::Recipients;
 pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
+pub use cpuid::MaskedCpu;
 pub use error::{Error, Obstacle};
 pub use host::{Event, HostConfig, HostId, Preemption};
 pub use inputs::Input;

@@ -154,6 +154,9 @@ impl Image {
             let stub =
                 stub.insert(Stub::start(&namespaces, &vdso, context.prepare, family, descriptors_max)?);
             view.add_mounts(host, stub, &descriptions, context.budget)?;
+            if host.software.masked_cpu().is_some() {
+                stub.trap_cpuid()?;
+            }
             threads = stub.become_family(family)?;
             descriptions.copy(host, &mut view, Some(stub), &threads, context.budget)?;
             let mapped = memory::open_files(self, &descriptions, &mut view, context.budget)?;

@@ -1,11 +1,13 @@
 //! Where the programs of a host come from, and so how much of the machine they may notice.
 
+use crate::MaskedCpu;
+
 /// The programs that a host runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Software {
     /// Any that are installed on the machine.
     Machine,
-    /// Only the program that runs the simulation. It sees neither who has started it nor where it is installed.
+    /// Only the program that runs the simulation. It sees neither who has started it nor where it is installed, and a [`MaskedCpu`].
     OwnProgram,
     /// The same for the first program, which starts all others in a root directory.
     Image(RootConfig),
@@ -21,6 +23,14 @@ pub struct RootConfig {
 }
 
 impl Software {
+    /// The programs of the machine repeat only there, so they need not pay for the traps.
+    pub(crate) fn masked_cpu(self) -> Option<&'static MaskedCpu> {
+        match self {
+            Self::Machine => None,
+            Self::OwnProgram | Self::Image(_) => MaskedCpu::of_machine(),
+        }
+    }
+
     pub(crate) const fn root(self) -> Option<RootConfig> {
         match self {
             Self::Machine | Self::OwnProgram => None,

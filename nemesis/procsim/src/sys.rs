@@ -1,5 +1,6 @@
 //! All `unsafe` code of this crate, behind safe functions.
 
+pub(crate) mod cpuid;
 pub(crate) mod debug;
 pub(crate) mod snapshot;
 mod trampoline;

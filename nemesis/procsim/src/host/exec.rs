@@ -8,6 +8,7 @@ use rand::Rng;
 use syscalls::Sysno;
 
 use super::Step;
+use crate::cpuid::MaskedCpu;
 use crate::error::StepError;
 use crate::hardware_rng::Code;
 use crate::launch::VDSO_PATH;
@@ -45,6 +46,10 @@ impl Step<'_> {
         self.host.network.note_activity();
         self.at_entry_point(|step, regs| {
             step.process().auxv = step.rewrite_auxiliary_vector(regs.rsp)?;
+            if step.host.software.masked_cpu().is_some() {
+                step.inject(regs, MaskedCpu::trap())?;
+                crate::sys::cpuid::trap_in_tracer();
+            }
             step.map_vdso(regs)
         })?;
         self.patch_code()
@@ -71,7 +76,7 @@ impl Step<'_> {
         })
     }
 
-    /// Names our vDSO in the vector, replaces its random bytes, and returns it.
+    /// Names our vDSO in the vector, replaces its random bytes and what it says about the CPU, and returns it.
     fn rewrite_auxiliary_vector(&mut self, stack_pointer: u64) -> Result<Rc<[u8]>, StepError> {
         let tracee = &self.thread.tracee;
         // The stack has the number of arguments, two lists that each end with 0, and the vector.
@@ -90,7 +95,12 @@ impl Step<'_> {
                 self.host.entropy.fill_bytes(&mut random);
                 tracee.write(value, &random)?;
             }
-            vector.extend([kind, if kind == libc::AT_SYSINFO_EHDR { IMAGE_ADDRESS } else { value }]);
+            let value = match (kind, self.host.software.masked_cpu()) {
+                (libc::AT_SYSINFO_EHDR, _) => IMAGE_ADDRESS,
+                (_, Some(_)) => MaskedCpu::auxiliary_value(kind, value),
+                (_, None) => value,
+            };
+            vector.extend([kind, value]);
             if kind == libc::AT_NULL {
                 break;
             }

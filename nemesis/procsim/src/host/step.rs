@@ -21,7 +21,7 @@ use crate::spin::{Halt, Spin};
 use crate::time::{Time, nanos};
 use crate::trace::Entry;
 use crate::tracee::{Call, SYSCALL_INSTRUCTION, Stop, Tracee};
-use crate::{hardware_rng, vdso};
+use crate::{cpuid, hardware_rng, vdso};
 
 const RDTSC: [u8; 2] = [0x0f, 0x31];
 const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
@@ -328,7 +328,7 @@ impl Step<'_> {
         Ok(true)
     }
 
-    /// Carries out the instruction that has faulted, if it reads the time stamp counter or random bits.
+    /// Carries out the instruction that has faulted, if it reads the time stamp counter, the features of the CPU or random bits.
     fn emulate_instruction(&mut self) -> io::Result<bool> {
         let mut regs = self.thread.tracee.registers()?;
         let code = self.code_at(regs.rip);
@@ -344,6 +344,10 @@ impl Step<'_> {
                 regs.rcx = 0;
             }
             regs.rip += instruction.len() as u64;
+        } else if let Some(cpu) = self.host.software.masked_cpu()
+            && code.starts_with(&cpuid::INSTRUCTION)
+        {
+            cpu.emulate(&mut regs);
         } else if !hardware_rng::emulate(&code, &mut regs, || self.host.entropy.next_u64()) {
             return Ok(false);
         }

@@ -21,6 +21,7 @@ use super::memory;
 use super::script::{Finished, Script, WORKSPACE_ADDRESS, WORKSPACE_BYTES};
 use super::thread::name_of;
 use super::{Failure, number, refuse};
+use crate::cpuid::MaskedCpu;
 use crate::host::{Host, ProcessId, open_pidfd};
 use crate::launch::{self, Boot, VDSO_PATH, reap};
 use crate::namespaces::Namespaces;
@@ -182,6 +183,13 @@ impl Stub {
             self.run(script)?;
         }
         Ok(sockets)
+    }
+
+    /// Its clones inherit this.
+    pub(super) fn trap_cpuid(&self) -> io::Result<()> {
+        let mut script = Script::in_workspace();
+        script.call(Sysno::arch_prctl, &MaskedCpu::trap().args);
+        self.run(script).map(drop)
     }
 
     /// Clones it into empty processes. Returns the id on the machine of each thread and zombie.

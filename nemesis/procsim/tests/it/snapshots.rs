@@ -7,7 +7,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use nix::unistd::{ForkResult, fork};
-use procsim::{Forked, HostId, Preemption, Surroundings};
+use procsim::{Config, Forked, HostId, MaskedCpu, Preemption, Software, Surroundings};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::process::{WaitOptions, wait};
@@ -84,8 +84,16 @@ fn in_own_process(directory: &Path, work: impl FnOnce()) {
 
 /// Forks `scenario` at `moments`. Returns its output, and the reason of each refusal.
 fn check(seed: u64, moments: &[f64], scenario: impl Fn(&mut Run<'_>)) -> Option<(String, Vec<String>)> {
-    let config = config(seed, Preemption::Seeded);
-    drop(Cluster::new(&config)?);
+    check_with(&config(seed, Preemption::Seeded), moments, scenario)
+}
+
+fn check_with(
+    config: &Config,
+    moments: &[f64],
+    scenario: impl Fn(&mut Run<'_>),
+) -> Option<(String, Vec<String>)> {
+    let seed = config.seed;
+    drop(Cluster::new(config)?);
     let _alone = alone();
     LazyLock::force(&COMPARED);
     LazyLock::force(&INHERITED);
@@ -95,7 +103,7 @@ fn check(seed: u64, moments: &[f64], scenario: impl Fn(&mut Run<'_>)) -> Option<
         let moments = moments.iter().rev().copied().collect();
         in_own_process(directory, || {
             let mut run = Run {
-                cluster: Cluster::in_own_process(&config),
+                cluster: Cluster::in_own_process(config),
                 moments,
                 forks_left,
                 name: name.to_owned(),
@@ -266,4 +274,20 @@ fn the_probes_go_on_after_forks_in_the_middle_of_their_calls() {
         };
         assert!(refusals.len() < moments.len(), "{probe}: {refusals:?}");
     }
+}
+
+#[test]
+fn a_host_that_hides_the_machine_masks_its_cpu_also_in_a_copy() {
+    if MaskedCpu::of_machine().is_none() {
+        return skipped::because("cpuid-faulting", "this CPU cannot trap cpuid");
+    }
+    let mut config = config(1, Preemption::Seeded);
+    config.hosts[0].software = Software::OwnProgram;
+    let checked = check_with(&config, &[0.5], |run| {
+        run.cluster.probe(A, "cpu");
+        run.until(3.0);
+    });
+    let Some((output, refusals)) = checked else { return };
+    assert_eq!(refusals, [""; 0]);
+    assert!(output.starts_with(&"Simulated CPU; AVX-512 0; L2 524288; SSE4.2 1\n".repeat(2)), "{output}");
 }

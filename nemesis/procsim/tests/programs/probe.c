@@ -60,6 +60,17 @@ __attribute__((target("rdrnd,rdseed"))) static void random_sources(void) {
     }
 }
 
+/* What `cpuid` and libc say about the CPU, every second. */
+static void cpu(void) {
+    for (int round = 0; round < 2; round++, sleep(1)) {
+        unsigned brand[5] = {0}, a, b, c, d;
+        __cpuid(0x80000002, brand[0], brand[1], brand[2], brand[3]);
+        __cpuid_count(7, 0, a, b, c, d);
+        say("%s; AVX-512 %d; L2 %ld; ", (char *)brand, !!(b & bit_AVX512F), sysconf(_SC_LEVEL2_CACHE_SIZE));
+        say("SSE4.2 %d\n", !!__builtin_cpu_supports("sse4.2"));
+    }
+}
+
 static void machine(void) {
     struct stat file;
     fstat(creat("new", 0644), &file);
@@ -434,6 +445,6 @@ int main(int count, char **arguments) {
     PROBE(spin) PROBE(spin_and_count) PROBE(spin_on_flag) PROBE(full_disk) PROBE(range_syncs) PROBE(unsupported) PROBE(full_counter)
     PROBE(write_during_sync) PROBE(unusual_syncs) PROBE(protected_store) PROBE(metadata) PROBE(silent_server)
     PROBE(keep_alive) PROBE(user_timeout) PROBE(impatient_client) PROBE(unix_client) PROBE(interpreter) PROBE(many_reads) PROBE(stray_write)
-    PROBE(monitor) PROBE(rounded_timeouts)
+    PROBE(monitor) PROBE(rounded_timeouts) PROBE(cpu)
     return 2;
 }

@@ -1,8 +1,10 @@
-//! The CPU and the kernel of a simulated run. Programs can ask for both, and the simulation does not hide them.
+//! The CPU and the kernel of a simulated run. Programs can ask for both, and the simulation hides only a part of the CPU.
 
 use std::collections::BTreeSet;
 use std::fs;
 
+use contract::ProcessSystem;
+use procsim::MaskedCpu;
 use serde::{Deserialize, Serialize};
 
 /// At most so many features are named in each direction.
@@ -17,7 +19,20 @@ pub(super) struct Platform {
 }
 
 impl Platform {
-    pub(super) fn current() -> Self {
+    /// What the programs of `system` see on this machine.
+    pub(super) fn seen_by(system: &dyn ProcessSystem) -> Self {
+        let real = Self::real();
+        match MaskedCpu::of_machine() {
+            Some(masked) if system.is_self_contained() => Self {
+                cpu: format!("a masked CPU with {} bytes of registers", masked.register_bytes()),
+                features: Vec::from_iter(masked.features()).join(" "),
+                ..real
+            },
+            Some(_) | None => real,
+        }
+    }
+
+    fn real() -> Self {
         let cpuinfo = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
         let field = |name: &str| {
             let mut fields = cpuinfo.lines().filter_map(|line| line.split_once(':'));

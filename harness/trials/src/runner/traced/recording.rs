@@ -65,7 +65,7 @@ impl Recorded {
             logs: trace.logs.clone(),
             programs: if is_self_contained { BTreeSet::new() } else { programs.map(str::to_owned).collect() },
             environment: (!is_self_contained).then_some(environment),
-            platform: Some(Platform::current()),
+            platform: Some(Platform::seen_by(case.test.system.processes()?)),
             calls: trace.summary.calls,
             hash: hash(trace),
             system: case.test.system.build(),
@@ -122,7 +122,8 @@ impl Recorded {
             self.inputs.iter().filter(|(path, version)| Input::at(Path::new(path)).version != **version);
         let variables =
             self.environment.iter().flat_map(|recorded| recorded.differences(&Environment::current()));
-        let platform = self.platform.iter().flat_map(|recorded| recorded.differences(&Platform::current()));
+        let platforms = self.platform.iter().zip(case.test.system.processes().map(Platform::seen_by));
+        let platform = platforms.flat_map(|(recorded, current)| recorded.differences(&current));
         system
             .into_iter()
             .chain(platform)
