@@ -7,7 +7,7 @@ use buggy_raft::Bug;
 use crate::built_in::{self, Flaw};
 
 /// The bugs of the Raft server with which the scenarios of the nemesis were tuned. With the other bugs they were only measured.
-const TUNED: [Bug; 9] = [
+const TUNED: [Bug; 10] = [
     Bug::VoteNotPersisted,
     Bug::VoteByLength,
     Bug::AckBeforeSync,
@@ -17,6 +17,7 @@ const TUNED: [Bug; 9] = [
     Bug::DuplicateVote,
     Bug::VoteResetInTerm,
     Bug::AlwaysTruncate,
+    Bug::StaleAck,
 ];
 
 /// A server, with a bug or without.

@@ -40,32 +40,23 @@ pub(super) async fn succession(script: &Script) -> Option<()> {
 }
 
 /// Makes two nodes stand for election in the same term, one after the other. The old primary is down during the first election, so when it
-/// restarts it asks for votes in the term that has just been won. Mostly the voters have restarted in between.
+/// restarts it asks for votes in the term that has just been won. The voters have restarted in between.
 pub(super) async fn same_term(script: &Script) -> Option<()> {
-    // Otherwise the voters hear the winner's first heartbeat. It has no entries, because clients are cut off until then.
-    let voters_restart = !script.one_in(4);
-    if voters_restart {
-        script.add_latency().await;
-    }
+    // Otherwise the voters hear the winner's first heartbeat.
+    script.add_latency().await;
     let old = script.minority_with(script.primary()?, &[]);
     let no_writes = script.stop_writes().await;
     let crash = script.crash(&old).await?;
-    if voters_restart {
-        script.end(no_writes.clone()).await;
-    }
+    script.end(no_writes).await;
     let before = script.observed().candidacies.clone();
     let winners = script.minority_with(script.failover(&old).await?, &old);
     let since = |(node, count): (&NodeId, &u32)| count - before.get(node).unwrap_or(&0);
     let terms = script.observed().candidacies.iter().map(since).max().unwrap_or(0);
-    if !voters_restart {
-        script.sleep(script.failovers(0.05..=0.2)).await;
-    }
     if script.cut_off(&winners).await.is_none() {
         script.inject(Fault::Pause, &winners).await;
     }
-    script.end(no_writes).await;
     let voters = script.replicas_except(&[&old[..], &winners].concat());
-    let restart = if voters_restart { script.crash(&voters).await } else { None };
+    let restart = script.crash(&voters).await;
     script.end([crash]).await;
     // The old primary passes the terms without a winner while nobody can tell it of a later one.
     if restart.is_some() && 1 < terms {
@@ -78,6 +69,22 @@ pub(super) async fn same_term(script: &Script) -> Option<()> {
     script.sleep(script.failovers(0.0..=0.25)).await;
     script.end(restart).await;
     script.failover(&winners).await?;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// The old primary is down during an election. When it restarts it hears the voters, but not the winner. So it asks for votes in the term
+/// that has just been won, from nodes that follow the winner, and whose logs are no longer than its own.
+pub(super) async fn unheard_winner(script: &Script) -> Option<()> {
+    let old = [script.primary()?];
+    let no_writes = script.stop_writes().await?;
+    let crash = script.crash(&old).await?;
+    let winner = [script.failover(&old).await?];
+    script.inject_on_links(Fault::Partition(Shape::SingleLink), &winner, &old).await;
+    script.inject_on_links(Fault::Partition(Shape::SingleLink), &old, &winner).await;
+    script.end([crash]).await;
+    script.new_primary(&winner, script.failovers(2.0..=2.0)).await;
+    script.end([no_writes]).await;
     script.let_clients_work().await;
     Some(())
 }
@@ -146,6 +153,29 @@ pub(super) async fn outdated_messages(script: &Script) -> Option<()> {
         script.inject(Fault::Pause, &primary).await?;
     }
     script.failover(&primary).await?;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// A primary is deposed, elected again, and then cut off and replaced. Only now does it get the replies that a minority sent in its first
+/// term. If it counts them, it believes that it still has a majority.
+pub(super) async fn second_term(script: &Script) -> Option<()> {
+    let primary = [script.primary()?];
+    let late = script.minority_with(script.pick(&script.replicas_except(&primary))?, &primary);
+    let holds = script.inject_on_links(Fault::Packet(PacketFault::HoldLink), &late, &primary).await;
+    // The counters of the first term should get ahead of those of the second.
+    script.sleep(script.failovers(2.0..=4.0)).await;
+    // Any later message of these nodes would give the newer terms away.
+    let cuts = script.inject_on_links(Fault::Partition(Shape::SingleLink), &late, &primary).await;
+    let no_writes = script.stop_writes().await?;
+    script.promote(script.pick(&script.replicas_except(&[&primary[..], &late].concat()))?).await?;
+    script.promote(primary[0]).await?;
+    let isolation = script.cut_off(&primary).await?;
+    script.end([no_writes]).await;
+    script.failover(&primary).await?;
+    script.let_clients_work().await;
+    script.sleep(script.failovers(0.0..=2.0)).await;
+    script.end([isolation].into_iter().chain(cuts).chain(holds)).await;
     script.let_clients_work().await;
     Some(())
 }

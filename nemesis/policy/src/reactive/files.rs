@@ -79,16 +79,30 @@ pub(super) async fn interrupted_changes(script: &Script) -> Option<()> {
     for _ in 0..script.number(2..=4) {
         let has_hit = await_moment(script).await;
         let target = if has_hit && !script.one_in(3) { Target::ThatNode } else { Target::All };
-        let is_torn =
-            |Plan { action, .. }| matches!(action, Action::LosePower { loss: Loss::Torn { .. }, .. });
-        let mut seeds = (0..SEEDS_MAX).map(|_| script.seed());
-        let seed = seeds.find(|seed| script.plan(Fault::Power, &target, *seed).is_some_and(is_torn))?;
-        let loss = script.begin_with_seed(Fault::Power, target, seed).await?;
-        script.end([loss]).await;
+        tear(script, target).await?;
         let recovery = script.config().recovery;
         script.until(recovery, |observed| observed.starting.is_empty()).await.then_some(())?;
         script.writes_within(1, recovery).await;
     }
+    Some(())
+}
+
+/// The nodes that are restarting lose power again as soon as they are ready. Programs repair and rewrite files when they start, often without
+/// the care that they take with their logs.
+pub(super) async fn interrupted_recovery(script: &Script) -> Option<()> {
+    let restarted = Vec::from_iter(script.observed().starting.iter().copied());
+    restarted.first()?;
+    script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
+    tear(script, script.target(&restarted)).await
+}
+
+/// A power loss that some of the unsynced data survives. The nodes restart at once.
+async fn tear(script: &Script, target: Target) -> Option<()> {
+    let is_torn = |Plan { action, .. }| matches!(action, Action::LosePower { loss: Loss::Torn { .. }, .. });
+    let mut seeds = (0..SEEDS_MAX).map(|_| script.seed());
+    let seed = seeds.find(|seed| script.plan(Fault::Power, &target, *seed).is_some_and(is_torn))?;
+    let loss = script.begin_with_seed(Fault::Power, target, seed).await?;
+    script.end([loss]).await;
     Some(())
 }
 

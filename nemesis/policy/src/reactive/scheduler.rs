@@ -7,6 +7,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use rand::seq::SliceRandom;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 
 use super::script::Script;
 use super::single::{Attacks, Length};
@@ -28,10 +30,15 @@ const NOTICED_WEIGHT: f64 = 18.0;
 const FILES_WEIGHT: f64 = 20.0;
 const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
 
+/// So often, the nodes that a simple scenario has crashed lose power once they are ready again.
+const INTERRUPTED_RECOVERY_ONE_IN: u32 = 2;
+
 /// The other scenarios, with their weights.
-const COMBINED: [(Scenario, f64); 10] = [
+const COMBINED: [(Scenario, f64); 12] = [
     (Scenario::Succession, 28.0),
-    (Scenario::SameTerm, 18.0),
+    (Scenario::SameTerm, 14.0),
+    (Scenario::UnheardWinner, 7.0),
+    (Scenario::SecondTerm, 7.0),
     (Scenario::ServiceRestart, 12.0),
     (Scenario::LateVotes, 8.0),
     (Scenario::TotalCrash, 6.0),
@@ -61,6 +68,8 @@ enum Scenario {
     Pair,
     Succession,
     SameTerm,
+    UnheardWinner,
+    SecondTerm,
     SimultaneousCandidates,
     LateVotes,
     OutdatedMessages,
@@ -79,6 +88,8 @@ struct Share {
     scenario: Scenario,
     weight: f64,
     used: Duration,
+    /// Which part of its next turn counts, from 0 to 1. If all of it did, a short run would never get to a scenario of low weight.
+    phase: f64,
 }
 
 /// Runs one scenario after another.
@@ -101,8 +112,10 @@ impl Scheduler {
             [(Length::Brief, BRIEF_WEIGHT), (Length::Noticed, NOTICED_WEIGHT)]
                 .map(|(length, weight)| (Scenario::Single(index, length), weight / names))
         });
-        let share = |(scenario, weight)| Share { scenario, weight, used: Duration::ZERO };
-        let mut shares: Vec<Share> = singles.chain(COMBINED).map(share).collect();
+        let mut phases = ChaCha8Rng::seed_from_u64(!script.config().seed);
+        let mut share =
+            |(scenario, weight)| Share { scenario, weight, used: Duration::ZERO, phase: phases.random() };
+        let mut shares: Vec<Share> = singles.chain(COMBINED).map(&mut share).collect();
         if script.allows(Family::Power) {
             let weight = if script.replicas().len() == 1 { FILES_WEIGHT_OF_ONE_NODE } else { FILES_WEIGHT };
             shares.push(share((Scenario::InterruptedChanges, weight)));
@@ -175,7 +188,9 @@ impl Scheduler {
             Scenario::Single(_, Length::Brief) => GAP_MIN,
             _ => 2 * failover,
         };
-        let used = |share: &Share| (share.used + cost(share.scenario)).as_secs_f64() / share.weight;
+        let used = |share: &Share| {
+            (share.used + cost(share.scenario).mul_f64(share.phase)).as_secs_f64() / share.weight
+        };
         let possible = self.shares.iter().filter(|share| self.is_possible(share.scenario));
         possible.min_by(|a, b| used(a).total_cmp(&used(b))).map(|share| share.scenario)
     }
@@ -191,6 +206,12 @@ impl Scheduler {
             Scenario::Pair => 2 <= self.attacks.len(),
             Scenario::Succession => can_depose,
             Scenario::SameTerm => can_depose && has_quorums && script.allows_any(CRASHING),
+            Scenario::UnheardWinner => {
+                can_depose && has_quorums && script.allows(Family::Partition) && script.allows_any(CRASHING)
+            }
+            Scenario::SecondTerm => {
+                can_depose && has_quorums && script.allows(Family::Partition) && script.allows(Family::Packet)
+            }
             Scenario::SimultaneousCandidates => {
                 can_depose && has_quorums && script.allows_any(&[Family::Pause, Family::Partition])
             }
@@ -219,6 +240,9 @@ impl Scheduler {
         // A scenario that cannot continue ends early. Its faults so far still count.
         let _ = self.steps(scenario).await;
         script.end_all().await;
+        if self.may_interrupt_recovery_from(scenario) && script.one_in(INTERRUPTED_RECOVERY_ONE_IN) {
+            files::interrupted_recovery(&script).await;
+        }
         let took = script.now() - begin;
         self.await_recovery().await;
         let rate_min = SUCCESS_RATE_MIN * self.usual_success_rate;
@@ -228,6 +252,14 @@ impl Scheduler {
         if let Some(share) = self.shares.iter_mut().find(|share| share.scenario == scenario) {
             share.used += script.now() - begin;
         }
+    }
+
+    fn may_interrupt_recovery_from(&self, scenario: Scenario) -> bool {
+        let ends_with_restart =
+            matches!(scenario, Scenario::Single(..) | Scenario::TotalCrash | Scenario::CatchUp);
+        ends_with_restart
+            && self.script.allows(Family::Power)
+            && self.is_possible(Scenario::InterruptedChanges)
     }
 
     async fn steps(&self, scenario: Scenario) -> Option<()> {
@@ -244,6 +276,8 @@ impl Scheduler {
             }
             Scenario::Succession => elections::succession(script).await,
             Scenario::SameTerm => elections::same_term(script).await,
+            Scenario::UnheardWinner => elections::unheard_winner(script).await,
+            Scenario::SecondTerm => elections::second_term(script).await,
             Scenario::SimultaneousCandidates => elections::simultaneous_candidates(script).await,
             Scenario::LateVotes => elections::late_votes(script).await,
             Scenario::OutdatedMessages => elections::outdated_messages(script).await,

@@ -9,7 +9,7 @@ use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
-use crate::fault::{Family, Fault};
+use crate::fault::{Family, Fault, Shape};
 use crate::resolution::resolve;
 use crate::roster::Roster;
 use crate::schedule::Schedule;
@@ -305,4 +305,36 @@ fn the_first_and_the_last_second_have_no_faults() {
     let mut model = Model::new("partition,kill", 3, 1);
     model.run();
     assert!(model.begun.iter().all(|time| (SECOND..MINUTE - SECOND).contains(time)));
+}
+
+/// The faults of twenty runs of three nodes.
+fn runs_with(nemeses: &str, time_limit: Duration) -> impl Iterator<Item = Schedule> {
+    (1..=20).map(move |seed| {
+        let mut model = Model::new(nemeses, 3, seed);
+        model.config.time_limit = time_limit;
+        model.run()
+    })
+}
+
+#[test]
+fn nodes_often_lose_power_again_right_after_their_first_restart() {
+    let repeats_at_once = |schedule: &Schedule| match schedule.episodes() {
+        [first, second, ..] => second.from <= first.until + 2 * STEP && second.triggers.on.is_none(),
+        _ => false,
+    };
+    let runs = runs_with("power", 10 * SECOND).filter(repeats_at_once).count();
+    assert!((5..=15).contains(&runs), "{runs}");
+}
+
+#[test]
+fn short_runs_get_scenarios_of_low_weight() {
+    // Only an unheard winner has a link cut in both directions at once, while a node is down.
+    let has_unheard_winner = |schedule: &Schedule| {
+        let link = Fault::Partition(Shape::SingleLink);
+        schedule.episodes().windows(3).any(|faults| {
+            [faults[0].fault, faults[1].fault, faults[2].fault] == [Fault::Kill, link, link]
+                && faults[2].from <= faults[0].until
+        })
+    };
+    assert!(runs_with("partition,kill", 15 * SECOND).any(|schedule| has_unheard_winner(&schedule)));
 }
