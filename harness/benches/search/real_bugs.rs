@@ -167,6 +167,16 @@ pub(crate) const ALL: &[RealBug] = &[
             &[],
         )
     },
+    RealBug {
+        affected: Version::Programs("redis-server-7.0.0"),
+        fixed: Some(Version::Programs("redis-server-7.4.7")),
+        ..bug(
+            "redis-10924",
+            System::Checkout("harness/benches/search/systems/redis-cluster.toml"),
+            "--workload append --nemesis power --rate 20 --time-limit 10s",
+            &["corrupted cluster config"],
+        )
+    },
     bug(
         "nats-7564",
         System::Shipped("nats-jetstream"),
