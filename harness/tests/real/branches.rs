@@ -1,15 +1,19 @@
 //! Runs that branch from simulated runs: the search of narrow windows, shrinking, and `explain`.
 
 use std::fs;
+use std::time::Duration;
 
+use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::program::Workdir;
 use crate::runner::Test;
+use crate::wait::await_that;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
     ("a_branch_stalls_one_thread_while_the_others_go_on", stalled_thread),
+    ("a_series_reports_a_failure_while_it_goes_on", early_report),
     ("branches_give_the_same_run_without_snapshots", without_snapshots),
     ("the_branches_of_a_correct_system_are_valid", correct_system),
     ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
@@ -67,6 +71,18 @@ fn stalled_thread() {
     let results = workdir.json(&format!("{run}/results.json"));
     assert_eq!(results["repetition"]["result"], "exact");
     assert!(results["notes"].to_string().contains("a branch stalled the thread"), "{}", results["notes"]);
+}
+
+fn early_report() {
+    let workdir = planted("certain");
+    let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
+    command.args(format!("{LOAD} --time-limit 4s --seed 1 --runs 1000000").split(' '));
+    let mut series = workdir.spawn(&mut command);
+    let has_reported = await_that(Duration::from_mins(2), || series.printed().contains("INVALID ("));
+    let goes_on = !series.is_over();
+    series.signal(Signal::TERM);
+    series.end().says(&["interrupted after"]);
+    assert!(has_reported && goes_on);
 }
 
 fn without_snapshots() {

@@ -183,6 +183,11 @@ impl Running {
         self.outer.try_wait().expect("it is our child").is_some()
     }
 
+    /// What it has written to standard output so far.
+    pub(crate) fn printed(&self) -> String {
+        fs::read_to_string(&self.outputs[0]).unwrap_or_default()
+    }
+
     /// What it has written to standard error so far.
     pub(crate) fn errors(&self) -> String {
         fs::read_to_string(&self.outputs[1]).unwrap_or_default()

@@ -19,6 +19,7 @@ pub(crate) type Test = (&'static str, fn());
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
     "a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start",
+    "a_series_reports_a_failure_while_it_goes_on",
     "branches_give_the_same_run_without_snapshots",
     "the_branches_of_a_correct_system_are_valid",
     "shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is",
