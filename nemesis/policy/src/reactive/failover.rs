@@ -57,9 +57,13 @@ impl FailoverTime {
         }
     }
 
+    pub(super) fn is_measured(&self) -> bool {
+        !self.samples.is_empty()
+    }
+
     /// Whether a failover is worth waiting for.
     pub(super) fn is_expected(&self) -> bool {
-        !self.samples.is_empty() || self.timeouts < ATTEMPTS_MAX
+        self.is_measured() || self.timeouts < ATTEMPTS_MAX
     }
 }
 

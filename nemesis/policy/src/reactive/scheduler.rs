@@ -188,8 +188,11 @@ impl Scheduler {
             Scenario::Single(_, Length::Brief) => GAP_MIN,
             _ => 2 * failover,
         };
+        // All times scale with that of a failover. While it is a guess, the scenario of the highest weight comes first, which measures it.
+        let is_guess = self.script.can_fail_over() && !self.script.failover_time().is_measured();
         let used = |share: &Share| {
-            (share.used + cost(share.scenario).mul_f64(share.phase)).as_secs_f64() / share.weight
+            let phase = if is_guess { 1.0 } else { share.phase };
+            (share.used + cost(share.scenario).mul_f64(phase)).as_secs_f64() / share.weight
         };
         let possible = self.shares.iter().filter(|share| self.is_possible(share.scenario));
         possible.min_by(|a, b| used(a).total_cmp(&used(b))).map(|share| share.scenario)

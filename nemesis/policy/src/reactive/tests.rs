@@ -33,6 +33,8 @@ struct Model {
     served: u32,
     /// When each fault began.
     begun: Vec<Duration>,
+    /// When the first fault ended.
+    first_end: Option<Duration>,
     /// When the last copy of data in memory was killed.
     lost_data_at: Option<Duration>,
     /// From then on it serves nothing.
@@ -71,6 +73,7 @@ impl Model {
             elections: 0,
             served: 0,
             begun: Vec::new(),
+            first_end: None,
             lost_data_at: None,
             hangs_at: Duration::MAX,
         }
@@ -109,6 +112,7 @@ impl Model {
                 }
             }
             Command::End(id) => {
+                self.first_end.get_or_insert(now);
                 let before = self.running();
                 self.active.remove(&id).expect("only active faults end");
                 for node in self.running().difference(&before) {
@@ -307,34 +311,30 @@ fn the_first_and_the_last_second_have_no_faults() {
     assert!(model.begun.iter().all(|time| (SECOND..MINUTE - SECOND).contains(time)));
 }
 
-/// The faults of twenty runs of three nodes.
-fn runs_with(nemeses: &str, time_limit: Duration) -> impl Iterator<Item = Schedule> {
-    (1..=20).map(move |seed| {
-        let mut model = Model::new(nemeses, 3, seed);
-        model.config.time_limit = time_limit;
-        model.run()
-    })
-}
-
 #[test]
-fn nodes_often_lose_power_again_right_after_their_first_restart() {
-    let repeats_at_once = |schedule: &Schedule| match schedule.episodes() {
-        [first, second, ..] => second.from <= first.until + 2 * STEP && second.triggers.on.is_none(),
-        _ => false,
+fn nodes_often_lose_power_again_as_soon_as_they_are_ready() {
+    let runs_with_repetition = |nemeses| {
+        let repeats_at_once = |seed: &u64| {
+            let mut model = Model::new(nemeses, 3, *seed);
+            model.config.time_limit = 20 * SECOND;
+            model.run();
+            model.begun[1] <= model.first_end.unwrap() + STEP
+        };
+        (1..=20).filter(repeats_at_once).count()
     };
-    let runs = runs_with("power", 10 * SECOND).filter(repeats_at_once).count();
-    assert!((5..=15).contains(&runs), "{runs}");
+    assert!((5..=15).contains(&runs_with_repetition("power")));
+    assert_eq!(runs_with_repetition("kill"), 0);
 }
 
 #[test]
 fn short_runs_get_scenarios_of_low_weight() {
-    // Only an unheard winner has a link cut in both directions at once, while a node is down.
-    let has_unheard_winner = |schedule: &Schedule| {
-        let link = Fault::Partition(Shape::SingleLink);
-        schedule.episodes().windows(3).any(|faults| {
-            [faults[0].fault, faults[1].fault, faults[2].fault] == [Fault::Kill, link, link]
-                && faults[2].from <= faults[0].until
-        })
+    let link = Fault::Partition(Shape::SingleLink);
+    let unheard_winner = [Fault::Partition(Shape::ClientToNode), link, link, Fault::Kill];
+    let has_unheard_winner = |seed: &u64| {
+        let mut model = Model::new("partition,kill", 3, *seed);
+        model.config.time_limit = 15 * SECOND;
+        let faults: Vec<Fault> = model.run().episodes().iter().map(|episode| episode.fault).collect();
+        faults.windows(unheard_winner.len()).any(|window| window == unheard_winner)
     };
-    assert!(runs_with("partition,kill", 15 * SECOND).any(|schedule| has_unheard_winner(&schedule)));
+    assert!(2 <= (1..=20).filter(has_unheard_winner).count());
 }
