@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use replication_core::NodeId;
+
 use super::script::Script;
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
@@ -87,13 +89,12 @@ pub(super) async fn interrupted_changes(script: &Script) -> Option<()> {
     Some(())
 }
 
-/// The nodes that are restarting lose power again as soon as they are ready. Programs repair and rewrite files when they start, often without
+/// The `restarted` nodes lose power again as soon as they are ready. Programs repair and rewrite files when they start, often without
 /// the care that they take with their logs.
-pub(super) async fn interrupted_recovery(script: &Script) -> Option<()> {
-    let restarted = Vec::from_iter(script.observed().starting.iter().copied());
+pub(super) async fn interrupted_recovery(script: &Script, restarted: &[NodeId]) -> Option<()> {
     restarted.first()?;
     script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
-    tear(script, script.target(&restarted)).await
+    tear(script, script.target(restarted)).await
 }
 
 /// A power loss that some of the unsynced data survives. The nodes restart at once.

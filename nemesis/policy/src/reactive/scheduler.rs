@@ -242,9 +242,10 @@ impl Scheduler {
         script.begin_scenario();
         // A scenario that cannot continue ends early. Its faults so far still count.
         let _ = self.steps(scenario).await;
+        let crashed = script.down_nodes();
         script.end_all().await;
         if self.may_interrupt_recovery_from(scenario) && script.one_in(INTERRUPTED_RECOVERY_ONE_IN) {
-            files::interrupted_recovery(&script).await;
+            files::interrupted_recovery(&script, &crashed).await;
         }
         let took = script.now() - begin;
         self.await_recovery().await;

@@ -184,13 +184,26 @@ fn tell(reactive: &mut Reactive, event: Event, node: NodeId) {
     reactive.note(&Occurrence { event, detail: String::new(), node: Some(node) });
 }
 
+/// The mean number of faults and of elections, and the mean success rate, of the models of so many seeds.
+fn means(seeds: u32, model_of: impl Fn(u64) -> Model) -> (usize, u32, f64) {
+    let (mut faults, mut elections, mut success_rate) = (0, 0, 0.0);
+    for seed in 1..=seeds {
+        let mut model = model_of(seed.into());
+        faults += model.run().episodes().len();
+        elections += model.elections;
+        success_rate += model.success_rate();
+    }
+    (faults / seeds as usize, elections / seeds, success_rate / f64::from(seeds))
+}
+
 #[test]
 fn a_fast_system_gets_many_faults_and_elections_and_still_serves_whatever_its_manifest_guesses() {
     for (nodes, detector) in [(3, SECOND / 10), (3, SECOND), (3, 10 * SECOND), (5, SECOND)] {
-        let mut model = Model::new("partition,pause,kill,packet", nodes, 1);
-        model.config.detector = detector;
-        let faults = model.run().episodes().len();
-        let figures = (faults, model.elections, model.success_rate());
+        let figures = means(5, |seed| {
+            let mut model = Model::new("partition,pause,kill,packet", nodes, seed);
+            model.config.detector = detector;
+            model
+        });
         assert!(40 <= figures.0 && 20 <= figures.1 && 0.7 <= figures.2, "{nodes}, {detector:?}: {figures:?}");
     }
 }
@@ -288,9 +301,9 @@ fn every_run_with_kills_restarts_the_services() {
 
 #[test]
 fn a_failover_that_never_comes_is_not_awaited_again_and_again() {
-    let mut model = Model { failover: None, ..Model::new("partition,pause,kill", 3, 1) };
-    let faults = model.run().episodes().len();
-    assert!(15 <= faults && 0.6 <= model.success_rate(), "{faults}, {}", model.success_rate());
+    let (faults, _, success_rate) =
+        means(10, |seed| Model { failover: None, ..Model::new("partition,pause,kill", 3, seed) });
+    assert!(15 <= faults && 0.6 <= success_rate, "{faults}, {success_rate}");
 }
 
 #[test]
