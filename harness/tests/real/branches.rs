@@ -17,6 +17,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("branches_give_the_same_run_without_snapshots", without_snapshots),
     ("the_branches_of_a_correct_system_are_valid", correct_system),
     ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
+    ("interrupted_shrinking_keeps_its_smallest_failing_run", interrupted_shrinking),
     ("explain_points_at_the_planted_line", planted_line),
     ("explain_admits_that_there_is_no_jump", no_jump),
     ("explain_refuses_what_it_cannot_explain", refusals),
@@ -107,13 +108,29 @@ fn correct_system() {
         .omits(&["snapshots"]);
 }
 
-fn one_simpler_fault() {
+/// A directory whose latest run has failed because of three pauses in a row.
+fn failed_with_pauses() -> Workdir {
     let workdir = planted("idle");
     let pause = |(from, until)| {
         format!("[[fault]]\nfrom = '{from}s'\nuntil = '{until}s'\nfault = 'pause'\ntarget = ['n1']\n")
     };
     workdir.write("faults.toml", [(1.0, 1.7), (1.6, 2.3), (2.2, 2.9)].map(pause).concat());
     workdir.call(&format!("{LOAD} --schedule faults.toml --time-limit 4s --seed 1")).exits(1);
+    workdir
+}
+
+fn interrupted_shrinking() {
+    let workdir = failed_with_pauses();
+    let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
+    let shrinking = workdir.spawn(command.args(["shrink", "latest", "--jobs", "1"]));
+    await_that(Duration::from_mins(2), || shrinking.errors().contains("1 fault,"));
+    shrinking.signal(Signal::INT);
+    shrinking.end().says(&["to 1 fault"]).omits(&["the run was interrupted"]);
+    assert_eq!(workdir.json("store/latest/results.json")["verdict"], "invalid");
+}
+
+fn one_simpler_fault() {
+    let workdir = failed_with_pauses();
     workdir.call("shrink latest --runs 4 --jobs 1").exits(1).says(&[
         "From 3 faults",
         "to 1 fault",

@@ -3,16 +3,17 @@
 
 mod pauses;
 pub(super) mod prefixes;
-mod single_faults;
+mod replacements;
 mod subsets;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Family, Fault, FaultId, Target};
+use nemesis_policy::{Episode, Family, FaultId, Target};
 use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
 
+use self::replacements::Replacement;
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};
 use crate::Case;
@@ -44,7 +45,7 @@ enum Step {
     OnlyFaults(BTreeSet<FaultId>),
     /// The same as early as possible, and with the seed of this number.
     Reseeded(BTreeSet<FaultId>, u64),
-    /// The single fault with this position among [`single_faults::of`] replaces all others, with the seed of this number.
+    /// The one with this position among [`replacements::of`] replaces all faults, with the seed of this number.
     Replaced(usize, u64),
     /// The run itself, up to this fault.
     Before(FaultId),
@@ -74,7 +75,7 @@ impl Proposals {
             (fewer_faults(case, evidence), self.repetitions),
             (simpler(case, evidence), self.repetitions.min(SIMPLER_REPETITIONS_MAX)),
         ];
-        let replacements = single_faults::of(case, evidence);
+        let replacements = replacements::of(case, evidence);
         let rounds = groups.into_iter().flat_map(|(steps, repetitions)| {
             (0..repetitions).flat_map(move |round| steps.clone().into_iter().map(move |step| (round, step)))
         });
@@ -99,7 +100,7 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let Some(suspects) = subsets.next() else { return Vec::new() };
     let mut steps = vec![Step::OnlyFaults(suspects.clone())];
     if case.test.execution() == Execution::Traced && !suspects.is_empty() {
-        let replacements = single_faults::of(case, evidence).len();
+        let replacements = replacements::of(case, evidence).len();
         let mut cuts = prefixes::cuts(evidence).into_iter();
         for number in 1..=SUSPECT_SEEDS {
             steps.push(Step::Reseeded(suspects.clone(), number));
@@ -155,7 +156,7 @@ impl Step {
     }
 
     /// `case` after this step. `None` if that is not a valid case.
-    fn apply(&self, case: &Case, round: u64, replacements: &[(Fault, Target)]) -> Option<Case> {
+    fn apply(&self, case: &Case, round: u64, replacements: &[Replacement]) -> Option<Case> {
         match self {
             Self::OnlyFaults(ids) => {
                 let smaller = with_only(case, ids)?;
@@ -163,8 +164,8 @@ impl Step {
                 if round.is_multiple_of(2) { pauses::close_gaps(case, &smaller) } else { Some(smaller) }
             }
             Self::Reseeded(ids, _) => pauses::begin_early(&pauses::close_gaps(case, &with_only(case, ids)?)?),
-            Self::Replaced(position, _) => {
-                single_faults::case_with(case, replacements.get(*position)?.clone())
+            Self::Replaced(position, number) => {
+                replacements.get(*position)?.apply(case, round * SUSPECT_SEEDS + number - 1)
             }
             Self::Before(_) => None,
             Self::OnlyNode(id, node) => {

@@ -207,6 +207,28 @@ fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
     assert_eq!(shrunk.case.schedule.episodes()[0].from, Duration::from_millis(500));
 }
 
+/// Fails if a power loss follows a kill.
+struct LosesRepairs;
+
+impl Reproducer for LosesRepairs {
+    fn reproduce(&mut self, case: &Case, _: &Failure) -> io::Result<Option<(Case, Results)>> {
+        let faults: Vec<Fault> = case.schedule.episodes().iter().map(|episode| episode.fault).collect();
+        Ok((faults == [Fault::Kill, Fault::Power]).then(|| (case.clone(), Results::default())))
+    }
+}
+
+#[test]
+fn several_power_losses_are_replaced_by_one_during_a_recovery() {
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let loss = |id: u64| episode(id, Fault::Power, [id * 2_000, id * 2_000 + 500]);
+    let case = Case { schedule: Schedule::new((1..=4).map(loss).collect(), &test.roster()).unwrap(), test };
+    let results = Needs { needed: [4].into(), tried: Vec::new() }.run(&case).unwrap();
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let shrunk =
+        Shrinker::new(&mut LosesRepairs, failure, 10).shrink_failing(case, results, |_, _| {}).unwrap();
+    assert_eq!(shrunk.case.schedule.episodes().len(), 2);
+}
+
 #[test]
 fn a_prefix_repeats_the_run_up_to_a_fault_and_lets_the_active_one_end_as_it_did() {
     let faults = (1..=8).map(|id| episode(id, Fault::Kill, [id * 1_000, id * 1_000 + 1_500])).collect();

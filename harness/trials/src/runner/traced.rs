@@ -26,7 +26,8 @@ use contract::World;
 use contract::observations::Observations;
 use procsim::{CallLog, MONOTONIC_AT_START};
 use record::results::{Repetition, Results, VerdictKind};
-use record::store::{RunDirectory, Store, layout};
+use record::store::tidy::remove_run;
+use record::store::{RunDirectory, Store, files, layout};
 use record::text::duration::nanos;
 use report::progress_bar::ProgressMode;
 use worlds::host::machine_time;
@@ -93,9 +94,23 @@ impl Executor for Tracer {
         run_in(case, directory, self.options, &Replay::default())
     }
 
-    /// Repeats the run, so that the results of the new one say whether it was the same.
+    /// Repeats the run, so that the results of the new one say whether it was the same. If it ends otherwise, such as at Ctrl-C, the earlier
+    /// run is kept, because its history did happen.
     fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
-        run(&exact_case(earlier)?, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
+        let results = Results::read(&earlier.results())?;
+        let replay = Replay { of: Some(earlier), log_calls: None };
+        let again = run(&exact_case(earlier)?, store, RunOptions::SILENT, &replay)?;
+        if again.results.verdict == results.verdict {
+            return Ok(again);
+        }
+        remove_run(&again.folder);
+        let directory = store.take(earlier)?;
+        let repetition =
+            again.results.repetition.filter(|repetition| !matches!(repetition, Repetition::Exact { .. }));
+        let results = Results { repetition, ..results };
+        files::write(&directory.results(), files::json(&results)?)?;
+        layout::list(directory.path())?;
+        Ok(StoredRun { folder: directory, results })
     }
 }
 

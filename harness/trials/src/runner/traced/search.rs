@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use nemesis::schedule::Branch;
 use record::aggregate::signature::Signature;
-use record::results::{Cause, Repetition, Results, VerdictKind};
-use record::store::files::{self, optional};
+use record::results::{Cause, Results, VerdictKind};
+use record::store::files::optional;
 use record::store::tidy::{finished_runs, remove_run, remove_store};
 use record::store::{RunDirectory, Store, layout};
 use worlds::host::machine_time;
@@ -161,7 +161,7 @@ fn choose(trunk: StoredRun, scratch: &Store, store: &Store, goal: &Goal) -> io::
     let failed_branch = best.filter(replaces_trunk);
     let is_branch = failed_branch.is_some();
     let run = match failed_branch {
-        Some(branch) => adopt(branch, store)?,
+        Some(branch) => Tracer { options: RunOptions::SILENT }.adopt(&branch.folder, store)?,
         None => trunk,
     };
     let branches = branches.iter().filter(|branch| has_verdict(&branch.results)).count() as u64;
@@ -178,20 +178,4 @@ fn runs_in(scratch: &Store) -> io::Result<Vec<StoredRun>> {
         Some(StoredRun { results: Results::read(&directory.results()).ok()?, folder: directory })
     };
     Ok(finished_runs(scratch.root())?.into_iter().filter_map(read).collect())
-}
-
-/// Runs a `branch` again from the start. If that does not fail, the branch itself is kept, because its history did happen.
-fn adopt(branch: &StoredRun, store: &Store) -> io::Result<StoredRun> {
-    let again = Tracer { options: RunOptions::SILENT }.adopt(&branch.folder, store)?;
-    if again.results.verdict == VerdictKind::Invalid {
-        return Ok(again);
-    }
-    remove_run(&again.folder);
-    let directory = store.take(&branch.folder)?;
-    let repetition =
-        again.results.repetition.filter(|repetition| !matches!(repetition, Repetition::Exact { .. }));
-    let results = Results { repetition, ..branch.results.clone() };
-    files::write(&directory.results(), files::json(&results)?)?;
-    layout::list(directory.path())?;
-    Ok(StoredRun { folder: directory, results })
 }
