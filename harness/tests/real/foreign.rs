@@ -52,8 +52,8 @@ fn bank() {
 }
 
 /// The line that the tutorial tells its reader to change.
-const BUG: &str = "    return load(key)[2]\n";
-const FIX: &str =
+pub(crate) const BUG: &str = "    return load(key)[2]\n";
+pub(crate) const FIX: &str =
     "    newest = max(majority(\"GET\", key))\n    majority(\"PUT\", key, newest)\n    return newest[2]\n";
 
 /// A majority without n3, which clients still reach.

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::foreign::{BUG, FIX};
 use crate::program::Workdir;
 use crate::runner::Test;
 
@@ -14,10 +15,11 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_simulated_service_is_restarted_and_gets_its_own_stop_signal", || restarted_and_stopped("sim")),
 ];
 
-/// The register that `tribunal init` writes, as the service `n`, so that its nodes keep their names. `others` are further services.
+/// The register that `tribunal init` writes, without its bug, as the service `n`, so that its nodes keep their names. `others` are further services.
 fn system(keys: &str, others: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.call("init").exits(0);
+    workdir.write("server.py", workdir.read("server.py").replacen(BUG, FIX, 1));
     let plain: toml::Table = workdir.read("kv.toml").parse().expect("it is TOML");
     let line = |key: &str| plain.get(key).map(|value| format!("{key} = {value}\n")).unwrap_or_default();
     let of_system = ["client", "offers", "include"].map(line).concat();
