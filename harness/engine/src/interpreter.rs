@@ -333,6 +333,8 @@ impl<'run> Interpreter<'run> {
         }
         let key = self.last_written.as_ref().or_else(|| self.touched.recent(client_index))?.clone();
         self.context.world.retire(process);
+        // Its successor talks to the next node. If it stayed there, some node might never be asked again.
+        self.note_move(process);
         let op = Op { f: Function::Read, key, value: Value::Null };
         Some(op.by(self.processes.replace(process)))
     }

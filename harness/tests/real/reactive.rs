@@ -49,24 +49,27 @@ pub(crate) const TESTS: &[Test] = &[
         let cut = &results(&workdir.latest())["faults"][1];
         assert!(cut["verified"] == true && cut["begin_ns"].as_u64() > Some(1_000_000_000), "{cut}");
     }),
-    ("clients_return_to_nodes_that_were_down", || {
-        let workdir = Workdir::new();
-        // These nodes store nothing, so the verdict is of no interest.
-        workdir.write("client.py", CLIENT);
-        workdir.write("three.toml", MANIFEST);
-        workdir.write(
-            "faults.toml",
-            "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = ['n2', 'n3']",
-        );
-        workdir.run("-s three.toml -w register -r 100 --schedule faults.toml --time-limit 6s");
-        let journal = fs::read_to_string(workdir.latest().join("journal.jsonl")).expect("there is a journal");
-        let events = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-        let is_late = |event: &Value| (2e9..6e9).contains(&event["t"].as_f64().unwrap_or(0.0));
-        let asked: BTreeSet<String> =
-            events.filter(is_late).filter_map(|it| Some(it["node"].as_str()?.to_owned())).collect();
-        assert_eq!(Vec::from_iter(asked), ["n1", "n2", "n3"]);
-    }),
+    ("clients_return_to_nodes_that_were_down", || all_nodes_are_asked_after_kill_of("['n2', 'n3']")),
+    ("clients_return_after_they_have_asked_a_new_primary", || all_nodes_are_asked_after_kill_of("['n1']")),
 ];
+
+fn all_nodes_are_asked_after_kill_of(nodes: &str) {
+    let workdir = Workdir::new();
+    // These nodes store nothing, so the verdict is of no interest.
+    workdir.write("client.py", CLIENT);
+    workdir.write("three.toml", MANIFEST);
+    workdir.write(
+        "faults.toml",
+        format!("[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = {nodes}"),
+    );
+    workdir.run("-s three.toml -w register -r 100 --schedule faults.toml --time-limit 6s");
+    let journal = fs::read_to_string(workdir.latest().join("journal.jsonl")).expect("there is a journal");
+    let events = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let is_late = |event: &Value| (2e9..6e9).contains(&event["t"].as_f64().unwrap_or(0.0));
+    let asked: BTreeSet<String> =
+        events.filter(is_late).filter_map(|it| Some(it["node"].as_str()?.to_owned())).collect();
+    assert_eq!(Vec::from_iter(asked), ["n1", "n2", "n3"]);
+}
 
 /// Nodes that only accept connections.
 const MANIFEST: &str = r#"

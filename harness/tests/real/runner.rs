@@ -24,6 +24,7 @@ const LONG: &[&str] = &[
     "the_branches_of_a_correct_system_are_valid",
     "shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is",
     "interrupted_shrinking_keeps_its_smallest_failing_run",
+    "clients_return_after_they_have_asked_a_new_primary",
     "explain_points_at_the_planted_line",
     "explain_admits_that_there_is_no_jump",
     "a_packed_run_in_images_replays_exactly_for_another_user",
