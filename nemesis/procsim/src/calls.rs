@@ -131,8 +131,10 @@ impl Step<'_> {
                 self.host.watched_events |= call.args[2] as u32;
                 Ok(Outcome::Pass)
             }
-            shmget | semget => {
-                self.host.uncopied = Some("System V shared memory or semaphores");
+            shmget => self.get_segment(call),
+            shmctl => self.control_segment(call),
+            semget => {
+                self.host.uncopied = Some("System V semaphores");
                 Ok(Outcome::Pass)
             }
 
@@ -206,7 +208,6 @@ impl Step<'_> {
             | flistxattr
             | shmat
             | shmdt
-            | shmctl
             | semctl
             | capget
             | capset
@@ -237,7 +238,7 @@ impl Step<'_> {
     }
 
     /// Makes `call` in place of the pending one. A failure is an error.
-    fn execute(&mut self, call: Call) -> Result<i64, StepError> {
+    pub(crate) fn execute(&mut self, call: Call) -> Result<i64, StepError> {
         self.host.scheduler.note_descriptors_changed();
         match self.thread.tracee.execute(call)? {
             // The kernel's own codes for a restart are larger.

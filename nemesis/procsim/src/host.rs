@@ -39,6 +39,7 @@ use crate::procfs;
 use crate::profile::Profiler;
 use crate::random::{Purpose, stream};
 use crate::root_inodes::{LAYER_DEVICE, LayerInodes, SharedInodes};
+use crate::segments::Segments;
 use crate::snapshot::Image;
 use crate::software::Software;
 use crate::spin::Detector;
@@ -126,6 +127,7 @@ pub(crate) struct Host {
     pub(crate) threads: BTreeMap<ThreadId, Box<Thread>>,
     pub(crate) scheduler: Scheduler,
     pub(crate) futexes: FutexQueue,
+    pub(crate) segments: Segments,
     pub(crate) timers: Timers,
     pub(crate) network: Stack,
     pub(crate) disk: Option<Disk>,
@@ -194,6 +196,7 @@ impl Host {
             threads: BTreeMap::new(),
             scheduler: Scheduler::new(stream(seed, Purpose::Scheduling(id)), config.preemption),
             futexes: FutexQueue::default(),
+            segments: Segments::default(),
             timers: Timers::default(),
             network: Stack::new(id, addresses)?,
             disk: None,
@@ -244,6 +247,7 @@ impl Host {
         let storage = self.namespaces.storage_device()?;
         self.file_times.keep_only(&[storage, LAYER_DEVICE]);
         self.last_inodes.retain(|device, _| *device == storage);
+        self.segments = Segments::default();
         self.settings.clear();
         self.watched_events = 0;
         self.uncopied = None;

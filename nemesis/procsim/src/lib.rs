@@ -39,6 +39,7 @@ mod procfs;
 mod profile;
 mod random;
 mod root_inodes;
+mod segments;
 mod simulation;
 mod snapshot;
 mod software;

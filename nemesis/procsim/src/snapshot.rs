@@ -4,6 +4,7 @@
 //! [`Image`] of what only a tracer can learn. Its child reads the rest from the originals, which are stopped meanwhile. Whatever is not
 //! known to be copied is refused.
 
+mod bound_sockets;
 mod descriptions;
 mod epoll;
 mod family;
@@ -13,6 +14,7 @@ mod mounts;
 mod pipes;
 mod process;
 mod script;
+mod shared_memory;
 mod sockets;
 mod thread;
 mod tmpfs;
@@ -28,6 +30,7 @@ use self::descriptions::{Descriptions, OwnDescriptors};
 use self::family::{Family, Stub};
 use self::mounts::View;
 use self::process::ProcessImage;
+use self::shared_memory::SharedPages;
 use crate::descriptor::Inode;
 use crate::host::{Host, ProcessId};
 use crate::launch::Boot;
@@ -53,6 +56,7 @@ pub(crate) enum Failure {
 #[derive(Debug, Default)]
 pub(crate) struct Image {
     processes: BTreeMap<ProcessId, ProcessImage>,
+    shared_pages: SharedPages,
     /// `None` if the host does not run.
     family: Option<Family>,
 }
@@ -123,11 +127,20 @@ impl Image {
             return refuse(what);
         }
         let page = host.vdso.save();
-        let ids = Vec::from_iter(host.processes.keys().copied());
-        let processes: Result<_, Failure> =
-            ids.into_iter().map(|id| Ok((id, ProcessImage::of(host, id)?))).collect();
+        let image = Self::of_running(host);
         host.vdso.load(&page);
-        Ok(Self { processes: processes?, family: Some(Family::of(host)?) })
+        image
+    }
+
+    /// Overwrites the host's shared page.
+    fn of_running(host: &mut Host) -> Result<Self, Failure> {
+        let mut processes = BTreeMap::new();
+        for id in Vec::from_iter(host.processes.keys().copied()) {
+            processes.insert(id, ProcessImage::of(host, id)?);
+        }
+        shared_memory::assign_segments(&mut processes, &host.segments)?;
+        let shared_pages = SharedPages::of(host, &processes)?;
+        Ok(Self { processes, shared_pages, family: Some(Family::of(host)?) })
     }
 
     /// Without privileges, `/proc` shows little of a process that is not dumpable. So those are dumpable while they are copied.
@@ -153,10 +166,11 @@ impl Image {
             let descriptors_max = mapped.fold(descriptions.numbers_end(), usize::max);
             let stub =
                 stub.insert(Stub::start(&namespaces, &vdso, context.prepare, family, descriptors_max)?);
-            view.add_mounts(host, stub, &descriptions, context.budget)?;
+            view.add_mounts(host, &namespaces, stub, &descriptions, context.budget)?;
             if host.software.masked_cpu().is_some() {
                 stub.trap_cpuid()?;
             }
+            stub.create_segments(&host.segments)?;
             threads = stub.become_family(family)?;
             descriptions.copy(host, &mut view, Some(stub), &threads, context.budget)?;
             let mapped = memory::open_files(self, &descriptions, &mut view, context.budget)?;

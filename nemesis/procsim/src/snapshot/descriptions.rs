@@ -22,7 +22,7 @@ use syscalls::Sysno;
 use super::family::{Control, Stub};
 use super::mounts::{DELETED, Location, View, reopen};
 use super::script::Script;
-use super::{Budget, Failure, inotify, number, pipes, refuse, sockets, tmpfs};
+use super::{Budget, Failure, bound_sockets, inotify, number, pipes, refuse, sockets, tmpfs};
 use crate::descriptor::{Inode, poll_now};
 use crate::host::{Host, ProcessId, open_pidfd};
 use crate::launch::reap;
@@ -137,6 +137,11 @@ impl Descriptions {
         on_device.map(|description| (&description.original, &description.stat))
     }
 
+    pub(super) fn socket_bound_to(&self, file: Inode) -> Option<&OwnedFd> {
+        let socket = self.list.iter().find(|description| description.bound_file() == Some(file))?;
+        Some(&socket.original)
+    }
+
     /// The copy of a description of a mapped file.
     pub(super) fn copy_of(&self, location: &Location<'_>) -> Option<&OwnedFd> {
         let mut candidates = self.by_inode.get(&location.inode)?.iter().map(|index| &self.list[*index]);
@@ -157,7 +162,7 @@ impl Descriptions {
         tids: &BTreeMap<i32, Pid>,
         budget: &mut Budget,
     ) -> Result<(), Failure> {
-        self.writers = sockets::copy(&mut self.list, &host.namespaces, stub)?;
+        self.writers = sockets::copy(&mut self.list, &host.namespaces, view, stub)?;
         for (inode, indices) in &self.by_inode {
             match self.list[indices[0]].kind() {
                 FileType::Socket if self.list[indices[0]].copy.is_some() => {}
@@ -303,6 +308,11 @@ impl Description {
 
     pub(super) fn is_pidfd(&self) -> bool {
         self.path == b"anon_inode:[pidfd]"
+    }
+
+    /// The file of a Unix socket that is bound to a path.
+    pub(super) fn bound_file(&self) -> Option<Inode> {
+        if self.kind() == FileType::Socket { bound_sockets::file_of(&self.original) } else { None }
     }
 
     pub(super) fn copied(&self) -> &OwnedFd {

@@ -13,9 +13,10 @@ use rustix::buffer::spare_capacity;
 use rustix::event::epoll::{self, EventData, EventFlags};
 use rustix::event::{EventfdFlags, Timespec, eventfd};
 use rustix::fs::FileType;
+use rustix::net::sockopt::socket_acceptconn;
 
 use super::descriptions::{Description, events_of};
-use super::{Failure, number, refuse};
+use super::{Failure, bound_sockets, number, refuse};
 use crate::sys::snapshot as sys;
 
 /// An entry with only these flags reports nothing. That is how `EPOLLONESHOT` disables it.
@@ -38,15 +39,21 @@ struct Entry {
     description: usize,
     number: RawFd,
     event: epoll_event,
-    /// Whether its file reports no event at all, unless a byte is put into it.
+    /// Whether its file reports no event at all, unless it gets an [`Input`].
     is_silent: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Input {
+    Byte { writer: usize },
+    Connection,
 }
 
 /// The originals or their copies.
 struct Side<'a> {
     files: Vec<&'a OwnedFd>,
-    /// The writer of each silent file.
-    writers: &'a BTreeMap<usize, usize>,
+    /// What makes each silent file readable.
+    inputs: &'a BTreeMap<usize, Input>,
     /// What the first call for an entry does.
     operation: i32,
 }
@@ -65,22 +72,29 @@ pub(super) fn copy(list: &[Description], writers: &BTreeMap<usize, usize>) -> Re
                     other.description == writer && other.event.events & libc::EPOLLOUT as u32 != 0
                 })
         };
-        match writers.get(&entry.description) {
-            Some(writer) if !is_noticed(*writer) => of_silent.insert(entry.description, *writer),
-            _ => {
-                return refuse("an instance of epoll that watches a Unix listener, or a full pipe or socket");
+        let watched = &list[entry.description];
+        let input = match writers.get(&entry.description) {
+            Some(&writer) if !is_noticed(writer) => Input::Byte { writer },
+            None if watched.bound_file().is_some() && socket_acceptconn(&watched.original)? => {
+                Input::Connection
+            }
+            Some(_) | None => {
+                return refuse(
+                    "an instance of epoll that watches an abstract listener, or a full pipe or socket",
+                );
             }
         };
+        of_silent.insert(entry.description, input);
     }
     let files = list.iter().map(|description| &description.original).collect();
-    let originals = Side { files, writers: &of_silent, operation: EPOLL_CTL_MOD };
+    let originals = Side { files, inputs: &of_silent, operation: EPOLL_CTL_MOD };
     originals
         .read_ready_lists(&mut instances)
         .and_then(|()| originals.build(&instances))
         .map_err(Failure::Broken)?;
     let files = list.iter().map(Description::copied).collect();
-    let copies = Side { files, writers: &of_silent, operation: EPOLL_CTL_ADD };
-    copies.put_bytes()?;
+    let copies = Side { files, inputs: &of_silent, operation: EPOLL_CTL_ADD };
+    copies.put_inputs()?;
     copies.add_disabled(&instances)?;
     Ok(copies.build(&instances)?)
 }
@@ -126,7 +140,7 @@ impl Instance {
 }
 
 impl Side<'_> {
-    /// Leaves a byte in each silent file.
+    /// Leaves an input in each silent file.
     fn read_ready_lists(&self, instances: &mut [Instance]) -> io::Result<()> {
         // What is in a list before this one has been there before.
         let marker = eventfd(1, EventfdFlags::CLOEXEC)?;
@@ -138,7 +152,7 @@ impl Side<'_> {
                 EventFlags::IN,
             )?;
         }
-        self.put_bytes()?;
+        self.put_inputs()?;
         for instance in instances {
             for (index, entry) in instance.enabled() {
                 self.control(instance, EPOLL_CTL_MOD, entry, &[with(ANY_EVENT | EDGE, index as u64)])?;
@@ -167,7 +181,7 @@ impl Side<'_> {
         Ok(())
     }
 
-    /// Gives each enabled entry its events and its place, and takes the bytes out of the silent files.
+    /// Gives each enabled entry its events and its place, and takes the inputs out of the silent files.
     fn build(&self, instances: &[Instance]) -> io::Result<()> {
         let mut still_silent = Vec::new();
         for instance in instances {
@@ -183,18 +197,25 @@ impl Side<'_> {
                 self.control(instance, self.operation, entry, &[with(ANY_EVENT, 0), entry.event])?;
             }
         }
-        for reader in self.writers.keys() {
-            rustix::io::read(self.files[*reader], &mut [0])?;
+        for (reader, input) in self.inputs {
+            match input {
+                Input::Byte { .. } => _ = rustix::io::read(self.files[*reader], &mut [0])?,
+                Input::Connection => bound_sockets::take_connection(self.files[*reader])?,
+            }
         }
         still_silent
             .into_iter()
             .try_for_each(|(instance, entry)| self.control(instance, EPOLL_CTL_MOD, entry, &[entry.event]))
     }
 
-    fn put_bytes(&self) -> io::Result<()> {
-        self.writers
-            .values()
-            .try_for_each(|writer| Ok(rustix::io::write(self.files[*writer], &[0]).map(drop)?))
+    fn put_inputs(&self) -> io::Result<()> {
+        for (reader, input) in self.inputs {
+            match input {
+                Input::Byte { writer } => _ = rustix::io::write(self.files[*writer], &[0])?,
+                Input::Connection => bound_sockets::queue_connection(self.files[*reader])?,
+            }
+        }
+        Ok(())
     }
 
     fn control(

@@ -26,6 +26,7 @@ use crate::host::{Host, ProcessId, open_pidfd};
 use crate::launch::{self, Boot, VDSO_PATH, reap};
 use crate::namespaces::Namespaces;
 use crate::procfs::{self, Status};
+use crate::segments::Segments;
 use crate::sys;
 use crate::tracee::{Call, SYSCALL_INSTRUCTION, Tracee};
 use crate::vdso::{IMAGE_ADDRESS, PAGE_ADDRESS, PAGE_BYTES, Vdso};
@@ -183,6 +184,19 @@ impl Stub {
             self.run(script)?;
         }
         Ok(sockets)
+    }
+
+    /// Creates empty segments with the same ids in its IPC namespace.
+    pub(super) fn create_segments(&self, segments: &Segments) -> Result<(), Failure> {
+        let mut script = Script::in_workspace();
+        for call in &segments.history {
+            script.call(call.kind, &call.args);
+        }
+        let finished = self.run(script)?;
+        if segments.history.iter().enumerate().any(|(index, call)| finished.result(index) != call.result) {
+            return refuse("the ids of System V shared memory");
+        }
+        Ok(())
     }
 
     /// Its clones inherit this.

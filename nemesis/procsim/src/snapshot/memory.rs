@@ -17,12 +17,13 @@ use super::descriptions::Descriptions;
 use super::family::Control;
 use super::mounts::{DELETED, Location, View, reopen};
 use super::script::{Script, WORKSPACE_ADDRESS, WORKSPACE_BYTES};
+use super::shared_memory::segment_of;
 use super::{Budget, Failure, Image, number, refuse};
 use crate::descriptor::Inode;
 use crate::procfs::{self, Mapping};
 use crate::vdso::{IMAGE_ADDRESS, PAGE_ADDRESS, PAGE_BYTES};
 
-const PAGE: u64 = PAGE_BYTES as u64;
+pub(super) const PAGE: u64 = PAGE_BYTES as u64;
 
 /// Pages are copied in batches that fit in the CPU's cache.
 const BATCH_BYTES: u64 = 256 << 10;
@@ -124,6 +125,17 @@ impl Memory {
         Ok(memory)
     }
 
+    pub(super) fn mappings(&self) -> impl Iterator<Item = &Mapping> {
+        self.regions.iter().map(|region| &region.mapping)
+    }
+
+    /// Makes [`Self::copy_pages`] copy all of the mappings with these `addresses`.
+    pub(super) fn copy_whole(&mut self, addresses: &[Range<u64>]) {
+        for region in self.regions.iter_mut().filter(|region| addresses.contains(&region.mapping.addresses)) {
+            region.own = vec![region.mapping.addresses.clone()];
+        }
+    }
+
     pub(super) fn file_count(&self) -> usize {
         self.mapped().count()
     }
@@ -142,7 +154,7 @@ impl Memory {
         program: u64,
         first_file: usize,
     ) -> Result<(), Failure> {
-        let top = top_of(self.regions.iter().map(|region| &region.mapping).chain(&self.of_kernel));
+        let top = top_of(self.mappings().chain(&self.of_kernel));
         if control.top < top || ALIGNMENT_MAX <= control.top - top {
             return refuse("a process that was started with another limit of its stack");
         }
@@ -158,6 +170,10 @@ impl Memory {
         let mut files = first_file as u64..;
         for region @ Region { mapping, flags, .. } in &self.regions {
             let Range { start, end } = mapping.addresses;
+            if let Some(segment) = segment_of(mapping) {
+                script.call(Sysno::shmat, &[segment.0, start]);
+                continue;
+            }
             let protection = region.protection_while_copied();
             let file = mapping.inode.and_then(|_| files.next()).unwrap_or(u64::MAX);
             script.call(Sysno::mmap, &[start, end - start, protection, *flags as u64, file, mapping.offset]);
@@ -249,7 +265,8 @@ impl Memory {
     }
 
     fn mapped(&self) -> impl Iterator<Item = (&Region, Inode)> {
-        self.regions.iter().filter_map(|region| Some((region, region.mapping.inode?)))
+        let regions = self.regions.iter().filter(|region| segment_of(&region.mapping).is_none());
+        regions.filter_map(|region| Some((region, region.mapping.inode?)))
     }
 }
 
@@ -316,7 +333,13 @@ pub(super) fn open_files(
             } else if !mapping.path.ends_with(DELETED) || view.has(inode) {
                 view.open(&location, access)?
             } else {
-                let file = stand_in(&mut stand_ins, (process.pid, mapping, inode), view, budget)?;
+                let file = stand_in(
+                    &mut stand_ins,
+                    (process.pid, mapping, inode),
+                    image.shared_pages.used(mapping),
+                    view,
+                    budget,
+                )?;
                 mapped.files.push(reopen(&file, access)?);
                 continue;
             };
@@ -366,6 +389,7 @@ fn move_mapping(script: &mut Script, from: u64, length: u64, to: u64) {
 fn stand_in(
     shared: &mut BTreeMap<Inode, (File, Vec<Range<u64>>)>,
     (pid, mapping, inode): (Pid, &Mapping, Inode),
+    used: &[Range<u64>],
     view: &mut View,
     budget: &mut Budget,
 ) -> Result<OwnedFd, Failure> {
@@ -381,11 +405,11 @@ fn stand_in(
     };
     let offsets = mapping.offset..mapping.offset + mapping.addresses.end - mapping.addresses.start;
     if !filled.contains(&offsets) {
-        budget.spend(offsets.end - offsets.start)?;
+        budget.spend(used.iter().map(|run| run.end - run.start).sum())?;
         file.set_len(file.metadata()?.len().max(offsets.end))?;
         let memory = File::open(format!("/proc/{pid}/mem"))?;
         let mut buffer = vec![0; BATCH_BYTES as usize];
-        for RemoteIoVec { base, len } in batches(&mapping.addresses) {
+        for RemoteIoVec { base, len } in used.iter().flat_map(batches) {
             // Pages beyond the end of the file cannot be read.
             let length = memory.read_at(&mut buffer[..len], base as u64).unwrap_or(0);
             let offset = offsets.start + base as u64 - mapping.addresses.start;
@@ -421,7 +445,7 @@ fn own_pages(pagemap: &File, addresses: &Range<u64>) -> io::Result<Vec<Range<u64
     Ok(runs)
 }
 
-fn add_page(runs: &mut Vec<Range<u64>>, address: u64) {
+pub(super) fn add_page(runs: &mut Vec<Range<u64>>, address: u64) {
     match runs.last_mut() {
         Some(run) if run.end == address => run.end += PAGE,
         _ => runs.push(address..address + PAGE),

@@ -68,7 +68,7 @@ impl View {
     ) -> Result<Self, Failure> {
         let roots = [host.namespaces.open_storage()?, namespaces.open_storage()?];
         let storage_mount = statx(&roots[0], "", AtFlags::EMPTY_PATH, StatxFlags::MNT_ID)?.stx_mnt_id;
-        let storage = Tmpfs::copy(roots, host, descriptions, budget)?;
+        let storage = Tmpfs::copy(roots, host, namespaces, descriptions, budget)?;
         let mut translation = Translation::default();
         translation.devices.insert(storage.devices[0], storage.devices[1]);
         translation.devices.insert(LAYER_DEVICE, LAYER_DEVICE);
@@ -77,6 +77,7 @@ impl View {
             let layer = Tmpfs::copy(
                 [host.namespaces.open_layer()?, namespaces.open_layer()?],
                 host,
+                namespaces,
                 descriptions,
                 budget,
             )?;
@@ -98,6 +99,7 @@ impl View {
     pub(super) fn add_mounts(
         &mut self,
         host: &Host,
+        namespaces: &Namespaces,
         stub: &mut Stub,
         descriptions: &Descriptions,
         budget: &mut Budget,
@@ -121,7 +123,7 @@ impl View {
                 if directory != "/" || fstat(&roots[0])?.st_dev != mount.device {
                     return refuse(format!("the tmpfs at {path:?}, which is not visible as a whole"));
                 }
-                self.copies.push(Tmpfs::copy(roots, host, descriptions, budget)?);
+                self.copies.push(Tmpfs::copy(roots, host, namespaces, descriptions, budget)?);
             }
         }
         let [_, root] = roots;
@@ -212,6 +214,11 @@ impl View {
                 refuse("a file that was opened with O_TMPFILE outside /tmp, or has got a name since")
             }
         }
+    }
+
+    /// The new socket that is bound to the copy of `file`.
+    pub(super) fn take_socket(&mut self, file: Inode) -> Option<OwnedFd> {
+        self.copies.iter_mut().find(|copy| copy.devices[0] == file.device)?.take_socket(file.number)
     }
 
     /// After all files have been opened.

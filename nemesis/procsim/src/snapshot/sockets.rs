@@ -18,6 +18,7 @@ use syscalls::Sysno;
 
 use super::descriptions::{Description, events_of};
 use super::family::Stub;
+use super::mounts::View;
 use super::{Failure, refuse};
 use crate::namespaces::Namespaces;
 use crate::sys::snapshot as sys;
@@ -70,6 +71,7 @@ struct Sizes {
 pub(super) fn copy(
     list: &mut [Description],
     namespaces: &Namespaces,
+    view: &mut View,
     stub: Option<&Stub>,
 ) -> Result<BTreeMap<usize, usize>, Failure> {
     let is_socket = |index: &usize| list[*index].kind() == FileType::Socket;
@@ -103,7 +105,8 @@ pub(super) fn copy(
         }
     }
     let kinds = Vec::from_iter(single.iter().map(|(_, diagnosis)| diagnosis.kind));
-    for ((index, diagnosis), [copy]) in single.into_iter().zip(stub.sockets(Sysno::socket, &kinds)?) {
+    for ((index, diagnosis), [unnamed]) in single.into_iter().zip(stub.sockets(Sysno::socket, &kinds)?) {
+        let copy = if diagnosis.has_name { with_name_of(&list[index], unnamed, view)? } else { unnamed };
         copy_single(&list[index].original, diagnosis, &copy)?;
         list[index].copy = Some(copy);
     }
@@ -121,19 +124,25 @@ pub(super) fn copy(
     Ok(peers)
 }
 
+/// A new socket that is bound like that of `description`. For an abstract name, that is `unnamed`.
+fn with_name_of(description: &Description, unnamed: OwnedFd, view: &mut View) -> Result<OwnedFd, Failure> {
+    let name = SocketAddrUnix::try_from(getsockname(&description.original)?)?;
+    if name.abstract_name().is_some() {
+        bind(&unnamed, &name)?;
+        return Ok(unnamed);
+    }
+    match description.bound_file().and_then(|file| view.take_socket(file)) {
+        Some(bound) => Ok(bound),
+        None => refuse(format!("the Unix socket {name:?}, whose file was removed or is in an image")),
+    }
+}
+
 /// For a socket that listens, or is not connected.
 fn copy_single(original: &OwnedFd, diagnosis: &Diagnosis, copy: &OwnedFd) -> Result<(), Failure> {
     if events_of(original)?.contains(PollFlags::IN) || diagnosis.shutdown != 0 {
         return refuse("a Unix socket with unread datagrams, or with connections that wait");
     }
     copy_options(original, copy)?;
-    if diagnosis.has_name {
-        let name = SocketAddrUnix::try_from(getsockname(original)?)?;
-        if name.abstract_name().is_none() {
-            return refuse(format!("the Unix socket {name:?}, which is bound to a path"));
-        }
-        bind(copy, &name)?;
-    }
     if diagnosis.state == LISTENING {
         listen(copy, diagnosis.backlog)?;
     }

@@ -19,9 +19,10 @@ use rustix::io::Errno;
 
 use super::descriptions::Descriptions;
 use super::mounts::reopen;
-use super::{Budget, Failure, refuse};
+use super::{Budget, Failure, bound_sockets, refuse};
 use crate::descriptor::Inode;
 use crate::host::Host;
+use crate::namespaces::Namespaces;
 
 /// Each number of a file that is gone takes a few microseconds to skip.
 const INODE_NUMBER_MAX: u64 = 1 << 20;
@@ -44,6 +45,8 @@ pub(super) struct Tmpfs {
     is_newest_first: bool,
     /// The files that were opened with `O_TMPFILE` and have never had a name. Their copies are opened in the same way.
     never_named: BTreeMap<u64, OwnedFd>,
+    /// The new sockets that are bound to its files.
+    sockets: BTreeMap<u64, OwnedFd>,
 }
 
 #[derive(Debug)]
@@ -72,6 +75,7 @@ impl Tmpfs {
     pub(super) fn copy(
         [original, root]: [OwnedFd; 2],
         host: &Host,
+        namespaces: &Namespaces,
         descriptions: &Descriptions,
         budget: &mut Budget,
     ) -> Result<Self, Failure> {
@@ -97,10 +101,23 @@ impl Tmpfs {
                 nameless.insert(stat.st_ino, file);
             }
         }
-        let mut tmpfs =
-            Self { devices, original, root, files, is_newest_first: true, never_named: BTreeMap::new() };
+        let mut tmpfs = Self {
+            devices,
+            original,
+            root,
+            files,
+            is_newest_first: true,
+            never_named: BTreeMap::new(),
+            sockets: BTreeMap::new(),
+        };
         let first = prepared.keys().next_back().map_or(0, |last| last + 1);
-        tmpfs.create_all(first..=host.last_inode(stat.st_dev), &nameless, budget)?;
+        tmpfs.create_all(
+            first..=host.last_inode(stat.st_dev),
+            &nameless,
+            namespaces,
+            descriptions,
+            budget,
+        )?;
         let names: Vec<Entry> =
             list(&tmpfs.root, Path::new("."))?.into_iter().filter(Entry::is_child).collect();
         tmpfs.is_newest_first = names.is_sorted_by_key(|entry| std::cmp::Reverse(entry.number));
@@ -115,6 +132,11 @@ impl Tmpfs {
     /// The copy of the file `number`, if it was opened with `O_TMPFILE`.
     pub(super) fn never_named(&self, number: u64) -> Option<&OwnedFd> {
         self.never_named.get(&number)
+    }
+
+    /// The new socket that is bound to the copy of the file `number`.
+    pub(super) fn take_socket(&mut self, number: u64) -> Option<OwnedFd> {
+        self.sockets.remove(&number)
     }
 
     pub(super) fn paths_of(&self, number: u64) -> Option<[PathBuf; 2]> {
@@ -180,6 +202,8 @@ impl Tmpfs {
         &mut self,
         used: std::ops::RangeInclusive<u64>,
         nameless: &BTreeMap<u64, &OwnedFd>,
+        namespaces: &Namespaces,
+        descriptions: &Descriptions,
         budget: &mut Budget,
     ) -> Result<(), Failure> {
         let last = self.files.keys().next_back().map_or(0, |last| *last).max(*used.end());
@@ -216,6 +240,10 @@ impl Tmpfs {
                         }
                     };
                     copy_contents(&original, &copy, budget)?;
+                }
+                FileType::Socket if let Some(original) = descriptions.socket_bound_to(Inode::of(stat)) => {
+                    self.sockets
+                        .insert(number, bound_sockets::copy(original, namespaces, &self.root, &name)?);
                 }
                 kind => mknodat(&self.root, &name, kind, Mode::RWXU, stat.st_rdev)?,
             }

@@ -163,6 +163,13 @@ pub(crate) fn set_next_watch(inotify: &OwnedFd, number: i32) -> io::Result<()> {
     check(unsafe { libc::ioctl(inotify.as_raw_fd(), INOTIFY_IOC_SETNEXTWD, number as usize) }).map(drop)
 }
 
+/// The file to which a Unix socket is bound, opened with `O_PATH`.
+pub(crate) fn file_of_socket(socket: &OwnedFd) -> io::Result<OwnedFd> {
+    const SIOCUNIXFILE: libc::Ioctl = 0x89e0;
+    // SAFETY: the request takes no pointer, and the new descriptor has no other owner.
+    unsafe { check(libc::ioctl(socket.as_raw_fd(), SIOCUNIXFILE, 0)).map(|file| OwnedFd::from_raw_fd(file)) }
+}
+
 /// An option of the level `SOL_SOCKET`, padded with zeros.
 pub(crate) fn socket_option(socket: &OwnedFd, name: i32) -> io::Result<[u8; 16]> {
     let mut value = [0_u8; _];

@@ -167,6 +167,8 @@ fn a_copy_has_what_the_kernel_keeps_for_its_original() {
         "buffers",
         "ready_list",
         "named_sockets",
+        "bound_sockets",
+        "shared_memory",
         "watches",
         "temporary_file",
     ] {
@@ -177,8 +179,11 @@ fn a_copy_has_what_the_kernel_keeps_for_its_original() {
 
 #[test]
 fn what_cannot_be_copied_is_refused_by_name_and_stays_unchanged() {
-    for (probe, reason) in [("unread_event", "inotify"), ("passed_descriptor", "descriptors or credentials")]
-    {
+    for (probe, reason) in [
+        ("unread_event", "inotify"),
+        ("passed_descriptor", "descriptors or credentials"),
+        ("detached_segment", "no process has attached"),
+    ] {
         let Some(refusals) = check_inherited(probe) else { return };
         assert!(
             refusals.len() == 2 && refusals.iter().all(|refusal| refusal.contains(reason)),

@@ -215,6 +215,49 @@ static void named_sockets(void) {
     SHOW(accept(listener, NULL, NULL)), SHOW(sendto(receiver, "ab", 2, 0, (void *)&name, sizeof name)), SHOW(read(receiver, bytes, 9));
 }
 
+static void bound_sockets(void) {
+    enum { COUNT = 3 };
+    struct sockaddr_un names[COUNT] = {{AF_UNIX, "plain"}, {AF_UNIX, "./a/b/relative"}, {AF_UNIX}};
+    int listeners[COUNT], epoll = epoll_create1(0);
+    mkdir("a", 0700), mkdir("a/b", 0700);
+    strcat(getcwd(names[2].sun_path, 64), "/a/absolute");
+    for (int index = 0; index < COUNT; index++) {
+        listeners[index] = socket(AF_UNIX, SOCK_STREAM, 0);
+        if (bind(listeners[index], (void *)&names[index], sizeof *names) || listen(listeners[index], 0)) exit(1);
+        epoll_ctl(epoll, EPOLL_CTL_ADD, listeners[index], &(struct epoll_event){EPOLLIN | EPOLLET, {.fd = index}});
+    }
+    chmod("plain", 0600);
+    wait_for_forks();
+    for (int index = 0; index < COUNT; index++) {
+        struct sockaddr_un peer = {0};
+        int client = socket(AF_UNIX, SOCK_STREAM, 0);
+        SHOW(connect(client, (void *)&names[index], sizeof *names)), show_events(epoll), SHOW(accept(listeners[index], NULL, NULL));
+        getpeername(client, (void *)&peer, &(socklen_t){sizeof peer}), puts(peer.sun_path);
+    }
+    close(creat("next", 0600)), system("ls -ailRU .");
+}
+
+/* As in PostgreSQL: a small System V segment, and anonymous memory of which little is used. That is larger than a snapshot may be. */
+static void shared_memory(void) {
+    const long size = 3L << 30;
+    struct shmid_ds status;
+    shmctl(shmget(IPC_PRIVATE, PAGE, 0600), IPC_RMID, NULL);
+    int id = shmget(42, PAGE + 56, IPC_CREAT | 0600);
+    char *segment = shmat(id, NULL, 0);
+    char *sparse = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    if (!fork()) segment[PAGE] = sparse[size - 1] = 7, _exit(0);
+    wait(NULL);
+    if (!fork()) wait_for_forks(), segment[PAGE]++, sparse[size - 1]++, _exit(0);
+    wait(NULL), shmctl(id, IPC_STAT, &status);
+    SHOW(segment[PAGE]), SHOW(sparse[size - 1]), SHOW(status.shm_nattch), SHOW(status.shm_segsz), SHOW(shmget(42, 0, 0));
+    SHOW(shmget(IPC_PRIVATE, PAGE, 0600)), SHOW(shmdt(segment));
+}
+
+static void detached_segment(void) {
+    int id = shmget(IPC_PRIVATE, PAGE, 0600);
+    shmdt(strcpy(shmat(id, NULL, 0), "kept")), wait_for_forks(), puts(shmat(id, NULL, 0));
+}
+
 static void watches(void) {
     int inotify = inotify_init();
     mkdir("a", 0700), mkdir("b", 0700), mkdir("c", 0700);
@@ -254,5 +297,6 @@ int main(int count, char **arguments) {
     setvbuf(stdout, NULL, _IONBF, 0);
     PROBE(memory); PROBE(signals); PROBE(family); PROBE(files); PROBE(locks); PROBE(buffers); PROBE(ready_list);
     PROBE(named_sockets); PROBE(watches); PROBE(temporary_file); PROBE(unread_event); PROBE(passed_descriptor);
+    PROBE(bound_sockets); PROBE(shared_memory); PROBE(detached_segment);
     return 2;
 }
