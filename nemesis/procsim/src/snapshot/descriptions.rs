@@ -56,7 +56,7 @@ pub(super) struct Description {
     pub(super) flags: OFlags,
     /// The target of its link in `/proc`.
     pub(super) path: Vec<u8>,
-    /// The text of its `fdinfo`.
+    /// The text of its `fdinfo`. That of a socket may be left out.
     pub(super) info: String,
     /// The descriptors of this process that refer to it.
     own_numbers: Vec<RawFd>,
@@ -267,9 +267,20 @@ impl Descriptions {
             return Ok(index);
         }
         let number = original.as_raw_fd();
-        let info = info.map_or_else(|| procfs::read(&format!("/proc/self/fdinfo/{number}")), Ok)?;
-        let path = readlink(format!("/proc/self/fd/{number}"), Vec::new())?.into_bytes();
         let flags = fcntl_getfl(&original)?;
+        // Most descriptions are sockets, and `/proc` is slow to say the little that matters about them.
+        let is_socket =
+            FileType::from_raw_mode(stat.st_mode) == FileType::Socket && !flags.contains(OFlags::PATH);
+        let info = match info {
+            Some(info) => info,
+            None if is_socket => String::new(),
+            None => procfs::read(&format!("/proc/self/fdinfo/{number}"))?,
+        };
+        let path = if is_socket {
+            format!("socket:[{}]", stat.st_ino).into_bytes()
+        } else {
+            readlink(format!("/proc/self/fd/{number}"), Vec::new())?.into_bytes()
+        };
         self.by_inode.entry(Inode::of(&stat)).or_default().push(self.list.len());
         self.list.push(Description {
             original,
@@ -378,7 +389,8 @@ impl Description {
             return Ok(());
         }
         fcntl_setfl(self.copied(), self.flags)?;
-        let position = number(field(&self.info, "pos:"), 10)?;
+        let position =
+            if self.kind() == FileType::Socket { 0 } else { number(field(&self.info, "pos:"), 10)? };
         if position != 0 {
             seek(self.copied(), SeekFrom::Start(position))?;
         }

@@ -60,6 +60,10 @@ struct Diagnosis {
     backlog: i32,
 }
 
+/// The values of [`OPTIONS`] in a new socket.
+#[derive(Debug)]
+struct Defaults(Vec<[u8; 16]>);
+
 /// Measures the memory that a message takes.
 #[derive(Debug)]
 struct Sizes {
@@ -104,18 +108,19 @@ pub(super) fn copy(
             pairs.push((*index, peer, diagnosis));
         }
     }
+    let mut sizes = Sizes::new()?;
+    let defaults = Defaults::of(&sizes.pair.0)?;
     let kinds = Vec::from_iter(single.iter().map(|(_, diagnosis)| diagnosis.kind));
     for ((index, diagnosis), [unnamed]) in single.into_iter().zip(stub.sockets(Sysno::socket, &kinds)?) {
         let copy = if diagnosis.has_name { with_name_of(&list[index], unnamed, view)? } else { unnamed };
-        copy_single(&list[index].original, diagnosis, &copy)?;
+        copy_single(&list[index].original, diagnosis, &copy, &defaults)?;
         list[index].copy = Some(copy);
     }
     let kinds = Vec::from_iter(pairs.iter().map(|(.., diagnosis)| diagnosis.kind));
     let created = stub.sockets(Sysno::socketpair, &kinds)?;
-    let mut sizes = Sizes::new()?;
     for ((index, peer, diagnosis), [one, other]) in pairs.into_iter().zip(created) {
         let original_peer = peer.map(|peer| (&list[peer].original, &diagnoses[&diagnosis.peer]));
-        copy_pair((&list[index].original, diagnosis), original_peer, [&one, &other], &mut sizes)?;
+        copy_pair((&list[index].original, diagnosis), original_peer, [&one, &other], &defaults, &mut sizes)?;
         list[index].copy = Some(one);
         if let Some(peer) = peer {
             list[peer].copy = Some(other);
@@ -138,11 +143,16 @@ fn with_name_of(description: &Description, unnamed: OwnedFd, view: &mut View) ->
 }
 
 /// For a socket that listens, or is not connected.
-fn copy_single(original: &OwnedFd, diagnosis: &Diagnosis, copy: &OwnedFd) -> Result<(), Failure> {
+fn copy_single(
+    original: &OwnedFd,
+    diagnosis: &Diagnosis,
+    copy: &OwnedFd,
+    defaults: &Defaults,
+) -> Result<(), Failure> {
     if events_of(original)?.contains(PollFlags::IN) || diagnosis.shutdown != 0 {
         return refuse("a Unix socket with unread datagrams, or with connections that wait");
     }
-    copy_options(original, copy)?;
+    copy_options(original, copy, defaults)?;
     if diagnosis.state == LISTENING {
         listen(copy, diagnosis.backlog)?;
     }
@@ -154,11 +164,12 @@ fn copy_pair(
     (original, diagnosis): (&OwnedFd, &Diagnosis),
     peer: Option<(&OwnedFd, &Diagnosis)>,
     [one, other]: [&OwnedFd; 2],
+    defaults: &Defaults,
     sizes: &mut Sizes,
 ) -> Result<(), Failure> {
-    copy_options(original, one)?;
+    copy_options(original, one, defaults)?;
     if let Some((peer, _)) = peer {
-        copy_options(peer, other)?;
+        copy_options(peer, other, defaults)?;
         copy_messages([peer, other], (Some(original), one), diagnosis.kind, sizes)?;
     } else if events_of(original)?.contains(PollFlags::ERR) {
         // Its peer was closed with unread bytes.
@@ -173,10 +184,10 @@ fn copy_pair(
     Ok(())
 }
 
-fn copy_options(original: &OwnedFd, copy: &OwnedFd) -> Result<(), Failure> {
-    for name in OPTIONS {
+fn copy_options(original: &OwnedFd, copy: &OwnedFd, defaults: &Defaults) -> Result<(), Failure> {
+    for (name, default) in OPTIONS.into_iter().zip(&defaults.0) {
         let mut value = sys::socket_option(original, name)?;
-        if sys::socket_option(copy, name)? != value {
+        if value != *default {
             if matches!(name, libc::SO_SNDBUF | libc::SO_RCVBUF) {
                 // The kernel doubles it.
                 value = (u128::from_ne_bytes(value) / 2).to_ne_bytes();
@@ -280,6 +291,12 @@ fn diagnose(netlink: &OwnedFd) -> io::Result<BTreeMap<u64, Diagnosis>> {
             }
             diagnoses.insert(word(socket, 4).into(), diagnosis);
         }
+    }
+}
+
+impl Defaults {
+    fn of(new: &OwnedFd) -> io::Result<Self> {
+        OPTIONS.into_iter().map(|name| sys::socket_option(new, name)).collect::<Result<_, _>>().map(Self)
     }
 }
 
