@@ -5,7 +5,8 @@
 //! simulation reads the records at the thread's next stop.
 //!
 //! The handlers in `calls` stay the only place that knows what a call means. A descriptor is buffered only after a handler has passed a
-//! call on it to the kernel unchanged, and only while nothing happens that could change that decision.
+//! call on it to the kernel unchanged, and only while nothing happens that could change that decision. The wakeup of a
+//! futex is only recorded, and its handler runs at the next stop.
 
 pub(crate) mod trampoline;
 
@@ -17,7 +18,7 @@ use crate::descriptor::DescriptorsVersion;
 use crate::error::{Obstacle, StepError};
 use crate::host::ProcessId;
 use crate::tracee::Call;
-use crate::vdso::FIRST_FREE_WORD;
+use crate::vdso::{FIRST_FREE_WORD, PAGE_BYTES};
 
 /// A thread stops after so many calls, so that virtual time advances and packets leave. It is a power of two.
 pub(crate) const CALLS_MAX: usize = 32;
@@ -41,6 +42,24 @@ pub(crate) const RECORDS: usize = DESCRIPTORS + DESCRIPTORS_MAX / 8;
 
 /// A record has the number of the call, its first three arguments, its result and its site.
 pub(crate) const RECORD_WORDS: usize = 6;
+
+/// Not 0 once the thread has woken another one. Its next call stops, so that the other one gets its chance to run.
+pub(crate) const HAS_WOKEN: usize = RECORDS + CALLS_MAX * RECORD_WORDS;
+/// How many threads of the process wait for a private futex. Beyond [`WAITERS_MAX`], no wakeup is buffered.
+pub(crate) const WAITER_COUNT: usize = HAS_WOKEN + 1;
+/// The address of the futex of each, plus 1 if it is [`Waiter::Urgent`].
+pub(crate) const WAITERS: usize = WAITER_COUNT + 1;
+pub(crate) const WAITERS_MAX: usize = PAGE_BYTES / 8 - WAITERS;
+
+pub(crate) const FUTEX_WAKE_PRIVATE: i32 = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
+
+/// A thread that waits for the private futex at an address.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Waiter {
+    Ordinary(u64),
+    /// It runs as soon as it is woken, so that needs a stop.
+    Urgent(u64),
+}
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Direction {
@@ -148,4 +167,22 @@ impl Record {
         let call = Call { number, args: [first, second, third, 0, 0, 0] };
         Self { call, result: result as i64, instruction_pointer }
     }
+}
+
+/// Tells a thread that is about to run what its wakeups will return. The `waiters` are in the order in which they are woken.
+pub(crate) fn publish_waiters(page: &[AtomicU64], waiters: impl DoubleEndedIterator<Item = Waiter>) {
+    let mut count = 0;
+    // A trampoline searches from the end.
+    for waiter in waiters.rev() {
+        let entry = match waiter {
+            Waiter::Ordinary(address) => address,
+            Waiter::Urgent(address) => address | 1,
+        };
+        if let Some(word) = page.get(WAITERS + count) {
+            word.store(entry, Relaxed);
+        }
+        count += 1;
+    }
+    page[WAITER_COUNT].store(count as u64, Relaxed);
+    page[HAS_WOKEN].store(0, Relaxed);
 }

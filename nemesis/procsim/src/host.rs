@@ -329,7 +329,10 @@ impl Host {
     }
 
     pub(crate) const fn descriptors_version(&self) -> DescriptorsVersion {
-        DescriptorsVersion { flags: self.flags_version, connection_failures: self.network.failures() }
+        DescriptorsVersion {
+            flags: self.flags_version,
+            connection_failures: self.network.broken_connections(),
+        }
     }
 
     /// The inode that stands for a file throughout the run. A power loss gives it a new one in the storage.

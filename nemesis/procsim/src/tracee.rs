@@ -379,7 +379,9 @@ impl Tracee {
         const WORD_BYTES: u64 = 8;
         let end = address + code.len() as u64;
         for start in (address - address % WORD_BYTES..end).step_by(WORD_BYTES as usize) {
-            let mut word = ptrace::read(self.tid, start as ptrace::AddressType)?.to_ne_bytes();
+            let is_replaced = address <= start && start + WORD_BYTES <= end;
+            let before = if is_replaced { 0 } else { ptrace::read(self.tid, start as ptrace::AddressType)? };
+            let mut word = before.to_ne_bytes();
             for byte in start.max(address)..end.min(start + WORD_BYTES) {
                 word[(byte - start) as usize] = code[(byte - address) as usize];
             }

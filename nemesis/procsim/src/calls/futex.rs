@@ -52,14 +52,22 @@ impl FutexQueue {
         }
     }
 
+    /// The threads that wait for a private futex of a process, each with its address.
+    pub(crate) fn private_to(&self, owner: ProcessId) -> impl DoubleEndedIterator<Item = (ThreadId, u64)> {
+        self.0.iter().filter_map(move |waiter| match waiter.key {
+            Key::Private { process, address } if process == owner => Some((waiter.thread, address)),
+            Key::Private { .. } | Key::Shared { .. } => None,
+        })
+    }
+
     fn contains(&self, thread: ThreadId) -> bool {
         self.0.iter().any(|waiter| waiter.thread == thread)
     }
 }
 
 impl Host {
-    /// Wakes the thread that joins one that has ended.
-    pub(crate) fn wake_exit_futex(&mut self, process: ProcessId, address: u64) {
+    /// Wakes the first thread that waits for a private futex.
+    pub(crate) fn wake_private_futex(&mut self, process: ProcessId, address: u64) {
         self.wake_futex(Key::Private { process, address }, ANY_BITS, 1);
     }
 

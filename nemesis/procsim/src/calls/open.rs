@@ -71,6 +71,9 @@ impl Step<'_> {
             && (device.is_none() || descriptor.inode.device == LAYER_DEVICE)
         {
             self.buffer_from_now(number, Direction::Read);
+            if device.is_none() {
+                self.buffer_from_now(number, Direction::Close);
+            }
         }
         let flags = call.int(2);
         let identity = self.host.identity(descriptor.inode);

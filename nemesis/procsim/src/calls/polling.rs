@@ -68,6 +68,11 @@ impl Timeouts {
 impl Step<'_> {
     pub(super) fn epoll_wait(&mut self, call: Call) -> Handled {
         let epoll = self.descriptor(call.int(0))?;
+        let is_woken_early = self.thread.progress.deadline.is_some_and(|deadline| self.host.now < deadline);
+        // That is faster than copying the events and changing the registers.
+        if is_woken_early && !self.thread.may_have_signal && epoll.is_ready(PollFlags::IN)? {
+            return Ok(Outcome::Pass);
+        }
         let capacity = usize::try_from(call.int(2)).unwrap_or(0).min(EPOLL_EVENTS_MAX);
         let mut events = [0; EPOLL_EVENTS_MAX * EPOLL_EVENT_BYTES];
         let count = sys::epoll_take(&epoll.file, &mut events[..capacity * EPOLL_EVENT_BYTES])
@@ -135,6 +140,11 @@ impl Step<'_> {
         if ready == 0 && self.host.now < deadline {
             return self
                 .wait_with_mask(Wait { deadline, descriptors }, if is_ppoll { call.args[3] } else { 0 });
+        }
+        // The kernel's `ppoll` would write the real time that is left.
+        if 0 < ready && !is_ppoll {
+            self.shared.trace.add_result(ready);
+            return Ok(Outcome::Pass);
         }
         self.thread.tracee.write(call.args[0], &bytes)?;
         Ok(Outcome::Return(ready))

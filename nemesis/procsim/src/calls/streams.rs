@@ -144,7 +144,13 @@ impl Step<'_> {
                 }
             }
             Kind::Timer { .. } | Kind::Signals { .. } => return Err(Errno::EINVAL.into()),
-            Kind::Anonymous => return Ok(Outcome::Pass),
+            Kind::Anonymous => {
+                // An event loop that wakes itself.
+                if self.host.threads.is_empty() {
+                    self.buffer_if_nonblocking(call, &descriptor, Direction::Write)?;
+                }
+                return Ok(Outcome::Pass);
+            }
             Kind::Socket => self.check_destination(call)?,
             Kind::Pipe => {}
         }

@@ -137,7 +137,7 @@ impl Step<'_> {
         let groups = process.groups.map_or_else(read, Ok)?;
         let Groups { group, session } = *process.groups.insert(groups);
         let state = if process.is_stopped { 'T' } else { 'S' };
-        let identity = format!("{} ({}) {state} {}", id.0, procfs::name(process.pid), process.parent.0);
+        let identity = format!("{} ({}) {state} {}", id.0, process.name()?, process.parent.0);
         let groups = format!("{group} {session} 0 -1");
         let size = format!("{} 0 0 {} {RESIDENT_PAGES}", self.thread_count(id), VIRTUAL_PAGES << 12);
         Ok(format!("{identity} {groups}{} 20 0 {size}{}\n", " 0".repeat(9), " 0".repeat(28)))

@@ -6,7 +6,7 @@ use syscalls::Sysno;
 
 use super::Step;
 use crate::buffered::trampoline::{self, MAPPING_BYTES, Site};
-use crate::buffered::{Direction, HAS_HAD_CHILDREN};
+use crate::buffered::{Direction, FUTEX_WAKE_PRIVATE, HAS_HAD_CHILDREN, Waiter, publish_waiters};
 use crate::error::StepError;
 use crate::procfs;
 use crate::trace::Entry;
@@ -53,6 +53,14 @@ impl Step<'_> {
         let process = self.host.processes.get_mut(&id).expect("a thread belongs to a process");
         self.host.vdso.page()[HAS_HAD_CHILDREN].store(process.has_had_children.into(), Relaxed);
         self.host.buffer.publish(self.host.vdso.page(), (id, &mut process.buffered), version, count);
+        let waiters = self.host.futexes.private_to(id).map(|(thread, address)| {
+            if self.host.scheduler.is_compiler(thread) {
+                Waiter::Urgent(address)
+            } else {
+                Waiter::Ordinary(address)
+            }
+        });
+        publish_waiters(self.host.vdso.page(), waiters);
     }
 
     /// After it has stopped.
@@ -74,7 +82,11 @@ impl Step<'_> {
             self.host.spend_call();
             self.host.scheduler.note_buffered_call();
             match record.call.kind() {
-                Some(Sysno::epoll_pwait | Sysno::epoll_wait | Sysno::poll) => continue,
+                Some(Sysno::epoll_pwait | Sysno::epoll_wait | Sysno::poll | Sysno::sched_yield) => continue,
+                Some(Sysno::futex) => {
+                    self.host.wake_private_futex(self.thread.process, record.call.args[0]);
+                    continue;
+                }
                 Some(Sysno::write | Sysno::writev | Sysno::sendto) => self.host.network.note_write(),
                 Some(Sysno::close) => self.forget_descriptors(record.call.int(0)..=record.call.int(0)),
                 _ => self.host.network.note_read(),
@@ -92,6 +104,8 @@ impl Step<'_> {
             Some(
                 epoll_pwait | epoll_wait | poll | pread64 | read | readv | recvfrom | sendto | write | writev,
             ) => true,
+            Some(Sysno::futex) => call.int(1) == FUTEX_WAKE_PRIVATE,
+            Some(Sysno::sched_yield) => true,
             Some(close) => self.process().buffered.has(call.int(0), Direction::Close),
             _ => self.is_poll_without_children(call),
         }

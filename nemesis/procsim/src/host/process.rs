@@ -1,8 +1,10 @@
 //! What a host knows of its processes and threads.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io;
 use std::os::fd::OwnedFd;
+use std::os::unix::fs::FileExt;
 use std::rc::Rc;
 
 use calls::credentials::Credentials;
@@ -44,6 +46,8 @@ pub(crate) struct Process {
     pub(crate) monitor: Option<Monitor>,
     /// Its group and its session, as long as no process has changed its own.
     pub(crate) groups: Option<Groups>,
+    /// Its `comm` in `/proc`. To read that again is much faster than to open it.
+    pub(crate) name_file: Option<File>,
     /// By SIGSTOP.
     pub(crate) is_stopped: bool,
     /// Whether it has asked for SIGKILL at the death of its parent.
@@ -137,6 +141,7 @@ impl Process {
             has_had_children: false,
             monitor: None,
             groups: None,
+            name_file: None,
             is_stopped: false,
             dies_with_parent: false,
             vfork_parent: None,
@@ -157,6 +162,16 @@ impl Process {
             credentials: self.credentials.clone(),
             ..Self::first(pid)?
         })
+    }
+
+    pub(crate) fn name(&mut self) -> io::Result<String> {
+        let file = match &mut self.name_file {
+            Some(file) => file,
+            None => self.name_file.insert(File::open(format!("/proc/{}/comm", self.pid))?),
+        };
+        let mut name = [0; 64];
+        let length = file.read_at(&mut name, 0)?;
+        Ok(String::from_utf8_lossy(&name[..length]).trim_end().to_owned())
     }
 
     pub(crate) fn has_signalfd(&self) -> bool {

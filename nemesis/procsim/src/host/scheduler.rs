@@ -11,6 +11,7 @@ use rand_chacha::ChaCha8Rng;
 use rustix::event::{PollFd, PollFlags};
 
 use super::{Preemption, ThreadId};
+use crate::buffered::CALLS_MAX;
 use crate::descriptor::{Descriptor, poll_now};
 use crate::time::Time;
 
@@ -165,13 +166,13 @@ impl Scheduler {
     }
 
     /// How many calls the current thread can make without a stop, because no other thread would be chosen at them.
-    pub(super) const fn calls_without_choice(&self) -> usize {
+    pub(super) fn calls_without_choice(&self) -> usize {
         if !self.allows_buffering {
             0
         } else if self.runnable.len() <= 1 {
-            usize::MAX
+            CALLS_MAX
         } else {
-            self.calls_left
+            self.calls_left.min(CALLS_MAX - 1)
         }
     }
 
@@ -189,6 +190,10 @@ impl Scheduler {
     /// stays interpreted, and takes a hundred times as long. So a compiler runs as soon as it has work.
     pub(crate) fn add_compiler(&mut self, thread: ThreadId) {
         self.compilers.insert(thread);
+    }
+
+    pub(super) fn is_compiler(&self, thread: ThreadId) -> bool {
+        self.compilers.contains(&thread)
     }
 
     /// Whether `thread` has to let a compiler run.

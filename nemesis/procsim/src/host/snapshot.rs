@@ -75,6 +75,7 @@ impl Host {
         };
         for (id, process) in &mut self.processes {
             process.pid = threads[&id.0];
+            process.name_file = None;
             process.pidfd = open_pidfd(process.pid)?;
             process.descriptors.values_mut().try_for_each(&mut translate)?;
         }

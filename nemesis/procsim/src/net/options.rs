@@ -22,7 +22,11 @@ pub(crate) struct SocketOption {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Options(BTreeMap<SocketOption, Vec<u8>>);
+pub(super) struct Options {
+    values: BTreeMap<SocketOption, Vec<u8>>,
+    /// They follow from the values, and every check of the connection needs them.
+    timeouts: Timeouts,
+}
 
 impl Options {
     pub(super) fn set(&mut self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {
@@ -71,17 +75,18 @@ impl Options {
             (IPPROTO_TCP, libc::TCP_KEEPCNT) => within(1..=127),
             (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => within(0..=i32::MAX),
             _ => {
-                self.0.insert(option, value);
+                self.values.insert(option, value);
                 return Ok(());
             }
         };
-        self.0.insert(option, stored.ok_or(Errno::EINVAL)?.to_ne_bytes().to_vec());
+        self.values.insert(option, stored.ok_or(Errno::EINVAL)?.to_ne_bytes().to_vec());
+        self.timeouts = self.compute_timeouts();
         Ok(())
     }
 
     /// `None` if its value is all zeros.
     pub(super) fn get(&self, option: SocketOption) -> Option<Vec<u8>> {
-        match (self.0.get(&option), option.level, option.name) {
+        match (self.values.get(&option), option.level, option.name) {
             (Some(value), ..) => Some(value.clone()),
             // No options of IP are an empty list.
             (None, IPPROTO_IP, libc::IP_OPTIONS) => Some(Vec::new()),
@@ -95,7 +100,7 @@ impl Options {
 
     /// Whether `SO_LINGER` is on with a time of zero, so that closing the socket aborts its connection.
     pub(super) fn has_zero_linger(&self) -> bool {
-        let value = self.0.get(&SocketOption { level: SOL_SOCKET, name: libc::SO_LINGER });
+        let value = self.values.get(&SocketOption { level: SOL_SOCKET, name: libc::SO_LINGER });
         value.is_some_and(
             |value| matches!(value.as_chunks::<4>().0, [is_on, [0, 0, 0, 0]] if *is_on != [0; 4]),
         )
@@ -113,7 +118,11 @@ impl Options {
         }
     }
 
-    pub(super) fn timeouts(&self) -> Timeouts {
+    pub(super) const fn timeouts(&self) -> Timeouts {
+        self.timeouts
+    }
+
+    fn compute_timeouts(&self) -> Timeouts {
         let of_tcp = |name| self.number(IPPROTO_TCP, name).unsigned_abs();
         let keep_alive = self.is_on(SOL_SOCKET, libc::SO_KEEPALIVE).then(|| KeepAlive {
             idle: Duration::from_secs(of_tcp(libc::TCP_KEEPIDLE).into()),
@@ -125,7 +134,7 @@ impl Options {
     }
 
     fn number(&self, level: i32, name: i32) -> i32 {
-        let value = self.0.get(&SocketOption { level, name }).and_then(|value| value.first_chunk());
+        let value = self.values.get(&SocketOption { level, name }).and_then(|value| value.first_chunk());
         value.map(|bytes| i32::from_ne_bytes(*bytes)).or_else(|| default(level, name)).unwrap_or(0)
     }
 }

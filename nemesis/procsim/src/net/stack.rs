@@ -21,7 +21,7 @@ use self::ports::Ports;
 use super::end::{End, fill};
 use super::liveness::{Action, Path};
 use super::packet::{Body, Datagram, Endpoint, Header, Packet, Segment, Side};
-use super::socket::{Attachment, Protocol, SocketRef, State};
+use super::socket::{Attachment, Phase, Protocol, SocketRef, State};
 use super::stream::{Extent, SEGMENT_BYTES_MAX, Stream};
 use crate::HostId;
 use crate::descriptor::{Descriptor, Inode};
@@ -63,6 +63,8 @@ pub(crate) struct Stack {
     waiting_for_room: usize,
     /// How many connections have ended with an error.
     failures: u64,
+    /// How many of them had been established. Calls on the others are never buffered.
+    broken_connections: u64,
     now: Time,
     next_check: Time,
     attached: BTreeMap<u64, SocketRef>,
@@ -90,6 +92,7 @@ impl Stack {
             writes: 0,
             waiting_for_room: 0,
             failures: 0,
+            broken_connections: 0,
             now: Time(0),
             next_check: Time(0),
             attached: BTreeMap::new(),
@@ -135,6 +138,10 @@ impl Stack {
 
     pub(crate) const fn failures(&self) -> u64 {
         self.failures
+    }
+
+    pub(crate) const fn broken_connections(&self) -> u64 {
+        self.broken_connections
     }
 
     pub(crate) fn attach(
@@ -377,6 +384,7 @@ impl Stack {
 
     fn fail(&mut self, socket: &SocketRef, error: Errno) {
         self.failures += 1;
+        self.broken_connections += u64::from(socket.phase() != Phase::Connecting);
         socket.get_mut().error = Some(error);
         self.close(socket);
     }

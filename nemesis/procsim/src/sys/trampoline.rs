@@ -1,13 +1,13 @@
 //! The code of a trampoline; see `buffered`. It is data here, and runs only in traced programs.
 //!
-//! It uses only `rcx` and `r11`, which a `syscall` destroys anyway, and no stack, because those of Go are small.
+//! It uses only `rax`, `rcx` and `r11`, which a `syscall` destroys anyway, and no stack, because those of Go are small.
 
 use std::arch::global_asm;
 
 use crate::buffered::{self, Direction, trampoline};
 use crate::vdso;
 
-pub(crate) const TRAMPOLINE_BYTES: usize = 576;
+pub(crate) const TRAMPOLINE_BYTES: usize = 768;
 
 global_asm!(
     ".pushsection .rodata.procsim_trampoline, \"a\"",
@@ -19,7 +19,13 @@ global_asm!(
     "mov rcx, [r11 + 8 * {calls_made}]",
     "cmp rcx, [r11 + 8 * {calls_allowed}]",
     "jae .Lunbuffered",
+    "cmp qword ptr [r11 + 8 * {has_woken}], 0",
+    "jne .Lunbuffered",
     "mov [r11 + 8 * {saved_number}], rax",
+    "cmp rax, {futex}",
+    "je .Lfutex",
+    "cmp rax, {sched_yield}",
+    "je .Lyield",
     "cmp rax, {epoll_pwait}",
     "je .Lepoll_pwait",
     "cmp rax, {epoll_wait}",
@@ -73,6 +79,32 @@ global_asm!(
     "jne .Lunbuffered",
     "mov rax, -{no_child}",
     "jmp .Lrecord",
+    // Only a thread that runs alone is allowed the most calls, and it has nobody to yield to.
+    ".Lyield:",
+    "cmp qword ptr [r11 + 8 * {calls_allowed}], {calls_max}",
+    "jne .Lunbuffered",
+    "xor eax, eax",
+    "jmp .Lrecord",
+    ".Lfutex:",
+    "cmp esi, {wake_private}",
+    "jne .Lunbuffered",
+    "mov rcx, [r11 + 8 * {waiter_count}]",
+    "cmp rcx, {waiters_max}",
+    "ja .Lunbuffered",
+    ".Lnext_waiter:",
+    "xor eax, eax",
+    "sub rcx, 1",
+    "jb .Lrecord",
+    "mov rax, [r11 + 8 * {waiters} + 8 * rcx]",
+    "sub rax, rdi",
+    "cmp rax, 1",
+    "ja .Lnext_waiter",
+    "je .Lrestore_number",
+    "cmp edx, 1",
+    "jne .Lrestore_number",
+    "mov eax, 1",
+    "mov [r11 + 8 * {has_woken}], rax",
+    "jmp .Lrecord",
     // A poll is made without a timeout. If nothing is ready and the thread wants to wait, it is made again.
     ".Lepoll_pwait:",
     "test r8, r8",
@@ -95,6 +127,7 @@ global_asm!(
     "jnz .Lrecord",
     "cmp dword ptr [r11 + 8 * {saved_timeout}], 0",
     "je .Lrecord",
+    ".Lrestore_number:",
     "mov rax, [r11 + 8 * {saved_number}]",
     "jmp .Lunbuffered",
     ".Lrecord:",
@@ -136,6 +169,13 @@ global_asm!(
     writing = const Direction::Write as u8,
     closing = const Direction::Close as u8,
     has_had_children = const buffered::HAS_HAD_CHILDREN,
+    has_woken = const buffered::HAS_WOKEN,
+    waiter_count = const buffered::WAITER_COUNT,
+    waiters = const buffered::WAITERS,
+    waiters_max = const buffered::WAITERS_MAX,
+    wake_private = const buffered::FUTEX_WAKE_PRIVATE,
+    sched_yield = const libc::SYS_sched_yield,
+    futex = const libc::SYS_futex,
     no_hang = const libc::WNOHANG,
     no_child = const libc::ECHILD,
     close = const libc::SYS_close,

@@ -124,3 +124,8 @@ fn a_datagram_has_the_control_messages_that_its_receiver_has_asked_for() {
 fn a_process_that_polls_its_status_and_its_children_sees_every_change() {
     check("polled_process");
 }
+
+#[test]
+fn a_wakeup_without_a_stop_counts_the_threads_that_it_wakes() {
+    check("frequent_wakeups");
+}

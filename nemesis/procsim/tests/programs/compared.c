@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/futex.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
@@ -14,6 +15,7 @@
 #include <sys/sendfile.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -397,12 +399,33 @@ static void polled_process(void) {
     wait(NULL);
 }
 
+static long futex(int *word, int operation, int value) { return syscall(SYS_futex, word, operation, value, NULL); }
+
+static void *wait_once(void *word) { return (void *)futex(word, FUTEX_WAIT_PRIVATE, 0); }
+
+/* After many rounds, the simulation no longer stops at a wakeup or a yield. It lists about a hundred waiters at most. */
+static void frequent_wakeups(void) {
+    static int awaited, unused;
+    pthread_t threads[150];
+    for (int waiters = 50; waiters <= 150; waiters += 100) {
+        long woken = 0, strays = 0, failures = 0;
+        for (int index = 0; index < waiters; index++) pthread_create(&threads[index], NULL, wait_once, &awaited);
+        for (int round = 0; woken < waiters; round++) {
+            strays += futex(&unused, FUTEX_WAKE_PRIVATE, 1);
+            woken += futex(&awaited, FUTEX_WAKE_PRIVATE, round % 8 ? 1 : 2);
+            failures += sched_yield() != 0;
+        }
+        for (int index = 0; index < waiters; index++) pthread_join(threads[index], NULL);
+        say("%ld woken, %ld strays, %ld failures, %ld left\n", woken, strays, failures, futex(&awaited, FUTEX_WAKE_PRIVATE, 1));
+    }
+}
+
 int main(int count, char **arguments) {
 #define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), say("done\n"), 0;
     PROBE(orderly_close) PROBE(close_with_unread_data) PROBE(zero_linger) PROBE(write_after_reset) PROBE(write_after_close)
     PROBE(wait_for_all) PROBE(datagram_size) PROBE(inode_numbers) PROBE(two_signalfds) PROBE(robust_mutex)
     PROBE(default_scheduler) PROBE(floating_point_loop) PROBE(main_thread) PROBE(interrupted_calls) PROBE(duplicated_timer)
     PROBE(deadlock) PROBE(large_sendfile) PROBE(file_times) PROBE(fifo) PROBE(time_wait) PROBE(listed_socket) PROBE(rewritten_site)
-    PROBE(packet_info) PROBE(polled_process)
+    PROBE(packet_info) PROBE(polled_process) PROBE(frequent_wakeups)
     return 2;
 }
