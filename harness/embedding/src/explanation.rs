@@ -25,7 +25,7 @@ use crate::system::Embedded;
 use crate::transcript::{Line, Transcript};
 
 /// The maximum number of smaller cases that are tried.
-const SMALLER_MAX: u64 = 300;
+const SMALLER_MAX: u64 = 1_500;
 
 /// A case whose result has changed runs up to this many more times, until two transcripts differ.
 const REPETITIONS_MAX: usize = 5;

@@ -29,6 +29,9 @@ use crate::config::test::Execution;
 pub use record::shrink::End;
 pub use single_attempt::SingleAttempt;
 
+/// The last faults of a long simulated run are tried by themselves with so many seeds.
+const LAST_FAULTS_SEEDS: u64 = 60;
+
 /// Runs cases to see whether they fail.
 pub trait Reproducer {
     /// Runs `case`, if necessary several times. Returns the first run that failed in the same way as `failure`.
@@ -132,13 +135,14 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         let first_shown = results.anomalies.iter().filter_map(|anomaly| anomaly.at_ns).min();
         let marked = with_test(&case, |test| test.shrunk = true);
         let trimmed = Evidence { results: &results, failure: &self.failure }.trim(&marked);
-        let first = (trimmed != marked).then_some(trimmed);
-        let mut proposals =
-            first.into_iter().chain(smaller_than(marked, first_shown.map(Duration::from_nanos)));
-        while let Some(failing) = self.first_failing(proposals)? {
-            (case, results) = failing;
+        let with_last_faults = real::with_last_faults(&trimmed, LAST_FAULTS_SEEDS);
+        let first = with_last_faults.chain((trimmed != marked).then_some(trimmed));
+        let mut failing =
+            self.first_failing(first.chain(smaller_than(marked, first_shown.map(Duration::from_nanos))))?;
+        while let Some(smaller) = failing {
+            (case, results) = smaller;
             watch(&case, self.tried);
-            proposals = None.into_iter().chain(smaller_than(case.clone(), None));
+            failing = self.first_failing(smaller_than(case.clone(), None))?;
         }
         Ok((case, results))
     }

@@ -1,5 +1,7 @@
 //! What the default runs find in a protocol without a leader.
 
+use std::fs;
+use std::path::Path;
 use std::time::Duration;
 
 use tribunal_test::TestPlan;
@@ -20,6 +22,8 @@ fn a_wrong_answer_is_told_in_the_words_of_the_service() {
     assert_contains(&message, &["no order explains ", "Promise { ballot: Ballot("]);
 }
 
+const SHRUNK_FAULTS_MAX: usize = 6;
+
 /// It shows in only about one run in 300.
 const MISSED: [Mistake; 1] = [Mistake::AcceptLeavesPromise];
 
@@ -30,5 +34,8 @@ fn the_default_runs_find_most_mistakes_of_cas_paxos() {
         let plan = TestPlan { time_limit: Duration::from_secs(10), ..cell::plan(200) };
         let message = failure(|| plan.check_with(move |records, _| CasPaxos::new(Some(mistake), records)));
         assert!(message.contains("broke a promise"), "{mistake:?}: {message}");
+        let report = message.lines().find_map(|line| line.strip_prefix("  report      ")).unwrap();
+        let schedule = fs::read_to_string(Path::new(report).with_file_name("schedule.toml")).unwrap();
+        assert!(schedule.matches("[[fault]]").count() <= SHRUNK_FAULTS_MAX, "{mistake:?}: {schedule}");
     }
 }

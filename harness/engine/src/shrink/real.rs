@@ -31,6 +31,10 @@ const SIMPLER_REPETITIONS_MAX: u64 = 2;
 /// valuable one, and a failure that needs a race shows in only a few of its runs.
 const SUSPECT_SEEDS: u64 = 16;
 
+/// See [`with_last_faults`].
+const LAST_FAULT_COUNTS: [usize; 3] = [3, 6, 12];
+const MANY_FAULTS: usize = 10;
+
 /// Proposes smaller cases, and remembers what it has proposed.
 #[derive(Debug)]
 pub(super) struct Proposals {
@@ -92,6 +96,22 @@ impl Proposals {
             Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
     }
+}
+
+/// Short cases with only the few faults before the anomaly, with one seed after another. A failure that needs a race is gone when any
+/// earlier fault is removed, because that changes the timing of all that follows. But with the right faults it soon shows again.
+pub(super) fn with_last_faults(case: &Case, seeds: u64) -> impl Iterator<Item = Case> + use<> {
+    let episodes = case.schedule.episodes();
+    let shortened = |count: usize| {
+        let last = with_faults(case, episodes[episodes.len() - count..].to_vec())?;
+        pauses::begin_early(&last)
+    };
+    let counts = LAST_FAULT_COUNTS.into_iter().filter(|count| MANY_FAULTS.max(2 * count) <= episodes.len());
+    let cases: Vec<Case> = counts.filter_map(shortened).collect();
+    (0..seeds).flat_map(move |number| {
+        let reseed = |test: &mut Test| test.seed = test.seed.wrapping_add(number * SAME_START_STEP);
+        Vec::from_iter(cases.iter().map(|case| with_test(case, reseed)))
+    })
 }
 
 /// The steps that remove faults.

@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
 use nemesis_policy::schedule::Branch;
-use nemesis_policy::{Episode, Fault, FaultId, Schedule, Target, Triggers};
+use nemesis_policy::{Episode, Fault, FaultId, Schedule, Shape, Target, Triggers};
 use record::fault::FaultRecord;
 use record::results::Cause;
 use record::text::duration::nanos;
@@ -207,26 +207,50 @@ fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
     assert_eq!(shrunk.case.schedule.episodes()[0].from, Duration::from_millis(500));
 }
 
-/// Fails if a power loss follows a kill.
-struct LosesRepairs;
+#[test]
+fn the_last_faults_of_a_long_simulated_run_are_tried_with_other_seeds() {
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("pb") };
+    let kill = |id: u64| episode(id, Fault::Kill, [id * 250, id * 250 + 100]);
+    let case = Case { schedule: Schedule::new((1..=34).map(kill).collect(), &test.roster()).unwrap(), test };
+    let mut system = Rarely(Needs { needed: [32, 34].into(), tried: Vec::new() });
+    let results = system.0.run(&case).unwrap();
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let shrunk = Shrinker::new(&mut system, failure, 300).shrink_failing(case, results, |_, _| {}).unwrap();
+    assert_eq!(ids(&shrunk.case), [32, 34]);
+}
 
-impl Reproducer for LosesRepairs {
+/// Fails only with exactly these faults.
+struct NeedsExactly<'a>(&'a [Fault]);
+
+impl Reproducer for NeedsExactly<'_> {
     fn reproduce(&mut self, case: &Case, _: &Failure) -> io::Result<Option<(Case, Results)>> {
         let faults: Vec<Fault> = case.schedule.episodes().iter().map(|episode| episode.fault).collect();
-        Ok((faults == [Fault::Kill, Fault::Power]).then(|| (case.clone(), Results::default())))
+        Ok((faults == self.0).then(|| (case.clone(), Results::default())))
     }
 }
 
-#[test]
-fn several_power_losses_are_replaced_by_one_during_a_recovery() {
+/// Checks that four times the `original` fault are replaced by the `expected` ones.
+fn check_replacement(original: Fault, expected: &[Fault]) {
     let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
-    let loss = |id: u64| episode(id, Fault::Power, [id * 2_000, id * 2_000 + 500]);
-    let case = Case { schedule: Schedule::new((1..=4).map(loss).collect(), &test.roster()).unwrap(), test };
+    let fault = |id: u64| episode(id, original, [id * 2_000, id * 2_000 + 500]);
+    let case = Case { schedule: Schedule::new((1..=4).map(fault).collect(), &test.roster()).unwrap(), test };
     let results = Needs { needed: [4].into(), tried: Vec::new() }.run(&case).unwrap();
     let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
-    let shrunk =
-        Shrinker::new(&mut LosesRepairs, failure, 10).shrink_failing(case, results, |_, _| {}).unwrap();
-    assert_eq!(shrunk.case.schedule.episodes().len(), 2);
+    let shrunk = Shrinker::new(&mut NeedsExactly(expected), failure, 10)
+        .shrink_failing(case, results, |_, _| {})
+        .unwrap();
+    assert_eq!(shrunk.case.schedule.episodes().len(), expected.len());
+}
+
+#[test]
+fn several_power_losses_are_replaced_by_those_that_interrupt_a_recovery() {
+    check_replacement(Fault::Power, &[Fault::Kill, Fault::Power]);
+    check_replacement(Fault::Power, &[Fault::Kill, Fault::Power, Fault::Power]);
+}
+
+#[test]
+fn several_partitions_are_replaced_by_a_bridge() {
+    check_replacement(Fault::Partition(Shape::One), &[Fault::Partition(Shape::Bridge)]);
 }
 
 #[test]

@@ -1,14 +1,18 @@
 //! Simple faults that may replace all faults of a run. Several faults often do together what one of the right shape does alone.
 
+use std::ops::Range;
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Family, Fault, FaultId, Shape, Target, Trigger, Triggers};
+use nemesis_policy::{Episode, Event, Family, Fault, FaultId, Shape, Target, Trigger, Triggers};
 
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::{with_faults, with_test};
 
-const BEGIN: Duration = Duration::from_millis(500);
+/// Attempts begin their fault at different times within this range. They share a snapshot, and with it the random generators of the
+/// programs, so at the same time each would meet the same election timeouts.
+const BEGIN_MS: Range<u64> = 500..1_500;
+const BEGIN_STEP_MS: u64 = 617;
 
 /// The length of a crash after which the nodes restart at once.
 const BRIEF: Duration = Duration::from_millis(1);
@@ -16,8 +20,9 @@ const BRIEF: Duration = Duration::from_millis(1);
 /// Responses that were sent before a crash have arrived after this time.
 const IN_FLIGHT_MAX: Duration = Duration::from_millis(50);
 
-/// A fault lasts so many times as long as the system needs to notice it, within these limits. The load then goes on for half of that.
-const DETECTORS: u32 = 3;
+/// By turns, a fault lasts so many times as long as the system needs to notice it, within these limits. The load then goes on for half
+/// of that.
+const DETECTORS: [f64; 3] = [3.0, 1.25, 1.25];
 const LENGTH_MIN: Duration = Duration::from_secs(2);
 const LENGTH_MAX: Duration = Duration::from_secs(15);
 
@@ -31,8 +36,10 @@ pub(super) struct Replacement {
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Kind {
     Single(Fault, Target),
-    /// All nodes are killed, so that they must repair their files. They lose power at the first write after that.
+    /// All nodes are killed, so that they must repair their files. They lose power during that recovery or right after it.
     InterruptedRecovery,
+    /// They also lose power after the next recovery. Only that one repairs the files that a node changes at its start.
+    TwoInterruptedRecoveries,
 }
 
 /// The replacements to try, of the families that `case` has. Those of the families that the report suspects come first.
@@ -55,29 +62,48 @@ impl Replacement {
     /// `case` with only this, early in a short load. Each `attempt`, counted from 0, makes other random choices. `None` if it has no fewer
     /// faults.
     pub(super) fn apply(&self, case: &Case, attempt: u64) -> Option<Case> {
-        let length = (DETECTORS * case.test.system.detector()).clamp(LENGTH_MIN, LENGTH_MAX);
-        let until = BEGIN + length;
+        let detectors = match self.kind {
+            Kind::Single(..) => DETECTORS[attempt as usize % DETECTORS.len()],
+            Kind::InterruptedRecovery | Kind::TwoInterruptedRecoveries => DETECTORS[0],
+        };
+        let length = case.test.system.detector().mul_f64(detectors).clamp(LENGTH_MIN, LENGTH_MAX);
+        let from =
+            Duration::from_millis(BEGIN_MS.start + attempt * BEGIN_STEP_MS % (BEGIN_MS.end - BEGIN_MS.start));
+        let until = from + length;
         let episode = |fault, target| Episode {
             id: FaultId(1),
-            from: BEGIN,
+            from,
             until,
             fault,
             target,
             seed: self.seed ^ attempt,
             triggers: Triggers::default(),
         };
+        let kill = Episode { until: from + BRIEF, ..episode(Fault::Kill, Target::All) };
+        let loss = |id, on| Episode {
+            id: FaultId(id),
+            from: from + IN_FLIGHT_MAX,
+            triggers: Triggers { on: Some(on), lasts: Some(BRIEF), off: None },
+            ..episode(Fault::Power, Target::All)
+        };
+        let nodes = case.test.roster().replicas.len() as u32;
+        let after_recovery = |number| Trigger { count: number * nodes, ..Trigger::next(Event::Ready) };
         let episodes = match self.kind.clone() {
             Kind::Single(fault, target) => vec![episode(fault, target)],
-            Kind::InterruptedRecovery if case.schedule.episodes().len() <= 2 => return None,
+            Kind::InterruptedRecovery if attempt.is_multiple_of(2) => {
+                vec![kill, loss(2, Trigger::next_write())]
+            }
             Kind::InterruptedRecovery => {
-                let loss = episode(Fault::Power, Target::All);
-                let triggers = Triggers { on: Some(Trigger::next_write()), lasts: Some(BRIEF), off: None };
-                vec![
-                    Episode { until: BEGIN + BRIEF, ..episode(Fault::Kill, Target::All) },
-                    Episode { id: FaultId(2), from: BEGIN + IN_FLIGHT_MAX, triggers, ..loss },
-                ]
+                let count = attempt.div_ceil(2) as u32 * nodes;
+                vec![kill, loss(2, Trigger { count, ..Trigger::next(Event::FileSync) })]
+            }
+            Kind::TwoInterruptedRecoveries => {
+                vec![kill, loss(2, after_recovery(1)), loss(3, after_recovery(2))]
             }
         };
+        if case.schedule.episodes().len() <= episodes.len() {
+            return None;
+        }
         Some(with_test(&with_faults(case, episodes)?, |test| test.time_limit = until + length / 2))
     }
 }
@@ -85,13 +111,23 @@ impl Replacement {
 fn simplest(family: Family) -> Vec<Kind> {
     let of_primary = |fault| Kind::Single(fault, Target::Primaries);
     match family {
-        Family::Partition => [Shape::One, Shape::SingleLink, Shape::OneWayIn, Shape::OneWayOut]
-            .map(|shape| of_primary(Fault::Partition(shape)))
-            .into(),
+        Family::Partition => vec![
+            of_primary(Fault::Partition(Shape::One)),
+            // The primary keeps its quorum, and does not hear of the election that another node begins.
+            Kind::Single(Fault::Partition(Shape::Bridge), Target::Backups),
+            of_primary(Fault::Partition(Shape::SingleLink)),
+            of_primary(Fault::Partition(Shape::OneWayIn)),
+            of_primary(Fault::Partition(Shape::OneWayOut)),
+        ],
         Family::Pause => vec![of_primary(Fault::Pause)],
         Family::Kill => vec![of_primary(Fault::Kill)],
         Family::Power => {
-            vec![of_primary(Fault::Power), Kind::Single(Fault::Power, Target::All), Kind::InterruptedRecovery]
+            vec![
+                of_primary(Fault::Power),
+                Kind::Single(Fault::Power, Target::All),
+                Kind::InterruptedRecovery,
+                Kind::TwoInterruptedRecoveries,
+            ]
         }
         _ => Vec::new(),
     }
