@@ -32,6 +32,8 @@ pub(crate) const TESTS: &[Test] = &[
     ("an_unsupported_restart_keeps_the_faults_and_the_data", unsupported_restart),
     ("an_interrupted_second_run_is_not_called_different", interrupted_second_run),
     ("a_slow_simulation_shows_its_phase_and_what_takes_the_time", slow_start),
+    ("final_reads_pause_after_an_unknown_outcome", unanswered_final_reads),
+    ("the_version_is_not_asked_again_after_a_restart", version_once),
     ("what_a_simulation_cannot_do_is_refused", refusals),
 ];
 
@@ -410,4 +412,27 @@ fn slow_start() {
     assert!(await_that(LIMIT, || running.errors().contains(" s, starting the cluster")));
     running.signal(Signal::INT);
     running.end().exits(2).says(&["(interrupted)", " ls ", "`ready`", "built-in probe"]);
+}
+
+fn unanswered_final_reads() {
+    let workdir = Workdir::new();
+    // It works until the final write.
+    let client = r#"while read -r line; do
+        if [ -e broken ]; then echo '{"info": "no leader"}'; else echo '{"ok": null}'; fi
+        case $line in *after-faults*) : > broken; esac
+    done"#;
+    let manifest =
+        format!("nodes = 1\nrun = 'exec sleep 1000'\nclient = '''{client}'''\noffers = ['read', 'write']");
+    workdir.write("one.toml", manifest);
+    run(&workdir, &format!("{ONE_NODE} --recovery 2s --seed 1")).exits(1);
+    let attempts = workdir.read("store/latest/journal.jsonl").matches("no leader").count();
+    assert!((10..=50).contains(&attempts), "{attempts}");
+}
+
+fn version_once() {
+    let workdir = Workdir::new();
+    shell_node(&workdir, "exec sleep 1000", "version = 'echo one-point-two'");
+    workdir.write("kill.toml", "[[fault]]\nfrom = '0.5s'\nuntil = '1.5s'\nfault = 'kill'\ntarget = ['n1']\n");
+    run(&workdir, &format!("{SHELL_NODE} --schedule kill.toml --time-limit 2s")).exits(0);
+    assert_eq!(workdir.read("store/latest/n1/events.jsonl").matches("one-point-two").count(), 1);
 }

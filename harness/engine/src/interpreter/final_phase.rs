@@ -224,14 +224,14 @@ impl Interpreter<'_> {
             let mut refused = Vec::new();
             self.wait(begin + self.test.recovery, |read, end| {
                 reads.learn(read, end);
-                if matches!(end.outcome, Outcome::Fail { .. }) {
+                if !matches!(end.outcome, Outcome::Ok(_)) {
                     refused.push(end.process);
                 }
             })?;
             // A node without a leader may refuse at once, thousands of times a second. Built-in clients pause by themselves.
             if self.test.system.manifest().is_some() {
                 let until = self.now() + TICK;
-                refused.into_iter().for_each(|process| self.processes.rest(process, until));
+                refused.into_iter().for_each(|process| self.processes.rest_client_of(process, until));
             }
         }
         let took = self.since(begin);

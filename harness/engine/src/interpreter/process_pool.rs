@@ -53,6 +53,14 @@ impl ProcessPool {
         self.resting.insert((until, process));
     }
 
+    /// Lets `process` rest, or its successor if it has retired.
+    pub(crate) fn rest_client_of(&mut self, process: Process, until: Duration) {
+        let index = self.client_index(process);
+        if let Some(&current) = self.free.iter().find(|free| self.client_index(**free) == index) {
+            self.rest(current, until);
+        }
+    }
+
     /// When the next resting process becomes free.
     pub(crate) fn next_rested(&self) -> Option<Duration> {
         self.resting.first().map(|(until, _)| *until)

@@ -27,6 +27,9 @@ const SETUP_INTERVAL: Duration = Duration::from_millis(250);
 /// The file in a node's home that says that `setup` has succeeded.
 const SETUP_DONE: &str = "setup.done";
 
+/// The same for the end of `version`.
+const VERSION_DONE: &str = "version.done";
+
 /// The directory in a node's home with the last output of each probe of `values`.
 const VALUES: &str = "values";
 
@@ -39,11 +42,12 @@ pub(super) struct Probes<'a> {
     primary: Option<Prober>,
     /// Run once the node is ready. A server that is still starting may show values that it has not loaded yet.
     queries: Vec<Query<'a>>,
-    /// Runs once.
+    /// Runs until it has ended once, so not after a restart.
     version: Option<Prober>,
     /// Whether the event log says that the node is ready.
     is_ready: bool,
     setup_done: PathBuf,
+    version_done: PathBuf,
 }
 
 /// Whether a program that speaks a protocol has answered its first message, and whether a job has succeeded.
@@ -76,15 +80,18 @@ impl<'a> Probes<'a> {
         };
         let setup_done = context.records.join(SETUP_DONE);
         let setup = if setup_done.exists() { None } else { service.setup.as_ref() };
+        let version_done = context.records.join(VERSION_DONE);
+        let version = if version_done.exists() { None } else { service.version.as_ref() };
         let queries = service.value_probes().zip(1..).map(|(values, number)| context.query(values, number));
         Ok(Self {
             setup: on_first(setup, "setup.log", Pace::steady(SETUP_INTERVAL, context.starts_within)),
             ready: check(service.ready.as_ref(), "ready.log", READY)?.or_else(|| context.health_check()),
             primary: check(service.primary_check(), "primary.log", PRIMARY)?,
             queries: queries.collect::<io::Result<_>>()?,
-            version: on_first(service.version.as_ref(), "version.log", READY),
+            version: on_first(version, "version.log", READY),
             is_ready: false,
             setup_done,
+            version_done,
         })
     }
 
@@ -161,7 +168,8 @@ impl<'a> Probes<'a> {
         self.version = None;
         let printed = String::from_utf8_lossy(&printed);
         let line = printed.lines().map(str::trim).find(|line| !line.is_empty());
-        line.map_or(Ok(()), |line| log.write(Event::Version(shortened(line))))
+        line.map_or(Ok(()), |line| log.write(Event::Version(shortened(line))))?;
+        fs::write(&self.version_done, "")
     }
 }
 

@@ -55,6 +55,7 @@ const NODE_FILES: &[&str] = &[
     "setup.done",
     "ready.log",
     "primary.log",
+    "version.done",
     "version.log",
     "net.log",
     "container.json",
