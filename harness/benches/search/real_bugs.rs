@@ -107,7 +107,7 @@ pub(crate) const ALL: &[RealBug] = &[
         &[],
     ),
     bug(
-        "nats-stale-read",
+        "nats-partition",
         System::Shipped("nats-jetstream"),
         "--workload set --nemesis partition --rate 20 --time-limit 20s",
         LOSS,
@@ -181,6 +181,12 @@ pub(crate) const ALL: &[RealBug] = &[
         "nats-7564",
         System::Shipped("nats-jetstream"),
         "--workload set --consistency eventual --nemesis power --rate 20 --time-limit 10s",
+        LOSS,
+    ),
+    bug(
+        "planted-compaction",
+        System::Checkout("harness/tests/real/compacting.toml"),
+        "--workload register --nemesis kill --rate 20 --keys 30 --concurrency 2 --time-limit 10s",
         LOSS,
     ),
     bug(

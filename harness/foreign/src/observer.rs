@@ -11,6 +11,7 @@ use nemesis::{ClusterState, Roster};
 use replication::NodeId;
 
 use self::test_commands::TestObserver;
+use crate::antithesis::{Evaluation, Outcome};
 use crate::event::Event;
 use crate::manifest::{Manifest, Protocol, Service, Stage};
 use crate::report::{Report, Source};
@@ -143,6 +144,11 @@ impl EventObserver for ExternalObserver {
             Event::Ready => drop(self.ready.insert(node)),
             Event::BecamePrimary => drop(self.primaries.insert(node)),
             Event::LostPrimary => drop(self.primaries.remove(&node)),
+            Event::Assertion(Evaluation { assertion, outcome: Outcome::Passed, .. })
+                if self.running.contains(&node) =>
+            {
+                self.changed_values.push(format!("assertion {}", assertion.message));
+            }
             Event::Assertion(_)
             | Event::AssertionFailed(_)
             | Event::Warning(_)

@@ -7,6 +7,7 @@ Usage: planted.py BUG, or planted.py client HOST
   certain  the same every time
   idle     it forgets everything after 1.5 s without a request
   hasty    it waits at most 50 ms for the thread that writes the log, and then acknowledges anyway
+  compacts at its 20th request it reaches an assertion, and rewrites the log in place
 """
 
 import json
@@ -56,6 +57,16 @@ def append(log, line, bug):
         os.write(log, line)
 
 
+def compact(log, values):
+    reached = {"assert_type": "reachability", "must_hit": True, "hit": True, "condition": True, "message": "compacts"}
+    with open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "a") as assertions:
+        print(json.dumps({"antithesis_assert": reached}), file=assertions)
+    os.fsync(log)
+    os.ftruncate(log, 0)
+    os.lseek(log, 0, os.SEEK_SET)
+    os.write(log, b"".join(json.dumps(entry).encode() + b"\n" for entry in values.items()))
+
+
 def serve(bug):
     values, log = recover(bug)
     listener = socket.create_server(("", PORT))
@@ -73,6 +84,8 @@ def serve(bug):
             if number == 30 and (bug == "certain" or (bug == "rare" and os.urandom(1)[0] < 32)):
                 print("doomed at", time.monotonic_ns(), flush=True)
                 forgets_at = number + 30
+            if number == 20 and bug == "compacts":
+                compact(log, values)
             was_idle = last_request is not None and time.monotonic() - last_request > 1.5
             last_request = time.monotonic()
             if number == forgets_at or (bug == "idle" and was_idle):

@@ -14,7 +14,8 @@ pub trait ClusterObserver: std::fmt::Debug {
     /// anything, so the reports of the old process no longer count.
     fn note_death(&mut self, _node: NodeId) {}
 
-    /// The names of the values that have changed since the last call, for faults that wait for that.
+    /// The names of the values that have changed since the last call, for faults that wait for that. An assertion that has
+    /// passed for the first time is among them as `assertion MESSAGE`.
     fn take_changed_values(&mut self) -> Vec<String> {
         Vec::new()
     }

@@ -16,7 +16,7 @@ use std::time::Duration;
 use replication_core::NodeId;
 
 use self::script::Script;
-use self::windows::{Activity, Moment};
+use self::windows::{Activity, FOCUS_PERIOD, Moment};
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::profile::Selection;
@@ -44,6 +44,9 @@ const TIME_PER_BRANCH: Duration = Duration::from_millis(1_500);
 
 /// With [`Focus::Any`], the offers begin with one of so many parts of the first half of the run.
 const FIRST_HALF_PARTS: u32 = 4;
+
+/// By turns, a run offers one in so many moments of a restart.
+const STRIDES: [u64; 3] = [1, 2, 5];
 
 /// The settings of a reactive nemesis.
 #[derive(Debug, Clone)]
@@ -100,6 +103,7 @@ pub struct Reactive {
     /// The moment among the latest events.
     moment: Option<Moment>,
     offers: u64,
+    offers_in_new_states: u64,
 }
 
 impl Reactive {
@@ -110,7 +114,13 @@ impl Reactive {
     pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
         let script = Script::new(config);
         let scheduler = scheduler::Scheduler::new(script.clone())?;
-        Ok(Self { script, scenarios: Some(Box::pin(scheduler.run())), moment: None, offers: 0 })
+        Ok(Self {
+            script,
+            scenarios: Some(Box::pin(scheduler.run())),
+            moment: None,
+            offers: 0,
+            offers_in_new_states: 0,
+        })
     }
 
     /// The same nemesis for a run from which branches may leave. Its nodes need disks that report what happens to files.
@@ -136,19 +146,32 @@ impl Reactive {
         let is_in_focus = match focus {
             Focus::BareQuorum => 0 < others_down && moment.activity == Activity::Restarting,
             Focus::Any => {
-                let part = (seed / 4 % u64::from(FIRST_HALF_PARTS)) as u32;
+                let part = (seed / FOCUS_PERIOD % u64::from(FIRST_HALF_PARTS)) as u32;
                 moment.activity == Activity::Undisturbed || time_limit / 2 * part / FIRST_HALF_PARTS <= now
             }
         };
         let has_time = now + (2 * failover).min(time_limit / 4) < script.window().end;
         let offers_max = time_limit.as_millis() / TIME_PER_BRANCH.as_millis();
-        if !is_in_focus || !has_time || offers_max <= u128::from(self.offers) {
+        // A new state may come late, and only once. So it has a share of its own.
+        let is_new_state = matches!(moment.activity, Activity::InNewState(_));
+        let offers = if is_new_state { &mut self.offers_in_new_states } else { &mut self.offers };
+        if !is_in_focus || !has_time || offers_max <= u128::from(*offers) {
             return None;
         }
-        let interruption = interruptions::choose(script, moment, seed.wrapping_add(self.offers))?;
+        let interruption = interruptions::choose(script, moment, seed.wrapping_add(*offers))?;
         let is_new = script.windows().offer(moment, others_down);
-        self.offers += u64::from(is_new);
-        is_new.then_some(interruption)
+        if !is_new {
+            return None;
+        }
+        // Otherwise no run would get beyond the first moments of a long recovery.
+        let turn = seed / FOCUS_PERIOD;
+        let stride = STRIDES[(turn % STRIDES.len() as u64) as usize];
+        let is_left_to_others = (script.windows().offered_count() + turn) % stride != 0;
+        if moment.activity == Activity::Restarting && is_left_to_others {
+            return None;
+        }
+        *offers += 1;
+        Some(interruption)
     }
 
     /// Replaces all scenarios by the interruption of the moment that [`Reactive::offer`] has just seen. Returns its node, if there is one.

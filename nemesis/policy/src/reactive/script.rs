@@ -316,6 +316,7 @@ impl Script {
             let events: &[Event] =
                 if self.windows().is_any_open(self.now()) { &Windows::EVENTS } else { &[Event::FileRename] };
             triggers.extend(events.iter().copied().map(Trigger::next));
+            triggers.push(Trigger::next(Event::Change));
         }
         triggers
     }

@@ -2,6 +2,7 @@
 //!
 //! A *window* is the time in which a node restarts and catches up, or changes its role. Each write, sync, rename and send in it is a moment, and
 //! so is the first sync or rename of any other kind of file, such as a snapshot. A moment is offered only if none like it was before.
+//! A window also opens when one of the `values` changes, or an assertion is reached, for the first time in the run.
 //! The time before the first fault is a window too, in which only the first write and sync of each kind of file count.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,12 @@ const REPETITIONS_MAX: u32 = 3;
 /// Further kinds of operations in one window are not counted.
 const KINDS_MAX: usize = 64;
 
+/// The length of the window of a new state.
+const NEW_STATE_LENGTH: Duration = Duration::from_millis(200);
+
+/// Seeds that differ by this have the same [`Focus`].
+pub(super) const FOCUS_PERIOD: u64 = 4;
+
 /// Which moments of a run are offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -33,6 +40,8 @@ pub enum Focus {
 pub(super) struct Windows {
     open: BTreeMap<NodeId, Window>,
     offered: BTreeSet<Likeness>,
+    /// The names of the values that have changed, and of the assertions that were reached.
+    changed: BTreeSet<String>,
 }
 
 #[derive(Debug)]
@@ -48,6 +57,8 @@ struct Window {
 pub(super) enum Activity {
     Restarting,
     ChangingRole,
+    /// It is in a state in which no node has been before. They are numbered.
+    InNewState(usize),
     Serving,
     /// It serves, and no fault has begun yet.
     Undisturbed,
@@ -89,7 +100,7 @@ impl Focus {
     /// That of the run with this seed. Every second run has none, and no branches.
     #[must_use]
     pub const fn of(seed: u64) -> Option<Self> {
-        match seed % 4 {
+        match seed % FOCUS_PERIOD {
             1 => Some(Self::BareQuorum),
             3 => Some(Self::Any),
             _ => None,
@@ -133,6 +144,10 @@ impl Windows {
                     .or_insert_with(|| Window::new(Activity::ChangingRole, now, now + length));
                 return None;
             }
+            Event::Change => {
+                self.note_change(node, detail, now);
+                return None;
+            }
             Event::Ready => {
                 self.open.entry(node).and_modify(|window| window.closes = now + length);
                 return None;
@@ -148,6 +163,21 @@ impl Windows {
         };
         let trigger = Trigger { count, event, detail: file, spot: Spot::At(node) };
         Some(Moment { node, activity, trigger, since })
+    }
+
+    fn note_change(&mut self, node: NodeId, name: &str, now: Duration) {
+        if KINDS_MAX <= self.changed.len() {
+            return;
+        }
+        let is_first = self.changed.insert(name.to_owned());
+        if is_first {
+            let activity = Activity::InNewState(self.changed.len());
+            self.open.entry(node).or_insert_with(|| Window::new(activity, now, now + NEW_STATE_LENGTH));
+        }
+    }
+
+    pub(super) fn offered_count(&self) -> u64 {
+        self.offered.len() as u64
     }
 
     /// Whether no moment like this one has been offered. It counts as offered afterwards.
@@ -177,7 +207,7 @@ impl Window {
         let count = self.counts.entry(kind).or_default();
         *count = count.saturating_add(1);
         let repetitions_max = match (self.activity, event) {
-            (Activity::Undisturbed, Event::AfterSend) => 0,
+            (Activity::Undisturbed | Activity::InNewState(_), Event::AfterSend) => 0,
             (Activity::Undisturbed, _) => 1,
             _ => REPETITIONS_MAX,
         };
@@ -226,6 +256,13 @@ mod tests {
     fn the_first_sends_in_a_window_are_offered() {
         let sends = [2, 2, 3, 3, 20].map(|second| (second, Event::AfterSend, ""));
         assert_eq!(offered(&sends), ["after-send at n1", "2 after-send at n1", "3 after-send at n1"]);
+    }
+
+    #[test]
+    fn only_the_first_change_of_a_value_opens_a_window() {
+        let change = |second, name| [(second, Event::Change, name), (second, Event::FileWrite, "db")];
+        let events = [change(20, "epoch"), change(21, "epoch"), change(22, "compactions")].concat();
+        assert_eq!(offered(&events), ["file-write db at n1"; 2]);
     }
 
     #[test]

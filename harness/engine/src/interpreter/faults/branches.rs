@@ -64,6 +64,10 @@ impl Faults {
     ) -> io::Result<()> {
         let now = context.world.now();
         let offer = self.reactive.as_mut().and_then(|reactive| reactive.offer(occurrences, now));
+        // A window that has just opened needs the events of files.
+        if self.reactive.is_some() && !occurrences.is_empty() {
+            self.watch(context);
+        }
         if self.branches.last_look != Some(now) {
             self.branches.last_look = Some(now);
             if let Some(branch) = context.world.branch(offer.map(|how| Branch::interrupting(now, how)))? {
