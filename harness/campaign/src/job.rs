@@ -11,6 +11,7 @@ use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
 use trials::config::test_file::TestFile;
+use trials::search::EarlyStop;
 
 use crate::canary::Canary;
 
@@ -29,7 +30,7 @@ pub(crate) struct Setup {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Job {
     /// Runs the case that this seed draws from the options of a cell. A real run is kept if it is not valid.
-    Run { cell: usize, seed: u64 },
+    Run { cell: usize, seed: u64, early_stop: EarlyStop },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
     /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it.
@@ -103,7 +104,7 @@ mod tests {
     fn a_long_run_is_planned_to_take_long() {
         let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
         let setup = Setup { cells: vec![settings], known: BTreeSet::new(), store: PathBuf::new() };
-        let run = Job::Run { cell: 0, seed: 1 };
+        let run = Job::Run { cell: 0, seed: 1, early_stop: EarlyStop::Never };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let directory = tempfile::tempdir().expect("there is room for temporary files");
         let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, WorldKind::Real);

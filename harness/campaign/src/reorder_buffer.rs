@@ -23,6 +23,11 @@ impl<T> ReorderBuffer<T> {
         self.early.insert(number, item);
     }
 
+    /// Hands out all items that have arrived, although earlier ones are missing.
+    pub(crate) fn take_early(&mut self) -> BTreeMap<u64, T> {
+        std::mem::take(&mut self.early)
+    }
+
     /// Hands out the next item, if it has arrived.
     pub(crate) fn take(&mut self) -> Option<T> {
         let item = self.early.remove(&self.next)?;

@@ -30,6 +30,8 @@ pub struct Totals {
     /// The directories of the runs that were kept, by seed.
     pub(crate) kept: BTreeMap<u64, PathBuf>,
     first_seed: u64,
+    /// Number of seeds before the last one that were not counted, because the series was interrupted.
+    skipped: u64,
     not_judged: u64,
     /// Number of settings that were drawn again because their runs were vacuous.
     redrawn: u64,
@@ -166,13 +168,18 @@ impl Totals {
         format!("the run with seed {seed} was not kept: {reason}")
     }
 
+    /// The next run that is counted has this number.
+    pub(crate) const fn skip_to(&mut self, number: u64) {
+        self.skipped = number - self.counts.runs;
+    }
+
     pub(crate) fn interrupt(&mut self) {
         self.interrupted = true;
         self.code = self.exit_code();
     }
 
     const fn last_seed(&self) -> u64 {
-        self.seed(self.counts.runs.saturating_sub(1))
+        self.seed((self.counts.runs + self.skipped).saturating_sub(1))
     }
 
     fn seeds_by_failure(&self) -> String {

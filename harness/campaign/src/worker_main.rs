@@ -24,7 +24,7 @@ use trials::flaw_search::{FlawSearch, templates};
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
-use trials::search::{Explored, Search};
+use trials::search::{EarlyStop, Explored, Search};
 use trials::shrink::{Attempts, Shrinker, exact_schedule};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
 use worlds::host::machine_time;
@@ -89,7 +89,9 @@ impl Worker<'_> {
             self.search.take();
         }
         match job {
-            Job::Run { cell, seed } => self.run(&self.cells[*cell], *seed).map(Box::new).map(Answer::Ran),
+            Job::Run { cell, seed, early_stop } => {
+                self.run(&self.cells[*cell], *seed, early_stop).map(Box::new).map(Answer::Ran)
+            }
             Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
             Job::Shrink { run, within_s } => {
                 self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
@@ -103,10 +105,10 @@ impl Worker<'_> {
         }
     }
 
-    fn run(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
+    fn run(&self, cell: &Cell, seed: u64, early_stop: &EarlyStop) -> io::Result<Outcome> {
         let template = &cell.template;
         if template.test.execution().has_processes() {
-            return self.run_processes(cell, seed);
+            return self.run_processes(cell, seed, early_stop);
         }
         self.search.take();
         let before = cpu_s();
@@ -117,17 +119,20 @@ impl Worker<'_> {
     }
 
     /// Runs the case of `seed` with processes. If nothing succeeded under a fault, the run shows nothing, and another seed is tried.
-    fn run_processes(&self, cell: &Cell, seed: u64) -> io::Result<Outcome> {
+    fn run_processes(&self, cell: &Cell, seed: u64, early_stop: &EarlyStop) -> io::Result<Outcome> {
         let mut redrawn = 0;
         loop {
             let seed = seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP);
             let case = cell.template.case(seed, 0)?;
             let outcome = self.outcome_of(&case, || {
-                let known = self.known.clone();
+                let known = match early_stop {
+                    EarlyStop::Never => self.known.clone(),
+                    EarlyStop::AtViolationBeyond(reported) => &self.known | reported,
+                };
                 let is_new = move |results: &Results| {
                     Signature::of(&beyond(&known, results)).is_some_and(|it| !known.contains(&it))
                 };
-                self.search.borrow_mut().run(&case, &self.store, cell.options, Rc::new(is_new))
+                self.search.borrow_mut().run(&case, &self.store, cell.options, Rc::new(is_new), early_stop)
             })?;
             match outcome
                 .failure

@@ -14,6 +14,9 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
     ("a_branch_stalls_one_thread_while_the_others_go_on", stalled_thread),
     ("a_series_reports_a_failure_while_it_goes_on", early_report),
+    ("a_branch_follows_an_assertion_that_is_reached_for_the_first_time", new_state),
+    ("a_series_stops_a_run_only_at_a_violation_that_it_has_not_reported", early_stop),
+    ("a_simulated_run_stops_at_an_alarm", stop_at_alarm),
     ("branches_give_the_same_run_without_snapshots", without_snapshots),
     ("the_branches_of_a_correct_system_are_valid", correct_system),
     ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
@@ -84,6 +87,41 @@ fn early_report() {
     series.signal(Signal::TERM);
     series.end().says(&["interrupted after"]);
     assert!(has_reported && goes_on);
+}
+
+fn new_state() {
+    let workdir = planted("none");
+    workdir.write("planted.toml", include_str!("compacting.toml"));
+    let options =
+        "--nemesis kill --nemesis-interval 4s --time-limit 10s --seed 1 --runs 8 --fail-fast --json";
+    let series = workdir.call(&format!("{LOAD} {options}")).exits(1);
+    let (run, _) = first_failure(&workdir, &series.printed);
+    let schedule = workdir.read(&format!("{run}/schedule.toml"));
+    assert!(schedule.contains("on = \"file-write log at n1\""), "{schedule}");
+}
+
+fn early_stop() {
+    let workdir = planted("certain");
+    // The last run begins when another one has ended.
+    let runs = campaign::pool::processors() + 1;
+    let series = workdir.call(&format!("{LOAD} --time-limit 15s --seed 1 --runs {runs} --json")).exits(1);
+    let summary: Value = serde_json::from_str(&series.printed).expect("the summary is JSON");
+    let results = summary["results"].as_array().expect("it lists the runs that were kept");
+    let has_stopped = |run: &Value| run["stopped_early_ns"].is_u64();
+    assert_eq!([results.first(), results.last()].map(|run| run.map(has_stopped)), [Some(true), Some(false)]);
+    let (run, _) = first_failure(&workdir, &series.printed);
+    workdir.call(&format!("replay {run}")).exits(1).says(&["exact       1 of 1"]);
+}
+
+fn stop_at_alarm() {
+    let workdir = planted("certain");
+    workdir.write("planted.toml", workdir.read("planted.toml") + "alarms = ['doomed']\n");
+    workdir
+        .call(&format!("{LOAD} --time-limit 15s --seed 1 --fail-fast"))
+        .exits(1)
+        .says(&["stopped   early"]);
+    let anomalies = &workdir.json("store/latest/results.json")["anomalies"];
+    assert!(anomalies[0]["kind"] == "alarm" && anomalies[1].is_null(), "{anomalies}");
 }
 
 fn without_snapshots() {

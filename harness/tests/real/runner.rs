@@ -20,6 +20,11 @@ pub(crate) type Test = (&'static str, fn());
 const LONG: &[&str] = &[
     "a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start",
     "a_series_reports_a_failure_while_it_goes_on",
+    "a_branch_follows_an_assertion_that_is_reached_for_the_first_time",
+    "a_series_stops_a_run_only_at_a_violation_that_it_has_not_reported",
+    "a_simulated_run_stops_at_an_alarm",
+    "final_reads_pause_after_an_unknown_outcome",
+    "the_version_is_not_asked_again_after_a_restart",
     "branches_give_the_same_run_without_snapshots",
     "the_branches_of_a_correct_system_are_valid",
     "shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is",

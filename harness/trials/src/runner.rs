@@ -17,5 +17,7 @@ pub mod progress;
 pub mod real;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod traced;
+#[cfg(target_os = "linux")]
+mod unfinished_run;
 
 pub use engine::runner::sim;

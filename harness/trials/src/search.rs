@@ -1,10 +1,13 @@
 //! Runs the seeds of a series or a campaign, one after another. Simulated processes start from a snapshot, and branch.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::rc::Rc;
 
+use record::aggregate::signature::Signature;
 use record::results::Results;
 use record::store::Store;
+use serde::{Deserialize, Serialize};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use crate::runner::traced::{Snapshots, explore};
@@ -12,6 +15,16 @@ use crate::{Case, RunOptions, StoredRun};
 
 /// Whether a run has a failure that is not known.
 pub type IsNew = Rc<dyn Fn(&Results) -> bool>;
+
+/// Whether runs of simulated processes stop before their end, even without `--fail-fast`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EarlyStop {
+    /// For a campaign. It may excuse a failure later, so it has to know all else that the run shows.
+    Never,
+    /// For a series, which has reported these signatures. Its user waits for any other.
+    AtViolationBeyond(BTreeSet<Signature>),
+}
 
 /// What one seed has shown.
 #[derive(Debug)]
@@ -55,10 +68,11 @@ impl Search {
         store: &Store,
         options: RunOptions,
         is_new: IsNew,
+        early_stop: &EarlyStop,
     ) -> io::Result<Explored> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         if case.test.execution() == crate::config::test::Execution::Traced {
-            return explore(&mut self.snapshots, case, store, is_new);
+            return explore(&mut self.snapshots, case, store, is_new, early_stop.clone());
         }
         *self = Self::default();
         crate::run(case, store, options).map(Explored::from)

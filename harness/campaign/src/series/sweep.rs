@@ -9,6 +9,7 @@ use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::fail_fast::FailFast;
 use trials::runner::interrupt;
+use trials::search::EarlyStop;
 
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};
@@ -39,32 +40,36 @@ pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Repor
         known: BTreeSet::new(),
         store: series.store.root().to_owned(),
     };
-    let finished = ReorderBuffer::starting_at(0);
-    let to_keep = VecDeque::new();
-    let failures = BTreeMap::new();
-    let mut sweep = Sweep {
-        fail_fast: &series.template.test.fail_fast,
-        totals,
-        reporter,
-        begun: 0,
-        finished,
-        to_keep,
-        failures,
-        reported_early: BTreeMap::new(),
-    };
-    if pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
+    let mut sweep = Sweep::new(&series.template.test.fail_fast, totals, reporter);
+    let end = pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)?;
+    if end == End::Interrupted {
+        sweep.count_waiting_failures()?;
         totals.interrupt();
     }
-    // The newest run may have been removed, or begun after the failure that has ended the series.
-    let is_latest_wrong =
-        series.store.find("latest").is_none() || totals.ends_by(&series.template.test.fail_fast);
+    // The newest run may have been removed or interrupted, or begun after the failure that has ended the series.
+    let is_latest_wrong = series.store.find("latest").is_none()
+        || end == End::Interrupted
+        || totals.ends_by(&series.template.test.fail_fast);
     match totals.kept.values().next_back() {
         Some(last) if is_latest_wrong => series.store.make_latest(&RunDirectory::open(last).name()),
         Some(_) | None => Ok(()),
     }
 }
 
-impl Sweep<'_> {
+impl<'a> Sweep<'a> {
+    fn new(fail_fast: &'a FailFast, totals: &'a mut Totals, reporter: &'a mut dyn Reporter) -> Self {
+        Self {
+            fail_fast,
+            totals,
+            reporter,
+            begun: 0,
+            finished: ReorderBuffer::starting_at(0),
+            to_keep: VecDeque::new(),
+            failures: BTreeMap::new(),
+            reported_early: BTreeMap::new(),
+        }
+    }
+
     /// Counts the finished runs in the order of their seeds.
     fn count(&mut self, seed: u64, answer: Answer) -> io::Result<()> {
         let outcome = answer.outcome();
@@ -81,11 +86,27 @@ impl Sweep<'_> {
         Ok(())
     }
 
+    /// Counts the invalid runs of processes that wait for an earlier seed, which will never end. The user may have seen them already.
+    fn count_waiting_failures(&mut self) -> io::Result<()> {
+        for (number, outcome) in self.finished.take_early() {
+            let Ok(outcome) = outcome else { continue };
+            let is_stored = outcome.failure.as_ref().is_some_and(|failure| failure.record.is_some());
+            if outcome.verdict == VerdictKind::Invalid && is_stored {
+                self.totals.skip_to(number);
+                self.add(outcome)?;
+            }
+        }
+        Ok(())
+    }
+
     /// The branches of an earlier seed may take minutes. So a run of processes that fails in a new way is reported at once, unless the
     /// series may end before it is counted.
     fn report_early(&mut self, &Outcome { seed, verdict, ref failure, .. }: &Outcome) -> io::Result<()> {
         let Some(failure @ FailureInfo { record: Some(record), .. }) = failure else { return Ok(()) };
-        let is_known = self.reported_early.values().any(|reported| reported.failure == failure.failure);
+        let is_known = self
+            .reported_early
+            .values()
+            .any(|reported| reported.failure == failure.failure && failure.shows.is_subset(&reported.shows));
         if is_known || *self.fail_fast != FailFast::Never {
             return Ok(());
         }
@@ -142,7 +163,8 @@ impl Scheduler for Sweep<'_> {
         let job = if self.to_keep.is_empty() && goes_on {
             let seed = self.totals.seed(self.begun);
             self.begun += 1;
-            Job::Run { cell: 0, seed }
+            let reported = self.reported_early.values().flat_map(|failure| failure.shows.clone());
+            Job::Run { cell: 0, seed, early_stop: EarlyStop::AtViolationBeyond(reported.collect()) }
         } else {
             self.to_keep.pop_front()?
         };
@@ -160,5 +182,43 @@ impl Scheduler for Sweep<'_> {
 
     fn tick(&mut self) -> io::Result<()> {
         self.reporter.report(Event::Counted(self.totals))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use record::exit_code::INVALID;
+    use record::results::{Cause, Results};
+
+    use super::*;
+
+    struct Silent;
+
+    impl Reporter for Silent {
+        fn report(&mut self, _: Event<'_>) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn an_interrupted_series_counts_a_failure_that_came_before_its_turn() {
+        let results = Results {
+            seed: 3,
+            verdict: VerdictKind::Invalid,
+            cause: Some(Cause::Violation),
+            ..Results::default()
+        };
+        let mut outcome = Outcome::of(&results, None);
+        outcome.failure.as_mut().unwrap().record = Some("run".into());
+        let mut totals = Totals::new(1, 100);
+        let mut reporter = Silent;
+        let mut sweep = Sweep::new(&FailFast::Never, &mut totals, &mut reporter);
+        sweep.count(3, Answer::Ran(Box::new(outcome))).unwrap();
+        sweep.count_waiting_failures().unwrap();
+        totals.interrupt();
+        assert_eq!(totals.exit_code(), INVALID);
+        assert!(totals.text(Duration::ZERO).contains("1 with seeds 1 to 3: 0 valid, 0 unknown, 1 invalid"));
     }
 }

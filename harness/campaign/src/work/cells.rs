@@ -7,6 +7,7 @@ use std::time::Duration;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Counts;
 use trials::config::test::WorldKind;
+use trials::search::EarlyStop;
 use worlds::host::machine_time;
 
 use super::Work;
@@ -114,7 +115,11 @@ impl Scheduler for Cells<'_, '_> {
         let run = open.min_by(|one, other| self.served(one).total_cmp(&self.served(other)))?;
         self.queues.get_mut(&run.cell)?.begun += 1;
         self.under_way += 1;
-        let job = Job::Run { cell: run.cell, seed: self.work.plan.seed(self.work.number, run.index) };
+        let job = Job::Run {
+            cell: run.cell,
+            seed: self.work.plan.seed(self.work.number, run.index),
+            early_stop: EarlyStop::Never,
+        };
         Some((run, job))
     }
 

@@ -56,6 +56,14 @@ impl TestFile {
         Self::parse(directory, fs_err::read_to_string(directory.test())?)
     }
 
+    /// Writes it back, after its test was changed.
+    ///
+    /// # Errors
+    /// When it cannot be written.
+    pub fn rewrite(&self) -> io::Result<()> {
+        files::write(&self.source.directory.test(), toml::to_string(&self.test).map_err(invalid)?)
+    }
+
     fn parse(directory: &RunDirectory, text: String) -> io::Result<Self> {
         let writer: Writer = toml::from_str(&text).unwrap_or_default();
         let source = Source { directory: directory.clone(), text };

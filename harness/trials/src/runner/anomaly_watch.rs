@@ -12,21 +12,19 @@ use std::thread;
 use std::time::Duration;
 
 use contract::World;
-use contract::log_checker::{RunFacts, Shortage};
+use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
-use engine::runner::artifacts::log_checker_of;
 use engine::runner::stop_condition::StopCondition;
-use histories::journal::STOPPED_EARLY;
-use histories::{AnomalyKind, History, Limits, Verdict};
+use histories::{AnomalyKind, History};
 use record::NodeOutput;
 use record::fault::FaultRecord;
 use record::store::RunDirectory;
 use record::text::duration::nanos;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
-use serde_json::{Value, json};
 use worlds::host::machine_time;
 
+use super::unfinished_run::{LogsSoFar, anomalies_in, history_so_far, last_line_start, shortages_so_far};
 use crate::Test;
 use crate::config::fail_fast::FailFast;
 
@@ -38,9 +36,6 @@ const PAUSE_PER_CHECK: u32 = 9;
 
 /// The checkers give up after this time, or after a tenth of the run so far if that is longer.
 const CHECK_TIME_MIN: Duration = Duration::from_secs(2);
-
-/// A node may still abort because of a shortage that ended less than this long ago. Its alarms are judged later.
-const SHORTAGE_LINGERS: Duration = Duration::from_secs(5);
 
 /// The condition of a real run.
 #[derive(Debug)]
@@ -107,13 +102,7 @@ impl AnomalyWatch {
     fn prefix(&self, world: &dyn World, faults: &[FaultRecord]) -> Prefix {
         let journal_bytes = std::fs::metadata(self.directory.journal()).map_or(0, |file| file.len());
         let until = machine_time();
-        let mut shortages = world.shortages();
-        for Shortage { during, .. } in &mut shortages {
-            if until.saturating_sub(SHORTAGE_LINGERS) < during.end {
-                during.end = Duration::MAX;
-            }
-        }
-        Prefix { journal_bytes, until, shortages, faults: faults.to_vec() }
+        Prefix { journal_bytes, until, shortages: shortages_so_far(world, until), faults: faults.to_vec() }
     }
 }
 
@@ -171,14 +160,13 @@ impl Worker {
     fn in_logs(&self, prefix: &Prefix, history: &History) -> io::Result<BTreeSet<AnomalyKind>> {
         let mut traces = NodeOutput::read(self.directory.path())?;
         traces.logs.values_mut().for_each(|log| drop_events_after(prefix.until, log));
-        let Some(mut log_checker) = log_checker_of(&self.test, &traces, &prefix.shortages, &prefix.faults)
-        else {
-            return Ok(BTreeSet::new());
+        let logs = LogsSoFar {
+            traces: &traces,
+            shortages: &prefix.shortages,
+            faults: &prefix.faults,
+            began_ns: self.began_ns,
         };
-        let began_ns = self.began_ns;
-        let clients = self.test.cluster_config().clients.lifetime();
-        let facts = RunFacts { history, began_ns, clients, quiet: None, traffic: None };
-        Ok(log_checker.check_logs(&facts).anomalies.iter().map(|anomaly| anomaly.kind).collect())
+        Ok(logs.anomalies(&self.test, history))
     }
 
     fn in_history(&self, history: &History, within: Duration) -> BTreeSet<AnomalyKind> {
@@ -189,32 +177,9 @@ impl Worker {
     }
 }
 
-/// What the checkers of `test` find in `history` as long as they `should_continue`.
-pub(super) fn anomalies_in(
-    test: &Test,
-    history: &History,
-    should_continue: &(dyn Fn() -> bool + Sync),
-) -> BTreeSet<AnomalyKind> {
-    let limits = Limits { may_go_on: should_continue, ..Limits::default() };
-    let checkers = test.criteria().workload_checkers();
-    let anomalies = checkers.iter().flat_map(|checker| match checker.check(history, &limits).verdict {
-        Verdict::Invalid(anomalies) => anomalies,
-        Verdict::Valid | Verdict::Unknown(_) => Vec::new(),
-    });
-    anomalies.map(|anomaly| anomaly.kind).collect()
-}
-
 /// The CPU time of this thread so far.
 fn thread_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
-}
-
-/// The history in the complete lines of `journal`, as if the run had stopped `at` this time.
-pub(super) fn history_so_far(mut journal: Vec<u8>, at: Duration) -> io::Result<History> {
-    journal.truncate(last_line_start(&journal));
-    let stop = json!({"t": nanos(at), "type": "info", "process": "nemesis", "f": STOPPED_EARLY, "value": Value::Null});
-    journal.extend(format!("{stop}\n").into_bytes());
-    Ok(History::parse(&journal[..], "journal.jsonl").map_err(io::Error::other)?.history)
 }
 
 /// Removes lines from the end of an event `log` until the last one is complete, and not later than `until`.
@@ -232,48 +197,9 @@ fn drop_events_after(until: Duration, log: &mut Vec<u8>) {
     }
 }
 
-/// The offset after the last newline.
-fn last_line_start(text: &[u8]) -> usize {
-    text.iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1)
-}
-
 #[cfg(test)]
 mod tests {
-    use histories::checker::eventual::Eventual;
-    use histories::{Checker, Linearizable, ModelName};
-
     use super::*;
-
-    /// A write of 1 that is read while it is open, then a write of 2 and a stale read.
-    const JOURNAL: &str = r#"{"format":1,"seed":7,"test":{}}
-{"i":0,"t":1,"type":"invoke","process":0,"f":"write","key":"k","value":1}
-{"i":1,"t":2,"type":"invoke","process":1,"f":"read","key":"k","value":null}
-{"i":2,"t":3,"type":"ok","process":1,"f":"read","key":"k","value":1}
-{"i":3,"t":4,"type":"ok","process":0,"f":"write","key":"k","value":1}
-{"i":4,"t":5,"type":"invoke","process":0,"f":"write","key":"k","value":2}
-{"i":5,"t":6,"type":"ok","process":0,"f":"write","key":"k","value":2}
-{"i":6,"t":7,"type":"invoke","process":1,"f":"read","key":"k","value":null}
-{"i":7,"t":8,"type":"ok","process":1,"f":"read","key":"k","value":1}
-"#;
-
-    /// The lengths of the prefixes of the journal that `checker` finds invalid.
-    fn invalid_prefixes(checker: &dyn Checker) -> Vec<usize> {
-        let is_invalid = |length: &usize| {
-            let history = history_so_far(JOURNAL[..*length].into(), Duration::from_nanos(9)).unwrap();
-            matches!(checker.check(&history, &Limits::default()).verdict, Verdict::Invalid(_))
-        };
-        (0..=JOURNAL.len()).filter(is_invalid).collect()
-    }
-
-    #[test]
-    fn no_prefix_is_invalid_before_the_wrong_answer_is_complete() {
-        assert_eq!(invalid_prefixes(&Linearizable::new(ModelName::Register)), [JOURNAL.len()]);
-    }
-
-    #[test]
-    fn the_latest_read_of_a_prefix_is_not_taken_for_a_final_read() {
-        assert_eq!(invalid_prefixes(&Eventual), [0; 0]);
-    }
 
     #[test]
     fn a_log_is_cut_at_a_time() {

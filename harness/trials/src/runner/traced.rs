@@ -218,6 +218,7 @@ fn conclude(
 ) -> io::Result<AnalyzedRun> {
     world.export_logs(directory.path())?;
     let simulated = simulated?;
+    let case = &as_stopped(case, &simulated, directory)?;
     if !simulated.was_interrupted() {
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
@@ -243,6 +244,18 @@ fn conclude(
     };
     analyzed.set_repetition(repetition);
     Ok(analyzed)
+}
+
+/// If a series has stopped the run, changes `case` and its copy in `directory` so that they stop there by themselves.
+fn as_stopped(case: &Case, simulated: &Simulated, directory: &RunDirectory) -> io::Result<Case> {
+    let mut case = case.clone();
+    if let Some(fail_fast) = &simulated.stopped_like {
+        case.test.fail_fast = fail_fast.clone();
+        let mut file = TestFile::read(directory)?;
+        file.test.fail_fast = fail_fast.clone();
+        file.rewrite()?;
+    }
+    Ok(case)
 }
 
 /// Says where the `real` time of a simulation went, if it was slow or the user did not wait for it.

@@ -18,7 +18,7 @@ mod protocol;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -26,6 +26,7 @@ use std::time::Duration;
 
 use contract::log_checker::Shortage;
 use contract::observations::UnexpectedExit;
+use contract::system::EVENT_LOG;
 use contract::test_commands::CommandChannel;
 use contract::{BrokenProgram, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
@@ -154,6 +155,16 @@ impl TracedWorld {
     #[must_use]
     pub fn began(&self) -> Duration {
         MONOTONIC_AT_START + self.start
+    }
+
+    /// Where this process can read the event log of each node, also after a fork.
+    #[must_use]
+    pub fn event_logs(&self) -> BTreeMap<String, PathBuf> {
+        let TracedCluster { simulation, hosts, .. } = &self.cluster;
+        hosts
+            .nodes()
+            .map(|(id, node)| (node.to_string(), hosts.home(simulation, id).join(EVENT_LOG)))
+            .collect()
     }
 
     /// What has kept the simulation from going on since the load began.

@@ -20,6 +20,7 @@ use super::output::Outputs;
 use super::progress::SimulationProgress;
 use super::simulator::{Simulated, Simulator};
 use super::{Purpose, conclude, interrupted, keep, run_with, stored_case};
+use crate::search::EarlyStop;
 use crate::{Case, RunOptions, StoredRun};
 
 /// Chooses the branches of a run.
@@ -35,6 +36,7 @@ pub(super) struct Branches<P> {
     /// How many may run at a time.
     jobs: usize,
     outputs: Outputs,
+    early_stop: EarlyStop,
     state: RefCell<State<P>>,
 }
 
@@ -62,6 +64,7 @@ impl<P: Plan + 'static> Branches<P> {
             scratch: scratch.clone(),
             jobs,
             outputs: simulator.outputs.clone(),
+            early_stop: simulator.early_stop.clone(),
             state: RefCell::new(state),
         })
     }
@@ -107,7 +110,8 @@ impl<P: Plan + 'static> Branches<P> {
             if goes_on() && !interrupted()?.load(Ordering::Relaxed) {
                 let directory = self.case_of(&branch).create_in(&self.scratch)?;
                 let case = stored_case(&directory)?;
-                let simulator = Simulator::new(&case, SimulationProgress::silent())?;
+                let mut simulator = Simulator::new(&case, SimulationProgress::silent())?;
+                simulator.early_stop = self.early_stop.clone();
                 let results = run_with(simulator, &case, &directory, Purpose::Trial)?;
                 finished.push((branch, StoredRun { folder: directory, results }));
             }

@@ -20,7 +20,7 @@ use super::snapshots::{Resumed, Snapshots};
 use super::{Purpose, Replay, Tracer, conclude, keep, stored_case};
 use crate::config::fail_fast::FailFast;
 use crate::runner::real;
-use crate::search::{Explored, IsNew};
+use crate::search::{EarlyStop, Explored, IsNew};
 use crate::{Case, Executor, RunOptions, StoredRun};
 
 /// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
@@ -33,6 +33,7 @@ const REFUSAL_FILE: &str = "refusal.txt";
 #[derive(Clone)]
 struct Goal {
     is_new: IsNew,
+    early_stop: EarlyStop,
     /// With `--fail-fast`.
     ends_at_any_failure: bool,
 }
@@ -83,8 +84,9 @@ pub(crate) fn explore(
     case: &Case,
     store: &Store,
     is_new: IsNew,
+    early_stop: EarlyStop,
 ) -> io::Result<Explored> {
-    let goal = Goal { is_new, ends_at_any_failure: case.test.fail_fast == FailFast::Any };
+    let goal = Goal { is_new, early_stop, ends_at_any_failure: case.test.fail_fast == FailFast::Any };
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
     let stored = stored_case(&directory)?;
@@ -115,7 +117,8 @@ fn run_all(
     scratch: &Store,
     goal: &Goal,
 ) -> io::Result<()> {
-    let run = |simulator: Box<Simulator>| {
+    let run = |mut simulator: Box<Simulator>| {
+        simulator.early_stop = goal.early_stop.clone();
         simulator.outputs.move_to(directory)?;
         let until = machine_time() + BRANCHING_TIME_MAX;
         let offers = Offers { until, goal: goal.clone(), scratch: scratch.clone(), has_news: false };
@@ -153,10 +156,12 @@ fn choose(trunk: StoredRun, scratch: &Store, store: &Store, goal: &Goal) -> io::
     // Such a branch has cut its trunk short.
     let decisive = branches.iter().find(|branch| goal.is_reached_by(&branch.results));
     let best = decisive.or_else(|| invalid.into_iter().min_by_key(|run| rank(run)));
-    // A known failure of a branch must not hide that the trunk has tested too little.
+    // A failure of a branch that a campaign excuses must not hide that the trunk has tested too little.
     let replaces_trunk = |run: &&StoredRun| {
         run.folder.path() != trunk.folder.path()
-            && (is_new(&run.results) || trunk.results.verdict == VerdictKind::Valid)
+            && (is_new(&run.results)
+                || goal.early_stop != EarlyStop::Never
+                || trunk.results.verdict == VerdictKind::Valid)
     };
     let failed_branch = best.filter(replaces_trunk);
     let is_branch = failed_branch.is_some();

@@ -20,15 +20,19 @@ use super::interrupted;
 use super::output::Outputs;
 use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
+use crate::config::fail_fast::FailFast;
 use crate::config::test_file;
 use crate::generator::Generator;
 use crate::interpreter::faults::FaultContext;
+use crate::search::EarlyStop;
 use crate::{Case, Test};
 
 /// A world, and what it has written so far.
 pub(super) struct Simulator {
     pub(super) world: TracedWorld,
     pub(super) outputs: Outputs,
+    pub(super) early_stop: EarlyStop,
+    stopped_like: Option<FailFast>,
     progress: SimulationProgress,
     has_started: bool,
 }
@@ -47,6 +51,8 @@ pub(super) struct Simulated {
     pub(super) observations: Observations,
     pub(super) trace: Trace,
     pub(super) journal: Vec<u8>,
+    /// See [`PeriodicCheck::stopped_like`].
+    pub(super) stopped_like: Option<FailFast>,
 }
 
 impl StartSettings {
@@ -99,7 +105,14 @@ impl Simulator {
         let mut world = TracedWorld::new(test.system.processes()?, &config)?;
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));
-        Ok(Self { world, outputs, progress, has_started: false })
+        Ok(Self {
+            world,
+            outputs,
+            early_stop: EarlyStop::Never,
+            stopped_like: None,
+            progress,
+            has_started: false,
+        })
     }
 
     /// Compares each system call with that of the run in `earlier`.
@@ -130,7 +143,13 @@ impl Simulator {
         let error = self.world.take_failure().or(error);
         let trace = self.world.finish()?;
         io::Write::flush(&mut self.outputs.journal)?;
-        Ok(Simulated { error, observations, trace, journal: self.outputs.journal.bytes().to_vec() })
+        Ok(Simulated {
+            error,
+            observations,
+            trace,
+            journal: self.outputs.journal.bytes().to_vec(),
+            stopped_like: self.stopped_like.take(),
+        })
     }
 
     fn run(&mut self, case: &Case) -> Result<Observations, Aborted> {
@@ -141,16 +160,20 @@ impl Simulator {
         self.world.reseed(test.seed);
         let commands = TestCommands::set_up(test, &mut self.world)?;
         let mut journal = Journal::create(self.outputs.journal.clone(), &header(test, &self.world))?;
-        let mut check = PeriodicCheck::new(test, &self.outputs.journal);
+        let mut check = PeriodicCheck::new(test, &self.early_stop, &self.outputs.journal, &self.world);
         let context = FaultContext { world: &mut self.world, recorder: &mut SizeLimited::new(&mut journal) };
         let anomalies = check.as_mut().map(|check| check as _);
-        execute_with_commands(case, &mut load, commands, context, &mut self.progress, anomalies)
+        let observations =
+            execute_with_commands(case, &mut load, commands, context, &mut self.progress, anomalies);
+        self.stopped_like = check.and_then(|check| check.stopped_like);
+        observations
     }
 }
 
-/// Without the paths of this run's files, so that the journal of a replay has the same bytes.
+/// Without the paths of this run's files and its reason to stop, so that the journal of a replay has the same bytes.
 fn header(test: &Test, world: &TracedWorld) -> Header {
-    let mut header = Test { origin: None, ..test.clone() }.header(nanos(world.began()));
+    let mut header =
+        Test { origin: None, fail_fast: FailFast::Never, ..test.clone() }.header(nanos(world.began()));
     header.test["system"] = test.system.name().into();
     if let Some(Value::String(path)) = header.test.get_mut("workload-file") {
         *path = path.rsplit('/').next().unwrap_or_default().to_owned();
