@@ -14,7 +14,7 @@ use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::{Finding, Shrunk};
 use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
-use record::results::{Cause, Results};
+use record::results::{Cause, Results, VerdictKind};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use rustix::time::{ClockId, clock_gettime};
@@ -99,7 +99,7 @@ impl Worker<'_> {
             Job::Replay { case } => {
                 let case = Case::load(&RunDirectory::open(case), self.registry)?;
                 let run = || trials::run(&case, &self.store, RunOptions::SILENT).map(Explored::from);
-                self.outcome_of(&case, run).map(Box::new).map(Answer::Ran)
+                self.outcome_of(&case, &self.known, run).map(Box::new).map(Answer::Ran)
             }
             Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
         }
@@ -120,15 +120,16 @@ impl Worker<'_> {
 
     /// Runs the case of `seed` with processes. If nothing succeeded under a fault, the run shows nothing, and another seed is tried.
     fn run_processes(&self, cell: &Cell, seed: u64, early_stop: &EarlyStop) -> io::Result<Outcome> {
+        let reported = match early_stop {
+            EarlyStop::Never => &self.known,
+            EarlyStop::AtViolationBeyond(reported) => reported,
+        };
         let mut redrawn = 0;
         loop {
             let seed = seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP);
             let case = cell.template.case(seed, 0)?;
-            let outcome = self.outcome_of(&case, || {
-                let known = match early_stop {
-                    EarlyStop::Never => self.known.clone(),
-                    EarlyStop::AtViolationBeyond(reported) => &self.known | reported,
-                };
+            let outcome = self.outcome_of(&case, reported, || {
+                let known = reported.clone();
                 let is_new = move |results: &Results| {
                     Signature::of(&beyond(&known, results)).is_some_and(|it| !known.contains(&it))
                 };
@@ -148,8 +149,13 @@ impl Worker<'_> {
         }
     }
 
-    /// Runs a case with `run`. The directory stays only if the run is not valid.
-    fn outcome_of(&self, case: &Case, run: impl FnOnce() -> io::Result<Explored>) -> io::Result<Outcome> {
+    /// Runs a case with `run`. The directory stays only if the run is not valid. The reason names what has not been `reported`.
+    fn outcome_of(
+        &self,
+        case: &Case,
+        reported: &BTreeSet<Signature>,
+        run: impl FnOnce() -> io::Result<Explored>,
+    ) -> io::Result<Outcome> {
         // A simulation keeps one CPU busy, with this process or one of its programs.
         let spent_s = || match case.test.execution() {
             Execution::Traced => Ok(machine_time().as_secs_f64()),
@@ -168,6 +174,10 @@ impl Worker<'_> {
             Some(failure) => {
                 failure.record = Some(directory.path().to_owned());
                 failure.is_of_branch = is_branch;
+                let news = Outcome::of(&beyond(reported, &results), None);
+                if let (VerdictKind::Invalid, Some(news)) = (news.verdict, news.failure) {
+                    failure.reason = news.reason;
+                }
             }
             None => _ = remove_run(&directory),
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use replication_core::NodeId;
 
-use super::script::Script;
+use super::script::{Injected, Script};
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
 use crate::fault::Fault;
@@ -99,12 +99,16 @@ pub(super) async fn interrupted_recovery(script: &Script, restarted: &[NodeId]) 
 
 /// A power loss that some of the unsynced data survives. The nodes restart at once.
 async fn tear(script: &Script, target: Target) -> Option<()> {
+    let loss = begin_torn_loss(script, target).await?;
+    script.end([loss]).await;
+    Some(())
+}
+
+pub(super) async fn begin_torn_loss(script: &Script, target: Target) -> Option<Injected> {
     let is_torn = |Plan { action, .. }| matches!(action, Action::LosePower { loss: Loss::Torn { .. }, .. });
     let mut seeds = (0..SEEDS_MAX).map(|_| script.seed());
     let seed = seeds.find(|seed| script.plan(Fault::Power, &target, *seed).is_some_and(is_torn))?;
-    let loss = script.begin_with_seed(Fault::Power, target, seed).await?;
-    script.end([loss]).await;
-    Some(())
+    script.begin_with_seed(Fault::Power, target, seed).await
 }
 
 /// Waits for the next moment to try. Returns whether it has come.

@@ -2,6 +2,7 @@
 
 use replication_core::NodeId;
 
+use super::files::begin_torn_loss;
 use super::script::{Injected, Script};
 use super::windows::{Activity, Moment};
 use crate::fault::{Family, Fault};
@@ -36,8 +37,8 @@ pub(super) async fn interrupt(script: Script, moment: Moment, interruption: Inte
     script.resume_at(moment.start_condition());
     // A scenario that cannot continue ends early. Its faults so far still count.
     let _ = match interruption {
-        Interruption::Kill => crash(&script, node, Fault::Kill).await,
-        Interruption::Power => crash(&script, node, Fault::Power).await,
+        Interruption::Kill => crash(&script, &moment, Fault::Kill).await,
+        Interruption::Power => crash(&script, &moment, Fault::Power).await,
         Interruption::Stall => stall(&script, node).await,
         Interruption::StallThread => crash_with_stalled_thread(&script, &moment).await,
     };
@@ -47,10 +48,16 @@ pub(super) async fn interrupt(script: Script, moment: Moment, interruption: Inte
 }
 
 /// The node crashes, and the nodes that know more than it leave. It then forms a quorum with those that were absent.
-async fn crash(script: &Script, node: NodeId, fault: Fault) -> Option<()> {
+async fn crash(script: &Script, moment: &Moment, fault: Fault) -> Option<()> {
+    let node = moment.node;
     let earlier = script.active_faults();
     let informed = best_informed(script, node);
-    let crash = script.inject(fault, &[node]).await?;
+    let crash = if fault == Fault::Power && moment.is_sync_of_recovery() {
+        // If all unsynced data were lost, the disk would be as in the branch at the write before.
+        begin_torn_loss(script, script.target(&[node])).await?
+    } else {
+        script.inject(fault, &[node]).await?
+    };
     if !informed.is_empty() {
         script.remove(&informed).await;
     }
@@ -74,7 +81,7 @@ async fn crash_with_stalled_thread(script: &Script, moment: &Moment) -> Option<(
         script.sleep(lead).await;
     }
     let fault = if script.allows(Family::Power) { Fault::Power } else { Fault::Kill };
-    crash(script, moment.node, fault).await
+    crash(script, moment, fault).await
 }
 
 /// The others go on without the node. It then finishes what it was doing, while their primary is away.

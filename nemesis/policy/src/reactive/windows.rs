@@ -85,6 +85,10 @@ struct Likeness {
 }
 
 impl Moment {
+    pub(super) fn is_sync_of_recovery(&self) -> bool {
+        self.trigger.event == Event::FileSync && self.activity == Activity::Restarting
+    }
+
     /// How a schedule names it. A send is named by its time alone, because a real run could not wait for one.
     pub(super) fn start_condition(&self) -> Option<StartCondition> {
         let Self { node, trigger, since, .. } = self;
