@@ -166,7 +166,7 @@ impl Reactive {
         // Otherwise no run would get beyond the first moments of a long recovery.
         let turn = seed / FOCUS_PERIOD;
         let stride = STRIDES[(turn % STRIDES.len() as u64) as usize];
-        let is_left_to_others = (script.windows().offered_count() + turn) % stride != 0;
+        let is_left_to_others = !(script.windows().offered_count() + turn).is_multiple_of(stride);
         if moment.activity == Activity::Restarting && is_left_to_others {
             return None;
         }
