@@ -198,7 +198,11 @@ static volatile int receiver;
 
 static void note_receiver(int signal) { receiver = gettid(); }
 
+/* A thread that starts or exits changes its signal mask, and may then take a signal that was meant for the main thread. */
+static _Atomic int sleepers;
+
 static void *sleep_for_ever(void *unused) {
+    sleepers++;
     for (;;) pause();
 }
 
@@ -208,6 +212,7 @@ static volatile int is_created;
 static void *signal_process(void *unused) {
     while (!is_created) usleep(1000);
     kill(getpid(), SIGUSR1);
+    while (!receiver) usleep(1000);
     return unused;
 }
 
@@ -215,6 +220,7 @@ static void main_thread(void) {
     pthread_t thread;
     signal(SIGUSR1, note_receiver), signal(SIGALRM, note_receiver);
     for (int count = 0; count < 5; count++) pthread_create(&thread, NULL, sleep_for_ever, NULL);
+    while (sleepers < 5) usleep(1000);
     for (int round = 0; round < 10; round++) {
         receiver = is_created = 0;
         if (round % 2) pthread_create(&thread, NULL, signal_process, NULL), is_created = 1, pthread_join(thread, NULL);
