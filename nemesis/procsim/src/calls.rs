@@ -34,6 +34,7 @@ use nix::errno::Errno;
 use rustix::process::{PidfdGetfdFlags, pidfd_getfd};
 use syscalls::Sysno;
 
+use crate::buffered::MARK;
 use crate::descriptor::Descriptor;
 use crate::error::StepError;
 use crate::host::{Outcome, Step};
@@ -298,7 +299,8 @@ impl Step<'_> {
         let numbers = self.host.vdso.scratch();
         let (theirs, ours) = (numbers as i32, (numbers >> 32) as i32);
         let our_end = self.copy_descriptor(ours)?;
-        self.execute(Call::new(Sysno::close, &[ours as u64]))?;
+        // The mark saves the stop of the seccomp filter.
+        self.execute(Call::new(Sysno::close, &[ours as u64 | u64::from(MARK) << 32]))?;
         rustix::io::ioctl_fionbio(&our_end, true)?;
         Ok((theirs, our_end))
     }

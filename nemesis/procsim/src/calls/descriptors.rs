@@ -42,6 +42,9 @@ impl Step<'_> {
             libc::F_OFD_SETLKW => self.retry(call.with(1, libc::F_OFD_SETLK as u64), Time::NEVER),
             libc::F_SETFL => {
                 self.host.flags_version.advance();
+                if call.int(2) & libc::O_ASYNC == 0 {
+                    return Ok(Outcome::Pass);
+                }
                 // With O_ASYNC the kernel would send signals that the simulation does not know of.
                 Ok(Outcome::Return(self.execute(call.with(2, call.args[2] & !(libc::O_ASYNC as u64)))?))
             }
