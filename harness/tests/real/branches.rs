@@ -33,7 +33,7 @@ const LOAD: &str =
 /// Seed 1 has branches, and seed 2 has none.
 const KILLS: &str = "--nemesis kill --time-limit 4s --seed 1";
 
-fn planted(bug: &str) -> Workdir {
+pub(crate) fn planted(bug: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.write("planted.py", include_str!("planted.py"));
     let manifest = format!(
@@ -109,6 +109,8 @@ fn early_stop() {
     let results = summary["results"].as_array().expect("it lists the runs that were kept");
     let has_stopped = |run: &Value| run["stopped_early_ns"].is_u64();
     assert_eq!([results.first(), results.last()].map(|run| run.map(has_stopped)), [Some(true), Some(false)]);
+    let was_repeated = |run: &Value| run["repetition"]["result"] == "exact";
+    assert_eq!([results.first(), results.last()].map(|run| run.map(was_repeated)), [Some(true), Some(false)]);
     let (run, _) = first_failure(&workdir, &series.printed);
     workdir.call(&format!("replay {run}")).exits(1).says(&["exact       1 of 1"]);
 }

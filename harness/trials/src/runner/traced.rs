@@ -43,6 +43,7 @@ use crate::config::test_file::TestFile;
 use crate::judge::analyzed_run::AnalyzedRun;
 use crate::runner::processes::{self, Ended};
 use crate::runner::{interrupt, real};
+use crate::search::IsNew;
 use crate::{Executor, RunOptions, StoredRun};
 
 pub use recording::Recorded;
@@ -67,10 +68,12 @@ pub struct LoggedCalls {
 }
 
 /// What a run is made for.
-#[derive(Debug, Clone, Copy)]
+#[derive(Clone, Copy)]
 enum Purpose<'a> {
     /// It is kept, with the data of its nodes unless it is valid.
     Record(&'a Replay<'a>),
+    /// It is kept too, but made a second time only if it fails in a new way.
+    Search(&'a IsNew),
     /// Only its results and its logs matter. If it is wanted after all, it is made again.
     Trial,
 }
@@ -223,7 +226,12 @@ fn conclude(
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
     let mut analyzed = judge(case, directory, &world, &simulated)?;
-    let Purpose::Record(replay) = purpose else { return Ok(analyzed) };
+    let (earlier, is_worth_repeating) = match purpose {
+        // A case that is being shrunk is repeated at the end.
+        Purpose::Record(replay) => (replay.of, !case.test.shrunk),
+        Purpose::Search(is_new) => (None, is_new(&analyzed.results)),
+        Purpose::Trial => return Ok(analyzed),
+    };
     if analyzed.results.verdict != VerdictKind::Valid
         && let Err(error) = world.export_data(directory.path(), &*interrupted()?)
     {
@@ -233,11 +241,10 @@ fn conclude(
             .push(format!("the data directories of the nodes were not kept completely: {error}"));
     }
     drop(world);
-    let repetition = match replay.of {
+    let repetition = match earlier {
         _ if simulated.was_interrupted() => None,
         Some(earlier) => Some(recording::compare(earlier, &simulated.trace, &simulated.journal)?),
-        // A case that is being shrunk is repeated at the end.
-        None if analyzed.results.verdict == VerdictKind::Invalid && !case.test.shrunk => {
+        None if analyzed.results.verdict == VerdictKind::Invalid && is_worth_repeating => {
             repeat(case, directory, options)
         }
         None => None,

@@ -17,7 +17,7 @@ use super::branches::{Branches, Plan, has_verdict};
 use super::children::{exit_after, wait_until_at_most};
 use super::simulator::Simulator;
 use super::snapshots::{Resumed, Snapshots};
-use super::{Purpose, Replay, Tracer, conclude, keep, stored_case};
+use super::{Purpose, Tracer, conclude, keep, stored_case};
 use crate::config::fail_fast::FailFast;
 use crate::runner::real;
 use crate::search::{EarlyStop, Explored, IsNew};
@@ -124,7 +124,7 @@ fn run_all(
         let offers = Offers { until, goal: goal.clone(), scratch: scratch.clone(), has_news: false };
         let branches = Branches::new(&simulator, case, scratch, 1, offers.clone());
         let (world, simulated) = branches.simulate(*simulator);
-        let purpose = Purpose::Record(&Replay::default());
+        let purpose = Purpose::Search(&goal.is_new);
         let analyzed = conclude(case, directory, world, simulated, purpose, RunOptions::SILENT);
         let is_done = goal.is_reached_by(&keep(case, directory, analyzed)?);
         branches.finish(|| !is_done && machine_time() < until && !offers.has_reached_goal())?;
