@@ -42,7 +42,7 @@ struct Options {
     /// With --series: a directory with the manifests of further systems, such as mnesia/mnesia.toml
     #[arg(long)]
     systems: Option<PathBuf>,
-    /// Runs for each bug
+    /// Runs for each bug, or searches with --series
     #[arg(long, default_value = "3")]
     runs: u64,
     /// Seed of the first run

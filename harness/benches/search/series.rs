@@ -17,6 +17,9 @@ use crate::subject::Subject;
 
 const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
 
+/// Between the first seeds of two searches, so that they share no run.
+const SEED_DISTANCE: u64 = 10_000;
+
 /// A system with a bug, or its control.
 struct Case {
     name: String,
@@ -29,14 +32,22 @@ struct Case {
 }
 
 /// How a search has ended.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Search {
     /// The time includes the repetition of the failing run.
-    Found {
-        took: Duration,
-        report: String,
-    },
+    FoundAfter(Duration),
     NotFound,
     NotInstalled,
+}
+
+impl Search {
+    fn text(&self, options: &Options) -> String {
+        match self {
+            Self::FoundAfter(time) => format!("{:.0} s", time.as_secs_f64()),
+            Self::NotFound => format!("over {} s", options.seconds),
+            Self::NotInstalled => "not installed".to_owned(),
+        }
+    }
 }
 
 pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Error>> {
@@ -53,17 +64,15 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
             version: Version::Machine,
         });
     }
-    println!("| bug | found after | by |\n|---|---|---|");
+    println!("| bug | median | each search |\n|---|---|---|");
     for case in cases.iter().filter(|case| options.selects(&case.name)) {
-        match search(case, options, store)? {
-            Search::Found { took, report } => {
-                let by = if report.contains("in a branch") { "a branch" } else { "a run" };
-                println!("| `{}` | {:.0} s | {by} |", case.name, took.as_secs_f64());
-                eprintln!("{report:.250}");
-            }
-            Search::NotFound => println!("| `{}` | not within {} s | |", case.name, options.seconds),
-            Search::NotInstalled => println!("| `{}` | not installed | |", case.name),
-        }
+        let seeds = (0..options.runs).map(|index| options.seed + index * SEED_DISTANCE);
+        let mut searches =
+            seeds.map(|seed| search(case, seed, options, store)).collect::<Result<Vec<_>, _>>()?;
+        let each: Vec<String> = searches.iter().map(|search| search.text(options)).collect();
+        searches.sort();
+        let median = searches.get(searches.len() / 2).ok_or("--runs must be at least 1")?;
+        println!("| `{}` | {} | {} |", case.name, median.text(options), each.join(", "));
     }
     Ok(())
 }
@@ -78,11 +87,11 @@ fn cases_of(bug: &RealBug, options: &Options) -> Vec<Case> {
 }
 
 /// The series of `case`. `None` if its manifest or its version is not there.
-fn command(case: &Case, options: &Options, store: &Path) -> Option<Command> {
+fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Command> {
     let mut command = Command::new(&options.program);
     command
         .args(["run", "--world", "sim", "--runs", "1000000", "--progress", "none"])
-        .args(["--seed", &options.seed.to_string()])
+        .args(["--seed", &seed.to_string()])
         .args(case.options.split(' '))
         .args([Path::new("--system"), case.system.as_ref()?, Path::new("--store"), &store.join(&case.name)]);
     if let Some((variable, directory)) = case.version.search_path() {
@@ -95,8 +104,8 @@ fn command(case: &Case, options: &Options, store: &Path) -> Option<Command> {
     Some(command)
 }
 
-fn search(case: &Case, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
-    let Some(mut command) = command(case, options, store) else { return Ok(Search::NotInstalled) };
+fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
+    let Some(mut command) = command(case, seed, options, store) else { return Ok(Search::NotInstalled) };
     let began = Instant::now();
     let mut series = command.stdout(Stdio::piped()).spawn()?;
     let lines = BufReader::new(series.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
@@ -111,7 +120,10 @@ fn search(case: &Case, options: &Options, store: &Path) -> Result<Search, Box<dy
         kill_process(Pid::from_child(&series), Signal::TERM)?;
         let status = series.wait()?;
         match found {
-            Ok((took, report)) => Ok(Search::Found { took, report }),
+            Ok((took, report)) => {
+                eprintln!("{report:.250}");
+                Ok(Search::FoundAfter(took))
+            }
             Err(RecvTimeoutError::Timeout) => Ok(Search::NotFound),
             // The series has said what is missing.
             Err(RecvTimeoutError::Disconnected) if status.code() == Some(BAD_ARGUMENTS.into()) => {
