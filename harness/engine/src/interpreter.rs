@@ -3,6 +3,7 @@
 //! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
 
 mod displaced_clients;
+mod failover;
 pub mod faults;
 mod final_answers;
 mod final_generator;
@@ -29,7 +30,7 @@ use record::text::duration::nanos;
 use serde_json::Value;
 
 use crate::commands::TestCommands;
-use crate::generator::{Generator, Load, Next, Op};
+use crate::generator::{Generator, Load, Next};
 use crate::interpreter::displaced_clients::DisplacedClients;
 use crate::interpreter::faults::{FaultContext, Faults};
 use crate::interpreter::final_answers::FinalAnswers;
@@ -58,9 +59,6 @@ const OPERATION_TIME_MAX: Duration = Duration::from_secs(120);
 
 /// The object that is written after the last fault.
 pub const LAST_KEY: &str = "after-faults";
-
-/// Clients wait for a new primary for at most this multiple of the time in which the system claims to notice a silent node.
-const STANDBY_DETECTORS: u32 = 3;
 
 /// Executes a run in a world.
 pub struct Interpreter<'run> {
@@ -306,39 +304,6 @@ impl<'run> Interpreter<'run> {
         Ok(Draw::Drawn)
     }
 
-    /// Whether `process` holds back its next operation until there is a new primary. Every fourth client does. Otherwise all of them
-    /// would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
-    fn awaits_failover(&mut self, process: Process) -> bool {
-        let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
-        self.processes.client_index(process) % 4 == 1
-            && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
-    }
-
-    fn returns_to_its_node(&mut self, process: Process) -> bool {
-        let client_index = self.processes.client_index(process);
-        let now = self.now();
-        let active_faults = self.faults.active_count();
-        !self.lock_holders.contains(&process)
-            && self
-                .displaced
-                .as_mut()
-                .is_some_and(|displaced| displaced.returns(client_index, now, active_faults))
-    }
-
-    /// After a change of primary: the first read of the client that replaces `process`.
-    fn read_by_new_client(&mut self, process: Process) -> Option<Invocation> {
-        let client_index = self.processes.client_index(process);
-        if !self.primaries.as_mut()?.replaces(client_index) {
-            return None;
-        }
-        let key = self.last_written.as_ref().or_else(|| self.touched.recent(client_index))?.clone();
-        self.context.world.retire(process);
-        // Its successor talks to the next node. If it stayed there, some node might never be asked again.
-        self.note_move(process);
-        let op = Op { f: Function::Read, key, value: Value::Null };
-        Some(op.by(self.processes.replace(process)))
-    }
-
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         self.context.recorder.invoke(nanos(self.now()), &invocation)?;
         self.tally.invoked += 1;
@@ -356,16 +321,18 @@ impl<'run> Interpreter<'run> {
         if !self.undelivered.is_empty() {
             completions.splice(..0, self.undelivered.drain(..));
         }
+        let mut reads = Vec::new();
         for completion in completions {
             if self.faults.pause().includes(completion.process) {
                 self.undelivered.push(completion);
             } else if let Some(invocation) = self.processes.complete(&completion) {
                 self.complete(&invocation, &completion)?;
                 learn(&invocation, &completion);
+                reads.extend(self.read_from_deposed_primary(&invocation, &completion));
             }
         }
         self.observations.unexpected_exits.append(&mut self.context.world.unexpected_exits());
-        Ok(())
+        reads.into_iter().try_for_each(|read| self.invoke(read))
     }
 
     fn complete(&mut self, invocation: &Invocation, completion: &Completion) -> io::Result<()> {

@@ -1,6 +1,7 @@
 //! The steps of every run, in every world: [`execute`] the case, then [`finish`] by judging what was recorded.
 
 pub mod artifacts;
+mod event_order;
 pub mod progress;
 pub mod sim;
 pub mod size_limit;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
+use histories::Recorder;
 
 use crate::commands::TestCommands;
 use crate::generator::Generator;
@@ -20,6 +22,7 @@ use crate::judge::analyzed_run::RunRecord;
 use crate::judge::run_log::RunLog;
 use crate::judge::{Checking, Recorded, analyze};
 use crate::runner::artifacts::NodeArtifacts;
+use crate::runner::event_order::Ordered;
 use crate::runner::progress::Progress;
 use crate::runner::stop_condition::StopCondition;
 use crate::{AnalyzedRun, Case};
@@ -78,7 +81,15 @@ pub fn execute_with_commands<'a>(
     progress: &'a mut dyn Progress,
     anomalies: Option<&'a mut dyn StopCondition>,
 ) -> Result<Observations, Aborted> {
-    Interpreter::new(case, context, progress).stopped_by(anomalies).with_commands(commands).run_or_abort(load)
+    let FaultContext { world, recorder } = context;
+    let recorder: &mut dyn Recorder =
+        if case.test.generator.orders_ties() { &mut Ordered::new(recorder) } else { recorder };
+    // It may now be borrowed only for as long as that recorder.
+    let anomalies = anomalies.map(|anomalies| anomalies as &mut dyn StopCondition);
+    Interpreter::new(case, FaultContext { world, recorder }, progress)
+        .stopped_by(anomalies)
+        .with_commands(commands)
+        .run_or_abort(load)
 }
 
 /// Judges the run, and explains what went wrong.

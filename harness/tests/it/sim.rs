@@ -99,6 +99,23 @@ fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
 }
 
 #[test]
+fn an_invocation_is_later_than_the_completions_before_it() {
+    let busy = Test {
+        rate: Rate::new(10_000.0),
+        time_limit: Duration::from_millis(200),
+        ..test(&system("vr"), Workload::Append, 1)
+    };
+    let history =
+        hold(&template(busy, "none").case(1, 0).unwrap(), Recording::Events).judgement.record.history;
+    let mut completed = BTreeSet::new();
+    for operation in history.operations().iter() {
+        assert!(!completed.contains(&operation.call), "{operation:?}");
+        completed.extend(operation.completed);
+    }
+    assert!(10 < completed.len());
+}
+
+#[test]
 fn the_same_seed_gives_the_same_bytes() {
     for seed in skipped::seeds(0..20) {
         let case = drawn(seed, None);

@@ -41,6 +41,7 @@ mod roles;
 mod runner;
 mod runs;
 mod scenario;
+mod stale_reads;
 mod test_commands;
 mod traced;
 mod trial;

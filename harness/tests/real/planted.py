@@ -7,6 +7,7 @@ Usage: planted.py BUG, or planted.py client HOST
   certain  the same every time
   idle     it forgets everything after 1.5 s without a request
   hasty    it waits at most 50 ms for the thread that writes the log, and then acknowledges anyway
+  lags     a read right after a write does not see it
   compacts at its 20th request it reaches an assertion, and rewrites the log in place
 """
 
@@ -74,6 +75,7 @@ def serve(bug):
     forgets_at = None
     number = 0
     last_request = None
+    earlier_values = dict(values)
     while True:
         with listener.accept()[0] as connection:
             request = connection.recv(4096)
@@ -90,10 +92,12 @@ def serve(bug):
             last_request = time.monotonic()
             if number == forgets_at or (bug == "idle" and was_idle):
                 values.clear()
+            visible = earlier_values if bug == "lags" else values
+            earlier_values = dict(values)
             if question["f"] == "write":
                 values[question["key"]] = question["value"]
                 append(log, json.dumps([question["key"], question["value"]]).encode() + b"\n", bug)
-            answer = values.get(question["key"]) if question["f"] == "read" else None
+            answer = visible.get(question["key"]) if question["f"] == "read" else None
             connection.sendall(json.dumps({"ok": answer}).encode())
 
 

@@ -10,7 +10,7 @@ use crate::turns::Kind;
 use crate::{
     DOCTOR, branches, builtin_clients, cases, cluster, compose, coverage, crash, deaths, debug, directories,
     fail_fast, faulty_systems, flaws, foreign, foreign_logs, images, invariants, kafka, library, machines,
-    maelstrom, maelstrom_protocol, reactive, roles, runs, scenario, test_commands, traced,
+    maelstrom, maelstrom_protocol, reactive, roles, runs, scenario, stale_reads, test_commands, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -159,6 +159,7 @@ const WAITING: &[&[Test]] = &[
 const COMPUTING: &[&[Test]] = &[
     traced::TESTS,
     branches::TESTS,
+    stale_reads::TESTS,
     test_commands::SIMULATED,
     debug::TESTS,
     crash::TESTS,

@@ -207,3 +207,38 @@ pub fn is_node_failure(error: &str) -> bool {
 pub const fn is_conditional(f: Function) -> bool {
     matches!(f, Function::Cas | Function::Acquire | Function::Release)
 }
+
+/// The node that `process` of an external system talks to. Every node gets clients that write. After an operation with an unknown outcome, the process that
+/// takes over tries the next node, as a real client would.
+#[must_use]
+pub fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> NodeId {
+    let count = nodes.len() as u64;
+    let thread = process.0 % concurrency;
+    let life = process.0 / concurrency;
+    // In workloads, every third process only reads. Writers are assigned to nodes from the first one on, readers from the last one on.
+    // So a node with fewer writers has a reader. That reader stays when the node is cut off, and its reads show which writes the node
+    // has missed.
+    let position = if thread % 3 == 2 { count - 1 - thread / 3 % count } else { thread - (thread + 1) / 3 };
+    let index = (position + life) % count;
+    nodes[usize::try_from(index).expect("it is less than the number of nodes")]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_node_gets_two_clients_and_one_of_them_writes() {
+        for count in 1..=9 {
+            let nodes: Vec<NodeId> = (1..=count).map(NodeId::replica).collect();
+            let concurrency = 2 * count as u64;
+            for node in &nodes {
+                let is_here = |number: &u64| node_of(&nodes, concurrency, Process(*number)) == *node;
+                let clients: Vec<u64> = (0..concurrency).filter(is_here).collect();
+                assert_eq!(clients.len(), 2, "{node} of {count} nodes");
+                // In workloads, one process in three only reads.
+                assert!(clients.iter().any(|number| number % 3 != 2), "{node} of {count} nodes");
+            }
+        }
+    }
+}

@@ -19,12 +19,19 @@ impl GeneratorVersion {
     /// Some compare-and-sets are meant to be refused, and a client asks on purpose for a lock that another one holds.
     pub const PROVOKES_CONFLICTS: Self = Self(2);
 
+    /// An invocation has a later time than the completions before it, also if no virtual time has passed.
+    pub const ORDERS_TIES: Self = Self(3);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::PROVOKES_CONFLICTS;
+    pub const CURRENT: Self = Self::ORDERS_TIES;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
         Self::PROVOKES_CONFLICTS <= self
+    }
+
+    pub(crate) fn orders_ties(self) -> bool {
+        Self::ORDERS_TIES <= self
     }
 
     pub(crate) const fn first() -> Self {

@@ -1,6 +1,9 @@
 //! Notices when another node becomes primary. Then every second client is replaced by a new one, which reads at once.
 //!
 //! Clients begin with different nodes, so every node is asked, also the old primary. If it still answers, clients see a stale value.
+//!
+//! The best moment for that is when the new primary has acknowledged a write, and the old one has not stepped down yet. It may last only
+//! milliseconds, so the client that has written then asks the old primary for the same key.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -19,6 +22,8 @@ pub(crate) struct PrimaryWatch {
     primaries: BTreeSet<NodeId>,
     /// By client index.
     to_replace: BTreeSet<u64>,
+    /// A primary that has a successor, until it is asked or steps down.
+    deposed: Option<NodeId>,
 }
 
 impl PrimaryWatch {
@@ -42,9 +47,18 @@ impl PrimaryWatch {
         if is_new && !self.primaries.is_empty() {
             self.to_replace = (1..clients).step_by(2).collect();
         }
+        if is_new && self.primaries.len() == 1 {
+            self.deposed = self.primaries.first().copied();
+        }
+        self.deposed.take_if(|node| !primaries.contains(node));
         if !primaries.is_empty() {
             self.primaries = primaries;
         }
+    }
+
+    /// The deposed primary to ask, now that `server` has acknowledged a write.
+    pub(crate) fn take_deposed(&mut self, server: Option<NodeId>) -> Option<NodeId> {
+        self.deposed.take_if(|node| Some(*node) != server)
     }
 
     /// Whether the client at `client_index` is to be replaced now.
@@ -71,5 +85,25 @@ mod tests {
         check(&[1, 2], &[1, 3, 5]);
         check(&[2], &[]);
         check(&[3], &[1, 3, 5]);
+    }
+
+    #[test]
+    fn a_deposed_primary_is_asked_once_after_a_write_of_another_node() {
+        let [old, new] = [1, 2].map(NodeId::replica);
+        let mut watch = PrimaryWatch::default();
+        watch.note([old].into(), 6);
+        assert_eq!(watch.take_deposed(Some(new)), None);
+        watch.note([old, new].into(), 6);
+        assert_eq!([old, new, new].map(|server| watch.take_deposed(Some(server))), [None, Some(old), None]);
+    }
+
+    #[test]
+    fn a_primary_that_has_stepped_down_is_not_asked() {
+        let [old, new] = [1, 2].map(NodeId::replica);
+        let mut watch = PrimaryWatch::default();
+        watch.note([old].into(), 6);
+        watch.note([old, new].into(), 6);
+        watch.note([new].into(), 6);
+        assert_eq!(watch.take_deposed(Some(new)), None);
     }
 }

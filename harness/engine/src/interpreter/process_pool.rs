@@ -78,17 +78,26 @@ impl ProcessPool {
 
     /// Retires a free process. Returns its successor.
     pub(crate) fn replace(&mut self, process: Process) -> Process {
-        self.free.retain(|free| *free != process);
         let successor = Process(process.0 + self.size);
-        self.free.push_front(successor);
+        self.replace_with(process, successor);
         successor
     }
 
     /// Retires a free process. Its successor talks to the same one of the `nodes` as the first process with its index did.
     pub(crate) fn restart(&mut self, process: Process, nodes: u64) {
-        self.free.retain(|free| *free != process);
         let life = (process.0 / self.size + 1).next_multiple_of(nodes);
-        self.free.push_front(Process(life * self.size + self.client_index(process)));
+        self.replace_with(process, Process(life * self.size + self.client_index(process)));
+    }
+
+    /// The processes that can take over from `process`, in order.
+    pub(crate) fn successors(&self, process: Process) -> impl Iterator<Item = Process> {
+        (1..).map(move |lives| Process(process.0 + lives * self.size))
+    }
+
+    /// Retires a free process in favour of one of its successors, which is the next to get an operation.
+    pub(crate) fn replace_with(&mut self, process: Process, successor: Process) {
+        self.free.retain(|free| *free != process);
+        self.free.push_front(successor);
     }
 
     /// Number of busy processes.

@@ -23,6 +23,7 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use contract::client::node_of;
 use contract::client::{NODE_UNAVAILABLE, NOT_OFFERED, REFUSED};
 use contract::{Addresses, Client, Clients, ClientsConfig, Object, Pause};
 use histories::history::PRECONDITION_FAILED;
@@ -39,7 +40,7 @@ use self::operation::Operation;
 use self::postgres::Postgres;
 use self::redis::Redis;
 use super::warm_up::{self, CHECK_SETTINGS, RETRY_INTERVAL, Warming};
-use super::{ALL_DOWN_PAUSE, MISTAKE_TIME_MIN, after, answer, node_of, read_function, waits_in};
+use super::{ALL_DOWN_PAUSE, MISTAKE_TIME_MIN, after, answer, read_function, waits_in};
 use crate::manifest::Builtin;
 use crate::{Manifest, lock, reply};
 

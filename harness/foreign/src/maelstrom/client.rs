@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use contract::client::node_of;
 use contract::{Client, Clients, ClientsConfig, Object};
 use histories::{Invocation, Outcome, Process};
 use replication::NodeId;
@@ -13,7 +14,7 @@ use super::connection::LOST_AFTER;
 use super::message::body;
 use super::router::Router;
 use super::translation::{outcome, request};
-use crate::client::{REFUSED, node_of};
+use crate::client::REFUSED;
 use crate::json;
 
 /// The operation before which the nodes learn their neighbours.

@@ -1,0 +1,69 @@
+//! What clients do around a failover, so that they ask the right nodes at the right time.
+
+use contract::client::node_of;
+use histories::{Completion, Function, Invocation, Outcome, Process};
+use serde_json::Value;
+
+use super::Interpreter;
+use crate::generator::Op;
+use crate::runner::progress::Phase;
+
+/// Clients wait for a new primary for at most this multiple of the time in which the system claims to notice a silent node.
+const STANDBY_DETECTORS: u32 = 3;
+
+impl Interpreter<'_> {
+    /// Whether `process` holds back its next operation until there is a new primary. Every fourth client does. Otherwise all of them
+    /// would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
+    pub(super) fn awaits_failover(&mut self, process: Process) -> bool {
+        let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
+        self.processes.client_index(process) % 4 == 1
+            && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
+    }
+
+    pub(super) fn returns_to_its_node(&mut self, process: Process) -> bool {
+        let client_index = self.processes.client_index(process);
+        let now = self.now();
+        let active_faults = self.faults.active_count();
+        !self.lock_holders.contains(&process)
+            && self
+                .displaced
+                .as_mut()
+                .is_some_and(|displaced| displaced.returns(client_index, now, active_faults))
+    }
+
+    /// After a change of primary: the first read of the client that replaces `process`.
+    pub(super) fn read_by_new_client(&mut self, process: Process) -> Option<Invocation> {
+        let client_index = self.processes.client_index(process);
+        if !self.primaries.as_mut()?.replaces(client_index) {
+            return None;
+        }
+        let key = self.last_written.as_ref().or_else(|| self.touched.recent(client_index))?.clone();
+        self.context.world.retire(process);
+        // Its successor talks to the next node. If it stayed there, some node might never be asked again.
+        self.note_move(process);
+        let op = Op { f: Function::Read, key, value: Value::Null };
+        Some(op.by(self.processes.replace(process)))
+    }
+
+    /// After the first `write` of a new primary: a read of its key from the old one, by a client that replaces the writer.
+    pub(super) fn read_from_deposed_primary(
+        &mut self,
+        write: &Invocation,
+        completion: &Completion,
+    ) -> Option<Invocation> {
+        let has_written = write.f != Function::Read && matches!(completion.outcome, Outcome::Ok(_));
+        let chooses_nodes = self.displaced.is_some();
+        if !has_written || !chooses_nodes || self.phase != Phase::Load {
+            return None;
+        }
+        let server = completion.node.as_deref().and_then(|name| name.parse().ok());
+        let deposed = self.primaries.as_mut()?.take_deposed(server)?;
+        let nodes = self.test.roster().replicas;
+        let asks_deposed = |process: &Process| node_of(&nodes, self.processes.size(), *process) == deposed;
+        let reader = self.processes.successors(write.process).take(nodes.len()).find(asks_deposed)?;
+        self.context.world.retire(write.process);
+        self.note_move(write.process);
+        self.processes.replace_with(write.process, reader);
+        Some(Op { f: Function::Read, key: write.key.clone(), value: Value::Null }.by(reader))
+    }
+}
