@@ -19,6 +19,8 @@ mod scheduling;
 mod sendfile;
 mod signalfd;
 pub(crate) mod signals;
+mod socket_addresses;
+mod socket_options;
 mod sockets;
 mod stat;
 mod streams;
@@ -69,7 +71,8 @@ impl Step<'_> {
             clock_gettime | clock_getres | gettimeofday | time => self.read_clock(call),
             nanosleep | clock_nanosleep => self.sleep(call),
             sched_yield => self.yield_cpu(),
-            alarm | setitimer | getitimer => self.interval_timer(call),
+            alarm => self.alarm(call),
+            setitimer | getitimer => self.use_interval_timer(call),
             timer_create => self.create_posix_timer(call),
             timer_settime | timer_gettime | timer_getoverrun | timer_delete => self.use_posix_timer(call),
             timerfd_create => self.create_timerfd(call),
@@ -134,6 +137,7 @@ impl Step<'_> {
             }
             shmget => self.get_segment(call),
             shmctl => self.control_segment(call),
+            semctl => self.control_semaphores(call),
             semget => {
                 self.host.uncopied = Some("System V semaphores");
                 Ok(Outcome::Pass)
@@ -209,7 +213,6 @@ impl Step<'_> {
             | flistxattr
             | shmat
             | shmdt
-            | semctl
             | capget
             | capset
             | personality

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clocks::Shift;
+use nix::errno::Errno;
 
 use crate::time::{Time, nanos};
 
@@ -14,6 +15,12 @@ pub const UNIX_TIME_AT_START: Duration = Duration::from_secs(1_893_456_000);
 
 const MILLION: u128 = 1_000_000;
 
+/// Linux checks timers of CPU time at the ticks of its scheduler.
+const SCHEDULER_TICK: Duration = Duration::from_millis(4);
+
+/// A negative clock id with these bits names a device. Any other names the CPU time of a process or a thread.
+const CLOCK_OF_DEVICE: i32 = 0b11;
+
 /// What a clock id of Linux measures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ClockKind {
@@ -22,6 +29,21 @@ pub(crate) enum ClockKind {
     CpuTime,
     /// The monotonic clock of a host that never drifts. Event logs are ordered by it.
     Machine,
+}
+
+/// The time at which a clock shows `reading`. It moves when that clock is set.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Deadline {
+    pub(crate) clock: ClockKind,
+    pub(crate) reading: Duration,
+}
+
+/// All clocks of a host at one moment.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Readings {
+    pub(crate) now: Time,
+    pub(crate) clock: Clock,
+    pub(crate) cpu_time: Duration,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -33,15 +55,56 @@ pub(crate) struct Clock {
 }
 
 impl ClockKind {
-    pub(crate) const fn of(id: i32) -> Self {
+    pub(crate) const fn of(id: i32) -> Result<Self, Errno> {
         match id {
             libc::CLOCK_REALTIME
             | libc::CLOCK_REALTIME_COARSE
             | libc::CLOCK_REALTIME_ALARM
-            | libc::CLOCK_TAI => Self::TimeOfDay,
-            ..0 | libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => Self::CpuTime,
-            clocks::MACHINE_CLOCK => Self::Machine,
-            _ => Self::Monotonic,
+            | libc::CLOCK_TAI => Ok(Self::TimeOfDay),
+            libc::CLOCK_MONOTONIC
+            | libc::CLOCK_MONOTONIC_COARSE
+            | libc::CLOCK_MONOTONIC_RAW
+            | libc::CLOCK_BOOTTIME
+            | libc::CLOCK_BOOTTIME_ALARM => Ok(Self::Monotonic),
+            libc::CLOCK_PROCESS_CPUTIME_ID | libc::CLOCK_THREAD_CPUTIME_ID => Ok(Self::CpuTime),
+            clocks::MACHINE_CLOCK => Ok(Self::Machine),
+            ..0 if id & CLOCK_OF_DEVICE != CLOCK_OF_DEVICE => Ok(Self::CpuTime),
+            _ => Err(Errno::EINVAL),
+        }
+    }
+}
+
+impl Readings {
+    pub(crate) fn of(&self, kind: ClockKind) -> Duration {
+        match kind {
+            ClockKind::TimeOfDay => self.clock.time_of_day(self.now),
+            ClockKind::Monotonic => self.clock.monotonic(self.now),
+            ClockKind::CpuTime => self.cpu_time,
+            ClockKind::Machine => Clock::CORRECT.monotonic(self.now),
+        }
+    }
+
+    /// The end of a relative timeout. Setting the time of day does not move it (`clock_getres`(2)).
+    pub(crate) fn after(&self, kind: ClockKind, timeout: Duration) -> Deadline {
+        let clock = if kind == ClockKind::TimeOfDay { ClockKind::Monotonic } else { kind };
+        Deadline { clock, reading: self.of(clock).saturating_add(timeout) }
+    }
+
+    pub(crate) fn remaining(&self, deadline: Deadline) -> Duration {
+        deadline.reading.saturating_sub(self.of(deadline.clock))
+    }
+
+    /// When `deadline` may have passed, unless the clock is set before. That is now only if it has passed.
+    pub(crate) fn next_check(&self, deadline: Deadline) -> Time {
+        let remaining = self.remaining(deadline);
+        match deadline.clock {
+            _ if remaining.is_zero() => self.now,
+            ClockKind::TimeOfDay => {
+                self.clock.next_jump(self.now).min(self.now + self.clock.actual(remaining))
+            }
+            ClockKind::Monotonic => self.now + self.clock.actual(remaining),
+            ClockKind::CpuTime => self.now + remaining.max(SCHEDULER_TICK),
+            ClockKind::Machine => self.now + remaining,
         }
     }
 }
@@ -82,6 +145,12 @@ impl Clock {
             Some(rate) => from_nanos((duration.as_nanos() * MILLION).div_ceil(rate)),
             None => duration,
         }
+    }
+
+    fn next_jump(&self, now: Time) -> Time {
+        let Shift::Strobe { half_period, .. } = self.shift else { return Time::NEVER };
+        let into_half = now.since(self.shifted_at).as_nanos().checked_rem(half_period.as_nanos());
+        into_half.map_or(Time::NEVER, |elapsed| now + half_period.saturating_sub(from_nanos(elapsed)))
     }
 
     /// The rate of a clock that drifts, in millionths of the correct one.

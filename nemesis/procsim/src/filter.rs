@@ -17,7 +17,6 @@ const UNTRAPPED: &[Sysno] = &[
     Sysno::faccessat2,
     Sysno::fadvise64,
     Sysno::getcwd,
-    Sysno::getdents64,
     Sysno::getegid,
     Sysno::geteuid,
     Sysno::getgid,
@@ -100,10 +99,8 @@ pub(crate) fn instructions(software: Software) -> Vec<sock_filter> {
             load(NUMBER),
         ]);
     }
-    // In an image, these would show who has started the simulation, and how the image was unpacked.
-    let is_emulated = |call: Sysno| {
-        software.root().is_some() && (call == Sysno::getdents64 || GETTERS.contains(&call.id().into()))
-    };
+    // In an image, these would show who has started the simulation.
+    let is_emulated = |call: Sysno| software.root().is_some() && GETTERS.contains(&call.id().into());
     for call in UNTRAPPED.iter().filter(|call| !is_emulated(**call)) {
         program.extend([skip_unless(call.id() as u32, 1), action(libc::SECCOMP_RET_ALLOW)]);
     }

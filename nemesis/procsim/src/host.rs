@@ -19,12 +19,13 @@ use std::process::ExitStatus;
 use std::rc::Rc;
 use std::time::Duration;
 
+use clocks::Shift;
 use disks::{FileOp, Filter};
 use rand_chacha::ChaCha8Rng;
 
 use crate::buffered::Buffer;
 use crate::calls::FutexQueue;
-use crate::clock::Clock;
+use crate::clock::{Clock, Readings};
 use crate::descriptor::{DescriptorsVersion, FlagsVersion, Inode};
 use crate::devices::Devices;
 use crate::disk::Disk;
@@ -50,7 +51,7 @@ use crate::vdso::Vdso;
 pub(crate) use process::{Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
 pub(crate) use scheduler::{Scheduler, Wait};
 pub(crate) use step::{Outcome, Step};
-pub(crate) use timers::{Setting, Target, Timer, TimerId, Timers};
+pub(crate) use timers::{AtClockStep, Setting, Target, TimerId, TimerSignal, Timers};
 
 /// The virtual time that a step takes.
 const STEP_TIME: Duration = Duration::from_micros(2);
@@ -260,6 +261,27 @@ impl Host {
         prepared
     }
 
+    pub(crate) const fn readings(&self) -> Readings {
+        Readings { now: self.now, clock: self.clock, cpu_time: self.cpu_time }
+    }
+
+    pub(crate) fn set_clock(&mut self, shift: Shift) {
+        let before = self.clock.time_of_day(self.now);
+        self.clock.set(self.now, shift);
+        if let Some(disk) = &mut self.disk {
+            disk.set_clock(self.clock);
+        }
+        if self.clock.time_of_day(self.now) != before {
+            self.timers.note_clock_step();
+            // The next read of a timerfd may have to fail.
+            self.flags_version.advance();
+        }
+        self.timers.check_all_at(self.now);
+        for thread in self.threads.values().filter(|thread| thread.progress.clock_deadline.is_some()) {
+            self.scheduler.wake(thread.id);
+        }
+    }
+
     /// When it has something to do next.
     pub(crate) fn next_time(&self) -> Time {
         if self.is_paused {
@@ -317,6 +339,7 @@ impl Host {
         shared.profiler.begin_step();
         let stepped = Step { host: self, thread: &mut thread, shared }.run();
         shared.profiler.end_step(thread.program);
+        let stepped = stepped.and_then(|exit| self.check_async_sockets().map(|()| exit));
         let stepped = stepped.map_err(|error| self.explain(error, &thread));
         self.threads.insert(id, thread);
         if let Some(exit) = stepped? {

@@ -7,6 +7,7 @@ mod options;
 mod packet;
 mod socket;
 mod stack;
+mod status;
 mod stream;
 mod table;
 

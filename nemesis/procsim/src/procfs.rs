@@ -141,6 +141,16 @@ pub(crate) fn name(tid: Pid) -> String {
     read(&format!("/proc/{tid}/comm")).unwrap_or_default().trim_end().to_owned()
 }
 
+pub(crate) fn is_watched_by_epoll(tid: Pid, descriptor: i32) -> io::Result<bool> {
+    let watched = |line: &str| line.strip_prefix("tfd:")?.split_whitespace().next()?.parse::<i32>().ok();
+    for entry in std::fs::read_dir(format!("/proc/{tid}/fdinfo"))? {
+        if std::fs::read_to_string(entry?.path())?.lines().any(|line| watched(line) == Some(descriptor)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 pub(crate) fn mappings(tid: Pid) -> io::Result<Vec<Mapping>> {
     Ok(read(&format!("/proc/{tid}/maps"))?.lines().filter_map(mapping).collect())
 }

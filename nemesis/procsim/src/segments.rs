@@ -4,12 +4,17 @@
 //! the calls that have created and removed segments.
 
 use std::collections::BTreeMap;
+use std::mem::offset_of;
 
+use libc::shmid_ds;
 use syscalls::Sysno;
 
 use crate::calls::Handled;
 use crate::host::{Outcome, Step};
 use crate::tracee::Call;
+
+const SHM_STAT: i32 = 13;
+const SHM_STAT_ANY: i32 = 15;
 
 /// After more calls, the host cannot be copied.
 const HISTORY_LENGTH_MAX: usize = 1_000;
@@ -51,6 +56,14 @@ impl Step<'_> {
             libc::IPC_RMID => {
                 self.add_to_history(SegmentCall { kind: Sysno::shmctl, args: call.args, result: 0 });
                 self.host.segments.sizes.remove(&SegmentId(call.int(0) as u64));
+            }
+            libc::IPC_STAT | SHM_STAT | SHM_STAT_ANY => {
+                let times = [
+                    offset_of!(shmid_ds, shm_atime),
+                    offset_of!(shmid_ds, shm_dtime),
+                    offset_of!(shmid_ds, shm_ctime),
+                ];
+                self.replace_real_times(call.args[2], &times)?;
             }
             libc::IPC_SET => self.host.uncopied = Some("changed permissions of System V shared memory"),
             _ => {}

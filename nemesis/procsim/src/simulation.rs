@@ -185,11 +185,7 @@ impl Simulation {
 
     /// Sets the clock of a host.
     pub fn set_clock(&mut self, host: HostId, shift: Shift) {
-        let host = self.host_at_present(host);
-        host.clock.set(host.now, shift);
-        if let Some(disk) = &mut host.disk {
-            disk.set_clock(host.clock);
-        }
+        self.host_at_present(host).set_clock(shift);
     }
 
     /// How the clock of a host was set last.
@@ -421,7 +417,7 @@ impl Simulation {
             host.now = time;
             if self.network.next_arrival(id) <= time {
                 while let Some((from, body)) = self.network.receive(time, id) {
-                    host.network.receive(from, body)?;
+                    host.network.receive(time, from, body)?;
                 }
                 host.network.collect(time)?;
                 host.scheduler.note_descriptors_changed();

@@ -359,8 +359,11 @@ impl Tracee {
                 bytes.truncate(end);
                 return Ok(bytes);
             }
+            if read < length {
+                return Err(Errno::EFAULT);
+            }
         }
-        Err(Errno::EFAULT)
+        Err(Errno::ENAMETOOLONG)
     }
 
     pub(crate) fn write(&self, address: u64, bytes: &[u8]) -> Result<(), Errno> {

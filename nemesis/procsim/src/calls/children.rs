@@ -5,7 +5,7 @@ use syscalls::Sysno;
 
 use super::{Handled, SUCCESS};
 use crate::error::StepError;
-use crate::host::{Outcome, Step, Wait};
+use crate::host::{Outcome, Process, Step, Wait};
 use crate::tracee::Call;
 
 /// These would take a child out of the simulation's sight.
@@ -78,6 +78,14 @@ impl Step<'_> {
         } else {
             result != 0
         };
+        let is_stopped_child =
+            |process: &Process| process.is_stopped && process.parent == self.thread.process;
+        if !has_child
+            && call.int(options) & libc::WUNTRACED != 0
+            && self.host.processes.values().any(is_stopped_child)
+        {
+            return Err(StepError::unsupported(format!("{} for a child that is stopped", call.name())));
+        }
         if !has_child && call.int(options) & libc::WNOHANG == 0 {
             return self.wait_for_restart(Wait::FOREVER);
         }

@@ -1,19 +1,26 @@
 //! Sends and receives UDP datagrams, by copying them out of and into the program's memory.
 
 use std::rc::Rc;
+use std::time::Duration;
 
 use nix::errno::Errno;
+use rustix::event::PollFlags;
 use syscalls::Sysno;
 
-use super::Handled;
 use super::ancillary::{self, Received};
+use super::socket_addresses::Use;
 use super::streams::{message_flags, total_length};
+use super::time::Unit;
+use super::{Handled, SUCCESS};
+use crate::clock::ClockKind;
 use crate::descriptor::Descriptor;
+use crate::error::StepError;
 use crate::host::{Outcome, Step};
 use crate::net::SocketRef;
 use crate::tracee::Call;
 
-const DATAGRAM_BYTES_MAX: usize = 65_507;
+const V4_BYTES_MAX: usize = 65_507;
+const V6_BYTES_MAX: usize = 65_527;
 const CONTROL_BYTES_MAX: u64 = 20 << 10;
 
 // Offsets in a `msghdr`, and of the length that follows it in an `mmsghdr`.
@@ -23,12 +30,95 @@ const CONTROL_LENGTH: u64 = 40;
 const TRANSFERRED: u64 = 56;
 
 impl Step<'_> {
-    pub(super) fn send_datagram(
+    pub(super) fn send_datagrams(
         &mut self,
         call: Call,
         descriptor: &Descriptor,
         socket: &SocketRef,
     ) -> Handled {
+        if message_flags(call) & libc::MSG_MORE != 0 {
+            return Err(StepError::unsupported(format!("{} with MSG_MORE on a UDP socket", call.name())));
+        }
+        if call.kind() != Some(Sysno::sendmmsg) {
+            return Ok(Outcome::Return(self.send_datagram(call, descriptor, socket)?.into()));
+        }
+        for index in 0..message_count(call) {
+            let message = nth_message(call, index);
+            match self.send_datagram(message, descriptor, socket) {
+                Err(StepError::Errno(_)) if 0 < index => return Ok(Outcome::Return(index as i64)),
+                length => self.thread.tracee.write(message.args[1] + TRANSFERRED, &length?.to_ne_bytes())?,
+            }
+        }
+        Ok(Outcome::Return(message_count(call) as i64))
+    }
+
+    pub(super) fn receive_datagrams(
+        &mut self,
+        call: Call,
+        descriptor: &Rc<Descriptor>,
+        socket: &SocketRef,
+    ) -> Handled {
+        if message_flags(call) & libc::MSG_ERRQUEUE != 0 {
+            return Err(if socket.has_queued_error() {
+                StepError::unsupported(format!("{} with MSG_ERRQUEUE", call.name()))
+            } else {
+                Errno::EAGAIN.into()
+            });
+        }
+        if call.kind() == Some(Sysno::recvmmsg) {
+            return self.receive_several(call, descriptor, socket);
+        }
+        match self.receive_datagram(call, descriptor, socket)? {
+            Some(length) => Ok(Outcome::Return(length.into())),
+            None => self.wait_for_datagram(call, descriptor),
+        }
+    }
+
+    /// `recvmmsg`. Linux looks at its timeout only after each datagram.
+    fn receive_several(&mut self, call: Call, descriptor: &Rc<Descriptor>, socket: &SocketRef) -> Handled {
+        let timeout = self.read_time(call.args[4], Unit::Nanoseconds)?;
+        let expires = self.follow_deadline(|step| {
+            Ok(step.readings().after(ClockKind::Monotonic, timeout.unwrap_or(Duration::MAX)))
+        })?;
+        for index in self.thread.progress.datagrams_received..message_count(call) {
+            let so_far = Ok(Outcome::Return(index as i64));
+            // The next call reports the error.
+            if 0 < index && socket.has_error() {
+                return so_far;
+            }
+            let message = nth_message(call, index);
+            let Some(length) = self.receive_datagram(message, descriptor, socket)? else {
+                return match self.wait_for_datagram(call, descriptor) {
+                    Ok(Outcome::Wait(_)) if 0 < index && call.int(3) & libc::MSG_WAITFORONE != 0 => so_far,
+                    Ok(Outcome::Return(_)) | Err(StepError::Errno(_)) if 0 < index => so_far,
+                    handled => handled,
+                };
+            };
+            self.thread.tracee.write(message.args[1] + TRANSFERRED, &length.to_ne_bytes())?;
+            self.thread.progress.datagrams_received += 1;
+            self.write_time(call.args[4], self.time_until(expires), Unit::Nanoseconds)?;
+            if expires <= self.host.now {
+                break;
+            }
+        }
+        Ok(Outcome::Return(self.thread.progress.datagrams_received as i64))
+    }
+
+    fn wait_for_datagram(&mut self, call: Call, descriptor: &Rc<Descriptor>) -> Handled {
+        let is_shut_down = self.may_block(call, descriptor)? && descriptor.is_ready(PollFlags::RDHUP)?;
+        if is_shut_down { SUCCESS } else { self.wait_for_input(call, descriptor) }
+    }
+
+    /// Returns its length.
+    fn send_datagram(
+        &mut self,
+        call: Call,
+        descriptor: &Descriptor,
+        socket: &SocketRef,
+    ) -> Result<u32, StepError> {
+        if socket.is_shut_down_for_writing()? {
+            return Err(Errno::EPIPE.into());
+        }
         if let Some(error) = socket.take_error(&descriptor.file) {
             return Err(error.into());
         }
@@ -37,10 +127,13 @@ impl Step<'_> {
             Some(Sysno::sendmsg | Sysno::sendmmsg) => self.thread.tracee.read_words(call.args[1])?,
             _ => [0, 0],
         };
-        let destination = if name == 0 { None } else { self.read_address(name, name_length)? };
+        let destination =
+            if name == 0 { None } else { self.read_address(socket, Use::Peer, name, name_length)? };
         let buffers = self.buffers(call)?;
         let length = total_length(&buffers);
-        if DATAGRAM_BYTES_MAX < length {
+        let is_v6 = destination.or(socket.peer()).is_some_and(|address| address.is_ipv6());
+        let length_max = if is_v6 { V6_BYTES_MAX } else { V4_BYTES_MAX };
+        if length_max < length {
             return Err(Errno::EMSGSIZE.into());
         }
         let mut bytes = Vec::with_capacity(length);
@@ -56,20 +149,17 @@ impl Step<'_> {
             ancillary::apply(&self.thread.tracee.read(control, length as usize)?, &mut header)?;
         }
         self.host.network.send_datagram(socket, destination, header, bytes)?;
-        self.transferred(call, length)
+        Ok(length as u32)
     }
 
-    pub(super) fn receive_datagram(
-        &mut self,
+    /// Returns its length, if one has arrived.
+    fn receive_datagram(
+        &self,
         call: Call,
-        descriptor: &Rc<Descriptor>,
+        descriptor: &Descriptor,
         socket: &SocketRef,
-    ) -> Handled {
-        let datagram = match socket.next_datagram(&descriptor.file)? {
-            Some(datagram) => datagram,
-            None if socket.is_closed() => return super::SUCCESS,
-            None => return self.wait_for_input(call, descriptor),
-        };
+    ) -> Result<Option<u32>, StepError> {
+        let Some(datagram) = socket.next_datagram(&descriptor.file)? else { return Ok(None) };
         let flags = message_flags(call);
         if flags & libc::MSG_PEEK == 0 {
             socket.remove_next(&descriptor.file);
@@ -105,15 +195,16 @@ impl Step<'_> {
             _ => {}
         }
         let unreported = if flags & libc::MSG_TRUNC == 0 { rest.len() } else { 0 };
-        self.transferred(call, datagram.bytes.len() - unreported)
+        Ok(Some((datagram.bytes.len() - unreported) as u32))
     }
+}
 
-    /// The result of a call that has transferred one datagram.
-    fn transferred(&self, call: Call, length: usize) -> Handled {
-        if matches!(call.kind(), Some(Sysno::sendmmsg | Sysno::recvmmsg)) {
-            self.thread.tracee.write(call.args[1] + TRANSFERRED, &(length as u32).to_ne_bytes())?;
-            return Ok(Outcome::Return(1));
-        }
-        Ok(Outcome::Return(length as i64))
-    }
+/// That of `sendmmsg` or `recvmmsg`.
+fn message_count(call: Call) -> usize {
+    (call.args[2] as u32 as usize).min(libc::UIO_MAXIOV as usize)
+}
+
+/// The same call from one of its messages on.
+const fn nth_message(call: Call, index: usize) -> Call {
+    call.with(1, call.args[1].wrapping_add((index * size_of::<libc::mmsghdr>()) as u64))
 }

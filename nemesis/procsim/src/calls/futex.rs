@@ -4,12 +4,13 @@ use nix::errno::Errno;
 
 use super::time::Unit;
 use super::{Handled, SUCCESS};
-use crate::clock::ClockKind;
+use crate::clock::{ClockKind, Deadline};
 use crate::descriptor::Inode;
 use crate::error::StepError;
 use crate::host::{Host, Outcome, ProcessId, Step, ThreadId, Wait};
 use crate::procfs;
 use crate::snapshot::Translation;
+use crate::time::Time;
 use crate::tracee::Call;
 
 const ANY_BITS: u32 = u32::MAX;
@@ -71,21 +72,19 @@ impl Host {
         self.wake_futex(Key::Private { process, address }, ANY_BITS, 1);
     }
 
-    /// Programs must expect spurious wakeups, so this is always allowed.
-    pub(crate) fn wake_shared_futexes(&mut self) {
-        for waiter in self.futexes.0.extract_if(.., |waiter| matches!(waiter.key, Key::Shared { .. })) {
-            self.scheduler.wake(waiter.thread);
-        }
-    }
-
     /// The kernel has released the robust mutexes of a thread that has exited, and has woken nobody. Those who wait for one do so without
     /// `FUTEX_PRIVATE_FLAG`, even in private memory.
     pub(crate) fn wake_robust_futexes(&mut self) {
-        let may_be_robust = |waiter: &mut Waiter| {
-            let call = self.threads.get(&waiter.thread).and_then(|thread| thread.tracee.pending_call());
-            call.is_some_and(|call| call.int(1) & libc::FUTEX_PRIVATE_FLAG == 0)
+        let may_be_released = |waiter: &mut Waiter| {
+            let Some(thread) = self.threads.get(&waiter.thread) else { return false };
+            thread.tracee.pending_call().is_some_and(|call| {
+                let is_released =
+                    |word| word != call.args[2] as u32 && (word == 0 || word & libc::FUTEX_OWNER_DIED != 0);
+                call.int(1) & libc::FUTEX_PRIVATE_FLAG == 0
+                    && thread.tracee.read_u32(call.args[0]).is_ok_and(is_released)
+            })
         };
-        for waiter in self.futexes.0.extract_if(.., may_be_robust) {
+        for waiter in self.futexes.0.extract_if(.., may_be_released) {
             self.scheduler.wake(waiter.thread);
         }
     }
@@ -102,6 +101,10 @@ impl Step<'_> {
         // The kernel wakes one thread even if the count is 0.
         let count = call.int(2).max(1) as usize;
         let affected = match call.int(1) & libc::FUTEX_CMD_MASK {
+            _ if !call.args[0].is_multiple_of(align_of::<u32>() as u64) => return Err(Errno::EINVAL.into()),
+            libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET if call.int(5) == 0 => {
+                return Err(Errno::EINVAL.into());
+            }
             libc::FUTEX_WAIT => return self.futex_wait(call, ANY_BITS),
             libc::FUTEX_WAIT_BITSET => return self.futex_wait(call, call.args[5] as u32),
             libc::FUTEX_WAKE => self.futex_wake(call, 0, ANY_BITS, count)?,
@@ -136,15 +139,7 @@ impl Step<'_> {
         } else if !self.host.futexes.contains(thread) {
             return SUCCESS;
         }
-        let deadline = self.deadline(|step| {
-            let is_relative = call.int(1) & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT;
-            let is_time_of_day = call.int(1) & libc::FUTEX_CLOCK_REALTIME != 0;
-            Ok(match step.read_time(call.args[3], Unit::Nanoseconds)? {
-                Some(time) if !is_relative && is_time_of_day => step.when(ClockKind::TimeOfDay, time),
-                Some(time) if !is_relative => step.when(ClockKind::Monotonic, time),
-                timeout => step.after(timeout),
-            })
-        })?;
+        let deadline = self.futex_deadline(call)?;
         if deadline <= self.host.now {
             Err(Errno::ETIMEDOUT.into())
         } else if !self.is_interrupted(None)? {
@@ -155,6 +150,23 @@ impl Step<'_> {
         } else {
             Err(Errno::EINTR.into())
         }
+    }
+
+    fn futex_deadline(&mut self, call: Call) -> Result<Time, StepError> {
+        if call.args[3] == 0 {
+            return Ok(Time::NEVER);
+        }
+        let is_relative = call.int(1) & libc::FUTEX_CMD_MASK == libc::FUTEX_WAIT;
+        let is_time_of_day = call.int(1) & libc::FUTEX_CLOCK_REALTIME != 0;
+        let clock = if is_time_of_day { ClockKind::TimeOfDay } else { ClockKind::Monotonic };
+        self.follow_deadline(|step| {
+            let time = step.read_time(call.args[3], Unit::Nanoseconds)?.ok_or(Errno::EFAULT)?;
+            Ok(if is_relative {
+                step.readings().after(clock, time)
+            } else {
+                Deadline { clock, reading: time }
+            })
+        })
     }
 
     /// `argument` has the address of the futex.

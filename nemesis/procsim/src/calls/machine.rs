@@ -1,5 +1,6 @@
 //! What programs learn about the machine: it has one CPU, 4 GiB of memory, and random bytes that come from the seed.
 
+use nix::errno::Errno;
 use rand::Rng;
 use syscalls::Sysno;
 
@@ -19,6 +20,8 @@ pub(super) const FREE_MEMORY_BYTES: u64 = 3 << 30;
 const RANDOM_BYTES_MAX: usize = 1 << 20;
 
 const EXT4_MAGIC: u64 = 0xef53;
+/// Those of `/proc`, pipes and sockets.
+const VIRTUAL_MAGICS: [u64; 3] = [0x9fa0, 0x5049_5045, 0x534f_434b];
 const BLOCK_BYTES: u64 = 4096;
 const NAME_BYTES_MAX: u64 = 255;
 
@@ -66,19 +69,28 @@ impl Step<'_> {
                 }
             }
             kind => {
+                let address = call.args[usize::from(kind == Some(Sysno::clock_adjtime))];
+                if !matches!(tracee.read_u32(address)?, 0 | libc::ADJ_OFFSET_SS_READ) {
+                    return Err(Errno::EPERM.into());
+                }
                 // A synchronised clock without any error.
                 let mut timex = [0; size_of::<libc::timex>() / 8];
                 timex[TIMEX_TIME..][..2]
                     .copy_from_slice(&Unit::Microseconds.words(self.clock(ClockKind::TimeOfDay)));
-                tracee.write_words(call.args[usize::from(kind == Some(Sysno::clock_adjtime))], &timex)?;
+                tracee.write_words(address, &timex)?;
             }
         }
         SUCCESS
     }
 
-    /// Every file system looks like a nearly empty ext4, or like a full one.
+    /// Every file system that stores files looks like a nearly empty ext4, or like a full one.
     pub(super) fn statfs(&mut self, call: Call) -> Handled {
         self.execute(call)?;
+        let [magic] = self.thread.tracee.read_words(call.args[1])?;
+        if VIRTUAL_MAGICS.contains(&magic) {
+            self.thread.tracee.write_words(call.args[1], &[magic, BLOCK_BYTES, 0, 0, 0, 0, 0, 0])?;
+            return SUCCESS;
+        }
         let blocks = STORAGE_BYTES / BLOCK_BYTES;
         let free = if self.host.disk.as_ref().is_some_and(crate::disk::Disk::is_full) {
             0

@@ -137,6 +137,11 @@ impl Step<'_> {
                 milliseconds(call.int(2))
             }))
         })?;
+        if is_ppoll {
+            check_mask(call.args[3], call.args[4])?;
+            // Linux ignores a timeout that it cannot write.
+            let _ = self.write_time(call.args[2], self.time_until(deadline), Unit::Nanoseconds);
+        }
         if ready == 0 && self.host.now < deadline {
             return self
                 .wait_with_mask(Wait { deadline, descriptors }, if is_ppoll { call.args[3] } else { 0 });
@@ -175,6 +180,9 @@ impl Step<'_> {
             results.push((*address, result));
         }
         let is_pselect = call.kind() == Some(Sysno::pselect6);
+        let has_mask = is_pselect && call.args[5] != 0;
+        let [mask, mask_bytes] = if has_mask { self.thread.tracee.read_words(call.args[5])? } else { [0, 0] };
+        check_mask(mask, mask_bytes)?;
         let unit = if is_pselect { Unit::Nanoseconds } else { Unit::Microseconds };
         let deadline = self.deadline(|step| Ok(step.after(step.read_time(call.args[4], unit)?)))?;
         // Linux ignores a timeout that it cannot write.
@@ -184,11 +192,6 @@ impl Step<'_> {
             let events = ready_events(&descriptors)?;
             let descriptors = descriptors.into_iter().zip(events).filter(|(_, events)| events.is_empty());
             let descriptors = descriptors.map(|(descriptor, _)| descriptor).collect();
-            let [mask] = if is_pselect && call.args[5] != 0 {
-                self.thread.tracee.read_words(call.args[5])?
-            } else {
-                [0]
-            };
             return self.wait_with_mask(Wait { deadline, descriptors }, mask);
         }
         for (address, result) in results {
@@ -213,6 +216,10 @@ impl Step<'_> {
         }
         Err(Errno::EINTR.into())
     }
+}
+
+const fn check_mask(address: u64, bytes: u64) -> Result<(), Errno> {
+    if address == 0 || bytes == size_of::<SignalSet>() as u64 { Ok(()) } else { Err(Errno::EINVAL) }
 }
 
 fn ready_events(descriptors: &[(Rc<Descriptor>, PollFlags)]) -> Result<Vec<PollFlags>, StepError> {

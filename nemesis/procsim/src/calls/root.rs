@@ -11,10 +11,10 @@ use nix::errno::Errno;
 use rustix::fs::{FileType, Mode, OFlags, RawDir, SeekFrom, Stat, fstat, openat, seek, tell};
 
 use super::{Handled, SUCCESS};
-use crate::descriptor::Inode;
+use crate::descriptor::{Descriptor, Inode};
 use crate::file_times::{Times, Timestamp};
 use crate::host::{Outcome, Step};
-use crate::root_inodes::{LAYER_DEVICE, is_in_root};
+use crate::root_inodes::LAYER_DEVICE;
 use crate::tracee::{Call, Tracee};
 
 /// The position of an entry in its directory is a hash of its name, so that it stays when others are removed. Every file system lets a
@@ -57,12 +57,8 @@ impl Step<'_> {
         if self.is_in_root() { SUCCESS } else { Ok(Outcome::Pass) }
     }
 
-    /// `getdents64`. The filter traps it only on a host with an image.
-    pub(super) fn list_directory(&mut self, call: Call) -> Handled {
-        let directory = self.descriptor(call.int(0))?;
-        if !is_in_root(directory.inode.device) {
-            return Ok(Outcome::Pass);
-        }
+    /// `getdents64`.
+    pub(super) fn list_in_root(&mut self, call: Call, directory: &Descriptor) -> Handled {
         let refused = |errno: rustix::io::Errno| Errno::from_raw(errno.raw_os_error());
         let start = tell(&directory.file).map_err(refused)?;
         if POSITIONS_END <= start {

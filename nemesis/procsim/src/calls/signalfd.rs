@@ -12,19 +12,13 @@ use syscalls::Sysno;
 
 use super::Handled;
 use crate::descriptor::{Descriptor, Kind};
-use crate::error::StepError;
 use crate::host::{Host, Outcome, ProcessId, Step, Wait};
 use crate::procfs::{SignalSet, Status};
 use crate::sys::SignalInfo;
 use crate::tracee::Call;
-use crate::vdso::SCRATCH_ADDRESS;
 
 /// The size of a `signalfd_siginfo`.
 const RECORD_BYTES: usize = 128;
-
-/// In the scratch memory, a signal set and a timeout of zero come first.
-const TIMEOUT_ADDRESS: u64 = SCRATCH_ADDRESS + 8;
-const INFO_ADDRESS: u64 = TIMEOUT_ADDRESS + 16;
 
 impl Host {
     /// After signals may have become pending or been taken. `running` is the thread that makes a step, if it belongs to the process.
@@ -97,18 +91,6 @@ impl Step<'_> {
 
     pub(crate) fn refresh_own_signalfds(&mut self) -> io::Result<()> {
         self.host.refresh_signalfds(self.thread.process, Some(self.thread.tracee.tid()))
-    }
-
-    fn take_signal(&mut self, signals: SignalSet) -> Result<Option<SignalInfo>, StepError> {
-        self.thread.tracee.write_words(SCRATCH_ADDRESS, &[signals.0, 0, 0])?;
-        let args = [SCRATCH_ADDRESS, INFO_ADDRESS, TIMEOUT_ADDRESS, size_of::<u64>() as u64];
-        match self.execute(Call::new(Sysno::rt_sigtimedwait, &args)) {
-            Err(StepError::Errno(Errno::EAGAIN)) => return Ok(None),
-            result => result?,
-        };
-        let mut info: SignalInfo = [0; _];
-        self.thread.tracee.read_some(INFO_ADDRESS, &mut info);
-        Ok(Some(info))
     }
 }
 

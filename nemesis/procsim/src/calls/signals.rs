@@ -3,6 +3,7 @@
 //! SIGKILL and SIGSTOP would take effect in the kernel's own time, so the simulation carries them out itself.
 
 use std::io;
+use std::ops::Range;
 
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
@@ -13,10 +14,19 @@ use super::{Handled, SUCCESS};
 use crate::error::StepError;
 use crate::host::{Host, Outcome, ProcessId, Step, ThreadId, Wait};
 use crate::procfs::{SignalSet, Status};
+use crate::sys::SignalInfo;
 use crate::tracee::Call;
+use crate::vdso::SCRATCH_ADDRESS;
 
 /// The kernel turns this result into a restart or into `EINTR`, as the handler of the signal wants.
 const ERESTARTSYS: i64 = 512;
+
+/// The CPU times in the `siginfo_t` of SIGCHLD. They are real.
+const CHILD_TIMES: Range<usize> = 32..48;
+
+/// In the scratch memory, a signal set and a timeout of zero come first.
+const TIMEOUT_ADDRESS: u64 = SCRATCH_ADDRESS + 8;
+const INFO_ADDRESS: u64 = TIMEOUT_ADDRESS + 16;
 
 /// The processes of a host that get a signal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -121,7 +131,12 @@ impl Step<'_> {
             }
         }
         if signal == libc::SIGSTOP {
-            return SUCCESS;
+            for id in &processes {
+                // Its parent may wait for that.
+                self.host.note_signal(self.host.processes[id].parent, None);
+            }
+            // A process that stops itself does not return from the call.
+            return Ok(Outcome::Yield(0));
         }
         let sender = self.thread.process;
         let main_thread_comes_first =
@@ -156,10 +171,15 @@ impl Step<'_> {
                 Outcome::Wait(Wait::FOREVER)
             });
         }
-        if self.thread.may_have_signal && Status::of(self.thread.tracee.tid())?.pending().0 & signals != 0 {
-            let result = self.execute(call)?;
+        if self.thread.may_have_signal
+            && Status::of(self.thread.tracee.tid())?.pending().0 & signals != 0
+            && let Some(info) = self.take_signal(SignalSet(signals))?
+        {
             self.refresh_own_signalfds()?;
-            return Ok(Outcome::Return(result));
+            if call.args[1] != 0 {
+                self.thread.tracee.write(call.args[1], &info)?;
+            }
+            return Ok(Outcome::Return(signal_of(&info).into()));
         }
         let deadline =
             self.deadline(|step| Ok(step.after(step.read_time(call.args[2], Unit::Nanoseconds)?)))?;
@@ -170,6 +190,28 @@ impl Step<'_> {
         } else {
             Ok(Outcome::Wait(Wait::until(deadline)))
         }
+    }
+
+    /// Dequeues one of `signals`, if one is pending.
+    pub(super) fn take_signal(&mut self, signals: SignalSet) -> Result<Option<SignalInfo>, StepError> {
+        self.thread.tracee.write_words(SCRATCH_ADDRESS, &[signals.0, 0, 0])?;
+        let args = [SCRATCH_ADDRESS, INFO_ADDRESS, TIMEOUT_ADDRESS, size_of::<u64>() as u64];
+        match self.execute(Call::new(Sysno::rt_sigtimedwait, &args)) {
+            Err(StepError::Errno(Errno::EAGAIN)) => return Ok(None),
+            result => result?,
+        };
+        let mut info: SignalInfo = [0; _];
+        self.thread.tracee.read_some(INFO_ADDRESS, &mut info);
+        self.correct_signal_info(&mut info);
+        Ok(Some(info))
+    }
+
+    /// Before the thread gets the `info` of a signal.
+    pub(crate) fn correct_signal_info(&mut self, info: &mut SignalInfo) {
+        if signal_of(info) == libc::SIGCHLD {
+            info[CHILD_TIMES].fill(0);
+        }
+        self.host.complete_timer_info(self.thread.process, info);
     }
 
     /// Kills one process after the other, the thread's own last.
@@ -218,4 +260,8 @@ impl Step<'_> {
         }
         Ok(members)
     }
+}
+
+fn signal_of(info: &SignalInfo) -> i32 {
+    i32::from_ne_bytes(*info.first_chunk().expect("the structure begins with it"))
 }

@@ -1,17 +1,19 @@
 //! The calls that set up TCP and UDP sockets. Each is a Unix socket whose other end the simulation holds; see `net::stack`.
 
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::rc::Rc;
 
 use nix::errno::Errno;
 use rustix::event::PollFlags;
+use rustix::net::sockopt::{Timeout, set_socket_timeout, socket_timeout};
 use syscalls::Sysno;
 
+use super::socket_addresses::Use;
 use super::{Handled, SUCCESS};
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
 use crate::host::{Outcome, Step, Wait};
-use crate::net::{Connecting, Family, Phase, Protocol, SocketOption, SocketRef};
+use crate::net::{Connecting, Family, Phase, Protocol, SocketRef};
+use crate::procfs;
 use crate::tracee::Call;
 
 /// The type of a socket, without its flags.
@@ -20,8 +22,8 @@ const TYPE_MASK: i32 = 0xf;
 /// The requests of `ioctl` about network interfaces.
 const INTERFACE_REQUESTS: std::ops::RangeInclusive<u32> = 0x8910..=0x8946;
 
-/// The longest value of an option that is kept or returned.
-const OPTION_BYTES_MAX: usize = 256;
+/// `SIOCGSTAMP` and `SIOCGSTAMPNS`.
+const TIMESTAMP_REQUESTS: [u32; 2] = [0x8906, 0x8907];
 
 impl Step<'_> {
     pub(super) fn create_socket(&mut self, call: Call) -> Handled {
@@ -82,23 +84,30 @@ impl Step<'_> {
             return self.use_other_socket(call, &descriptor);
         };
         match call.kind() {
+            Some(Sysno::bind | Sysno::listen | Sysno::connect) if socket.is_reusable() => {
+                self.renew_socket(call, &descriptor, socket)?;
+                return self.use_socket(call);
+            }
             Some(Sysno::bind) => {
-                let address = self.read_address(call.args[1], call.args[2])?.ok_or(Errno::EAFNOSUPPORT)?;
+                let address = self
+                    .read_address(socket, Use::Local, call.args[1], call.args[2])?
+                    .ok_or(Errno::EAFNOSUPPORT)?;
                 self.host.network.bind(socket, address)?;
             }
-            Some(Sysno::listen) => self.host.network.listen(socket, &descriptor.file)?,
+            Some(Sysno::listen) => self.host.network.listen(socket, call.args[1] as u32, &descriptor.file)?,
             Some(Sysno::connect) => return self.connect(call, &descriptor, socket),
             Some(Sysno::getsockname) => {
-                self.write_address(call.args[1], call.args[2], socket.family(), socket.name())?
+                self.write_address(call.args[1], call.args[2], socket.family(), socket.local())?
             }
-            Some(Sysno::getpeername) if socket.phase() == Phase::Connecting => {
+            Some(Sysno::getpeername) if matches!(socket.phase(), Phase::Connecting | Phase::Closed(_)) => {
                 return Err(Errno::ENOTCONN.into());
             }
             Some(Sysno::getpeername) => {
-                let peer = socket.peer().ok_or(Errno::ENOTCONN)?;
+                let peer = socket.peer().filter(|peer| peer.port() != 0).ok_or(Errno::ENOTCONN)?;
                 self.write_address(call.args[1], call.args[2], socket.family(), peer)?;
             }
-            _ => return self.socket_option(call, &descriptor, socket),
+            Some(Sysno::setsockopt) => return self.set_option(call, socket),
+            _ => return self.get_option(call, &descriptor, socket),
         }
         SUCCESS
     }
@@ -106,7 +115,21 @@ impl Step<'_> {
     pub(super) fn shutdown(&mut self, call: Call) -> Handled {
         if let Kind::Internet(socket) = &self.descriptor(call.int(0))?.kind {
             match socket.phase() {
-                Phase::Unconnected if socket.peer().is_none() => return Err(Errno::ENOTCONN.into()),
+                _ if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&call.int(1)) => {
+                    return Err(Errno::EINVAL.into());
+                }
+                Phase::Unconnected if socket.peer().is_none() => {
+                    // It still takes effect, which is how programs wake a thread that waits for a datagram.
+                    if socket.is_udp() {
+                        self.host.network.note_activity();
+                        self.execute(call)?;
+                    }
+                    return Err(Errno::ENOTCONN.into());
+                }
+                Phase::Connecting => {
+                    self.host.network.abandon(socket, Errno::ECONNRESET);
+                    return SUCCESS;
+                }
                 Phase::Closed(_) => return Err(Errno::ENOTCONN.into()),
                 Phase::Listening if call.int(1) == libc::SHUT_WR => return SUCCESS,
                 // That ends a listener as well.
@@ -114,9 +137,7 @@ impl Step<'_> {
                     self.host.network.note_activity();
                     return self.execute(call.with(1, libc::SHUT_RDWR as u64)).map(Outcome::Return);
                 }
-                Phase::Unconnected | Phase::Listening | Phase::Connecting | Phase::Connected => {
-                    socket.note_shutdown()
-                }
+                Phase::Unconnected | Phase::Listening | Phase::Connected => socket.note_shutdown(),
             }
         }
         self.host.network.note_activity();
@@ -128,7 +149,9 @@ impl Step<'_> {
         if u64::from(request) == libc::FIONBIO {
             self.host.flags_version.advance();
         } else if u64::from(request) == libc::FIOASYNC {
-            // The kernel would send signals that the simulation does not know of.
+            if self.thread.tracee.read_u32(call.args[2])? != 0 {
+                self.ask_for_sigio(call.int(0))?;
+            }
             return SUCCESS;
         } else if u64::from(request) == libc::FIONREAD {
             if let Kind::Internet(socket) = &self.descriptor(call.int(0))?.kind
@@ -138,30 +161,26 @@ impl Step<'_> {
                 return SUCCESS;
             }
         } else if u64::from(request) == libc::TIOCOUTQ {
-            // Bytes count as acknowledged once the stack has them.
-            if matches!(self.descriptor(call.int(0))?.kind, Kind::Internet(_)) {
-                self.thread.tracee.write(call.args[2], &0_u32.to_ne_bytes())?;
+            if let Kind::Internet(socket) = &self.descriptor(call.int(0))?.kind {
+                self.thread
+                    .tracee
+                    .write(call.args[2], &(socket.unacknowledged_bytes() as u32).to_ne_bytes())?;
                 return SUCCESS;
             }
+        } else if TIMESTAMP_REQUESTS.contains(&request) {
+            return Err(StepError::unsupported("ioctl with SIOCGSTAMP"));
         } else if INTERFACE_REQUESTS.contains(&request) {
-            // Only a real Internet socket answers them. It exists for this call alone.
-            let socket = self
-                .execute(Call::new(Sysno::socket, &[libc::AF_INET as u64, libc::SOCK_DGRAM as u64]))?
-                as u64;
-            let result = self.execute(call.with(0, socket));
-            self.execute(Call::new(Sysno::close, &[socket]))?;
-            return result.map(Outcome::Return);
+            let ask = |step: &mut Self, real| step.execute(call.with(0, real)).map(Outcome::Return);
+            return self.with_real_socket(Family::V4, Protocol::Udp, ask);
         }
         Ok(Outcome::Pass)
     }
 
     fn connect(&mut self, call: Call, descriptor: &Rc<Descriptor>, socket: &SocketRef) -> Handled {
-        let address = self.read_address(call.args[1], call.args[2])?;
+        let address = self.read_address(socket, Use::Peer, call.args[1], call.args[2])?;
         let has_waited = self.thread.progress.has_waited;
         let errno = match self.host.network.connect(socket, address, &descriptor.file)? {
             Connecting::Done => return SUCCESS,
-            Connecting::Established if has_waited => return SUCCESS,
-            Connecting::Established => return Err(Errno::EISCONN.into()),
             Connecting::Underway if !has_waited => Errno::EALREADY,
             Connecting::Begun | Connecting::Underway => Errno::EINPROGRESS,
         };
@@ -172,29 +191,32 @@ impl Step<'_> {
         self.wait_for_restart(Wait { deadline, descriptors: vec![(Rc::clone(descriptor), PollFlags::OUT)] })
     }
 
-    fn socket_option(&mut self, call: Call, descriptor: &Descriptor, socket: &SocketRef) -> Handled {
-        let option = SocketOption { level: call.int(1), name: call.int(2) };
-        if option.level == libc::SOL_SOCKET && matches!(option.name, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) {
-            return Ok(Outcome::Pass);
+    /// A Unix socket cannot be connected twice, so a new pair takes the number of the `old` one.
+    fn renew_socket(&mut self, call: Call, old: &Descriptor, socket: &SocketRef) -> Result<(), StepError> {
+        let descriptors = self.host.processes.values().flat_map(|process| process.descriptors.values());
+        let has_duplicate = 1 < descriptors.filter(|other| other.inode == old.inode).count();
+        if has_duplicate || procfs::is_watched_by_epoll(self.thread.tracee.tid(), call.int(0))? {
+            return Err(StepError::unsupported(format!(
+                "{} on a socket that has failed, and is duplicated or watched by epoll",
+                call.name()
+            )));
         }
-        let tracee = &self.thread.tracee;
-        if call.kind() == Some(Sysno::setsockopt) {
-            socket.set_option(
-                option,
-                tracee.read(call.args[3], (call.args[4] as u32 as usize).min(OPTION_BYTES_MAX))?,
-            )?;
-        } else {
-            let length = (tracee.read_u32(call.args[4])? as usize).min(OPTION_BYTES_MAX);
-            let mut value = if option == (SocketOption { level: libc::SOL_SOCKET, name: libc::SO_ERROR }) {
-                socket.take_error(&descriptor.file).map_or(0, |errno| errno as i32).to_ne_bytes().to_vec()
-            } else {
-                socket.option(option).unwrap_or_else(|| vec![0; length])
-            };
-            value.truncate(length);
-            tracee.write(call.args[3], &value)?;
-            tracee.write(call.args[4], &(value.len() as u32).to_ne_bytes())?;
+        let closes_on_exec =
+            self.execute(Call::new(Sysno::fcntl, &[call.args[0], libc::F_GETFD as u64]))? != 0;
+        let requested = socket.reopen();
+        let number = self.give_socket(socket, old.flags(self.host.flags_version)?.bits() as i32)?;
+        let new = self.descriptor(number)?;
+        for direction in [Timeout::Recv, Timeout::Send] {
+            set_socket_timeout(&new.file, direction, socket_timeout(&old.file, direction)?)?;
         }
-        SUCCESS
+        let flags = if closes_on_exec { libc::O_CLOEXEC } else { 0 };
+        self.duplicate(Call::new(Sysno::dup3, &[number as u64, call.args[0], flags as u64]))?;
+        self.forget_descriptors(number..=number);
+        self.execute(Call::new(Sysno::close, &[number as u64]))?;
+        if let Some(address) = requested {
+            self.host.network.bind(socket, address)?;
+        }
+        Ok(())
     }
 
     /// Gives the thread a descriptor for `socket`, and returns its number.
@@ -204,50 +226,5 @@ impl Step<'_> {
         self.host.network.attach(socket, our_end, &descriptor)?;
         self.process().descriptors.insert(number, Rc::new(descriptor));
         Ok(number)
-    }
-
-    /// `None` for `AF_UNSPEC`. An IPv4 address that is mapped to IPv6 is returned as IPv4.
-    pub(super) fn read_address(&self, address: u64, length: u64) -> Result<Option<SocketAddr>, StepError> {
-        let bytes = self
-            .thread
-            .tracee
-            .read(address, (length as u32 as usize).min(size_of::<libc::sockaddr_in6>()))?;
-        let ([family_low, family_high, port_high, port_low], rest) =
-            bytes.split_first_chunk().ok_or(Errno::EINVAL)?;
-        let ip = match i32::from(u16::from_le_bytes([*family_low, *family_high])) {
-            libc::AF_UNSPEC => return Ok(None),
-            libc::AF_INET => IpAddr::from(*rest.first_chunk::<4>().ok_or(Errno::EINVAL)?),
-            // The flow label comes first.
-            libc::AF_INET6 => {
-                Ipv6Addr::from(*rest.get(4..).and_then(<[u8]>::first_chunk::<16>).ok_or(Errno::EINVAL)?)
-                    .to_canonical()
-            }
-            _ => return Err(Errno::EAFNOSUPPORT.into()),
-        };
-        Ok(Some(SocketAddr::new(ip, u16::from_be_bytes([*port_high, *port_low]))))
-    }
-
-    /// Writes `value` to `address`, unless that is null. The size of the buffer is at `length_address`, which gets the size of the value.
-    pub(super) fn write_address(
-        &self,
-        address: u64,
-        length_address: u64,
-        family: Family,
-        value: SocketAddr,
-    ) -> Result<(), Errno> {
-        if address == 0 {
-            return Ok(());
-        }
-        let header = |family: i32| [(family as u16).to_ne_bytes(), value.port().to_be_bytes()].concat();
-        let v6 = |ip: Ipv6Addr| [&header(libc::AF_INET6)[..], &[0; 4], &ip.octets(), &[0; 4]].concat();
-        let v4 = |ip: Ipv4Addr| [&header(libc::AF_INET)[..], &ip.octets(), &[0; 8]].concat();
-        let bytes = match (family, value.ip()) {
-            (Family::V4, IpAddr::V4(ip)) => v4(ip),
-            (Family::V6, IpAddr::V4(ip)) => v6(ip.to_ipv6_mapped()),
-            (_, IpAddr::V6(ip)) => v6(ip),
-        };
-        let room = self.thread.tracee.read_u32(length_address)? as usize;
-        self.thread.tracee.write(address, &bytes[..room.min(bytes.len())])?;
-        self.thread.tracee.write(length_address, &(bytes.len() as u32).to_ne_bytes())
     }
 }

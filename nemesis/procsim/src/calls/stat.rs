@@ -1,5 +1,7 @@
 //! The metadata of files. What differs between runs is replaced: real times, and numbers that count the whole machine.
 
+use std::mem::offset_of;
+
 use nix::errno::Errno;
 use syscalls::Sysno;
 
@@ -151,6 +153,29 @@ impl Step<'_> {
         }
         self.thread.tracee.write(address, &bytes)?;
         Ok(Outcome::Return(result))
+    }
+
+    /// `getdents64`. It gives the same inode numbers as `stat`, also after a power loss.
+    pub(super) fn list_directory(&mut self, call: Call) -> Handled {
+        let directory = self.descriptor(call.int(0))?;
+        if is_in_root(directory.inode.device) {
+            return self.list_in_root(call, &directory);
+        }
+        if self.disk_with(directory.inode).is_none() {
+            return Ok(Outcome::Pass);
+        }
+        let length = self.execute(call)?;
+        let mut bytes = self.thread.tracee.read(call.args[1], length.max(0) as usize)?;
+        let mut rest = &mut bytes[..];
+        while let Some(number) = rest.first_chunk_mut() {
+            let inode = Inode { number: u64::from_ne_bytes(*number), ..directory.inode };
+            *number = self.host.identity(inode).number.to_ne_bytes();
+            let entry_bytes = rest[offset_of!(libc::dirent64, d_reclen)..].first_chunk();
+            let entry_bytes = u16::from_ne_bytes(*entry_bytes.expect("the kernel writes whole entries"));
+            rest = &mut rest[entry_bytes.into()..];
+        }
+        self.thread.tracee.write(call.args[1], &bytes)?;
+        Ok(Outcome::Return(length))
     }
 
     /// The file that a `stat` has found in the root directory of an image.

@@ -6,11 +6,12 @@ use nix::errno::Errno;
 use rustix::event::PollFlags;
 use rustix::fs::OFlags;
 use rustix::io::ioctl_fionread;
-use rustix::net::SocketType;
 use rustix::net::sockopt::{Timeout, socket_timeout, socket_type};
+use rustix::net::{RecvFlags, SocketType, recv};
 use syscalls::Sysno;
 
 use super::Handled;
+use super::files::explicit_offset;
 use crate::buffered::Direction;
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
@@ -42,8 +43,9 @@ impl Step<'_> {
                 let first = self.buffers(call)?.first().copied();
                 return first.map_or(super::SUCCESS, |buffer| self.give_random_bytes(buffer));
             }
+            _ if explicit_offset(call).is_some() => return Ok(Outcome::Pass),
             Kind::Internet(socket) if socket.is_udp() => {
-                return self.receive_datagram(call, &descriptor, socket);
+                return self.receive_datagrams(call, &descriptor, socket);
             }
             Kind::Internet(socket) => {
                 refuse_urgent_data(call)?;
@@ -62,12 +64,16 @@ impl Step<'_> {
                     }
                     Phase::Connecting | Phase::Connected | Phase::Closed(_) => {}
                 }
+                if message_flags(call) & libc::MSG_TRUNC != 0 {
+                    return self.discard_input(call, &descriptor);
+                }
             }
             Kind::Signals { signals, .. } => return self.read_signalfd(call, &descriptor, signals.get()),
             Kind::Timer { .. } if total_length(&self.buffers(call)?) < size_of::<u64>() => {
                 return Err(Errno::EINVAL.into());
             }
-            Kind::Pipe | Kind::Socket | Kind::Timer { .. } | Kind::Anonymous => {}
+            Kind::Timer { id, .. } => self.report_cancellation(*id, &descriptor)?,
+            Kind::Pipe | Kind::Socket | Kind::Anonymous => {}
         }
         if !self.may_block(call, &descriptor)? {
             self.buffer_if_nonblocking(call, &descriptor, Direction::Read)?;
@@ -94,6 +100,22 @@ impl Step<'_> {
             return Err(StepError::unsupported("a read that has to wait with both MSG_WAITALL and MSG_PEEK"));
         }
         Ok(Outcome::Pass)
+    }
+
+    /// With `MSG_TRUNC`, TCP does not touch the buffer (tcp(7)).
+    fn discard_input(&mut self, call: Call, descriptor: &Rc<Descriptor>) -> Handled {
+        let flags = RecvFlags::from_bits_retain(message_flags(call) as u32);
+        if call.kind() != Some(Sysno::recvfrom) || flags.contains(RecvFlags::WAITALL) {
+            return Err(StepError::unsupported(format!("{} with MSG_TRUNC on a stream", call.name())));
+        }
+        if !descriptor.is_ready(PollFlags::IN)? {
+            return self.wait_for_input(call, descriptor);
+        }
+        let length = call.args[2].min(ioctl_fionread(&descriptor.file)?);
+        if 0 < length {
+            recv(&descriptor.file, &mut vec![0; length as usize][..], flags)?;
+        }
+        Ok(Outcome::Return(length as i64))
     }
 
     /// A read with `MSG_WAITALL` may ask for more than the socket can hold. So it is made without blocking, and continued when there is more.
@@ -123,6 +145,7 @@ impl Step<'_> {
         }
         match &descriptor.kind {
             Kind::File | Kind::Random => return self.write_file(call, &descriptor),
+            _ if explicit_offset(call).is_some() => return Ok(Outcome::Pass),
             // It returns before the protocol sees it.
             Kind::Internet(_)
                 if call.kind() == Some(Sysno::writev) && total_length(&self.buffers(call)?) == 0 =>
@@ -130,7 +153,7 @@ impl Step<'_> {
                 return super::SUCCESS;
             }
             Kind::Internet(socket) if socket.is_udp() => {
-                return self.send_datagram(call, &descriptor, socket);
+                return self.send_datagrams(call, &descriptor, socket);
             }
             Kind::Internet(socket) => {
                 refuse_urgent_data(call)?;
@@ -171,8 +194,11 @@ impl Step<'_> {
             || descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE == OFlags::RDONLY
         {
             Ok(Outcome::Pass)
-        } else {
+        } else if total_length(&buffers) == 0 {
             self.wait_for_descriptor(descriptor, PollFlags::OUT)
+        } else {
+            // It may have room although `poll` says otherwise.
+            self.write_in_parts(call, descriptor, &buffers)
         }
     }
 
@@ -185,6 +211,8 @@ impl Step<'_> {
     ) -> Result<Option<Outcome>, StepError> {
         let written = self.thread.progress.bytes_transferred;
         match socket.phase() {
+            // As if `tcp_fastopen` were off.
+            _ if message_flags(call) & libc::MSG_FASTOPEN != 0 => Err(Errno::EOPNOTSUPP.into()),
             Phase::Unconnected | Phase::Listening => {
                 if message_flags(call) & libc::MSG_NOSIGNAL == 0 {
                     sys::signal_thread(self.process().pid, self.thread.tracee.tid(), libc::SIGPIPE)?;

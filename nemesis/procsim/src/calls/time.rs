@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use syscalls::Sysno;
 
 use super::{Handled, SUCCESS};
-use crate::clock::{Clock, ClockKind};
+use crate::clock::{ClockKind, Deadline, Readings};
 use crate::error::StepError;
 use crate::host::{Outcome, Step, Wait, monitor};
 use crate::time::Time;
@@ -43,9 +43,10 @@ impl Step<'_> {
         let time_of_day = self.clock(ClockKind::TimeOfDay);
         match call.kind() {
             Some(Sysno::clock_gettime) => {
-                self.write_time(call.args[1], self.clock(ClockKind::of(call.int(0))), Unit::Nanoseconds)?;
+                self.write_time(call.args[1], self.clock(ClockKind::of(call.int(0))?), Unit::Nanoseconds)?;
             }
             Some(Sysno::clock_getres) => {
+                ClockKind::of(call.int(0))?;
                 self.write_time(call.args[1], Duration::from_nanos(1), Unit::Nanoseconds)?
             }
             Some(Sysno::gettimeofday) => self.write_time(call.args[0], time_of_day, Unit::Microseconds)?,
@@ -65,29 +66,29 @@ impl Step<'_> {
             _ => [call.args[0], call.args[1], call.args[2], call.args[3]],
         };
         let is_absolute = flags as i32 & libc::TIMER_ABSTIME != 0;
+        let clock = ClockKind::of(clock as i32)?;
         let mut is_monitor = false;
-        let deadline = self.deadline(|step| {
+        let next_check = self.follow_deadline(|step| {
             let time = step.read_time(request, Unit::Nanoseconds)?.ok_or(Errno::EFAULT)?;
-            Ok(if is_absolute {
-                step.when(ClockKind::of(clock as i32), time)
-            } else {
-                let is_idle = time <= monitor::REQUEST
-                    && monitor::IDLE_ROUNDS_MAX <= step.thread.idle_rounds
-                    && !step.thread.has_slept;
-                is_monitor = is_idle && time == monitor::REQUEST;
-                step.after(Some(time.max(if is_idle { monitor::TICK } else { SLEEP_MIN })))
-            })
+            if is_absolute {
+                return Ok(Deadline { clock, reading: time });
+            }
+            let is_idle = time <= monitor::REQUEST
+                && monitor::IDLE_ROUNDS_MAX <= step.thread.idle_rounds
+                && !step.thread.has_slept;
+            is_monitor = is_idle && time == monitor::REQUEST;
+            Ok(step.readings().after(clock, time.max(if is_idle { monitor::TICK } else { SLEEP_MIN })))
         })?;
         self.thread.has_slept = true;
-        if deadline <= self.host.now {
+        if next_check <= self.host.now {
             return SUCCESS;
         }
         if !self.is_interrupted(None)? {
-            let deadline = if is_monitor { self.skip_ticks_after(deadline) } else { deadline };
+            let deadline = if is_monitor { self.skip_ticks_after(next_check) } else { next_check };
             return Ok(Outcome::Wait(Wait::until(deadline)));
         }
         if !is_absolute {
-            self.write_time(remaining, self.time_until(deadline), Unit::Nanoseconds)?;
+            self.write_time(remaining, self.time_until(next_check), Unit::Nanoseconds)?;
         }
         Err(Errno::EINTR.into())
     }
@@ -101,12 +102,11 @@ impl Step<'_> {
     }
 
     pub(super) fn clock(&self, kind: ClockKind) -> Duration {
-        match kind {
-            ClockKind::TimeOfDay => self.own_clock().time_of_day(self.host.now),
-            ClockKind::Monotonic => self.own_clock().monotonic(self.host.now),
-            ClockKind::CpuTime => self.host.cpu_time,
-            ClockKind::Machine => Clock::CORRECT.monotonic(self.host.now),
-        }
+        self.readings().of(kind)
+    }
+
+    pub(super) fn readings(&self) -> Readings {
+        Readings { clock: self.own_clock(), ..self.host.readings() }
     }
 
     /// The end of a timeout that begins now.
@@ -114,14 +114,29 @@ impl Step<'_> {
         timeout.map_or(Time::NEVER, |timeout| self.host.now + self.own_clock().actual(timeout))
     }
 
-    /// When a clock will show `time`, unless it is set before.
-    pub(super) fn when(&self, clock: ClockKind, time: Duration) -> Time {
-        self.after(Some(time.saturating_sub(self.clock(clock))))
+    /// When the pending call has to look at its clock again, which is now if its deadline has passed. `compute` runs only the first time.
+    pub(super) fn follow_deadline(
+        &mut self,
+        compute: impl FnOnce(&Self) -> Result<Deadline, StepError>,
+    ) -> Result<Time, StepError> {
+        let deadline = self.thread.progress.clock_deadline.map_or_else(|| compute(self), Ok)?;
+        self.thread.progress.clock_deadline = Some(deadline);
+        Ok(self.readings().next_check(deadline))
     }
 
     /// By the host's clock.
     pub(super) fn time_until(&self, deadline: Time) -> Duration {
         self.own_clock().measured(deadline.since(self.host.now))
+    }
+
+    /// Replaces the times in the `status` of a System V object by the present. Zero means never, and stays.
+    pub(crate) fn replace_real_times(&self, status: u64, offsets: &[usize]) -> Result<(), Errno> {
+        for address in offsets.iter().map(|offset| status + *offset as u64) {
+            if self.thread.tracee.read_words(address)? != [0] {
+                self.thread.tracee.write_words(address, &[self.clock(ClockKind::TimeOfDay).as_secs()])?;
+            }
+        }
+        Ok(())
     }
 
     /// `None` for a null pointer.

@@ -8,47 +8,36 @@ use syscalls::Sysno;
 
 use super::time::Unit;
 use super::{Handled, SUCCESS};
-use crate::clock::ClockKind;
-use crate::descriptor::Kind;
+use crate::clock::{ClockKind, Deadline};
+use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
-use crate::host::{Outcome, Setting, Step, Target, ThreadId, Timer, TimerId};
-use crate::sys::SignalInfo;
-use crate::time::Time;
+use crate::host::{AtClockStep, Outcome, Setting, Step, Target, ThreadId, TimerId, TimerSignal};
 use crate::tracee::Call;
 
 /// In an `itimerspec` and an `itimerval`, the first expiration follows the period.
 const VALUE_OFFSET: u64 = 16;
 
 impl Step<'_> {
-    pub(super) fn interval_timer(&mut self, call: Call) -> Handled {
-        if call.kind() == Some(Sysno::alarm) {
-            let timer = self.alarm_timer();
-            let remaining = self.remaining(timer);
-            let seconds = u64::from(call.args[0] as u32);
-            let due = self.after((seconds != 0).then(|| Duration::from_secs(seconds)));
-            self.host.timers.set(timer, Setting { due, period: Duration::ZERO });
-            return Ok(Outcome::Return(remaining.as_nanos().div_ceil(1_000_000_000) as i64));
+    pub(super) fn alarm(&mut self, call: Call) -> Handled {
+        let timer = self.interval_timer(libc::ITIMER_REAL)?;
+        let remaining = self.remaining(timer);
+        let readings = self.host.readings();
+        let timeout = Duration::from_secs((call.args[0] as u32).into());
+        let expires = (!timeout.is_zero()).then(|| readings.after(ClockKind::Monotonic, timeout));
+        self.host.timers.set(timer, Setting { expires, period: Duration::ZERO }, &readings);
+        // Only a timer that was not armed gives 0.
+        let seconds = if remaining.is_zero() { 0.0 } else { remaining.as_secs_f64().round().max(1.0) };
+        Ok(Outcome::Return(seconds as i64))
+    }
+
+    pub(super) fn use_interval_timer(&mut self, call: Call) -> Handled {
+        let timer = self.interval_timer(call.int(0))?;
+        if call.kind() == Some(Sysno::getitimer) {
+            return self.write_setting(timer, call.args[1], Unit::Microseconds).and(SUCCESS);
         }
-        let is_set = call.kind() == Some(Sysno::setitimer);
-        let old = call.args[if is_set { 2 } else { 1 }];
-        if !(libc::ITIMER_REAL..=libc::ITIMER_PROF).contains(&call.int(0)) {
-            return Err(Errno::EINVAL.into());
-        }
-        if call.int(0) != libc::ITIMER_REAL {
-            // Timers of CPU time are for profilers. They never fire.
-            if old != 0 {
-                self.thread.tracee.write_words(old, &[0; 4])?;
-            }
-            return SUCCESS;
-        }
-        let timer = self.alarm_timer();
-        let new = if is_set {
-            self.read_setting(timer, call.args[1], 0, Unit::Microseconds)?
-        } else {
-            self.host.timers.setting(timer)
-        };
-        self.write_setting(timer, old, Unit::Microseconds)?;
-        self.host.timers.set(timer, new);
+        let new = self.read_setting(timer, call.args[1], 0, Unit::Microseconds)?;
+        self.write_setting(timer, call.args[2], Unit::Microseconds)?;
+        self.host.timers.set(timer, new, &self.host.readings());
         SUCCESS
     }
 
@@ -60,19 +49,21 @@ impl Step<'_> {
             0 => [id as u64, libc::SIGALRM as u64, 0],
             event => self.thread.tracee.read_words(event)?,
         };
-        let signal = signal_and_kind as i32;
-        let process = self.thread.process;
-        let info = Box::new(timer_info(signal, id, value));
-        let clock = ClockKind::of(call.int(0));
+        let signal = TimerSignal {
+            process: self.thread.process,
+            thread: None,
+            signal: signal_and_kind as i32,
+            posix_id: Some(id),
+            value,
+        };
         let target = match (signal_and_kind >> 32) as i32 {
-            _ if clock == ClockKind::CpuTime => Target::Nothing,
             libc::SIGEV_NONE => Target::Nothing,
             libc::SIGEV_THREAD_ID => {
-                Target::Signal { process, thread: Some(ThreadId(thread as i32)), signal, info }
+                Target::Signal(TimerSignal { thread: Some(ThreadId(thread as i32)), ..signal })
             }
-            _ => Target::Signal { process, thread: None, signal, info },
+            _ => Target::Signal(signal),
         };
-        let timer = self.host.timers.add(Timer { clock, target });
+        let timer = self.host.timers.add(ClockKind::of(call.int(0))?, target);
         self.process().posix_timers.insert(id, timer);
         Ok(Outcome::Return(result))
     }
@@ -89,15 +80,18 @@ impl Step<'_> {
                 self.host.timers.remove(timer);
                 Ok(Outcome::Pass)
             }
-            _ => SUCCESS,
+            _ => Ok(Outcome::Return(self.host.timers.get_mut(timer).overruns.into())),
         }
     }
 
     pub(super) fn create_timerfd(&mut self, call: Call) -> Handled {
+        let clock = ClockKind::of(call.int(0))?;
+        if clock == ClockKind::CpuTime {
+            return Err(Errno::EINVAL.into());
+        }
         let (number, mut descriptor, writer) = self.create_pipe(call.int(1))?;
-        let clock = ClockKind::of(call.int(0));
         let descriptor = Rc::new_cyclic(|counter| {
-            let id = self.host.timers.add(Timer { clock, target: Target::Counter(Weak::clone(counter)) });
+            let id = self.host.timers.add(clock, Target::Counter(Weak::clone(counter)));
             descriptor.kind = Kind::Timer { id, writer };
             descriptor
         });
@@ -122,26 +116,52 @@ impl Step<'_> {
         }
         // Expirations that were not read are discarded.
         descriptor.take_expirations()?;
+        let cancels = call.int(1) == libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET
+            && self.host.timers.clock(timer) == ClockKind::TimeOfDay;
+        self.host.timers.get_mut(timer).at_clock_step =
+            if cancels { AtClockStep::Cancels } else { AtClockStep::Continues };
         self.set_timer(timer, call)
+    }
+
+    /// The first read of a timerfd fails after a step of the clock has cancelled it.
+    pub(super) fn report_cancellation(
+        &mut self,
+        timer: TimerId,
+        descriptor: &Descriptor,
+    ) -> Result<(), StepError> {
+        let state = &mut self.host.timers.get_mut(timer).at_clock_step;
+        if *state != AtClockStep::HasCancelled {
+            return Ok(());
+        }
+        *state = AtClockStep::Cancels;
+        descriptor.take_expirations()?;
+        Err(Errno::ECANCELED.into())
     }
 
     /// `timer_settime` and `timerfd_settime` have the same arguments.
     fn set_timer(&mut self, timer: TimerId, call: Call) -> Handled {
         let new = self.read_setting(timer, call.args[2], call.int(1), Unit::Nanoseconds)?;
         self.write_setting(timer, call.args[3], Unit::Nanoseconds)?;
-        self.host.timers.set(timer, new);
+        self.host.timers.set(timer, new, &self.host.readings());
         SUCCESS
     }
 
-    fn alarm_timer(&mut self) -> TimerId {
-        if let Some(timer) = self.process().alarm {
-            return timer;
+    /// `which` is the first argument of `setitimer`.
+    fn interval_timer(&mut self, which: i32) -> Result<TimerId, Errno> {
+        let (clock, signal) = match which {
+            libc::ITIMER_REAL => (ClockKind::Monotonic, libc::SIGALRM),
+            libc::ITIMER_VIRTUAL => (ClockKind::CpuTime, libc::SIGVTALRM),
+            libc::ITIMER_PROF => (ClockKind::CpuTime, libc::SIGPROF),
+            _ => return Err(Errno::EINVAL),
+        };
+        if let Some(timer) = self.process().interval_timers.get(&signal) {
+            return Ok(*timer);
         }
-        let info = Box::new(timer_info(libc::SIGALRM, 0, 0));
         let target =
-            Target::Signal { process: self.thread.process, thread: None, signal: libc::SIGALRM, info };
-        let timer = self.host.timers.add(Timer { clock: ClockKind::Monotonic, target });
-        *self.process().alarm.insert(timer)
+            TimerSignal { process: self.thread.process, thread: None, signal, posix_id: None, value: 0 };
+        let timer = self.host.timers.add(clock, Target::Signal(target));
+        self.process().interval_timers.insert(signal, timer);
+        Ok(timer)
     }
 
     fn read_setting(
@@ -151,19 +171,20 @@ impl Step<'_> {
         flags: i32,
         unit: Unit,
     ) -> Result<Setting, StepError> {
-        let Some(period) = self.read_time(address, unit)? else { return Ok(Setting::DISARMED) };
-        let due = match self.read_time(address.wrapping_add(VALUE_OFFSET), unit)? {
-            None | Some(Duration::ZERO) => Time::NEVER,
-            Some(time) if flags & libc::TIMER_ABSTIME != 0 => self.when(self.host.timers.clock(timer), time),
-            timeout => self.after(timeout),
+        let Some(period) = self.read_time(address, unit)? else { return Ok(Setting::default()) };
+        let clock = self.host.timers.clock(timer);
+        let expires = match self.read_time(address.wrapping_add(VALUE_OFFSET), unit)? {
+            None | Some(Duration::ZERO) => None,
+            Some(reading) if flags & libc::TIMER_ABSTIME != 0 => Some(Deadline { clock, reading }),
+            Some(timeout) => Some(self.host.readings().after(clock, timeout)),
         };
-        Ok(Setting { due, period: self.own_clock().actual(period) })
+        Ok(Setting { expires, period })
     }
 
     /// Does nothing for a null pointer.
     fn write_setting(&self, timer: TimerId, address: u64, unit: Unit) -> Result<(), StepError> {
         if address != 0 {
-            let period = self.own_clock().measured(self.host.timers.setting(timer).period);
+            let period = self.host.timers.setting(timer).period;
             self.thread.tracee.write_words(
                 address,
                 [unit.words(period), unit.words(self.remaining(timer))].as_flattened(),
@@ -173,18 +194,7 @@ impl Step<'_> {
     }
 
     fn remaining(&self, timer: TimerId) -> Duration {
-        match self.host.timers.setting(timer).due {
-            Time::NEVER => Duration::ZERO,
-            due => self.time_until(due),
-        }
+        let expires = self.host.timers.setting(timer).expires;
+        expires.map_or(Duration::ZERO, |deadline| self.host.readings().remaining(deadline))
     }
-}
-
-fn timer_info(signal: i32, id: i32, value: u64) -> SignalInfo {
-    let mut info = [0; _];
-    info[0..4].copy_from_slice(&signal.to_ne_bytes());
-    info[8..12].copy_from_slice(&libc::SI_TIMER.to_ne_bytes());
-    info[16..20].copy_from_slice(&id.to_ne_bytes());
-    info[24..32].copy_from_slice(&value.to_ne_bytes());
-    info
 }

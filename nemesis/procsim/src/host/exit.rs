@@ -71,14 +71,13 @@ impl Host {
             self.forget_thread(thread);
         }
         let status = status.or_else(|| reap(process.pid)).unwrap_or(libc::SIGKILL);
-        for timer in process.alarm.iter().chain(process.posix_timers.values()) {
+        for timer in process.interval_timers.values().chain(process.posix_timers.values()) {
             self.timers.remove(*timer);
         }
         if let Some(parent) = process.vfork_parent {
             self.scheduler.end_vfork(parent);
         }
-        // The kernel has released its robust mutexes, and has woken nobody.
-        self.wake_shared_futexes();
+        self.wake_robust_futexes();
         self.scheduler.note_descriptors_changed();
         self.network.note_activity();
         self.note_child_exit(process.parent);

@@ -1,6 +1,6 @@
 //! What a host knows of its processes and threads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
 use std::os::fd::OwnedFd;
@@ -15,6 +15,7 @@ use super::TimerId;
 use super::monitor::Monitor;
 use crate::buffered;
 use crate::calls::Timeouts;
+use crate::clock::Deadline;
 use crate::descriptor::{Descriptor, Kind};
 use crate::disk::OpenSync;
 use crate::profile::ProgramId;
@@ -54,8 +55,10 @@ pub(crate) struct Process {
     pub(crate) dies_with_parent: bool,
     /// The thread that waits in `vfork` until this process calls `execve` or ends.
     pub(crate) vfork_parent: Option<ThreadId>,
-    /// The timer of `alarm` and `setitimer`.
-    pub(crate) alarm: Option<TimerId>,
+    /// The Unix sockets for which it has asked for SIGIO.
+    pub(crate) async_sockets: BTreeSet<i32>,
+    /// The timers of `alarm` and `setitimer`, by their signals.
+    pub(crate) interval_timers: BTreeMap<i32, TimerId>,
     /// By the ids that `timer_create` has returned.
     pub(crate) posix_timers: BTreeMap<i32, TimerId>,
     /// Its auxiliary vector, which names our vDSO.
@@ -105,7 +108,12 @@ pub(crate) struct Priority {
 pub(crate) struct Progress {
     pub(crate) has_waited: bool,
     pub(crate) deadline: Option<Time>,
+    /// The deadline of a sleep or a futex, which moves when the clock is set.
+    pub(crate) clock_deadline: Option<Deadline>,
+    /// The duplicate with which the call goes on, because another thread has closed its descriptor.
+    pub(crate) duplicate: Option<i32>,
     pub(crate) bytes_transferred: usize,
+    pub(crate) datagrams_received: usize,
     /// Whether [`Event::AboutTo`](crate::Event::AboutTo) has been raised.
     pub(crate) is_announced: bool,
     /// The call, if it waits for the disk. A power loss describes it as in flight.
@@ -145,7 +153,8 @@ impl Process {
             is_stopped: false,
             dies_with_parent: false,
             vfork_parent: None,
-            alarm: None,
+            async_sockets: BTreeSet::new(),
+            interval_timers: BTreeMap::new(),
             posix_timers: BTreeMap::new(),
             auxv: Rc::new([]),
             credentials: None,
@@ -182,6 +191,7 @@ impl Process {
     pub(super) fn forget_program(&mut self) {
         let is_open = |number| pidfd_getfd(&self.pidfd, number, PidfdGetfdFlags::empty()).is_ok();
         self.descriptors.retain(|number, _| is_open(*number));
+        self.async_sockets.retain(|number| is_open(*number));
         self.buffered = buffered::Descriptors::new();
         self.stops_by_site.clear();
         self.has_read_only_mapping = false;

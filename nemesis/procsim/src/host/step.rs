@@ -36,9 +36,6 @@ const STOPS_MAX: usize = 100;
 /// A host that has made so many steps without being idle may have a thread that never waits.
 const LONG_RUN_STEPS: u64 = 100;
 
-/// The offset of the CPU times in the `siginfo_t` of SIGCHLD.
-const CHILD_TIMES: std::ops::Range<usize> = 32..48;
-
 pub(crate) struct Step<'a> {
     pub(crate) host: &'a mut Host,
     pub(crate) thread: &'a mut Thread,
@@ -84,7 +81,7 @@ impl Step<'_> {
         if !self.thread.progress.has_waited && self.rewrite_site_if_frequent(call)? {
             return self.run_on(None);
         }
-        let outcome = match self.handle(call) {
+        let outcome = match self.handle_with_original_file(call) {
             Err(StepError::Errno(errno)) => Outcome::Return(-(errno as i64)),
             // After another call has been made in its place, the kernel no longer makes the pending one by itself.
             Ok(Outcome::Pass) if self.thread.tracee.has_made_call() => {
@@ -298,7 +295,6 @@ impl Step<'_> {
         match signal {
             libc::SIGSEGV | libc::SIGILL if self.emulate_instruction()? => return Ok(Next::Resume(0)),
             libc::SIGTRAP if self.move_thread(trampoline::after_breakpoint)? => return Ok(Next::Resume(0)),
-            libc::SIGCHLD => crate::sys::edit_signal_info(tid, |info| info[CHILD_TIMES].fill(0))?,
             // A thread that the kernel had stopped would not come back.
             libc::SIGSTOP | libc::SIGTSTP | libc::SIGTTIN | libc::SIGTTOU
                 if Status::of(tid)?.ignored().contains(signal) =>
@@ -307,6 +303,7 @@ impl Step<'_> {
             }
             _ => {}
         }
+        crate::sys::edit_signal_info(tid, |info| self.correct_signal_info(info))?;
         self.shared.trace.annotate(|| format!("signal {signal} to thread {}", self.thread.id.0))?;
         self.move_thread(trampoline::original_address)?;
         self.check_breakpoint_at_signal(signal)?;

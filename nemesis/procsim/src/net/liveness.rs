@@ -7,8 +7,13 @@ use std::time::Duration;
 
 use crate::time::Time;
 
-/// With the defaults of `tcp_syn_retries` and `tcp_retries2`.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(127);
+/// The default of `tcp_syn_retries`.
+const SYN_RETRIES: u32 = 6;
+
+/// The time between two retransmissions of a SYN doubles from one second up to this.
+const BACKOFF_MAX: Duration = Duration::from_mins(2);
+
+/// With the default of `tcp_retries2`.
 const RETRANSMISSION_TIMEOUT: Duration = Duration::from_secs(924);
 
 /// What a program has asked for.
@@ -16,6 +21,7 @@ const RETRANSMISSION_TIMEOUT: Duration = Duration::from_secs(924);
 pub(super) struct Timeouts {
     pub(super) keep_alive: Option<KeepAlive>,
     pub(super) user: Option<Duration>,
+    pub(super) syn_retries: Option<u32>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -76,12 +82,19 @@ impl Liveness {
         }
         // Linux sends no keep-alive probe while it retransmits.
         let is_over = if has_sent || activity.is_connecting {
-            let default = if activity.is_connecting { CONNECT_TIMEOUT } else { RETRANSMISSION_TIMEOUT };
+            let default = if activity.is_connecting { timeouts.connect() } else { RETRANSMISSION_TIMEOUT };
             timeouts.user.unwrap_or(default) <= now.since(*self.unacknowledged_since.get_or_insert(now))
         } else {
             timeouts.keep_alive.is_some_and(|keep_alive| keep_alive.silence_max(timeouts.user) <= silence)
         };
         if is_over { Action::TimeOut } else { Action::None }
+    }
+}
+
+impl Timeouts {
+    fn connect(self) -> Duration {
+        let backoff = |retry| Duration::from_secs(2_u64.saturating_pow(retry)).min(BACKOFF_MAX);
+        (0..=self.syn_retries.unwrap_or(SYN_RETRIES)).map(backoff).sum()
     }
 }
 

@@ -11,9 +11,8 @@ use super::liveness::{KeepAlive, Timeouts};
 use super::{Family, Header};
 use crate::error::StepError;
 
-/// What programs are told about the buffers of a socket, and about the size of a segment.
+/// What programs are told about the buffers of a socket.
 const BUFFER_BYTES: i32 = 212_992;
-const SEGMENT_BYTES: i32 = 1_448;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct SocketOption {
@@ -28,16 +27,14 @@ pub(super) struct Options {
     timeouts: Timeouts,
 }
 
-impl Options {
-    pub(super) fn set(&mut self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {
+impl SocketOption {
+    /// What Linux makes of `value`. `None` for the rare options, about which the kernel has to be asked.
+    pub(crate) fn normalize(self, value: &[u8]) -> Result<Option<i32>, StepError> {
         let number = value.first_chunk().map(|bytes| i32::from_ne_bytes(*bytes));
         let within = |range: RangeInclusive<i32>| number.filter(|number| range.contains(number));
-        let stored = match (option.level, option.name) {
-            (
-                SOL_SOCKET,
-                libc::SO_TYPE | libc::SO_ERROR | libc::SO_DOMAIN | libc::SO_PROTOCOL | libc::SO_ACCEPTCONN,
-            ) => {
-                return Err(Errno::ENOPROTOOPT.into());
+        let stored = match (self.level, self.name) {
+            (SOL_SOCKET, libc::SO_ATTACH_FILTER | libc::SO_ATTACH_REUSEPORT_CBPF) => {
+                return Err(StepError::unsupported("setsockopt with a BPF program"));
             }
             (SOL_SOCKET, libc::SO_RCVLOWAT) if number.is_some_and(|bytes| 1 < bytes) => {
                 return Err(StepError::unsupported("setsockopt with SO_RCVLOWAT"));
@@ -52,7 +49,7 @@ impl Options {
                 | libc::SO_TIMESTAMPING,
             )
             | (libc::IPPROTO_UDP, _)
-            | (IPPROTO_TCP, libc::TCP_ULP | libc::TCP_FASTOPEN_CONNECT) => {
+            | (IPPROTO_TCP, libc::TCP_ULP | libc::TCP_INQ | libc::TCP_MD5SIG | libc::TCP_FASTOPEN_CONNECT) => {
                 return Err(Errno::ENOPROTOOPT.into());
             }
             // As on a machine without a route for multicast.
@@ -63,7 +60,7 @@ impl Options {
                 SOL_SOCKET,
                 libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT | libc::SO_BROADCAST,
             )
-            | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK)
+            | (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK | libc::TCP_QUICKACK)
             | (IPPROTO_IPV6, libc::IPV6_V6ONLY) => number.map(|number| (number != 0).into()),
             (SOL_SOCKET, libc::SO_RCVBUF) => {
                 number.map(|bytes| (2 * bytes.clamp(0, BUFFER_BYTES)).max(2_304))
@@ -74,24 +71,22 @@ impl Options {
             (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) => within(1..=32_767),
             (IPPROTO_TCP, libc::TCP_KEEPCNT) => within(1..=127),
             (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) => within(0..=i32::MAX),
-            _ => {
-                self.values.insert(option, value);
-                return Ok(());
-            }
+            _ => return Ok(None),
         };
-        self.values.insert(option, stored.ok_or(Errno::EINVAL)?.to_ne_bytes().to_vec());
+        Ok(Some(stored.ok_or(Errno::EINVAL)?))
+    }
+}
+
+impl Options {
+    pub(super) fn set(&mut self, option: SocketOption, value: Vec<u8>) {
+        self.values.insert(option, value);
         self.timeouts = self.compute_timeouts();
-        Ok(())
     }
 
-    /// `None` if its value is all zeros.
+    /// `None` for a rare option that has not been set.
     pub(super) fn get(&self, option: SocketOption) -> Option<Vec<u8>> {
-        match (self.values.get(&option), option.level, option.name) {
-            (Some(value), ..) => Some(value.clone()),
-            // No options of IP are an empty list.
-            (None, IPPROTO_IP, libc::IP_OPTIONS) => Some(Vec::new()),
-            (None, level, name) => default(level, name).map(|number| number.to_ne_bytes().to_vec()),
-        }
+        let default = || default(option.level, option.name).map(|number| number.to_ne_bytes().to_vec());
+        self.values.get(&option).cloned().or_else(default)
     }
 
     pub(super) fn is_on(&self, level: i32, name: i32) -> bool {
@@ -130,7 +125,8 @@ impl Options {
             probes: of_tcp(libc::TCP_KEEPCNT),
         });
         let user = Duration::from_millis(of_tcp(libc::TCP_USER_TIMEOUT).into());
-        Timeouts { keep_alive, user: (!user.is_zero()).then_some(user) }
+        let syn_retries = Some(of_tcp(libc::TCP_SYNCNT)).filter(|retries| *retries != 0);
+        Timeouts { keep_alive, user: (!user.is_zero()).then_some(user), syn_retries }
     }
 
     fn number(&self, level: i32, name: i32) -> i32 {
@@ -143,7 +139,9 @@ const fn default(level: i32, name: i32) -> Option<i32> {
     Some(match (level, name) {
         (SOL_SOCKET, libc::SO_RCVBUF | libc::SO_SNDBUF) => BUFFER_BYTES,
         (SOL_SOCKET, libc::SO_RCVLOWAT | libc::SO_SNDLOWAT) => 1,
-        (IPPROTO_TCP, libc::TCP_MAXSEG) => SEGMENT_BYTES,
+        (SOL_SOCKET, libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_PRIORITY)
+        | (IPPROTO_TCP, libc::TCP_NODELAY)
+        | (IPPROTO_IP, libc::IP_TOS) => 0,
         (IPPROTO_TCP, libc::TCP_KEEPIDLE) => 7_200,
         (IPPROTO_TCP, libc::TCP_KEEPINTVL) => 75,
         (IPPROTO_TCP, libc::TCP_KEEPCNT) => 9,

@@ -18,6 +18,10 @@ pub(crate) enum Body {
         source: SocketAddr,
         destination: SocketAddr,
     },
+    /// The listener's queue is full. On Linux, the client would learn that by a timeout.
+    SynDropped {
+        to: Endpoint,
+    },
     /// Links never lose these, but they may reorder them. `number` counts those of one direction.
     Segment {
         to: Endpoint,
@@ -99,6 +103,7 @@ impl Body {
             }
             Self::Syn { .. }
             | Self::Segment { .. }
+            | Self::SynDropped { .. }
             | Self::Reset { .. }
             | Self::KeepAlive { .. }
             | Self::Unreachable { .. } => &[],
@@ -115,9 +120,11 @@ impl Body {
         match self {
             Self::Syn { from, .. } => *from == sender,
             Self::Segment { to, .. } => to.other() == sender,
-            Self::Reset { .. } | Self::KeepAlive { .. } | Self::Datagram(_) | Self::Unreachable { .. } => {
-                false
-            }
+            Self::SynDropped { .. }
+            | Self::Reset { .. }
+            | Self::KeepAlive { .. }
+            | Self::Datagram(_)
+            | Self::Unreachable { .. } => false,
         }
     }
 }

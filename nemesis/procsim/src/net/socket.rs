@@ -2,20 +2,22 @@
 
 use std::cell::{Ref, RefCell, RefMut};
 use std::collections::VecDeque;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::OwnedFd;
 use std::rc::Rc;
 
 use nix::errno::Errno;
+use rustix::event::{PollFd, PollFlags};
 use rustix::net::sockopt::socket_error;
 use rustix::net::{RecvFlags, SendFlags, recv, send};
 
 use super::end::End;
 use super::options::{Options, SocketOption};
 use super::packet::{Datagram, Header};
+use super::status::{MTU, SEGMENT_BYTES};
 use super::stream::Stream;
-use crate::descriptor::Inode;
-use crate::error::StepError;
+use crate::descriptor::{Inode, poll_now};
 
 /// Shared by the descriptors that refer to the socket, so that it can still be asked about after its connection has ended.
 #[derive(Debug, Clone)]
@@ -49,19 +51,34 @@ pub(crate) enum Phase {
 pub(super) struct Socket {
     pub(super) family: Family,
     pub(super) protocol: Protocol,
-    /// The address that it is bound to.
+    /// The argument of `bind`. A socket returns to it when it is disconnected.
+    pub(super) requested: Option<SocketAddr>,
+    /// The same with the port and the source address that the stack has chosen.
     pub(super) local: Option<SocketAddr>,
-    /// The address from which it reaches its peer.
-    pub(super) source: Option<SocketAddr>,
+    pub(super) attempt: Attempt,
+    /// The argument of `listen`.
+    pub(super) backlog: usize,
     pub(super) peer: Option<SocketAddr>,
     pub(super) state: State,
     /// `None` until a program has accepted the connection, and after the socket was closed.
     pub(super) attachment: Option<Attachment>,
     /// It is reported once.
     pub(super) error: Option<Errno>,
+    /// Whether Linux would have something for `MSG_ERRQUEUE`.
+    pub(super) has_queued_error: bool,
     pub(super) options: Options,
     /// Whether the last step has called `shutdown`.
     pub(super) is_shutting_down: bool,
+}
+
+/// What a program knows of its attempt to connect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Attempt {
+    /// It has made none, or `connect` has reported its failure.
+    None,
+    /// The next call of `connect` reports how it has ended.
+    Begun,
+    Succeeded,
 }
 
 #[derive(Debug)]
@@ -98,11 +115,14 @@ impl SocketRef {
             family,
             protocol,
             local: None,
-            source: None,
+            requested: None,
+            attempt: Attempt::None,
+            backlog: 0,
             peer: None,
             state,
             attachment: None,
             error: None,
+            has_queued_error: false,
             options,
             is_shutting_down: false,
         })))
@@ -124,12 +144,50 @@ impl SocketRef {
         self.get().family
     }
 
+    pub(crate) fn protocol(&self) -> Protocol {
+        self.get().protocol
+    }
+
     pub(crate) fn is_udp(&self) -> bool {
         self.get().protocol == Protocol::Udp
     }
 
     pub(crate) fn is_closed(&self) -> bool {
         matches!(self.get().state, State::Closed)
+    }
+
+    /// Whether it has failed to connect or has stopped listening, after which Linux lets a program try again.
+    pub(crate) fn is_reusable(&self) -> bool {
+        self.is_closed() && !self.is_udp() && self.get().attempt == Attempt::None
+    }
+
+    /// Makes a closed socket unbound and unconnected. Returns the address to which the program had bound it.
+    pub(crate) fn reopen(&self) -> Option<SocketAddr> {
+        let mut socket = self.get_mut();
+        socket.state = State::Unconnected;
+        socket.local = None;
+        socket.requested
+    }
+
+    pub(crate) fn is_shut_down_for_writing(&self) -> io::Result<bool> {
+        let socket = self.get();
+        let Some(attachment) = &socket.attachment else { return Ok(true) };
+        Ok(0 < poll_now(&mut [PollFd::new(&attachment.our_end, PollFlags::RDHUP)])?)
+    }
+
+    pub(crate) fn has_error(&self) -> bool {
+        self.get().error.is_some()
+    }
+
+    pub(crate) fn has_queued_error(&self) -> bool {
+        self.get().has_queued_error
+    }
+
+    pub(crate) fn unacknowledged_bytes(&self) -> usize {
+        match &self.get().state {
+            State::Stream(stream) => stream.unacknowledged_bytes,
+            State::Unconnected | State::Listening(_) | State::Datagrams(_) | State::Closed => 0,
+        }
     }
 
     /// A UDP socket is never connected in this sense.
@@ -163,11 +221,7 @@ impl SocketRef {
     }
 
     /// What `getsockname` returns.
-    pub(crate) fn name(&self) -> SocketAddr {
-        self.get().source.unwrap_or_else(|| self.local())
-    }
-
-    pub(super) fn local(&self) -> SocketAddr {
+    pub(crate) fn local(&self) -> SocketAddr {
         let socket = self.get();
         socket.local.unwrap_or_else(|| SocketAddr::new(socket.family.unspecified(), 0))
     }
@@ -180,7 +234,8 @@ impl SocketRef {
     pub(crate) fn next_connection(&self) -> Result<Option<Self>, Errno> {
         match &self.get().state {
             State::Listening(connections) => Ok(connections.front().cloned()),
-            _ => Err(Errno::EINVAL),
+            State::Datagrams(_) => Err(Errno::EOPNOTSUPP),
+            State::Unconnected | State::Stream(_) | State::Closed => Err(Errno::EINVAL),
         }
     }
 
@@ -229,37 +284,23 @@ impl SocketRef {
         self.get().options.header(self.family())
     }
 
-    pub(crate) fn set_option(&self, option: SocketOption, value: Vec<u8>) -> Result<(), StepError> {
-        self.get_mut().options.set(option, value)
+    pub(crate) fn set_option(&self, option: SocketOption, value: Vec<u8>) {
+        self.get_mut().options.set(option, value);
     }
 
-    /// `None` if its value is all zeros.
+    /// `None` if it is that of a new socket, which the kernel knows.
     pub(crate) fn option(&self, option: SocketOption) -> Option<Vec<u8>> {
         let socket = self.get();
-        let is_tcp = socket.protocol == Protocol::Tcp;
         let number = match (option.level, option.name) {
-            (libc::SOL_SOCKET, libc::SO_TYPE) => {
-                if is_tcp {
-                    libc::SOCK_STREAM
-                } else {
-                    libc::SOCK_DGRAM
-                }
-            }
-            (libc::SOL_SOCKET, libc::SO_PROTOCOL) => {
-                if is_tcp {
-                    libc::IPPROTO_TCP
-                } else {
-                    libc::IPPROTO_UDP
-                }
-            }
-            (libc::SOL_SOCKET, libc::SO_DOMAIN) => {
-                if socket.family == Family::V4 {
-                    libc::AF_INET
-                } else {
-                    libc::AF_INET6
-                }
-            }
+            (libc::SOL_SOCKET, libc::SO_TYPE) => socket.protocol.socket_type(),
             (libc::SOL_SOCKET, libc::SO_ACCEPTCONN) => matches!(socket.state, State::Listening(_)).into(),
+            (libc::IPPROTO_TCP, libc::TCP_INFO) => return Some(self.tcp_info()),
+            (libc::IPPROTO_TCP, libc::TCP_MAXSEG) if socket.peer.is_some() => SEGMENT_BYTES.into(),
+            (libc::IPPROTO_IP, libc::IP_MTU) | (libc::IPPROTO_IPV6, libc::IPV6_MTU)
+                if socket.peer.is_some() =>
+            {
+                MTU.into()
+            }
             _ => return socket.options.get(option),
         };
         Some(number.to_ne_bytes().to_vec())
@@ -285,7 +326,23 @@ impl Socket {
     }
 }
 
+impl Protocol {
+    pub(crate) const fn socket_type(self) -> i32 {
+        match self {
+            Self::Tcp => libc::SOCK_STREAM,
+            Self::Udp => libc::SOCK_DGRAM,
+        }
+    }
+}
+
 impl Family {
+    pub(crate) const fn number(self) -> i32 {
+        match self {
+            Self::V4 => libc::AF_INET,
+            Self::V6 => libc::AF_INET6,
+        }
+    }
+
     pub(super) const fn unspecified(self) -> IpAddr {
         match self {
             Self::V4 => IpAddr::V4(Ipv4Addr::UNSPECIFIED),

@@ -3,11 +3,14 @@
 //! A program's TCP or UDP socket is one end of a pair of Unix sockets, and the stack holds the other end. So the kernel buffers the bytes of
 //! a stream, and `epoll` works on it. Addresses, connections and datagrams exist only here.
 
+mod handshake;
 mod ports;
+mod routes;
+mod udp;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
 use std::rc::Rc;
 use std::time::Duration;
@@ -17,37 +20,29 @@ use rustix::buffer::spare_capacity;
 use rustix::event::Timespec;
 use rustix::event::epoll::{self, EventData, EventFlags};
 
+pub(crate) use self::handshake::Connecting;
 use self::ports::Ports;
-use super::end::{End, fill};
+use super::end::End;
 use super::liveness::{Action, Path};
-use super::packet::{Body, Datagram, Endpoint, Header, Packet, Segment, Side};
-use super::socket::{Attachment, Phase, Protocol, SocketRef, State};
-use super::stream::{Extent, SEGMENT_BYTES_MAX, Stream};
+use super::packet::{Body, Endpoint, Packet, Segment};
+use super::socket::{Attachment, Phase, SocketRef, State};
+use super::stream::{Extent, SEGMENT_BYTES_MAX};
 use crate::HostId;
 use crate::descriptor::{Descriptor, Inode};
-use crate::error::StepError;
 use crate::snapshot::Translation;
 use crate::time::Time;
 
 /// How often connections are checked for timeouts.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
+/// A client repeats a SYN after this time.
+const SYN_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// What the stack wants to know about its end of each socket.
 const WATCHED: EventFlags = EventFlags::IN.union(EventFlags::RDHUP).union(EventFlags::ET);
 
-/// Further connections are refused, and further datagrams are dropped.
+/// The longest queue of connections or datagrams.
 const QUEUE_LENGTH_MAX: usize = 4_096;
-
-/// How far a call of `connect` has got.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Connecting {
-    /// A UDP socket has its new peer.
-    Done,
-    Begun,
-    /// An earlier call has begun it.
-    Underway,
-    Established,
-}
 
 pub(crate) struct Stack {
     host: HostId,
@@ -72,6 +67,8 @@ pub(crate) struct Stack {
     streams: BTreeMap<Endpoint, SocketRef>,
     /// The TCP sockets that listen, and the UDP sockets that are bound.
     receivers: Vec<SocketRef>,
+    /// The clients that have to repeat their SYN, and when.
+    dropped_syns: VecDeque<(Time, Endpoint)>,
     attachments: u64,
     connections: u64,
     ports: Ports,
@@ -99,6 +96,7 @@ impl Stack {
             by_inode: BTreeMap::new(),
             streams: BTreeMap::new(),
             receivers: Vec::new(),
+            dropped_syns: VecDeque::new(),
             attachments: 0,
             connections: 0,
             ports: Ports::new(),
@@ -167,72 +165,6 @@ impl Stack {
         self.watch_room(socket)
     }
 
-    /// `their_end` is the program's.
-    pub(crate) fn listen(&mut self, socket: &SocketRef, their_end: &OwnedFd) -> Result<(), Errno> {
-        match socket.get().state {
-            State::Unconnected => {}
-            State::Listening(_) => return Ok(()),
-            State::Datagrams(_) => return Err(Errno::EOPNOTSUPP),
-            State::Stream(_) | State::Closed => return Err(Errno::EINVAL),
-        }
-        self.bind_if_needed(socket)?;
-        if self.has_conflict(socket) {
-            return Err(Errno::EADDRINUSE);
-        }
-        fill(their_end).map_err(|_| Errno::EINVAL)?;
-        socket.get_mut().state = State::Listening(VecDeque::new());
-        self.receivers.push(socket.clone());
-        Ok(())
-    }
-
-    /// Without a `destination`, a UDP socket forgets its peer. `their_end` is the program's.
-    pub(crate) fn connect(
-        &mut self,
-        socket: &SocketRef,
-        destination: Option<SocketAddr>,
-        their_end: &OwnedFd,
-    ) -> Result<Connecting, StepError> {
-        if socket.is_udp() && destination.is_none() {
-            socket.get_mut().peer = None;
-            socket.get_mut().source = None;
-            return Ok(Connecting::Done);
-        }
-        let error = socket.take_error(their_end);
-        match &socket.get().state {
-            State::Unconnected | State::Datagrams(_) => {}
-            State::Stream(stream) if stream.is_connecting() => return Ok(Connecting::Underway),
-            State::Stream(_) | State::Listening(_) => return Ok(Connecting::Established),
-            State::Closed => return Err(error.unwrap_or(Errno::ECONNABORTED).into()),
-        }
-        let (remote, destination) = self.route(destination.ok_or(Errno::EAFNOSUPPORT)?)?;
-        let source = self.source(socket, destination)?;
-        socket.get_mut().source = Some(source);
-        socket.get_mut().peer = Some(destination);
-        if socket.is_udp() {
-            return Ok(Connecting::Done);
-        }
-        let filler_bytes = fill(their_end).map_err(|_| Errno::EINVAL)?;
-        self.connections += 1;
-        let endpoint = Endpoint { client: self.host, connection: self.connections, side: Side::Client };
-        socket.get_mut().state = State::Stream(Stream::connecting(endpoint, remote, filler_bytes));
-        self.streams.insert(endpoint, socket.clone());
-        self.outbox.push(Packet { to: remote, body: Body::Syn { from: endpoint, source, destination } });
-        Ok(Connecting::Begun)
-    }
-
-    pub(crate) fn send_datagram(
-        &mut self,
-        socket: &SocketRef,
-        destination: Option<SocketAddr>,
-        header: Header,
-        bytes: Vec<u8>,
-    ) -> Result<(), Errno> {
-        let (remote, destination) = self.route(destination.or(socket.peer()).ok_or(Errno::EDESTADDRREQ)?)?;
-        let datagram = Datagram { source: self.source(socket, destination)?, destination, header, bytes };
-        self.outbox.push(Packet { to: remote, body: Body::Datagram(datagram) });
-        Ok(())
-    }
-
     pub(crate) const fn note_activity(&mut self) {
         self.has_activity = true;
     }
@@ -254,6 +186,7 @@ impl Stack {
     /// Ends the connections whose timeouts have passed. `connects` tells whether another host has been reachable since the last call.
     pub(crate) fn check_connections(&mut self, now: Time, connects: impl Fn(HostId) -> bool) {
         self.next_check = now + CHECK_INTERVAL;
+        self.repeat_syns(now);
         let mut timed_out = Vec::new();
         for reference in self.streams.values() {
             let socket = &mut *reference.get_mut();
@@ -269,15 +202,20 @@ impl Stack {
                         body: Body::KeepAlive { to: stream.endpoint.other() },
                     });
                 }
-                Action::TimeOut => {
-                    self.abandoned.push((stream.remote, stream.endpoint));
-                    timed_out.push(reference.clone());
-                }
+                Action::TimeOut => timed_out.push(reference.clone()),
             }
         }
         for socket in timed_out {
-            self.fail(&socket, Errno::ETIMEDOUT);
+            self.abandon(&socket, Errno::ETIMEDOUT);
         }
+    }
+
+    /// Ends a connection without telling its peer.
+    pub(crate) fn abandon(&mut self, socket: &SocketRef, error: Errno) {
+        if let State::Stream(stream) = &socket.get().state {
+            self.abandoned.push((stream.remote, stream.endpoint));
+        }
+        self.fail(socket, error);
     }
 
     /// A host without power forgets the ports of its closed connections.
@@ -308,7 +246,7 @@ impl Stack {
     }
 
     /// Takes a packet that has arrived.
-    pub(crate) fn receive(&mut self, from: HostId, body: Body) -> io::Result<()> {
+    pub(crate) fn receive(&mut self, now: Time, from: HostId, body: Body) -> io::Result<()> {
         match body {
             Body::Syn { from: client, source, destination } => {
                 self.accept(from, client.other(), source, destination)
@@ -332,20 +270,14 @@ impl Stack {
                     self.fail(&socket, error);
                 }
             }
+            Body::SynDropped { to } => self.dropped_syns.push_back((now + SYN_TIMEOUT, to)),
             Body::KeepAlive { to } => {
                 if !self.streams.contains_key(&to) {
                     self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } });
                 }
             }
             Body::Datagram(datagram) => self.queue_datagram(from, datagram),
-            Body::Unreachable { source, destination } => {
-                if let Some(socket) = self.receiver(Protocol::Udp, source)
-                    && socket.peer() == Some(destination)
-                {
-                    socket.get_mut().error = Some(Errno::ECONNREFUSED);
-                    socket.get().signal_readiness();
-                }
-            }
+            Body::Unreachable { source, destination } => self.report_unreachable(source, destination),
         }
         Ok(())
     }
@@ -425,40 +357,6 @@ impl Stack {
         self.watch_room(socket)
     }
 
-    fn accept(&mut self, remote: HostId, endpoint: Endpoint, source: SocketAddr, destination: SocketAddr) {
-        if let Some(listener) = self.receiver(Protocol::Tcp, destination) {
-            let listener = &mut *listener.get_mut();
-            if let State::Listening(connections) = &mut listener.state
-                && connections.len() < QUEUE_LENGTH_MAX
-            {
-                let socket = SocketRef::new(listener.family, Protocol::Tcp);
-                socket.get_mut().local = Some(destination);
-                socket.get_mut().peer = Some(source);
-                socket.get_mut().options = listener.options.clone();
-                socket.get_mut().state = State::Stream(Stream::accepted(endpoint, remote, &mut self.outbox));
-                self.streams.insert(endpoint, socket.clone());
-                connections.push_back(socket);
-                return listener.signal_readiness();
-            }
-        }
-        self.outbox.push(Packet { to: remote, body: Body::Reset { to: endpoint.other() } });
-    }
-
-    fn queue_datagram(&mut self, from: HostId, datagram: Datagram) {
-        let Datagram { source, destination, .. } = datagram;
-        let Some(socket) = self.receiver(Protocol::Udp, destination) else {
-            return self.outbox.push(Packet { to: from, body: Body::Unreachable { source, destination } });
-        };
-        let socket = &mut *socket.get_mut();
-        if let State::Datagrams(datagrams) = &mut socket.state
-            && datagrams.len() < QUEUE_LENGTH_MAX
-            && socket.peer.is_none_or(|peer| peer == source)
-        {
-            datagrams.push_back(datagram);
-            socket.signal_readiness();
-        }
-    }
-
     /// Closes our end, which the program sees as the end of its input.
     fn close(&mut self, socket: &SocketRef) {
         let attachment = socket.get_mut().attachment.take();
@@ -488,44 +386,5 @@ impl Stack {
             }
             State::Unconnected | State::Datagrams(_) | State::Closed => {}
         }
-    }
-
-    /// The socket that gets what is sent to `address`. One that is bound to exactly this address comes first.
-    fn receiver(&self, protocol: Protocol, address: SocketAddr) -> Option<SocketRef> {
-        let candidates = self
-            .receivers
-            .iter()
-            .filter(|socket| socket.get().protocol == protocol && socket.get().covers(address));
-        candidates.min_by_key(|socket| socket.local().ip().is_unspecified()).cloned()
-    }
-
-    /// The address from which `socket` reaches `destination`.
-    fn source(&mut self, socket: &SocketRef, destination: SocketAddr) -> Result<SocketAddr, Errno> {
-        self.bind_if_needed(socket)?;
-        let local = socket.local();
-        let ip = match destination.ip() {
-            _ if !local.ip().is_unspecified() => local.ip(),
-            IpAddr::V6(_) => Ipv6Addr::LOCALHOST.into(),
-            ip if ip.is_loopback() => Ipv4Addr::LOCALHOST.into(),
-            IpAddr::V4(_) => self.addresses[usize::from(self.host.0)].into(),
-        };
-        Ok(SocketAddr::new(ip, local.port()))
-    }
-
-    /// The host of `destination`, and the address in which an unspecified one is replaced by that of the loopback interface.
-    fn route(&self, mut destination: SocketAddr) -> Result<(HostId, SocketAddr), Errno> {
-        match destination.ip() {
-            IpAddr::V4(Ipv4Addr::UNSPECIFIED) => destination.set_ip(Ipv4Addr::LOCALHOST.into()),
-            IpAddr::V6(Ipv6Addr::UNSPECIFIED) => destination.set_ip(Ipv6Addr::LOCALHOST.into()),
-            _ => {}
-        }
-        Ok((self.host_of(destination.ip()).ok_or(Errno::ENETUNREACH)?, destination))
-    }
-
-    fn host_of(&self, ip: IpAddr) -> Option<HostId> {
-        if ip.is_loopback() || ip.is_unspecified() {
-            return Some(self.host);
-        }
-        (0..).map(HostId).zip(&*self.addresses).find(|(_, address)| **address == ip).map(|(host, _)| host)
     }
 }

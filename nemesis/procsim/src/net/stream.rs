@@ -9,6 +9,7 @@ use rustix::net::{SendFlags, Shutdown, send, shutdown};
 use super::end::End;
 use super::liveness::{Action, Activity, Liveness, Path, Timeouts};
 use super::packet::{Body, Endpoint, Packet, Segment};
+use super::status::TcpState;
 use crate::HostId;
 use crate::time::Time;
 
@@ -28,6 +29,8 @@ pub(super) struct Stream {
     /// While it connects: the number of bytes that keep the program's end from being writable.
     filler_bytes: Option<usize>,
     sent: u64,
+    /// What it has sent since the last check at which the peer could be reached.
+    pub(super) unacknowledged_bytes: usize,
     has_sent_fin: bool,
     has_closed_first: bool,
     /// How many more bytes it may send.
@@ -72,6 +75,7 @@ impl Stream {
             liveness: Liveness::default(),
             filler_bytes,
             sent: 0,
+            unacknowledged_bytes: 0,
             has_sent_fin: false,
             has_closed_first: false,
             window: WINDOW_BYTES,
@@ -88,12 +92,25 @@ impl Stream {
         self.filler_bytes.is_some()
     }
 
+    pub(super) const fn state(&self) -> TcpState {
+        match (self.has_sent_fin, self.has_received_fin) {
+            _ if self.is_connecting() => TcpState::SynSent,
+            (false, false) => TcpState::Established,
+            (true, false) => TcpState::FinWait2,
+            (false, true) => TcpState::CloseWait,
+            (true, true) => TcpState::Close,
+        }
+    }
+
     /// Whether this end has sent the first FIN, and so has to wait in `TIME_WAIT` after it is closed.
     pub(super) const fn has_closed_first(&self) -> bool {
         self.has_closed_first
     }
 
     pub(super) fn check_liveness(&mut self, now: Time, path: Path, timeouts: Timeouts) -> Action {
+        if path == Path::Open {
+            self.unacknowledged_bytes = 0;
+        }
         let activity = Activity {
             is_connecting: self.is_connecting(),
             segments_sent: self.sent,
@@ -175,6 +192,7 @@ impl Stream {
                 }
                 Ok(length) => {
                     self.window = self.window.saturating_sub(length);
+                    self.unacknowledged_bytes += length;
                     self.send(Segment::Data(buffer[..length].to_vec()), outbox);
                     if length < buffer.len() && extent == Extent::Window {
                         break;

@@ -3,17 +3,12 @@
 use std::fmt::Write;
 use std::net::{IpAddr, SocketAddr};
 
-use super::{Family, Phase, Protocol, Stack};
+use super::status::TcpState;
+use super::{Family, Protocol, Stack};
 use crate::descriptor::Inode;
 
 const HEADER: &str =
     "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
-
-// The kernel's numbers of states.
-const ESTABLISHED: u8 = 1;
-const SYN_SENT: u8 = 2;
-const CLOSE: u8 = 7;
-const LISTEN: u8 = 10;
 
 impl Stack {
     /// `number_of` gives the number that programs see for an inode.
@@ -28,15 +23,12 @@ impl Stack {
             .sockets()
             .filter(|(socket, _)| socket.get().protocol == protocol && socket.family() == family);
         for (index, (socket, inode)) in listed.enumerate() {
-            let state = match socket.phase() {
-                Phase::Listening => LISTEN,
-                Phase::Connecting => SYN_SENT,
-                Phase::Connected => ESTABLISHED,
-                Phase::Unconnected if socket.peer().is_some() => ESTABLISHED,
-                Phase::Unconnected if socket.is_udp() && socket.name().port() != 0 => CLOSE,
-                Phase::Unconnected | Phase::Closed(_) => continue,
-            };
-            let local = hex(socket.name(), family);
+            let is_bound_udp = socket.is_udp() && socket.local().port() != 0;
+            if socket.tcp_state() == TcpState::Close && !is_bound_udp {
+                continue;
+            }
+            let state = socket.tcp_state() as u8;
+            let local = hex(socket.local(), family);
             let peer = hex(socket.peer().unwrap_or(SocketAddr::new(family.unspecified(), 0)), family);
             let number = number_of(inode);
             writeln!(

@@ -14,6 +14,8 @@ pub(crate) const B: HostId = HostId(1);
 
 static PROBE: LazyLock<PathBuf> = LazyLock::new(|| compile("probe"));
 pub(crate) static COMPARED: LazyLock<PathBuf> = LazyLock::new(|| compile("compared"));
+pub(crate) static DEADLINES: LazyLock<PathBuf> = LazyLock::new(|| compile("deadlines"));
+pub(crate) static SOCKETS: LazyLock<PathBuf> = LazyLock::new(|| compile("sockets"));
 pub(crate) static GENERATED: LazyLock<PathBuf> = LazyLock::new(|| compile("generated"));
 pub(crate) static INHERITED: LazyLock<PathBuf> = LazyLock::new(|| compile("inherited"));
 pub(crate) static ECHO: LazyLock<PathBuf> = LazyLock::new(|| compile("echo"));

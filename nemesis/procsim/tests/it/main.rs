@@ -1,6 +1,7 @@
 //! Runs small programs in simulations.
 
 mod cluster;
+mod deadlines;
 mod debug;
 mod disks;
 mod echo;
@@ -10,3 +11,4 @@ mod native;
 mod network;
 mod obstacles;
 mod snapshots;
+mod sockets;

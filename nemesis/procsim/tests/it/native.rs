@@ -1,21 +1,27 @@
 //! Programs print the same in the simulation as on the kernel of this machine.
 
+use std::path::PathBuf;
 use std::process::Command;
+use std::sync::LazyLock;
 
 use procsim::Preemption;
 
 use crate::cluster::{A, COMPARED, Cluster, alone, config};
 
 fn check(probe: &str) {
+    compare(&COMPARED, probe);
+}
+
+pub(crate) fn compare(program: &LazyLock<PathBuf>, probe: &str) {
     let native = {
         let _alone = alone();
         let directory = tempfile::tempdir().expect("there is a temporary directory");
-        Command::new(&*COMPARED).arg(probe).current_dir(&directory).output().expect("it was compiled")
+        Command::new(&**program).arg(probe).current_dir(&directory).output().expect("it was compiled")
     };
     let native = String::from_utf8_lossy(&native.stdout);
     assert!(native.ends_with("done\n"), "{probe}: {native}");
     let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
-    cluster.start(A, &COMPARED, &[probe]);
+    cluster.start(A, program, &[probe]);
     cluster.run_until(60.0);
     assert_eq!(cluster.output(A), native, "{probe}");
 }

@@ -1,56 +1,5 @@
 /* `compared NAME` prints what it sees of one part of Linux. The output is the same on every machine and in the simulation. */
-#define _GNU_SOURCE
-#include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <linux/futex.h>
-#include <poll.h>
-#include <pthread.h>
-#include <sched.h>
-#include <signal.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/ioctl.h>
-#include <sys/mman.h>
-#include <sys/sendfile.h>
-#include <sys/signalfd.h>
-#include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/timerfd.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
-#define say(...) dprintf(1, __VA_ARGS__)
-
-static char buffer[1 << 20];
-
-static void report(const char *call, long result) {
-    if (result < 0) say("%s: %s\n", call, strerror(errno));
-    else say("%s: %ld\n", call, result);
-}
-
-static void await(int descriptor, short events) { poll(&(struct pollfd){descriptor, events}, 1, -1); }
-
-/* A socket on a free port of the loopback interface. */
-static int bound(int type, struct sockaddr_in *address) {
-    int descriptor = socket(AF_INET, type, 0);
-    socklen_t length = sizeof *address;
-    *address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-    bind(descriptor, (void *)address, length);
-    getsockname(descriptor, (void *)address, &length);
-    return descriptor;
-}
-
-static int client, server;
-
-static void connect_pair(void) {
-    struct sockaddr_in address;
-    int listener = bound(SOCK_STREAM, &address);
-    listen(listener, 1);
-    client = socket(AF_INET, SOCK_STREAM, 0);
-    connect(client, (void *)&address, sizeof address);
-    server = accept(listener, NULL, NULL);
-}
+#include "common.h"
 
 static void close_after_half_a_message(void) {
     write(server, "half", 4);
@@ -427,7 +376,6 @@ static void frequent_wakeups(void) {
 }
 
 int main(int count, char **arguments) {
-#define PROBE(name) if (count > 1 && !strcmp(arguments[1], #name)) return name(), say("done\n"), 0;
     PROBE(orderly_close) PROBE(close_with_unread_data) PROBE(zero_linger) PROBE(write_after_reset) PROBE(write_after_close)
     PROBE(wait_for_all) PROBE(datagram_size) PROBE(inode_numbers) PROBE(two_signalfds) PROBE(robust_mutex)
     PROBE(default_scheduler) PROBE(floating_point_loop) PROBE(main_thread) PROBE(interrupted_calls) PROBE(duplicated_timer)

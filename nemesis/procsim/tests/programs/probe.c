@@ -2,6 +2,7 @@
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <cpuid.h>
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/futex.h>
@@ -329,6 +330,9 @@ static void metadata(void) {
         fsetxattr(file, "user.lost", "8", 1, 0), sleep(1);
     }
     stat("data/object", &status), getxattr("data/object", "user.version", value, sizeof value);
+    DIR *directory = opendir("data");
+    for (struct dirent *entry; (entry = readdir(directory));)
+        if (!strcmp(entry->d_name, "object")) say("listed as %lu, ", entry->d_ino);
     say("inode %lu at %ld.%09ld, version %s\n", status.st_ino, status.st_mtim.tv_sec, status.st_mtim.tv_nsec, value);
 }
 

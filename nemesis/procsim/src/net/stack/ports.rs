@@ -69,9 +69,15 @@ impl Ports {
 
 impl Stack {
     pub(crate) fn bind(&mut self, socket: &SocketRef, address: SocketAddr) -> Result<(), Errno> {
-        if socket.get().local.is_some() {
+        if socket.local().port() != 0 {
             return Err(Errno::EINVAL);
         }
+        self.assign(socket, address)?;
+        socket.get_mut().requested = Some(address);
+        Ok(())
+    }
+
+    fn assign(&mut self, socket: &SocketRef, address: SocketAddr) -> Result<(), Errno> {
         if self.host_of(address.ip()) != Some(self.host) {
             return Err(Errno::EADDRNOTAVAIL);
         }
@@ -91,13 +97,14 @@ impl Stack {
             return Err(Errno::EADDRINUSE);
         }
         if socket.is_udp() {
+            self.receivers.retain(|other| !other.is(socket));
             self.receivers.push(socket.clone());
         }
         Ok(())
     }
 
     pub(super) fn bind_if_needed(&mut self, socket: &SocketRef) -> Result<(), Errno> {
-        if socket.get().local.is_some() { Ok(()) } else { self.bind(socket, socket.local()) }
+        if socket.local().port() == 0 { self.assign(socket, socket.local()) } else { Ok(()) }
     }
 
     /// Whether another socket has the address that this one is bound to, and the two may not share it (socket(7)).
