@@ -17,6 +17,9 @@ use crate::subject::Subject;
 
 const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
 
+/// A system that does not start must not count as one in which nothing was found.
+const BROKEN_PROGRAM: &str = "UNKNOWN (broken-program)";
+
 /// Between the first seeds of two searches, so that they share no run.
 const SEED_DISTANCE: u64 = 10_000;
 
@@ -110,8 +113,9 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
     let mut series = command.stdout(Stdio::piped()).spawn()?;
     let lines = BufReader::new(series.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     let counts = |line: &String| {
-        line.starts_with("INVALID (")
-            && (case.symptoms.is_empty() || case.symptoms.iter().any(|words| line.contains(words)))
+        line.starts_with(BROKEN_PROGRAM)
+            || line.starts_with("INVALID (")
+                && (case.symptoms.is_empty() || case.symptoms.iter().any(|words| line.contains(words)))
     };
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
@@ -120,6 +124,7 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
         kill_process(Pid::from_child(&series), Signal::TERM)?;
         let status = series.wait()?;
         match found {
+            Ok((_, report)) if report.starts_with(BROKEN_PROGRAM) => Err(report.into()),
             Ok((took, report)) => {
                 eprintln!("{report:.250}");
                 Ok(Search::FoundAfter(took))
