@@ -10,6 +10,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{io, thread};
 
+use record::results::VerdictKind;
+use record::store::RunDirectory;
+use record::store::tidy::remove_run;
 use worlds::host::machine_time;
 
 use crate::job::{Answer, Job, Setup};
@@ -21,10 +24,16 @@ const TICK: Duration = Duration::from_millis(100);
 /// How much longer than planned a job may take until it is ended.
 const DELAY_MAX: Duration = Duration::from_mins(30);
 
+/// How long a job may take to end after an interruption.
+const GRACE_PERIOD: Duration = Duration::from_secs(3);
+
 /// Chooses the jobs and receives their results. An error ends the work.
 pub(crate) trait Scheduler {
     /// What a job is done for. It comes back with the answer.
     type Purpose;
+
+    /// Whether it wants the failures that runs have found when they are interrupted. Otherwise their workers are killed at once.
+    const TAKES_INTERRUPTED_RUNS: bool = false;
 
     /// The next job. `None` if there is nothing to do until another job is done; if none is in progress, the work is over.
     fn next(&mut self) -> Option<(Self::Purpose, Job)>;
@@ -84,6 +93,9 @@ pub(crate) fn run<S: Scheduler>(
             scheduler.done(purpose, answer)?;
         }
         if interrupted.load(Ordering::Relaxed) {
+            if S::TAKES_INTERRUPTED_RUNS {
+                collect_failures(tasks, scheduler)?;
+            }
             return Ok(End::Interrupted);
         }
         let now = machine_time();
@@ -93,6 +105,27 @@ pub(crate) fn run<S: Scheduler>(
             scheduler.tick()?;
         }
     }
+}
+
+/// Interrupts the `tasks`. Their invalid runs go to `scheduler`, and the others are removed.
+fn collect_failures<S: Scheduler>(mut tasks: Vec<Task<S::Purpose>>, scheduler: &mut S) -> io::Result<()> {
+    tasks.iter_mut().for_each(|task| task.worker.interrupt());
+    let deadline = machine_time() + GRACE_PERIOD;
+    while !tasks.is_empty() && machine_time() < deadline {
+        for index in worker::ready(tasks.iter().map(|task| &task.worker), TICK)?.into_iter().rev() {
+            let Task { purpose, mut worker, .. } = tasks.remove(index);
+            let Ok(Answer::Ran(outcome)) = worker.answer() else { continue };
+            let Some(record) = outcome.failure.as_ref().and_then(|failure| failure.record.as_ref()) else {
+                continue;
+            };
+            if outcome.verdict == VerdictKind::Invalid {
+                scheduler.done(purpose, Answer::Ran(outcome))?;
+            } else {
+                remove_run(&RunDirectory::open(record));
+            }
+        }
+    }
+    Ok(())
 }
 
 impl<P> Task<P> {

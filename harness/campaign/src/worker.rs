@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
+use rustix::process::{Pid, Signal, kill_process};
 
 use crate::job::{Answer, Job, Setup};
 
@@ -68,6 +69,14 @@ impl Worker {
         match self.answers.read_line(&mut line) {
             Ok(1..) => Ok(serde_json::from_str(&line)?),
             Ok(0) | Err(_) => Err(io::Error::other(self.cause_of_death()?)),
+        }
+    }
+
+    /// Asks it to end its job early.
+    pub(crate) fn interrupt(&mut self) {
+        if matches!(self.process.try_wait(), Ok(None)) {
+            // If that fails, it is killed later.
+            let _ = kill_process(Pid::from_child(&self.process), Signal::TERM);
         }
     }
 

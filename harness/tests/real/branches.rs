@@ -1,4 +1,4 @@
-//! Runs that branch from simulated runs: the search of narrow windows, shrinking, and `explain`.
+//! Runs that branch from simulated runs: the search of narrow windows, and shrinking.
 
 use std::fs;
 use std::time::Duration;
@@ -14,6 +14,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
     ("a_branch_stalls_one_thread_while_the_others_go_on", stalled_thread),
     ("a_series_reports_a_failure_while_it_goes_on", early_report),
+    ("an_interrupted_series_reports_the_crash_of_an_unfinished_run", interrupted_series),
     ("a_branch_follows_an_assertion_that_is_reached_for_the_first_time", new_state),
     ("a_series_stops_a_run_only_at_a_violation_that_it_has_not_reported", early_stop),
     ("a_simulated_run_stops_at_an_alarm", stop_at_alarm),
@@ -21,13 +22,10 @@ pub(crate) const TESTS: &[Test] = &[
     ("the_branches_of_a_correct_system_are_valid", correct_system),
     ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
     ("interrupted_shrinking_keeps_its_smallest_failing_run", interrupted_shrinking),
-    ("explain_points_at_the_planted_line", planted_line),
-    ("explain_admits_that_there_is_no_jump", no_jump),
-    ("explain_refuses_what_it_cannot_explain", refusals),
 ];
 
 /// With so many keys, later writes do not hide a loss.
-const LOAD: &str =
+pub(crate) const LOAD: &str =
     "run --world sim --system planted.toml --workload register --concurrency 2 --rate 20 --keys 30";
 
 /// Seed 1 has branches, and seed 2 has none.
@@ -45,7 +43,7 @@ pub(crate) fn planted(bug: &str) -> Workdir {
 }
 
 /// The directory of the first invalid run of a series, and its journal.
-fn first_failure(workdir: &Workdir, summary: &str) -> (String, String) {
+pub(crate) fn first_failure(workdir: &Workdir, summary: &str) -> (String, String) {
     let summary: Value = serde_json::from_str(summary).expect("the summary is JSON");
     let run = summary["not_valid"][0]["record"].as_str().expect("a failing run is kept").to_owned();
     let journal = workdir.read(&format!("{run}/journal.jsonl"));
@@ -87,6 +85,24 @@ fn early_report() {
     series.signal(Signal::TERM);
     series.end().says(&["interrupted after"]);
     assert!(has_reported && goes_on);
+}
+
+fn interrupted_series() {
+    let workdir = planted("none");
+    workdir
+        .write("planted.toml", workdir.read("planted.toml").replace("run = 'exec", "run = 'exec timeout 2"));
+    let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
+    command.args(format!("{LOAD} --time-limit 10h --seed 1 --runs 2").split(' '));
+    let series = workdir.spawn(&mut command);
+    let runs = || fs::read_dir(workdir.path("store/planted-register-none")).into_iter().flatten().flatten();
+    let has_crashed = |run: fs::DirEntry| {
+        fs::read_to_string(run.path().join("journal.jsonl"))
+            .is_ok_and(|journal| 10 < journal.matches("refused").count())
+    };
+    await_that(Duration::from_mins(2), || runs().any(has_crashed));
+    series.signal(Signal::INT);
+    series.end().exits(1).says(&["n1 exited by itself"]);
+    assert!(runs().all(|run| !run.path().join("branches").exists()));
 }
 
 fn new_state() {
@@ -176,37 +192,4 @@ fn one_simpler_fault() {
         "to 1 fault",
         "it replays exactly",
     ]);
-}
-
-fn planted_line() {
-    let workdir = planted("rare");
-    let series =
-        workdir.call(&format!("{LOAD} --time-limit 4s --seed 1 --runs 100 --fail-fast --json")).exits(1);
-    let (run, _) = first_failure(&workdir, &series.printed);
-    workdir.call(&format!("explain {run}")).exits(1).says(&["became inevitable between", "> n1  doomed at"]);
-
-    let log = workdir.read(&format!("{run}/n1/stdout.log"));
-    let doomed: i64 =
-        log.split_whitespace().last().and_then(|ns| ns.parse().ok()).expect("it has printed the time");
-    let number = |value: &Value| value.as_i64().expect("it is a time");
-    let doomed = doomed - number(&workdir.json(&format!("{run}/results.json"))["began_ns"]);
-    let jump = &workdir.json(&format!("{run}/causality.json"))["jump"];
-    let [before, after] = ["before", "after"].map(|side| number(&jump[side]["at_ns"]));
-    assert!(before <= doomed && doomed <= after && after - before <= 200_000_000, "{doomed}: {jump}");
-    let page = workdir.read(&format!("{run}/report.html"));
-    assert!(page.contains("<h2>The failure became inevitable between"));
-    assert!(page.contains("serving\n"), "each line of a log is a line of the page");
-    assert!(workdir.read(&format!("{run}/written.json")).contains("causality.json"));
-}
-
-fn no_jump() {
-    let workdir = planted("certain");
-    workdir.call(&format!("{LOAD} --time-limit 4s --seed 1")).exits(1);
-    workdir.call("explain latest").exits(2).says(&["There is no jump: every future fails"]);
-}
-
-fn refusals() {
-    let workdir = planted("none");
-    workdir.call("run --world sim --system vr --workload register --time-limit 1s").exits(0);
-    workdir.call("explain latest").exits(254).says(&["a system with a manifest"]);
 }

@@ -7,6 +7,7 @@
 mod branches;
 mod builtin_clients;
 mod cases;
+mod causality;
 mod clients;
 mod cluster;
 mod compose;

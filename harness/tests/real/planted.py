@@ -21,6 +21,10 @@ import time
 PORT = 8000
 
 
+def print_time():
+    print("doomed at", time.monotonic_ns(), flush=True)
+
+
 def client(host):
     for line in sys.stdin:
         try:
@@ -42,8 +46,12 @@ def recover(bug):
     name = "log" if bug == "rewrite" else "new"
     log = os.open(name, os.O_WRONLY | os.O_CREAT)
     lines = [json.dumps(entry).encode() + b"\n" for entry in values.items()]
+    if bug == "rewrite" and lines:
+        print_time()
     os.ftruncate(log, 0)
     os.write(log, b"".join(lines))
+    if bug == "rewrite" and lines:
+        print("repaired", flush=True)
     os.fsync(log)
     os.rename(name, "log")
     return values, log
@@ -54,6 +62,8 @@ def append(log, line, bug):
         writer = threading.Thread(target=os.write, args=(log, line))
         writer.start()
         writer.join(0.05)
+        if writer.is_alive():
+            print_time()
     else:
         os.write(log, line)
 
@@ -63,9 +73,11 @@ def compact(log, values):
     with open(os.environ["ANTITHESIS_SDK_LOCAL_OUTPUT"], "a") as assertions:
         print(json.dumps({"antithesis_assert": reached}), file=assertions)
     os.fsync(log)
+    print_time()
     os.ftruncate(log, 0)
     os.lseek(log, 0, os.SEEK_SET)
     os.write(log, b"".join(json.dumps(entry).encode() + b"\n" for entry in values.items()))
+    print("repaired", flush=True)
 
 
 def serve(bug):
@@ -84,7 +96,7 @@ def serve(bug):
             question = json.loads(request)
             number += 1
             if number == 30 and (bug == "certain" or (bug == "rare" and os.urandom(1)[0] < 32)):
-                print("doomed at", time.monotonic_ns(), flush=True)
+                print_time()
                 forgets_at = number + 30
             if number == 20 and bug == "compacts":
                 compact(log, values)

@@ -8,9 +8,10 @@ use rustix::process::geteuid;
 
 use crate::turns::Kind;
 use crate::{
-    DOCTOR, branches, builtin_clients, cases, cluster, compose, coverage, crash, deaths, debug, directories,
-    fail_fast, faulty_systems, flaws, foreign, foreign_logs, images, invariants, kafka, library, machines,
-    maelstrom, maelstrom_protocol, reactive, roles, runs, scenario, stale_reads, test_commands, traced,
+    DOCTOR, branches, builtin_clients, cases, causality, cluster, compose, coverage, crash, deaths, debug,
+    directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs, images, invariants, kafka, library,
+    machines, maelstrom, maelstrom_protocol, reactive, roles, runs, scenario, stale_reads, test_commands,
+    traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -31,6 +32,8 @@ const LONG: &[&str] = &[
     "interrupted_shrinking_keeps_its_smallest_failing_run",
     "clients_return_after_they_have_asked_a_new_primary",
     "explain_points_at_the_planted_line",
+    "explain_points_near_the_line_that_a_fault_exposes",
+    "an_interrupted_series_reports_the_crash_of_an_unfinished_run",
     "explain_admits_that_there_is_no_jump",
     "a_packed_run_in_images_replays_exactly_for_another_user",
     "a_real_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer",
@@ -159,6 +162,7 @@ const WAITING: &[&[Test]] = &[
 const COMPUTING: &[&[Test]] = &[
     traced::TESTS,
     branches::TESTS,
+    causality::TESTS,
     stale_reads::TESTS,
     test_commands::SIMULATED,
     debug::TESTS,

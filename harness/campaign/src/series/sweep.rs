@@ -158,6 +158,8 @@ impl<'a> Sweep<'a> {
 impl Scheduler for Sweep<'_> {
     type Purpose = Job;
 
+    const TAKES_INTERRUPTED_RUNS: bool = true;
+
     fn next(&mut self) -> Option<(Job, Job)> {
         let goes_on = self.begun < self.totals.asked && !self.totals.ends_by(self.fail_fast);
         let job = if self.to_keep.is_empty() && goes_on {

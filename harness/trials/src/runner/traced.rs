@@ -225,7 +225,15 @@ fn conclude(
     if !simulated.was_interrupted() {
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
-    let mut analyzed = judge(case, directory, &world, &simulated)?;
+    let is_first_run = matches!(purpose, Purpose::Search(_) | Purpose::Record(Replay { of: None, .. }));
+    let mut analyzed = match &simulated.error {
+        // As in a real run, what has happened before Ctrl-C counts. A trial or a replay is of use only if it is complete.
+        Some(_) if is_first_run && simulated.was_interrupted() && simulated.observations.interrupted => {
+            judge(case, directory, &world, &simulated)?
+        }
+        Some(error) => processes::failed(case, directory, error, &simulated.observations),
+        None => judge(case, directory, &world, &simulated)?,
+    };
     let (earlier, is_worth_repeating) = match purpose {
         // A case that is being shrunk is repeated at the end.
         Purpose::Record(replay) => (replay.of, !case.test.shrunk),
@@ -288,9 +296,6 @@ fn judge(
     world: &TracedWorld,
     simulated: &Simulated,
 ) -> io::Result<AnalyzedRun> {
-    if let Some(error) = &simulated.error {
-        return Ok(processes::failed(case, directory, error, &simulated.observations));
-    }
     let system = case.test.system.processes()?;
     let roster = case.test.roster();
     system.flush_logs(&roster, directory.path())?;
