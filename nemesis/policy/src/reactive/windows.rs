@@ -39,6 +39,8 @@ pub enum Focus {
 #[derive(Debug, Default)]
 pub(super) struct Windows {
     open: BTreeMap<NodeId, Window>,
+    /// These may overlap the others, whose limits would hide their moments.
+    of_new_states: BTreeMap<NodeId, Window>,
     offered: BTreeSet<Likeness>,
     /// The names of the values that have changed, and of the assertions that were reached.
     changed: BTreeSet<String>,
@@ -118,7 +120,7 @@ impl Windows {
         [Event::FileWrite, Event::FileSync, Event::FileRename, Event::AfterSend];
 
     pub(super) fn is_any_open(&self, now: Duration) -> bool {
-        self.open.values().any(|window| now < window.closes)
+        self.open.values().chain(self.of_new_states.values()).any(|window| now < window.closes)
     }
 
     /// The window stays open until the node is ready, and for a while after that.
@@ -141,6 +143,7 @@ impl Windows {
         let &Occurrence { event, ref detail, node } = occurrence;
         let node = node?;
         self.open.retain(|_, window| now < window.closes);
+        self.of_new_states.retain(|_, window| now < window.closes);
         match event {
             Event::NewPrimary | Event::ViewChange => {
                 self.open
@@ -160,13 +163,16 @@ impl Windows {
             _ => return None,
         }
         let file = pattern(detail);
-        let (activity, since, count) = match self.open.get_mut(&node) {
-            Some(window) => (window.activity, window.opened, window.count(event, &file)?),
-            None if matches!(event, Event::FileSync | Event::FileRename) => (Activity::Serving, now, 1),
-            None => return None,
-        };
-        let trigger = Trigger { count, event, detail: file, spot: Spot::At(node) };
-        Some(Moment { node, activity, trigger, since })
+        let in_new_state =
+            self.of_new_states.get_mut(&node).and_then(|window| window.note(node, event, &file));
+        if let Some(window) = self.open.get_mut(&node) {
+            return window.note(node, event, &file).or(in_new_state);
+        }
+        if in_new_state.is_none() && matches!(event, Event::FileSync | Event::FileRename) {
+            let trigger = Trigger { count: 1, event, detail: file, spot: Spot::At(node) };
+            return Some(Moment { node, activity: Activity::Serving, trigger, since: now });
+        }
+        in_new_state
     }
 
     fn note_change(&mut self, node: NodeId, name: &str, now: Duration) {
@@ -176,7 +182,9 @@ impl Windows {
         let is_first = self.changed.insert(name.to_owned());
         if is_first {
             let activity = Activity::InNewState(self.changed.len());
-            self.open.entry(node).or_insert_with(|| Window::new(activity, now, now + NEW_STATE_LENGTH));
+            self.of_new_states
+                .entry(node)
+                .or_insert_with(|| Window::new(activity, now, now + NEW_STATE_LENGTH));
         }
     }
 
@@ -202,8 +210,8 @@ impl Window {
         Self { activity, opened, closes, counts: BTreeMap::new() }
     }
 
-    /// Counts an event. `None` if it is beyond the limits.
-    fn count(&mut self, event: Event, file: &str) -> Option<u32> {
+    /// Counts an event of its `node`. `None` if it is beyond the limits.
+    fn note(&mut self, node: NodeId, event: Event, file: &str) -> Option<Moment> {
         let kind = (event.into(), file.to_owned());
         if KINDS_MAX <= self.counts.len() && !self.counts.contains_key(&kind) {
             return None;
@@ -215,7 +223,11 @@ impl Window {
             (Activity::Undisturbed, _) => 1,
             _ => REPETITIONS_MAX,
         };
-        (*count <= repetitions_max).then_some(*count)
+        if repetitions_max < *count {
+            return None;
+        }
+        let trigger = Trigger { count: *count, event, detail: file.to_owned(), spot: Spot::At(node) };
+        Some(Moment { node, activity: self.activity, trigger, since: self.opened })
     }
 }
 
@@ -267,6 +279,13 @@ mod tests {
         let change = |second, name| [(second, Event::Change, name), (second, Event::FileWrite, "db")];
         let events = [change(20, "epoch"), change(21, "epoch"), change(22, "compactions")].concat();
         assert_eq!(offered(&events), ["file-write db at n1"; 2]);
+    }
+
+    #[test]
+    fn a_new_state_is_searched_although_another_window_is_open() {
+        let write = (2, Event::FileWrite, "db");
+        let events = [write, write, write, write, (2, Event::Change, "compactions"), write];
+        assert_eq!(offered(&events)[2..], ["3 file-write db at n1", "file-write db at n1"]);
     }
 
     #[test]
