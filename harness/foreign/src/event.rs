@@ -53,7 +53,7 @@ pub enum Event {
     UnreadAssertions(String),
     /// It logged a line that matches an alarm pattern of its manifest.
     Alarm(String),
-    /// It logged another line. Of a burst of lines only the first are kept.
+    /// It logged another line. Of a burst of lines only the first and the last are kept.
     Said(String),
     /// What the version command of its manifest printed.
     Version(String),

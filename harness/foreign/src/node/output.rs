@@ -37,7 +37,7 @@ const BATCHES_MAX: usize = 64;
 /// A longer line of a server may be split, in bytes.
 const LINE_BYTES_MAX: usize = 64 << 10;
 
-/// Of the lines that a server logs at once, so many are written to the event log, each up to this length.
+/// Of the lines that a server logs at once, so many of the first and of the last are written to the event log, each up to this length.
 const SAID_LINES_MAX: usize = 5;
 const SAID_CHARS_MAX: usize = 300;
 
@@ -265,12 +265,13 @@ impl<'a> Reader<'a> {
                 events.push(Event::StoodForElection);
             }
             events.extend(self.role(&line));
+            let is_kept = index < SAID_LINES_MAX || lines.len() - index <= SAID_LINES_MAX;
             if self.service.alarms.iter().any(|alarm| line.matches(alarm)) {
                 if self.alarms < alarms_max {
                     self.alarms += 1;
                     events.push(Event::Alarm(line.visible().chars().take(ALARM_CHARS_MAX).collect()));
                 }
-            } else if index < SAID_LINES_MAX && !line.visible().trim().is_empty() {
+            } else if is_kept && !line.visible().trim().is_empty() {
                 events.push(Event::Said(shortened(line.visible())));
             }
         }
@@ -425,6 +426,14 @@ mod tests {
         let events = reader.complete_lines(&vec!["1".to_owned(); 100], &mut count);
         assert_eq!(events.iter().filter(|event| matches!(event, Event::Reported(_))).count(), 3);
         assert_eq!(count.read, 100);
+    }
+
+    #[test]
+    fn the_end_of_a_burst_is_kept_because_it_says_why_a_server_exits() {
+        let service = Manifest::parse("x.toml", MANIFEST).unwrap().services.remove(0);
+        let burst: Vec<String> = (1..=20).map(|number| number.to_string()).collect();
+        let expected = [1, 2, 3, 4, 5, 16, 17, 18, 19, 20].map(|number| Event::Said(number.to_string()));
+        assert_eq!(Reader::new(&service).events(&burst), expected);
     }
 
     #[test]

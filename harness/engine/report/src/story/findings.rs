@@ -127,13 +127,15 @@ fn exit_details(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
             None => run.last_line(&log.name).map(|line| format!(", which ends with \"{}\"", plain(line))),
         },
     };
-    let before =
-        events.next().map(|event| format!("; the last thing it had logged was \"{}\"", event.words()));
+    let before = events.next().map(|event| {
+        let logged = event.line().map_or_else(|| event.words(), plain);
+        format!("; the last thing it had logged was \"{logged}\"")
+    });
     why.into_iter().chain(before).collect()
 }
 
 /// The error with which the node of `log` crashed `at` this moment. Its event log has both of its outputs, with times, but only the first
-/// lines of a burst. Its standard error is complete, but may end with a later crash.
+/// and last lines of a burst. Its standard error is complete, but may end with a later crash.
 fn error_of_crash(run: &Run, log: &NodeLog, at: Moment) -> Option<String> {
     let in_events = || {
         let events = log.notable_before(at, LINES_MAX).take_while(|event| event.name != "started");
