@@ -164,7 +164,7 @@ pub(crate) const ALL: &[RealBug] = &[
             "redis-10737",
             System::Checkout("harness/benches/search/systems/redis-aof.toml"),
             "--workload append --nemesis power --rate 20 --time-limit 10s",
-            &[],
+            &["lost", "logged an alarm"],
         )
     },
     RealBug {
