@@ -18,15 +18,12 @@ const ANY_BITS: u32 = u32::MAX;
 /// Identifies a futex.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Key {
-    Private {
-        process: ProcessId,
-        address: u64,
-    },
+    /// With `FUTEX_PRIVATE_FLAG`.
+    Private { process: ProcessId, address: u64 },
+    /// In private memory, but without that flag. The kernel takes it for another futex.
+    Anonymous { process: ProcessId, address: u64 },
     /// In a shared mapping, which other processes may have at another address.
-    Shared {
-        inode: Inode,
-        offset: u64,
-    },
+    Shared { inode: Inode, offset: u64 },
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -57,7 +54,7 @@ impl FutexQueue {
     pub(crate) fn private_to(&self, owner: ProcessId) -> impl DoubleEndedIterator<Item = (ThreadId, u64)> {
         self.0.iter().filter_map(move |waiter| match waiter.key {
             Key::Private { process, address } if process == owner => Some((waiter.thread, address)),
-            Key::Private { .. } | Key::Shared { .. } => None,
+            Key::Private { .. } | Key::Anonymous { .. } | Key::Shared { .. } => None,
         })
     }
 
@@ -70,6 +67,11 @@ impl Host {
     /// Wakes the first thread that waits for a private futex.
     pub(crate) fn wake_private_futex(&mut self, process: ProcessId, address: u64) {
         self.wake_futex(Key::Private { process, address }, ANY_BITS, 1);
+    }
+
+    /// Wakes the thread that joins one which has exited.
+    pub(crate) fn wake_exit_futex(&mut self, process: ProcessId, address: u64) {
+        self.wake_futex(Key::Anonymous { process, address }, ANY_BITS, 1);
     }
 
     /// The kernel has released the robust mutexes of a thread that has exited, and has woken nobody. Those who wait for one do so without
@@ -113,12 +115,7 @@ impl Step<'_> {
                 return Err(Errno::EAGAIN.into());
             }
             libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => self.futex_requeue(call)?,
-            // The kernel changes the second futex. Waking its waiters without the comparison is at worst spurious.
-            libc::FUTEX_WAKE_OP => {
-                self.execute(call)?;
-                self.futex_wake(call, 0, ANY_BITS, count)?
-                    + self.futex_wake(call, 4, ANY_BITS, call.int(3).max(1) as usize)?
-            }
+            libc::FUTEX_WAKE_OP => self.futex_wake_op(call, count)?,
             // As in a kernel without priority inheritance. C libraries test for it with this operation.
             libc::FUTEX_UNLOCK_PI => return Err(Errno::ENOSYS.into()),
             operation => return Err(StepError::unsupported(format!("futex with operation {operation}"))),
@@ -184,6 +181,18 @@ impl Step<'_> {
         Ok(self.host.wake_futex(key, bits, count))
     }
 
+    fn futex_wake_op(&mut self, call: Call, count: usize) -> Result<usize, StepError> {
+        let old = self.thread.tracee.read_u32(call.args[4])?.cast_signed();
+        // The kernel changes the second futex.
+        self.execute(call)?;
+        let wakes_both = comparison_holds(call.int(5), old)?;
+        let mut woken = self.futex_wake(call, 0, ANY_BITS, count)?;
+        if wakes_both {
+            woken += self.futex_wake(call, 4, ANY_BITS, call.int(3).max(1) as usize)?;
+        }
+        Ok(woken)
+    }
+
     fn futex_requeue(&mut self, call: Call) -> Result<usize, StepError> {
         let from = self.futex_key(call, 0)?;
         let to = self.futex_key(call, 4)?;
@@ -195,16 +204,18 @@ impl Step<'_> {
 
     fn futex_key(&self, call: Call, argument: usize) -> Result<Key, StepError> {
         let address = call.args[argument];
-        if call.int(1) & libc::FUTEX_PRIVATE_FLAG == 0
-            && let Some((inode, offset)) = self.shared_file_at(address)?
-        {
-            // No other host could wake the thread.
-            if self.host.software.root().is_some_and(|root| root.shared_device == Some(inode.device)) {
-                return Err(StepError::unsupported("a futex in a shared volume"));
-            }
-            return Ok(Key::Shared { inode, offset });
+        let process = self.thread.process;
+        if call.int(1) & libc::FUTEX_PRIVATE_FLAG != 0 {
+            return Ok(Key::Private { process, address });
         }
-        Ok(Key::Private { process: self.thread.process, address })
+        let Some((inode, offset)) = self.shared_file_at(address)? else {
+            return Ok(Key::Anonymous { process, address });
+        };
+        // No other host could wake the thread.
+        if self.host.software.root().is_some_and(|root| root.shared_device == Some(inode.device)) {
+            return Err(StepError::unsupported("a futex in a shared volume"));
+        }
+        Ok(Key::Shared { inode, offset })
     }
 
     /// The file and the offset behind an address in a shared mapping.
@@ -215,5 +226,19 @@ impl Step<'_> {
             .find(|mapping| mapping.addresses.contains(&address) && mapping.permissions.ends_with('s'));
         Ok(shared
             .and_then(|mapping| Some((mapping.inode?, mapping.offset + address - mapping.addresses.start))))
+    }
+}
+
+/// The last argument of `FUTEX_WAKE_OP` has a comparison in bits 24 to 27, and its signed operand in the lowest 12 bits.
+const fn comparison_holds(encoded: i32, old: i32) -> Result<bool, Errno> {
+    let operand = encoded << 20 >> 20;
+    match (encoded >> 24) & 0xf {
+        libc::FUTEX_OP_CMP_EQ => Ok(old == operand),
+        libc::FUTEX_OP_CMP_NE => Ok(old != operand),
+        libc::FUTEX_OP_CMP_LT => Ok(old < operand),
+        libc::FUTEX_OP_CMP_LE => Ok(old <= operand),
+        libc::FUTEX_OP_CMP_GT => Ok(old > operand),
+        libc::FUTEX_OP_CMP_GE => Ok(old >= operand),
+        _ => Err(Errno::ENOSYS),
     }
 }

@@ -25,7 +25,7 @@ impl Host {
             Exit::Thread => {
                 let exit_futex = self.threads[&id].exit_futex;
                 self.forget_thread(id);
-                self.wake_private_futex(process, exit_futex);
+                self.wake_exit_futex(process, exit_futex);
                 self.wake_robust_futexes();
                 if self.threads.values().any(|other| other.process == process) {
                     return;

@@ -56,6 +56,11 @@ fn a_process_can_have_several_signalfds() {
 }
 
 #[test]
+fn a_wakeup_that_linux_would_miss_is_missed() {
+    check("missed_wakeups");
+}
+
+#[test]
 fn the_exit_of_a_thread_releases_its_robust_mutex() {
     check("robust_mutex");
 }

@@ -375,11 +375,27 @@ static void frequent_wakeups(void) {
     }
 }
 
+static long wake_if(int *word, int comparison, int operand) {
+    static int unused;
+    return syscall(SYS_futex, &unused, FUTEX_WAKE_OP_PRIVATE, 1, 1L, word, FUTEX_OP(FUTEX_OP_ADD, 0, comparison, operand));
+}
+
+static void missed_wakeups(void) {
+    static int first, awaited;
+    pthread_t thread;
+    pthread_create(&thread, NULL, wait_once, &first);
+    while (syscall(SYS_futex, &first, FUTEX_REQUEUE_PRIVATE, 0, 1L, &awaited) == 0) usleep(1000);
+    report("without the private flag", futex(&awaited, FUTEX_WAKE, 1));
+    report("false comparison", wake_if(&awaited, FUTEX_OP_CMP_LT, -1));
+    report("true comparison", wake_if(&awaited, FUTEX_OP_CMP_GT, -1));
+    pthread_join(thread, NULL);
+}
+
 int main(int count, char **arguments) {
     PROBE(orderly_close) PROBE(close_with_unread_data) PROBE(zero_linger) PROBE(write_after_reset) PROBE(write_after_close)
     PROBE(wait_for_all) PROBE(datagram_size) PROBE(inode_numbers) PROBE(two_signalfds) PROBE(robust_mutex)
     PROBE(default_scheduler) PROBE(floating_point_loop) PROBE(main_thread) PROBE(interrupted_calls) PROBE(duplicated_timer)
     PROBE(deadlock) PROBE(large_sendfile) PROBE(file_times) PROBE(fifo) PROBE(time_wait) PROBE(listed_socket) PROBE(rewritten_site)
-    PROBE(packet_info) PROBE(polled_process) PROBE(frequent_wakeups)
+    PROBE(packet_info) PROBE(polled_process) PROBE(frequent_wakeups) PROBE(missed_wakeups)
     return 2;
 }
