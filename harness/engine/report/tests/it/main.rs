@@ -168,6 +168,18 @@ fn a_node_that_exited_is_told_with_its_last_words() {
 }
 
 #[test]
+fn the_last_log_line_of_a_node_that_exited_is_quoted_in_full() {
+    let exit = json!({"verdict": "invalid", "began_ns": 500, "anomalies": [{
+        "kind": "departed", "key": null, "ops": [], "at_ns": 5_500_000_000_u64,
+        "sentence": "n1 exited by itself at 5.500 s (exit code 1)"}]});
+    let line = format!("cannot open {}appendonly.aof", "directory/".repeat(12));
+    let logs = log("n1", &[(5_400_000_000, json!({"event": "said", "line": line}))]);
+    let story = run(Some(&exit), logs).story();
+    let expected = format!("the last thing it had logged was \"{line}\"");
+    assert!(story.findings[0].sentence.ends_with(&expected), "{story}");
+}
+
+#[test]
 fn a_silence_is_told_with_the_faults_before_its_beginning() {
     let mut results = results();
     results["longest_unavailable_ns"] = json!(4_000_000_000_u64);
