@@ -22,6 +22,9 @@ const NAMES: [(&str, &str); 5] = [
     ("reference/nemesis.md", "faults"),
 ];
 
+/// The names of pages that were merged into others, each with the page that has its text.
+const MERGED: [(&str, &str); 2] = [("simulate", "simulation"), ("unknown", "verdicts")];
+
 impl Page {
     /// The word after `tribunal help`.
     #[must_use]
@@ -31,9 +34,11 @@ impl Page {
         special.map_or(file.trim_end_matches(".md"), |(_, name)| name)
     }
 
-    /// The page called `name`.
+    /// The page called `name`, or the one into which it was merged.
     #[must_use]
     pub fn named(name: &str) -> Option<Self> {
+        let merged = MERGED.iter().find(|(former, _)| *former == name);
+        let name = merged.map_or(name, |(_, current)| current);
         ALL.iter().copied().find(|page| page.name() == name)
     }
 
