@@ -10,17 +10,53 @@ inputs:
   artifact:
     description: Name of the artifact with the failing runs; by default tribunal, and in a matrix tribunal-0, tribunal-1 and so on
     default: ""
+  repository:
+    description: URL of the repository whose releases have tribunal's binaries; by default the one that the action or its submodule is from
+    default: ""
 runs:
   using: composite
   steps:
-    # In the folder of the action, so that the toolchain is the one that it names, and not that of the repository on trial.
+    - name: Install the released binary
+      id: release
+      shell: bash
+      working-directory: ${{ github.action_path }}
+      env:
+        REPOSITORY: ${{ inputs.repository }}
+        # Empty if the action is a directory of the workspace.
+        ACTION_REPOSITORY: ${{ github.action_repository }}
+      run: |
+        url=${REPOSITORY:-${ACTION_REPOSITORY:+$GITHUB_SERVER_URL/$ACTION_REPOSITORY}}
+        [ -n "$url" ] || url=$(git remote get-url origin | sed -E 's|^git@([^:]+):|https://\1/|') || url=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
+        echo "$RUNNER_TEMP/tribunal/bin" >>"$GITHUB_PATH"
+        code=0
+        .ci/release install "${url%.git}/releases/download" "$RUNNER_TEMP/tribunal/bin" || code=$?
+        [ "$code" = 3 ] || exit "$code"
+        # A build needs the C library of its runner's image.
+        echo "cache-key=tribunal-${ImageOS:-$RUNNER_OS}-$RUNNER_ARCH-$(.ci/release digest)" >>"$GITHUB_OUTPUT"
+    - name: Restore an earlier build
+      id: cache
+      if: steps.release.outputs.cache-key != ''
+      uses: actions/cache/restore@v4
+      with:
+        path: ${{ runner.temp }}/tribunal/bin
+        key: ${{ steps.release.outputs.cache-key }}
+    # In the directory of the action, so that the toolchain is the one that it names, and not that of the repository on trial.
     - name: Build tribunal
+      id: build
+      if: steps.release.outputs.cache-key != '' && steps.cache.outputs.cache-hit != 'true'
       shell: bash
       working-directory: ${{ github.action_path }}
       run: |
         unset RUSTUP_TOOLCHAIN
         rustup toolchain install --profile minimal "$(sed -n 's/^channel = "\(.*\)"/\1/p' rust-toolchain.toml)"
-        cargo install --locked --path harness
+        cargo install --locked --force --no-track --path harness --root "$RUNNER_TEMP/tribunal"
+    # Not at the end of the job, which would save nothing after a failing campaign.
+    - name: Save the build
+      if: steps.build.outcome == 'success'
+      uses: actions/cache/save@v4
+      with:
+        path: ${{ runner.temp }}/tribunal/bin
+        key: ${{ steps.release.outputs.cache-key }}
     - name: Allow network namespaces
       shell: bash
       run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 || true

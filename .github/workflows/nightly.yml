@@ -36,6 +36,16 @@ jobs:
             store/campaigns/index.html
             store/campaigns/2*
             junit.xml
+  static-binary:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: cargo build --release --locked --target x86_64-unknown-linux-gnu
+        env:
+          RUSTFLAGS: -C target-feature=+crt-static
+      - run: .ci/static target/x86_64-unknown-linux-gnu/release/tribunal
   flaw-hints:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

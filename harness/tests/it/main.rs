@@ -18,6 +18,7 @@ mod options;
 mod pages;
 mod quoting;
 mod records;
+mod release_files;
 mod released;
 mod screens;
 mod series;
