@@ -46,6 +46,7 @@ jobs:
         env:
           RUSTFLAGS: -C target-feature=+crt-static
       - run: .ci/static target/x86_64-unknown-linux-gnu/release/tribunal
+      - run: sudo .ci/static target/x86_64-unknown-linux-gnu/release/tribunal
   flaw-hints:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

@@ -38,6 +38,7 @@ jobs:
           "target/$TARGET/release/tribunal" doctor
           "target/$TARGET/release/tribunal" run --system pb --workload append --nemesis kill --time-limit 10s
           .ci/static "target/$TARGET/release/tribunal"
+          sudo .ci/static "target/$TARGET/release/tribunal"
       - run: .ci/release pack "target/$TARGET/release/tribunal" "$TARGET" .
       - uses: actions/upload-artifact@v4
         with:

@@ -257,7 +257,22 @@ fn find_user(service: &Service) -> io::Result<Option<User>> {
         return Ok(None);
     }
     let unknown = || io::Error::other(format!("there is no user {name:?} on this machine"));
+    #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
+    look_up_users_only_in_files()?;
     User::from_name(name)?.ok_or_else(unknown).map(Some)
+}
+
+/// A static glibc crashes in the NSS modules that `/etc/nsswitch.conf` names, such as systemd's. Only `files` is built in.
+#[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
+fn look_up_users_only_in_files() -> io::Result<()> {
+    use std::ffi::{c_char, c_int};
+
+    unsafe extern "C" {
+        fn __nss_configure_lookup(database: *const c_char, services: *const c_char) -> c_int;
+    }
+    // SAFETY: both strings end with a null byte and are static, and no other thread looks up a user.
+    nix::errno::Errno::result(unsafe { __nss_configure_lookup(c"passwd".as_ptr(), c"files".as_ptr()) })?;
+    Ok(())
 }
 
 /// Writes the manifest's `files` to the data directory and links the other files there. Only before the first start, because servers
