@@ -106,6 +106,19 @@ jobs:
       - run: cargo test --locked
       # Also for the crates with `doctest = false`, in case one of them has got an example.
       - run: cargo test --locked --doc
+  # A test that depends on timing fails in some of these rounds.
+  repeated-tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/repeat --rounds 20
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: repeated-tests
+          path: target/repeat
   fuzzers:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
