@@ -7,6 +7,7 @@ mod advice;
 mod findings;
 mod incidents;
 mod leader_terms;
+mod lease;
 mod loss;
 mod nodes;
 mod suspects;

@@ -2,17 +2,17 @@
 
 use histories::AnomalyKind;
 use record::Moment;
-use record::fault::{CLIENTS, Family, FaultRecord};
+use record::fault::{Family, FaultRecord};
 use record::story::{EvidenceSource, Finding};
 
 use super::loss::is_permanent;
-use super::nodes;
+use super::{lease, nodes};
 use crate::node_log::NodeLog;
 use crate::run::Run;
 
 /// What this run suggests about `finding` and the faults that are its `suspects`, or else what its kind does.
 pub(super) fn on(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> String {
-    let special = paused_holder(run, finding)
+    let special = lease::advice(run, finding)
         .or_else(|| split_brain(run, finding))
         .or_else(|| idle_primary(run, finding));
     // The history of another program does not record its nodes and faults.
@@ -95,22 +95,6 @@ fn may_have_failed_over(run: &Run, finding: &Finding) -> bool {
     !is_single_node(run)
         && run.results.applied_faults().any(|fault| fault.begin() <= at)
         && (!tells_roles || run.logs.iter().any(took_over))
-}
-
-/// Why a client lost its lock while it was paused.
-fn paused_holder(run: &Run, finding: &Finding) -> Option<String> {
-    if !matches!(finding.kind, AnomalyKind::MutualExclusion | AnomalyKind::LostLock) {
-        return None;
-    }
-    let from = run.calls(&finding.ops).min()?;
-    let to = run.calls(&finding.ops).max()?;
-    let is_pause = |fault: &&FaultRecord| fault.hits(CLIENTS) && from <= fault.end() && fault.begin() <= to;
-    let pause = run.results.applied_faults().find(is_pause)?;
-    let begin = pause.begin();
-    let end = pause.end();
-    Some(format!(
-        "It seems that its lease ended while its client was paused from {begin} to {end}. No lock service can prevent that: the protected resource has to reject clients with an old fencing token."
-    ))
 }
 
 /// Where to look when clients got contradicting answers while several nodes considered themselves primary.

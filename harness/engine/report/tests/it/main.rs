@@ -2,6 +2,7 @@
 
 mod causes;
 mod index;
+mod leases;
 
 use std::collections::BTreeMap;
 
