@@ -1,14 +1,13 @@
 //! Runs that branch from simulated runs: the search of narrow windows, and shrinking.
 
 use std::fs;
-use std::time::Duration;
 
 use rustix::process::Signal;
 use serde_json::Value;
 
 use crate::program::Workdir;
 use crate::runner::Test;
-use crate::wait::await_that;
+use crate::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
@@ -80,7 +79,7 @@ fn early_report() {
     let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
     command.args(format!("{LOAD} --time-limit 4s --seed 1 --runs 1000000").split(' '));
     let mut series = workdir.spawn(&mut command);
-    let has_reported = await_that(Duration::from_mins(2), || series.printed().contains("INVALID ("));
+    let has_reported = await_that(LIMIT, || series.printed().contains("INVALID ("));
     let goes_on = !series.is_over();
     series.signal(Signal::TERM);
     series.end().says(&["interrupted after"]);
@@ -99,7 +98,7 @@ fn interrupted_series() {
         fs::read_to_string(run.path().join("journal.jsonl"))
             .is_ok_and(|journal| 10 < journal.matches("refused").count())
     };
-    await_that(Duration::from_mins(2), || runs().any(has_crashed));
+    assert!(await_that(LIMIT, || runs().any(has_crashed)));
     series.signal(Signal::INT);
     series.end().exits(1).says(&["n1 exited by itself"]);
     assert!(runs().all(|run| !run.path().join("branches").exists()));
@@ -179,7 +178,7 @@ fn interrupted_shrinking() {
     let workdir = failed_with_pauses();
     let mut command = workdir.command(env!("CARGO_BIN_EXE_tribunal"));
     let shrinking = workdir.spawn(command.args(["shrink", "latest", "--jobs", "1"]));
-    await_that(Duration::from_mins(2), || shrinking.errors().contains("1 fault,"));
+    assert!(await_that(LIMIT, || shrinking.errors().contains("1 fault,")));
     shrinking.signal(Signal::INT);
     shrinking.end().says(&["to 1 fault"]).omits(&["the run was interrupted"]);
     assert_eq!(workdir.json("store/latest/results.json")["verdict"], "invalid");

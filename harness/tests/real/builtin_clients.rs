@@ -11,7 +11,7 @@ pub(crate) const TESTS: &[Test] = &[
         let workdir = Workdir::new();
         workdir.call("init").exits(0);
         let manifest = block(include_str!("../../../docs/reference/clients.md"), "Give a request for each");
-        workdir.write("kv.toml", format!("nodes = 1\n{manifest}"));
+        workdir.write("kv.toml", format!("nodes = 1\n{LONGEST_TIMEOUT}\n{manifest}"));
         succeeds(workdir.call("try kv.toml"), &["write ", "read "]);
     }),
     ("the_redis_client_logs_in_and_finds_the_master", || {
@@ -29,14 +29,7 @@ pub(crate) const TESTS: &[Test] = &[
             format!("starts-within = '8s'\n{}", REPLICATED.replace("password =", "port = 6380, password =")),
         );
         let expected = ["6380 refuses connections", "expects the protocol redis on port 6380"];
-        workdir.run("--system kv.toml --workload register").exits(2).says(&expected);
-    }),
-    ("the_redis_client_follows_the_slots_of_a_cluster", || {
-        let Some(workdir) = with("redis-server", CLUSTER) else { return };
-        workdir
-            .run("--system kv.toml --workload append --time-limit 2s --rate 50")
-            .exits(0)
-            .says(&[" 0 fail, 0 info"]);
+        workdir.run("--world sim --seed 1 --system kv.toml --workload register").exits(2).says(&expected);
     }),
     ("the_etcd_client_logs_in", || {
         let Some(workdir) = with("etcd", ETCD) else { return };
@@ -47,6 +40,17 @@ pub(crate) const TESTS: &[Test] = &[
         succeeds(workdir.call("try kv.toml"), &["cas ", "inc ", "put ", "txn "]);
     }),
 ];
+
+pub(crate) const SIMULATED: &[Test] = &[("the_redis_client_follows_the_slots_of_a_cluster", || {
+    let Some(workdir) = with("redis-server", CLUSTER) else { return };
+    workdir
+        .run("--world sim --seed 1 --system kv.toml --workload append --time-limit 2s --rate 50")
+        .exits(0)
+        .says(&[" 0 fail, 0 info"]);
+})];
+
+/// On a busy machine, an operation may take longer than the default timeout.
+const LONGEST_TIMEOUT: &str = "timeout = '1m'";
 
 /// The client of n2 has to find n1.
 const REPLICATED: &str = r"
@@ -99,7 +103,7 @@ fn with(program: &str, manifest: &str) -> Option<Workdir> {
         return None;
     }
     let workdir = Workdir::new();
-    workdir.write("kv.toml", manifest);
+    workdir.write("kv.toml", format!("{LONGEST_TIMEOUT}\n{manifest}"));
     Some(workdir)
 }
 

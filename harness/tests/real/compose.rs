@@ -10,6 +10,9 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("the_compose_file_of_the_tutorial_is_valid_and_loses_writes_without_fsync", tutorial),
     ("a_compose_file_with_a_job_and_a_shared_volume_runs_real", || job_and_volume("real")),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
     ("a_compose_file_with_a_job_and_a_shared_volume_runs_simulated", || job_and_volume("sim")),
     ("the_restart_policy_of_a_compose_file_hides_no_crash", restart_policy),
 ];
@@ -68,9 +71,9 @@ volumes: { conf: }
     workdir.write("address.txt", "192.168.9.9");
     workdir.write("app.tar", ImageBuilder::with(&["sh", "cat", "redis-server"]).archive("app:latest"));
     let run = format!(
-        "run --system compose.yaml --workload append --time-limit 1s --rate 20 --world {world} --progress none"
+        "run --system compose.yaml --workload append --time-limit 1s --rate 20 --world {world} --seed 1 --progress none"
     );
-    workdir.call(&run).exits(0);
+    workdir.call(&run).passes_in(world);
     assert_eq!(workdir.read("store/latest/configu1/stdout.log"), "{name}\n");
     workdir.call(&format!("{run} --nodes 3")).exits(254).says(&["cannot run with 3"]);
 }

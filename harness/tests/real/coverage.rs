@@ -5,30 +5,54 @@ use crate::results::results;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_cas_that_never_compares_is_invalid", || {
-        maelstrom("-w lin-kv --time-limit 4", "blind-cas").exits(1);
-    }),
-    ("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
-        let ended = maelstrom("-w lin-kv --runs 2", "no-cas").exits(0);
-        ended.says(&[
-            "not exercised: a successful `cas` (",
-            "not exercised: a successful `cas` in 2 of 2 runs",
-        ]);
-    }),
     ("a_malformed_reply_ends_the_run_and_is_shown", || {
         let ended = maelstrom("-w txn-list-append --time-limit 1000", "empty-txn").exits(1);
         ended
             .says(&["A reply does not match its request", "has different accesses than the transaction: []"]);
         maelstrom("-w echo --time-limit 1000", "wrong-field").exits(1).says(&["has no field `echo`"]);
     }),
+    ("a_program_that_draws_may_start_slowly_and_need_not_read", || {
+        let workdir = with_manifest("none", 1);
+        let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
+        workdir.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
+        // More operations than a pipe holds requests, which the program never reads.
+        let drawn = || workdir.so_far("journal.jsonl").matches(r#""value":"{text}""#).count();
+        workdir.run_until("--system liar.toml --workload w.toml --rate 1000 --seed 1", || 4_000 < drawn());
+    }),
+    ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
+        let workdir = with_manifest("none", 1);
+        let workload = |program: &str| format!("program = '''{program}'''\nrules = [{{ echoes = 'echo' }}]");
+        workdir.write(
+            "w.toml",
+            workload(r#"while read -r _; do sleep 0.3; echo '{"f": "echo", "value": 1}'; done"#),
+        );
+        run(&workdir, "--rate 5000").exits(2).says(&["enough operations"]);
+        workdir.write("w.toml", workload("echo 7"));
+        let ended = workdir.run("--system liar.toml --workload w.toml --time-limit 10m --seed 1");
+        ended.exits(2).says(&["program that draws operations printed \"7\""]);
+        assert_eq!(results(&workdir.latest())["cause"], "broken-program");
+    }),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("a_cas_that_never_compares_is_invalid", || {
+        maelstrom("--world sim -w lin-kv --time-limit 4", "blind-cas").exits(1);
+    }),
+    ("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
+        let once = maelstrom("--world sim -w lin-kv", "no-cas");
+        once.exits(0).says(&["not exercised: a successful `cas` ("]);
+        let series = maelstrom("--world sim -w lin-kv --runs 2", "no-cas");
+        series.exits(0).says(&["not exercised: a successful `cas` in 2 of 2 runs"]);
+    }),
     ("transactions_that_store_nothing_are_not_valid_at_any_level", || {
-        let ended = maelstrom("-w txn-rw-register --consistency-models read-committed", "stores-nothing");
+        let ended =
+            maelstrom("--world sim -w txn-rw-register --consistency-models read-committed", "stores-nothing");
         ended.omits(&["Every promise was kept"]).says(&["own writes"]);
     }),
     ("a_bank_that_refuses_every_transfer_is_unknown", || {
         let workdir = with_manifest("refuses-transfers", 1);
         workdir.write("w.toml", "operations = { transfer = {}, read = {} }\nrules = [{ total = 'read' }]");
-        run(&workdir, "").exits(2).says(&["Not exercised: a successful `transfer`"]);
+        run(&workdir, "--world sim --rate 50").exits(2).says(&["Not exercised: a successful `transfer`"]);
         let results = results(&workdir.latest());
         assert_eq!(results["cause"], "vacuous");
         assert_eq!(results["not_exercised"][0]["situation"], "a successful `transfer`");
@@ -41,26 +65,9 @@ pub(crate) const TESTS: &[Test] = &[
             "w.toml",
             format!("{operations}\nrules = [{{ keeps = {{ added = 'add', read = 'read' }} }}]"),
         );
-        run(&workdir, "--recovery 1s").exits(2).says(&["final reads from every node (none from n1)"]);
-    }),
-    ("a_program_that_draws_may_start_slowly_and_need_not_read", || {
-        let workdir = with_manifest("none", 1);
-        let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
-        workdir.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
-        workdir.run("--system liar.toml --workload w.toml --rate 300 --time-limit 8s --seed 1").exits(0);
-        assert!(workdir.read("store/latest/journal.jsonl").contains(r#""value":"{text}""#));
-    }),
-    ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
-        let workdir = with_manifest("none", 1);
-        let workload = |program: &str| format!("program = '''{program}'''\nrules = [{{ echoes = 'echo' }}]");
-        workdir.write(
-            "w.toml",
-            workload(r#"while read -r _; do sleep 0.3; echo '{"f": "echo", "value": 1}'; done"#),
-        );
-        run(&workdir, "--rate 5000").exits(2).says(&["Not exercised: enough operations"]);
-        workdir.write("w.toml", workload("echo 7"));
-        run(&workdir, "").exits(2).says(&["program that draws operations printed \"7\""]);
-        assert_eq!(results(&workdir.latest())["cause"], "broken-program");
+        run(&workdir, "--world sim --rate 50 --recovery 1s")
+            .exits(2)
+            .says(&["final reads from every node (none from n1)"]);
     }),
 ];
 
@@ -73,7 +80,7 @@ fn with_program() -> Workdir {
 
 fn maelstrom(options: &str, lie: &str) -> Ended {
     let limit = if options.contains("--time-limit") { "" } else { "--time-limit 1" };
-    let options = format!("--node-count 1 --rate 200 --seed 1 {limit} {options} --bin liar.py -- {lie}");
+    let options = format!("--node-count 1 --rate 100 --seed 1 {limit} {options} --bin liar.py -- {lie}");
     with_program().start("maelstrom test", &options).end()
 }
 

@@ -36,6 +36,9 @@ const EMPTY_LOG: [&str; 2] = ["--setup", "touch {data}/log"];
 /// Prints the complete lines of the log, and ignores zeros.
 const READS: &str = "grep -a '^[0-9][0-9]*$' {data}/log; true";
 
+/// With the default limits, a busy machine would check only a sample of the states, or take a slow check for one that hangs.
+const GENEROUS_LIMITS: [[&str; 2]; 2] = [["--budget", "10m"], ["--check-timeout", "2m"]];
+
 fn with_fuse(test: fn(&Workdir)) {
     match nemesis::lab::check_disks() {
         Ok(()) => test(&Workdir::new()),
@@ -45,7 +48,9 @@ fn with_fuse(test: fn(&Workdir)) {
 
 fn start(workdir: &Workdir, workload: &str, check: &str, options: &[&str]) -> Running {
     let words = ["crash", "--seed", "1", "--workload", workload, "--check", check];
-    workdir.begin(&shlex::try_join(words.iter().chain(options).copied()).expect("there is no NUL"))
+    let limits = GENEROUS_LIMITS.iter().filter(|[name, _]| !options.contains(name)).flatten();
+    workdir
+        .begin(&shlex::try_join(words.iter().chain(options).chain(limits).copied()).expect("there is no NUL"))
 }
 
 fn crash(workdir: &Workdir, workload: &str, check: &str, options: &[&str]) -> Ended {
@@ -64,7 +69,8 @@ fn expect_complete(ended: Ended) {
 fn tutorial(workdir: &Workdir) {
     let page = include_str!("../../../docs/tutorial/crash-safety.md");
     let command = block(page, "`{data}` stands for").replace("\\\n", " ");
-    let run = || workdir.call(command.trim_start_matches("tribunal "));
+    let limits = GENEROUS_LIMITS.as_flattened().join(" ");
+    let run = || workdir.call(&format!("{} {limits}", command.trim_start_matches("tribunal ").trim_end()));
     let program = block(page, "The usual way");
     workdir.write("counter.py", &program);
     let found = run().exits(1);

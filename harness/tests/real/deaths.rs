@@ -25,9 +25,6 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_verdict_that_cannot_be_written_is_printed", results_unwritable),
 ];
 
-/// The load of the runs that are killed in their final phase, in seconds. The others have a load that is much longer than the test.
-const LOAD_S: u64 = 2;
-
 /// Number of kills of each process in each part of a run, in the full suite.
 const KILLS_EACH: usize = 2;
 
@@ -37,6 +34,17 @@ const UNKNOWN: i32 = 2;
 /// A series that is much longer than the test.
 const SERIES: &str =
     "--system pb --workload register --nemesis partition,pause,kill --time-limit 2m --runs 3";
+
+/// Two nodes that are ready once the test has made the file `go`. Their client never answers the operation `last`.
+const GATED: &str = r#"
+nodes = 2
+run = 'exec sleep 1000'
+ready = 'test -e go'
+starts-within = '10m'
+client = '''while read -r line; do case $line in *'"last"'*) sleep 1000 ;; esac; echo '{"ok": 1}'; done'''
+"#;
+
+const ECHO: &str = "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]";
 
 /// Which process is killed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,31 +87,45 @@ impl Part {
 
     /// Starts a run, and waits until it has reached this part. It does not end by itself, so no kill comes too late.
     fn reach(self, workdir: &Workdir) -> Running {
-        let options = match self {
-            Self::Setup | Self::Load => {
-                "--time-limit 2m --nemesis partition,pause,kill --nemesis-interval 300ms".to_owned()
+        let faults = "--time-limit 2m --nemesis partition,pause,kill --nemesis-interval 300ms";
+        let start_pb = || workdir.start("run", &format!("--system pb --workload append --rate 100 {faults}"));
+        let (run, operation) = match self {
+            Self::Setup => return start_pb(),
+            Self::Load => (start_pb(), r#""type":"invoke""#),
+            Self::FinalPhase => {
+                let workload = format!("{ECHO}\nlast = [{{ f = 'last' }}]");
+                let run = start_gated(workdir, &workload, "--recovery 1h");
+                open_gate(workdir);
+                (run, r#""key":"last""#)
             }
-            Self::FinalPhase => format!("--time-limit {LOAD_S}s --recovery 1h"),
         };
-        let run = workdir.start("run", &format!("--system pb --workload append --rate 100 {options}"));
-        if self == Self::Setup {
-            return run;
-        }
-        assert!(
-            await_that(LIMIT, || last_time_ns(workdir).is_some()),
-            "the load did not begin: {:?}",
-            run.end()
-        );
-        if self == Self::FinalPhase {
-            // The final reads wait for these nodes.
-            for node in run.mark.all("node") {
-                // On a busy machine, the final kill of the primary may come first.
-                _ = kill_process(node, Signal::STOP);
-            }
-            let has_begun = || Some(LOAD_S * 1_000_000_000) <= last_time_ns(workdir);
-            assert!(await_that(LIMIT, has_begun), "the load did not end: {:?}", run.end());
-        }
+        let has_begun = || {
+            let journal = workdir.so_far("journal.jsonl");
+            journal.split_inclusive('\n').any(|line| line.contains(operation) && line.ends_with('\n'))
+        };
+        assert!(await_that(LIMIT, has_begun), "it did not come so far: {:?}", run.end());
         run
+    }
+}
+
+/// Starts a short run of [`GATED`], and waits until its nodes are asked whether they are ready.
+fn start_gated(workdir: &Workdir, workload: &str, options: &str) -> Running {
+    workdir.write("gated.toml", GATED);
+    workdir.write("workload.toml", workload);
+    let short = "--system gated.toml --workload workload.toml --concurrency 2 --rate 10 --time-limit 1s";
+    let run = workdir.start("run", &format!("{short} {options}"));
+    let is_asked = |node| workdir.path(&format!("store/latest/{node}/ready.log")).exists();
+    assert!(
+        await_that(LIMIT, || is_asked("n1") && is_asked("n2")),
+        "the nodes did not start: {:?}",
+        run.end()
+    );
+    run
+}
+
+fn open_gate(workdir: &Workdir) {
+    for node in ["n1", "n2"] {
+        workdir.write(&format!("store/latest/{node}/data/go"), "");
     }
 }
 
@@ -246,13 +268,9 @@ fn interrupt_setup() {
 /// The signal is pending when the engine ends, so the run is valid and says nothing of it.
 fn interrupt_at_the_end() {
     let workdir = Workdir::new();
-    let run = workdir.start("run", "--system pb --workload register --time-limit 1s --runs 3");
-    assert!(
-        await_that(LIMIT, || last_time_ns(&workdir).is_some()),
-        "the load did not begin: {:?}",
-        run.end()
-    );
+    let run = start_gated(&workdir, ECHO, "--runs 3");
     run.signal(Signal::STOP);
+    open_gate(&workdir);
     let has_ended = await_that(LIMIT, || run.mark.process("engine").is_none());
     run.signal(Signal::TERM);
     run.signal(Signal::CONT);
@@ -264,12 +282,10 @@ fn interrupt_at_the_end() {
 /// As on a full disk. A directory has the name of the results, so that this works as root, too.
 fn results_unwritable() {
     let workdir = Workdir::new();
-    let run = workdir.start("run", "--system pb --workload register --time-limit 2s");
-    assert!(
-        await_that(LIMIT, || last_time_ns(&workdir).is_some()),
-        "the load did not begin: {:?}",
-        run.end()
-    );
-    fs::create_dir(newest(&workdir).expect("there is a run").join("results.json")).expect("it is new");
-    run.end().exits(255).says(&["VALID with seed ", "the run was not kept: ", "results.json"]);
+    let run = start_gated(&workdir, ECHO, "");
+    fs::create_dir(workdir.latest().join("results.json")).expect("it is new");
+    open_gate(&workdir);
+    let ended = run.end().exits(255).says(&["the run was not kept: ", "results.json"]);
+    let verdicts = ["VALID with seed ", "UNKNOWN with seed "];
+    assert!(verdicts.iter().any(|verdict| ended.said.contains(verdict)), "{}", ended.said);
 }

@@ -13,17 +13,20 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_second_try_in_the_same_folder_is_refused", tried_twice),
     ("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
     ("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),
-    ("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known),
     ("a_base_excuses_no_other_system_and_a_case_needs_no_results", base_of_another_system),
 ];
 
+pub(crate) const SIMULATED: &[Test] =
+    &[("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known)];
+
 /// A server that writes a file and raises an alarm on demand.
-const SERVER: &str = "nodes = 1\nready = 'true'\nalarms = ['PANIC']\nrun = 'mkdir -p {data}/wal; echo 1 >{data}/wal/1; sleep 0.5; echo ALARM; exec sleep 1000'\n";
+const SERVER: &str = "nodes = 1\nready = 'test -s wal/1'\nalarms = ['PANIC']\nrun = 'echo ALARM; mkdir -p {data}/wal; echo 1 >{data}/wal/1; exec sleep 1000'\n";
 
 /// A client that answers 1 to everything.
 const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
 
-const SHORT: &str = "--concurrency 1 --rate 50 --time-limit 1s";
+/// So few operations are planned that a single answer is enough for a verdict.
+const SHORT: &str = "--concurrency 1 --rate 10 --time-limit 1s --seed 1";
 
 /// A working directory with that system, which logs `alarm`, and a workload that expects `echo` as every answer.
 fn workdir(alarm: &str, echo: u64) -> Workdir {
@@ -103,19 +106,23 @@ fn shrunk() {
 
 fn known() {
     let workdir = workdir("PANIC", 2);
-    let cell = "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
-                concurrency = 1\nrate = 50\ntime-limit = '2s'\npcap = true\n";
+    // The wrong answer comes first.
+    workdir.write("one.toml", workdir.read("one.toml").replace("echo PANIC;", "(sleep 1; echo PANIC) &"));
+    let cell = "shrink = '1ms'\n[[cells]]\nworld = 'sim'\nsystem = 'one.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
+                concurrency = 1\nrate = 50\ntime-limit = '2s'\n";
     workdir.write("ci.toml", cell);
     workdir.write("main.toml", workdir.read("one.toml"));
-    workdir.call("campaign ci.toml --base main.toml").exits(0).says(&["(old)", "shows too "]);
+    workdir.call("campaign ci.toml --seed 1 --base main.toml").exits(0).says(&["(old)", "shows too "]);
     let failure = &workdir.json("store/campaigns/latest/summary.json")["failures"][0];
-    assert!(workdir.path(failure["record"].as_str().expect("it is kept")).join("packets.pcapng").exists());
 
     workdir.write(
         "ci.toml",
         format!("{cell}[[known]]\nsignature = {}\nuntil = '2999-12-31'\n", failure["signature"]),
     );
-    workdir.call("campaign ci.toml").exits(1).says(&["1 new signature", "in addition to a known failure: "]);
+    workdir
+        .call("campaign ci.toml --seed 1")
+        .exits(1)
+        .says(&["1 new signature", "in addition to a known failure: "]);
 }
 
 fn base_of_another_system() {
@@ -127,7 +134,7 @@ fn base_of_another_system() {
     workdir.write(
         "ci.toml",
         "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml,two.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
-         concurrency = 1\nrate = 50\ntime-limit = '1s'\n",
+         concurrency = 1\nrate = 50\ntime-limit = '1s'\npcap = true\n",
     );
     workdir
         .call("campaign ci.toml --base base/one.toml")
@@ -137,6 +144,7 @@ fn base_of_another_system() {
     // A case needs neither results nor a copy of its system.
     let summary = workdir.json("store/campaigns/latest/summary.json");
     let record = summary["failures"][0]["record"].as_str().expect("it is kept");
+    assert!(workdir.path(record).join("packets.pcapng").exists());
     fs::create_dir(workdir.path("case")).expect("it is ours");
     for file in ["test.toml", "schedule.toml"] {
         workdir.write(&format!("case/{file}"), workdir.read(&format!("{record}/{file}")));

@@ -27,7 +27,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("fail_fast_lets_a_correct_system_run_to_its_end", || {
         let workdir = Workdir::new();
         let options = "--system vr --workload append --nemesis kill --time-limit 3s --rate 100 --fail-fast";
-        workdir.run(options).exits(0).omits(&["stopped   early"]);
+        workdir.run(options).finds_nothing().omits(&["stopped   early"]);
     }),
 ];
 

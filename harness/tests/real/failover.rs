@@ -13,13 +13,15 @@ const SILENCE: Duration = Duration::from_secs(2);
 /// Starts two of three servers, puts some values, and kills the primary. Its backup has all of them.
 fn fail_over() -> (Trial, Pair) {
     let mut trial = Trial::open(&ClusterConfig { servers: 3, started: 2, flaw: None });
-    let pair = trial.await_pair();
+    trial.await_pair();
     let mut client = trial.client();
     for (key, value) in [("1", "v1"), ("2", "v2"), ("3", "v3")] {
         client.put(key, value);
     }
     client.append("1", "+");
     client.append("4", "new");
+    // The view service may have taken a slow server for dead meanwhile.
+    let pair = trial.await_pair();
     trial.kill(pair.primary);
     trial.await_primary(pair.backup);
     let mut client = trial.client();

@@ -2,44 +2,54 @@
 
 use serde_json::Value;
 
-use crate::program::{Ended, Workdir};
+use crate::program::{Ended, UNTIL_FOUND, Workdir};
 use crate::results::{list, results};
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_lock_whose_lease_ends_while_its_holder_sleeps_is_found", || {
-        // Nearly always every client has a lock, so also those that are paused.
-        let options = "--workload lock --nemesis pause-clients --fail-fast --time-limit 60s \
-                       --concurrency 6 --keys 6 --ops-per-key 10000 --hold 300ms";
-        let (ended, results) = run("none", "plain", options);
-        let has = |kind: &str| list(&results["anomalies"]).iter().any(|anomaly| anomaly["kind"] == kind);
-        // Which of these two is seen first depends on who asks first.
-        if has("mutual-exclusion") || has("lost-lock") {
-            ended.says(&["its lease ended while its client was paused"]);
-        } else {
-            // The client was paused before it learned of its lock, so others only saw that lock come and go.
-            assert!(has("starved"), "{}", ended.said);
-        }
+        run("none", "plain", &format!("{PAUSED_HOLDERS} {UNTIL_FOUND}")).0.exits(1);
+    }),
+    ("a_system_that_never_accepts_a_write_again_is_not_valid", || {
+        let (ended, results) = run("read-only", "plain", READ_ONLY);
+        let has_refused = results["ops"]["ok"].as_u64() > Some(100);
+        assert!(!(has_refused && ended.is_valid()), "{}", ended.said);
+    }),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("the_lease_of_a_simulated_holder_that_sleeps_is_named", || {
+        let (ended, _) = run("none", "plain", &format!("{PAUSED_HOLDERS} {UNTIL_FOUND} --world sim"));
+        ended.exits(1).says(&["its lease ended while its client was paused"]);
     }),
     ("a_line_that_is_no_answer_shifts_no_answers", || {
-        let (ended, results) = run("none", "chatty", "--workload register --rate 100 --time-limit 10s");
+        let (ended, results) =
+            run("none", "chatty", "--world sim --workload register -c 2 --rate 50 --time-limit 3s");
         assert_eq!(results["verdict"], "valid", "{}", ended.said);
         assert!(results["ops"]["info"].as_u64() > Some(0), "{}", ended.said);
     }),
-    ("a_system_that_never_accepts_a_write_again_is_unavailable", || {
-        read_only("real");
-    }),
-    // Only here is the outage itself always a finding: in a real run, time spent waiting for a CPU does not count toward it.
     ("a_simulated_system_that_never_accepts_a_write_again_has_an_outage", || {
-        read_only("sim --rate 100").says(&["no write was answered"]);
+        let (ended, results) = run("read-only", "plain", &format!("{READ_ONLY} --world sim"));
+        assert_eq!(results["cause"], "unavailable", "{}", ended.said);
+        let is_last_write =
+            |it: &Value| it["sentence"].as_str().is_some_and(|it| it.contains("no write was accepted"));
+        assert!(list(&results["anomalies"]).iter().any(is_last_write), "{}", ended.said);
+        ended.says(&["longest outage of writes", "no write was answered"]);
     }),
     ("a_system_that_refuses_nearly_everything_gets_a_warning", || {
-        let (ended, results) = run("strict", "plain", "--workload register --nemesis none --time-limit 3s");
+        let options = "--world sim --workload register --nemesis none --time-limit 3s";
+        let (ended, results) = run("strict", "plain", options);
         assert_eq!(results["refused"]["reason"], "too many requests", "{}", ended.said);
-        assert!(results["called_per_s"].as_f64() < Some(50.0), "{}", ended.said);
+        assert!(results["called_per_s"].as_f64().is_some_and(|rate| rate < 50.0), "{}", ended.said);
         ended.says(&["operations were refused (9"]);
     }),
 ];
+
+/// Nearly always every client has a lock, so also those that are paused.
+const PAUSED_HOLDERS: &str =
+    "--workload lock --nemesis pause-clients --concurrency 2 --keys 2 --ops-per-key 10000 --hold 300ms";
+
+const READ_ONLY: &str = "--workload register --nemesis none --rate 100 --time-limit 5s";
 
 /// Runs a system with this fault once, whose clients have this habit. `check` must give the same verdict.
 fn run(fault: &str, habit: &str, options: &str) -> (Ended, Value) {
@@ -57,14 +67,4 @@ fn run(fault: &str, habit: &str, options: &str) -> (Ended, Value) {
     let checked = workdir.call(&format!("check {:?} --certificate none", workdir.latest()));
     assert!(checked.said.starts_with(&verdict), "the run was {verdict}, but: {}", checked.said);
     (ended, results)
-}
-
-fn read_only(world: &str) -> Ended {
-    let options = format!("--workload register --nemesis none --time-limit 5s --world {world}");
-    let (ended, results) = run("read-only", "plain", &options);
-    assert_eq!(results["cause"], "unavailable", "{}", ended.said);
-    let is_last_write =
-        |it: &Value| it["sentence"].as_str().is_some_and(|it| it.contains("no write was accepted"));
-    assert!(list(&results["anomalies"]).iter().any(is_last_write), "{}", ended.said);
-    ended.says(&["longest outage of writes"])
 }

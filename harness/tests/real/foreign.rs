@@ -4,21 +4,26 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use crate::program::{Ended, SCHEDULES, Workdir};
+use crate::program::{Ended, SCHEDULES, UNTIL_FOUND, Workdir};
 use crate::results::results;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("the_files_of_init_work_at_once", tried),
     ("the_bug_of_the_tutorial_is_found_and_its_fix_is_valid", tutorial),
-    ("the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid", bank),
-    ("what_fails_on_the_base_branch_too_does_not_count", base),
     ("a_run_is_repeated_on_a_machine_that_has_only_its_files", travelled),
     ("a_mistake_in_a_client_is_reported_before_the_load", wrong_client),
     ("a_server_that_ends_is_reported_with_its_last_line_also_without_ready", ended),
     ("a_client_that_knows_only_some_operations_can_be_tried", incomplete),
-    ("the_first_node_sets_the_cluster_up_once_and_a_stopped_node_may_end_by_itself", stopped),
+    ("the_first_node_sets_the_cluster_up_once_and_a_stopped_node_may_end_by_itself", || stopped("real")),
     ("a_server_run_by_root_writes_only_to_its_own_folder", hostile),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("the_fix_of_the_tutorial_is_valid_in_a_simulation", || fix(&init(""), "sim")),
+    ("the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid", bank),
+    ("what_fails_on_the_base_branch_too_does_not_count", base),
+    ("the_stop_of_a_simulated_node_that_ends_by_itself_is_verified", || stopped("sim")),
 ];
 
 /// The indented lines of a page after the line that begins with `before`.
@@ -26,7 +31,9 @@ pub(crate) fn block(page: &str, before: &str) -> String {
     let lines =
         page.lines().skip_while(|line| !line.starts_with(before)).skip(1).skip_while(|line| line.is_empty());
     let block = lines.take_while(|line| line.is_empty() || line.starts_with("    "));
-    block.map(|line| format!("{}\n", line.get(4..).unwrap_or_default())).collect()
+    let text: String = block.map(|line| format!("{}\n", line.get(4..).unwrap_or_default())).collect();
+    assert!(!text.trim().is_empty(), "the page has no code after a line that begins with {before:?}");
+    text
 }
 
 /// Does what `docs/tutorial/your-workload.md` says.
@@ -39,7 +46,8 @@ fn bank() {
     workdir.call("init --workload bank").exits(0);
     let tried = workdir.call("try kv.toml --workload bank.toml");
     assert!(tried.printed.contains("read      null = {\"ann\":100,"), "{}", tried.said);
-    let run = "run --system kv.toml --workload bank.toml --time-limit 10s --progress none";
+    let run =
+        "run --system kv.toml --workload bank.toml --world sim --seed 1 --time-limit 3s --progress none";
     let text = workdir.call(run).exits(1).printed;
     assert!(text.contains("A rule of the workload is broken") && text.contains("transfer {"), "{text}");
     workdir.call("check store/latest").exits(1);
@@ -56,11 +64,13 @@ pub(crate) const BUG: &str = "    return load(key)[2]\n";
 pub(crate) const FIX: &str =
     "    newest = max(majority(\"GET\", key))\n    majority(\"PUT\", key, newest)\n    return newest[2]\n";
 
+const REGISTER: &str = "--system kv.toml --workload register --rate 20 --concurrency 3 --seed 1";
+
 /// A majority without n3, which clients still reach.
 const PARTITIONS: &str = "
 [[fault]]
 from = '1s'
-until = '5m'
+until = '10m'
 every = '4s'
 lasts = '3s'
 fault = 'partition.majority'
@@ -76,24 +86,36 @@ fn init(options: &str) -> Workdir {
 
 fn tried() {
     let expected = ["kv: 3 nodes serve after", "10.0.0.1", "write ", "read ", "next: tribunal run"];
-    init("--nodes 3").call("try kv.toml").exits(0).says(&expected).omits(&["failed", "no known outcome"]);
+    let workdir = init("--nodes 3");
+    // On a busy machine, any request may take longer than its timeout.
+    workdir.write("kv.toml", format!("timeout = '1m'\n{}", workdir.read("kv.toml")));
+    workdir.write("server.py", workdir.read("server.py").replace("timeout=1)", "timeout=60)"));
+    workdir.call("try kv.toml").exits(0).says(&expected).omits(&["failed", "no known outcome"]);
 }
 
 fn tutorial() {
     let page = include_str!("../../../docs/tutorial/your-system.md").replace("\n    ", "\n");
     assert!(page.contains(FIX), "the tutorial tells what is tested here");
     let workdir = init("");
-    let options = "--system kv.toml --workload register --rate 50 --seed 1";
     // It depends on chance when a client reads at the wrong moment, so the partition comes back until one does.
     workdir.write("partitions.toml", PARTITIONS);
-    let found = workdir.run(&format!("{options} --schedule partitions.toml --time-limit 5m --fail-fast"));
-    found.exits(1).says(&["A read returned an old value"]);
+    workdir
+        .run(&format!(
+            "--system kv.toml --workload register --rate 50 --schedule partitions.toml --seed 1 {UNTIL_FOUND}"
+        ))
+        .exits(1);
     assert!(workdir.latest().join("n1/data").is_dir(), "the data of an invalid run is kept");
 
+    fix(&workdir, "real");
+}
+
+fn fix(workdir: &Workdir, world: &str) {
     workdir.write("server.py", workdir.read("server.py").replacen(BUG, FIX, 1));
-    workdir.run(&format!("{options} --schedule '{SCHEDULES}/foreign.toml' --time-limit 8s")).exits(0);
+    let options = format!("{REGISTER} --world {world} --schedule '{SCHEDULES}/foreign.toml' --time-limit 8s");
+    let ended = workdir.run(&options).passes_in(world);
     assert!(workdir.latest().join("system/kv.toml").is_file(), "a run can be repeated from its directory");
-    assert!(!workdir.latest().join("n1/data").exists(), "nobody needs the data of a valid run");
+    let has_data = workdir.latest().join("n1/data").exists();
+    assert!(!(ended.is_valid() && has_data), "nobody needs the data of a valid run");
 }
 
 /// A system whose clients confirm every write, and find nothing.
@@ -107,12 +129,14 @@ client = '''while read -r line; do echo '{"ok": null}'; done'''
 
 /// Runs it once.
 const ONCE: &str = "
+shrink = '1ms'
 [[cells]]
-world = 'real'
+world = 'sim'
 system = 'forgetful.toml'
 workload = 'register'
 nemesis = 'pause'
 time-limit = '2s'
+rate = 20
 runs = 1
 ";
 
@@ -126,8 +150,8 @@ fn base() {
     merged.exits(1).says(&["0 of 3 runs failed on the base"]);
 }
 
-/// The same in programs of its own.
-const PROGRAMS: &str = "nodes = 2\nrun = './server'\nclient = './client'\nready = 'grep -q own {log}'\noffers = ['read', 'write']\n";
+/// A system in programs of its own.
+const PROGRAMS: &str = "nodes = 2\nrun = './server'\nclient = './client'\nready = 'grep -q own {log}'\n";
 
 /// A campaign that has only recorded cases to run, and a manifest that this machine does not have.
 const RECORDED: &str = "
@@ -147,7 +171,9 @@ fn travelled() {
     home.set_mode("server", 0o755);
     home.set_mode("client", 0o755);
     home.write("own.toml", PROGRAMS);
-    let options = "--system own.toml --workload register --nemesis pause --time-limit 2s --seed 1";
+    // Every answer is wrong.
+    home.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
+    let options = "--system own.toml --workload echo.toml --nemesis pause --time-limit 2s --seed 1";
     home.call(&format!("run {options} --progress none")).exits(1);
 
     // Stores for artifacts keep the files, but neither their modes nor their place. The original is on another machine.
@@ -186,16 +212,24 @@ wait
 setup = "echo set-up >> done; cat done"
 "#;
 
-fn stopped() {
+fn stopped(world: &str) {
     let workdir = init("");
     let manifest = workdir.read("kv.toml");
     let others: Vec<&str> = manifest.lines().filter(|line| !line.starts_with("run = ")).collect();
     workdir.write("kv.toml", others.join("\n") + POLITE);
-    let fault = "format = 1\n[[fault]]\nfrom = '1s'\nuntil = '4s'\nfault = 'stop'\ntarget = ['n1']\n";
+    let until = if world == "sim" { "4s" } else { "10m" };
+    let fault =
+        format!("format = 1\n[[fault]]\nfrom = '1s'\nuntil = '{until}'\nfault = 'stop'\ntarget = ['n1']\n");
     workdir.write("stop.toml", fault);
-    let ended =
-        workdir.run("--system kv.toml --workload register --rate 20 --time-limit 5s --schedule stop.toml");
-    assert_eq!(results(&workdir.latest())["faults"][0]["verified"], true, "{}", ended.said);
+    let options = "--system kv.toml --workload register --rate 10 --schedule stop.toml --seed 1";
+    if world == "sim" {
+        let ended = workdir.run(&format!("{options} --world sim --time-limit 5s"));
+        assert_eq!(results(&workdir.latest())["faults"][0]["verified"], true, "{}", ended.said);
+    } else {
+        // Reads of one copy may be stale, which is of no interest here.
+        workdir.write("server.py", workdir.read("server.py").replacen(BUG, FIX, 1));
+        workdir.run_until(options, || workdir.so_far("n1/stdout.log").contains("goodbye\n"));
+    }
     let log = workdir.read("store/latest/n1/stdout.log");
     assert_eq!(log.lines().filter(|message| *message == "goodbye").count(), 1, "{log}");
     assert_eq!(workdir.read("store/latest/n1/setup.log"), "set-up\n");

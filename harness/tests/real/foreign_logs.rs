@@ -6,24 +6,10 @@ use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("an_alarm_counts_as_the_first_line_and_without_a_newline", || {
-        for server in ["echo PANIC; echo up", "echo up; printf PANIC >&2"] {
+        for server in ["echo PANIC; echo up", "printf PANIC >&2; echo up"] {
             let manifest = format!("run = '{server}; exec sleep 1000'\nalarms = ['PANIC']\n{READY}");
             run(&Workdir::new(), &manifest, "", "").exits(1).says(&["n1 logged an alarm: PANIC"]);
         }
-    }),
-    ("an_alarm_of_a_node_that_aborts_under_a_disk_fault_does_not_count", || {
-        let workdir = Workdir::new();
-        workdir.write(
-            "full.toml",
-            "format = 2\n[[fault]]\nfrom = '200ms'\nuntil = '1800ms'\nfault = 'disk-full'\ntarget = ['n1']",
-        );
-        let server = "echo up; while head -c 4096 /dev/zero >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
-        let manifest = format!("run = '{server}'\nalarms = ['PANIC']\n{READY}");
-        let ended = run(&workdir, &manifest, "", "--schedule full.toml");
-        if ended.said.contains("nemesis power and disk: ") {
-            return skipped::because("fuse", ended.said);
-        }
-        ended.exits(0).says(&["does not count: PANIC cannot write"]);
     }),
     ("logs_are_limited_during_the_start_and_for_clients", || {
         let workdir = Workdir::new();
@@ -35,26 +21,13 @@ pub(crate) const TESTS: &[Test] = &[
         run(&workdir, &manifest, &format!("{client};"), "").says(&warnings);
         assert!(workdir.read("store/latest/system/clients/n1-1.log").len() < 1_000);
     }),
-    ("a_client_that_starts_slowly_does_not_use_up_the_time_limit", || {
-        let workdir = Workdir::new();
-        let ended = run(&workdir, "run = 'exec sleep 1000'", "sleep 2.5;", "").exits(0);
-        assert!(Some(5) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
-    }),
     ("a_client_that_reads_chunks_instead_of_lines_gets_whole_questions", || {
         let workdir = Workdir::new();
         let script = "import json, os\nwhile chunk := os.read(0, 4096): print(json.dumps({'ok': json.loads(chunk)['value']}), flush=True)";
         workdir.write("chunks.py", script);
-        let ended = run(&workdir, "run = 'exec sleep 1000'", "exec python3 chunks.py;", "").exits(0);
+        let manifest = "run = 'exec sleep 1000'\ntimeout = '1m'";
+        let ended = run(&workdir, manifest, "exec python3 chunks.py;", "").finds_nothing();
         assert_eq!(results(&workdir.latest())["ops"]["info"], 0, "{}", ended.said);
-    }),
-    ("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
-        let workdir = Workdir::new();
-        let client = r#"while read -r line; do case $line in *cas*) echo '{"info": "no"}' ;; *) echo '{"ok": null}' ;; esac; done"#;
-        let manifest =
-            "nodes = 1\nrun = 'exec sleep 1000'\noffers = ['read', 'write']\nstarts-within = '20s'";
-        workdir.write("one.toml", format!("{manifest}\nclient = '''{client}'''"));
-        let ended = workdir.run("--system one.toml --workload register --time-limit 1s -c 1 -r 20 --seed 1");
-        assert!(Some(0) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
     }),
     ("try_does_the_operations_that_a_program_draws", || {
         let workdir = Workdir::new();
@@ -79,6 +52,35 @@ pub(crate) const TESTS: &[Test] = &[
             .exits(2)
             .says(&["no-such-client: not found"]);
         assert_eq!(results(&workdir.latest())["cause"], "broken-program");
+    }),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("an_alarm_of_a_node_that_aborts_under_a_disk_fault_does_not_count", || {
+        let workdir = Workdir::new();
+        workdir.write(
+            "full.toml",
+            "format = 2\n[[fault]]\nfrom = '200ms'\nuntil = '1800ms'\nfault = 'disk-full'\ntarget = ['n1']",
+        );
+        let server = "echo up; while head -c 4096 /dev/zero >> wal; do sleep 0.05; done; echo PANIC cannot write; exit 1";
+        let manifest = format!("run = '{server}'\nalarms = ['PANIC']\n{READY}");
+        let ended = run(&workdir, &manifest, "", "--world sim --schedule full.toml");
+        ended.exits(0).says(&["does not count: PANIC cannot write"]);
+    }),
+    ("a_client_that_starts_slowly_does_not_use_up_the_time_limit", || {
+        let workdir = Workdir::new();
+        let ended = run(&workdir, "run = 'exec sleep 1000'", "sleep 2.5;", "--world sim").exits(0);
+        assert!(Some(5) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
+    }),
+    ("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
+        let workdir = Workdir::new();
+        let client = r#"while read -r line; do case $line in *cas*) echo '{"info": "no"}' ;; *) echo '{"ok": null}' ;; esac; done"#;
+        let manifest =
+            "nodes = 1\nrun = 'exec sleep 1000'\noffers = ['read', 'write']\nstarts-within = '20s'";
+        workdir.write("one.toml", format!("{manifest}\nclient = '''{client}'''"));
+        let ended = workdir
+            .run("--world sim --system one.toml --workload register --time-limit 1s -c 1 -r 20 --seed 1");
+        assert!(Some(0) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
     }),
 ];
 

@@ -12,12 +12,15 @@ use crate::runner::{Test, is_root};
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_real_node_runs_in_its_image_as_a_container_would", || container(&Workdir::new(), "real")),
-    ("a_simulated_node_runs_in_its_image_as_a_container_would", || container(&Workdir::new(), "sim")),
     ("a_musl_image_without_a_shell_changes_its_user", musl),
     ("a_real_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || power_loss("real")),
-    ("a_simulated_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || power_loss("sim")),
     ("nodes_with_images_share_a_volume", shared_volume),
     ("an_image_is_found_by_its_name_or_the_message_says_how_to_export_it", names),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("a_simulated_node_runs_in_its_image_as_a_container_would", || container(&Workdir::new(), "sim")),
+    ("a_simulated_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || power_loss("sim")),
     ("a_packed_run_in_images_replays_exactly_for_another_user", pack),
     ("a_snapshot_of_an_image_continues_exactly_as_a_run_from_the_start", snapshots),
 ];
@@ -31,9 +34,14 @@ const CLIENT: &str = r#"client = '''while read -r line; do echo '{"ok": 1}'; don
 
 /// Runs the manifest with these `keys` under a light load.
 fn run(workdir: &Workdir, keys: &str, options: &str) -> Ended {
+    workdir.call(&format!("run {} {options}", app(workdir, keys)))
+}
+
+/// Writes the manifest with these `keys`. Returns the options that run it under a light load.
+fn app(workdir: &Workdir, keys: &str) -> &'static str {
     workdir.write("app.toml", format!("{CLIENT}\n{keys}"));
     workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
-    workdir.call(&format!("run --system app.toml --workload echo.toml -c 1 -r 20 --seed 1 {options}"))
+    "--system app.toml --workload echo.toml -c 1 -r 20 --seed 1"
 }
 
 /// The entrypoint changes the user as those of Redis and PostgreSQL do, and the server then describes its surroundings.
@@ -68,7 +76,7 @@ fn container(workdir: &Workdir, world: &str) {
     let keys = "nodes = 1\nimage = 'app:1'\nrun = ['server', '{name}']\nenv.OVERRIDDEN = 'c'\nfiles.generated = '{ip}'\n\
         ulimits.nofile = { soft = 100, hard = 200 }\n\
         volumes = [{ target = '/etc/app.conf', source = './app.conf', read-only = true }, { target = '/var/state', source = 'state' }]";
-    run(workdir, keys, &format!("--world {world} --time-limit 300ms")).exits(0);
+    run(workdir, keys, &format!("--world {world} --time-limit 300ms")).passes_in(world);
     let expected = format!(
         "root owns 0\n999 999 50 owns 999:999\nn1 /data a c n1 n1 100\nseed conf state 10.0.0.1 {MODIFIED}\nread-only\nnone of the machine\n"
     );
@@ -99,7 +107,7 @@ fn musl() {
     workdir.write("app.tar", image.config(json!({ "Entrypoint": ["/server"] })).archive("app"));
     let keys = "nodes = 1\nimage = 'app.tar'\nready = { command = ['/server', 'probe'] }";
     for world in ["real", "sim"] {
-        run(&workdir, keys, &format!("--world {world} --time-limit 300ms")).exits(0);
+        run(&workdir, keys, &format!("--world {world} --time-limit 300ms")).passes_in(world);
         assert_eq!(workdir.read("store/latest/n1/stdout.log"), "70:71 owns 70:71, root refused\n");
     }
     run(&workdir, "image = 'app.tar'\nrun = 'true'", "--world sim")
@@ -117,9 +125,10 @@ fn power_loss(world: &str) {
     }
     let workdir = Workdir::new();
     shell_image(&workdir, &["sync", "rm"]);
-    let script = "for file in /data/synced /data/unsynced /layer /scratch/file /etc/group; do [ -s $file ] && echo $file; done
-        echo > /dev/shm/ready; rm -f /etc/group; echo > /layer; echo > /scratch/file
-        while :; do echo >> /data/synced; rm -f /data/unsynced; sync /data/synced /data; echo > /data/unsynced; sleep 0.1; done";
+    let script = "for file in /data/synced /data/unsynced /layer /scratch/file /etc/group; do [ -s $file ] && echo $file; done; echo listed
+        rm -f /etc/group; echo > /layer; echo > /scratch/file
+        while :; do echo >> /data/synced; rm -f /data/unsynced; sync /data/synced /data; echo > /data/unsynced
+            echo > /dev/shm/ready; sleep 0.1; done";
     let keys = format!(
         "nodes = 1\nimage = 'app'\nrun = '''{script}'''\nready = 'test -s /data/synced -a -e /dev/shm/ready'\ntmpfs = ['/scratch']"
     );
@@ -128,13 +137,21 @@ fn power_loss(world: &str) {
         "power.toml",
         "[[fault]]\nfrom = '1s'\nuntil = '1.5s'\nfault = 'power'\ntarget = 'all'\nseed = 5\n",
     );
-    let options = format!("--world {world} --schedule power.toml --time-limit 3s");
-    run(&workdir, &format!("{keys}\nvolumes = [{{ target = '/data' }}]"), &options)
-        .exits(0)
-        .omits(&["only volumes"]);
-    assert_eq!(workdir.read("store/latest/n1/stdout.log"), "/etc/group\n/data/synced\n/layer\n");
+    let keys = format!("{keys}\nvolumes = [{{ target = '/data' }}]");
+    let simulated = "--world sim --schedule power.toml --time-limit 3s";
+    let ended = if world == "sim" {
+        run(&workdir, &keys, simulated).exits(0)
+    } else {
+        let options = format!("{} --schedule power.toml", app(&workdir, &keys));
+        workdir.run_until(&options, || workdir.so_far("n1/stdout.log").matches("listed").count() == 2)
+    };
+    ended.omits(&["only volumes"]);
+    assert_eq!(
+        workdir.read("store/latest/n1/stdout.log"),
+        "/etc/group\nlisted\n/data/synced\n/layer\nlisted\n"
+    );
     if world == "sim" {
-        run(&workdir, "nodes = 1\nimage = 'app'\nrun = ['sleep', '99']", &options)
+        run(&workdir, "nodes = 1\nimage = 'app'\nrun = ['sleep', '99']", simulated)
             .exits(0)
             .says(&["there is none on n1"]);
     }
@@ -154,7 +171,7 @@ fn shared_volume() {
           done; exec sleep 1000"""
         ready = 'read count < count; test $count = 10'"#;
     for world in ["real", "sim"] {
-        run(&workdir, keys, &format!("--world {world} --time-limit 300ms")).exits(0);
+        run(&workdir, keys, &format!("--world {world} --time-limit 300ms")).passes_in(world);
     }
     workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
 }
@@ -184,15 +201,15 @@ fn names() {
     let archive = ImageBuilder::with(&["sleep"]).archive("team/app:2");
     workdir.write("exported", &archive);
     tool("bin/podman", "case $1 in image) echo 1;; save) cp exported $3; echo $4 >> saved;; esac");
-    start().exits(0);
-    start().exits(0);
+    start().finds_nothing();
+    start().finds_nothing();
     assert_eq!(workdir.read("saved"), "team/app:2\n");
 
     fs::remove_file(workdir.path("bin/podman")).expect("it was written");
     let mut compressed = GzEncoder::new(Vec::new(), flate2::Compression::none());
     compressed.write_all(&archive).expect("it is in memory");
     workdir.write("any.tar.gz", compressed.finish().expect("it is in memory"));
-    start().exits(0);
+    start().finds_nothing();
     workdir.write("other.tar", ImageBuilder::with(&[]).archive("team/app:2"));
     start().exits(254).says(&["is ambiguous"]);
 }

@@ -2,16 +2,20 @@
 
 use serde_json::{Value, json};
 
-use crate::program::Workdir;
+use crate::program::{UNTIL_FOUND, Workdir};
 use crate::results::results;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
+    ("a_power_loss_that_waits_for_log_lines_takes_an_unsynced_term", real_power_loss),
     ("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
     ("built_in_probes_find_readiness_the_primary_and_values", || crate::probes::check("real")),
-    ("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
     ("an_assertion_that_cannot_be_read_makes_the_run_unknown", unreadable),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
+    ("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
 ];
 
 const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
@@ -50,19 +54,27 @@ invariants = [
   { never-changes = "id", survives = "restart" },
 ]"#;
 
+fn real_power_loss() {
+    if skipped::unless(nemesis::lab::check_disks().is_ok(), "fuse", "a power loss") {
+        return;
+    }
+    let workdir = workdir(UNSYNCED);
+    let fault = "from = '0s'\nuntil = '10m'\nevery = '5s'\nlasts = '200ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'";
+    workdir.write("faults.toml", format!("format = 2\n[[fault]]\n{fault}\nseed = 7"));
+    workdir.run(&format!("{RUN} {UNTIL_FOUND}")).exits(1);
+    assert_eq!(statuses(&workdir)[1], "violated");
+}
+
 fn unsynced() {
     let workdir = workdir(UNSYNCED);
     // With this seed, the power loss takes everything that was not synced.
     let faults = "format = 2
-        [[fault]]\nfrom = '0s'\nuntil = '3s'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
-        [[fault]]\nfrom = '3100ms'\nuntil = '7s'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'\nseed = 7";
+        [[fault]]\nfrom = '0s'\nuntil = '500ms'\non = '3 change term'\nfault = 'kill'\ntarget = 'that-node'
+        [[fault]]\nfrom = '600ms'\nuntil = '1500ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'\nseed = 7";
     workdir.write("faults.toml", faults.replace("change term", "change trem"));
     workdir.run(RUN).exits(254).says(&["waits for a change of \"trem\""]);
     workdir.write("faults.toml", faults);
-    let ended = workdir.run(&format!("{RUN} --time-limit 10s"));
-    if ended.said.contains("nemesis power and disk: ") {
-        return skipped::because("fuse", ended.said);
-    }
+    let ended = workdir.run(&format!("{RUN} --world sim --time-limit 2s"));
     ended.exits(1).says(&["on n1 after a restart; n1 at ", ": `candidate in term ", "2 faults, 2 verified"]);
     assert_eq!(statuses(&workdir), ["held", "violated", "not-exercised"]);
 }
@@ -71,6 +83,7 @@ fn unsynced() {
 const TWO_LEADERS: &str = r#"
 nodes = 2
 run = 'echo leader in term 7; echo commit 9; exec sleep 1000'
+ready = 'grep -q "id.:" ../events.jsonl && grep -q "term.:" ../events.jsonl'
 values = [
   'leader in term (?<term>\d+)',
   'commit (?<commit>\d+)',
@@ -101,7 +114,10 @@ fn asserted() {
         "faults.toml",
         "format = 2\n[[fault]]\nfrom = '0s'\nuntil = '300ms'\nfault = 'kill'\ntarget = ['n1']",
     );
-    workdir.run(&format!("{RUN} --time-limit 2s")).exits(1).says(&["`always: <no holes>` failed on n1"]);
+    workdir
+        .run(&format!("{RUN} --world sim --time-limit 2s"))
+        .exits(1)
+        .says(&["`always: <no holes>` failed on n1"]);
     assert_eq!(statuses(&workdir), ["violated", "held", "not-exercised"]);
     assert_eq!(
         results(&workdir.latest())["not_exercised"][0]["situation"],

@@ -6,17 +6,22 @@ use crate::foreign::block;
 use crate::program::Workdir;
 use crate::runner::Test;
 
-pub(crate) const TESTS: &[Test] = &[
-    ("redis_with_fsync_keeps_its_logs_when_it_is_killed", || {
+pub(crate) const TESTS: &[Test] = &[("redis_with_fsync_keeps_its_logs_when_it_is_killed", || {
+    let Some(workdir) = with_redis(&manifest()) else { return };
+    workdir.run(&format!("{UNDER_KILLS} --workload kafka-txn")).finds_nothing();
+})];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("simulated_redis_with_fsync_keeps_its_logs", || {
         let Some(workdir) = with_redis(&manifest()) else { return };
-        workdir.run(&format!("{UNDER_KILLS} --workload kafka-txn")).exits(0);
+        workdir.run(&format!("{UNDER_KILLS} --world sim --workload kafka-txn")).exits(0);
     }),
     ("redis_without_persistence_loses_messages", || {
         let Some(workdir) = with_redis(&manifest().replace("--appendonly yes", "--appendonly no")) else {
             return;
         };
         workdir
-            .run(&format!("{UNDER_KILLS} --workload kafka-assign"))
+            .run(&format!("{UNDER_KILLS} --world sim --workload kafka-assign"))
             .exits(1)
             .says(&["inconsistent-offsets: "]);
         let results = workdir.json("store/latest/results.json");
@@ -27,8 +32,7 @@ pub(crate) const TESTS: &[Test] = &[
         let workdir = Workdir::new();
         let program = workdir.write("bin/node.py", include_str!("maelstrom_kafka.py"));
         workdir.set_mode("bin/node.py", 0o755);
-        let options =
-            "-w kafka --node-count 1 --concurrency 3 --time-limit 3 --rate 100 --max-writes-per-key 8";
+        let options = "--world sim -w kafka --node-count 1 --concurrency 3 --time-limit 3 --rate 100 --max-writes-per-key 8";
         workdir.start("maelstrom test", &format!("{options} --seed 1 --bin {program:?}")).end().exits(0);
     }),
 ];

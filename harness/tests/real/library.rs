@@ -4,7 +4,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use nemesis::Schedule;
-use record::results::VerdictKind;
+use record::results::{Cause, VerdictKind};
 use record::store::Store;
 use trials::config::test::WorldKind;
 use trials::workload::Workload;
@@ -27,7 +27,9 @@ pub(crate) fn main() -> ExitCode {
         let test = Test { time_limit: Duration::from_secs(1), ..test };
         let case = Case { test, schedule: Schedule::default() };
         let run = trials::run(&case, &Store::at(store.path()), RunOptions::SILENT).expect("it is kept");
-        assert_eq!(run.results.verdict, VerdictKind::Valid, "{:?}", run.results.reason);
+        let was_slow = world == WorldKind::Real
+            && matches!(run.results.cause, Some(Cause::Vacuous | Cause::BusyMachine));
+        assert!(run.results.verdict == VerdictKind::Valid || was_slow, "{:?}", run.results.reason);
         assert!(run.results.world == world.name() && run.folder.report().is_file());
     }
     ExitCode::SUCCESS

@@ -28,16 +28,32 @@ def client() -> None:
         print(answer.strip(), flush=True)
 
 
+def wall_offset() -> tuple[float, float]:
+    """Bounds of how far the wall clock is ahead of the monotonic one. A wait for a CPU only widens them."""
+    before = time.monotonic()
+    wall = time.time()
+    return wall - time.monotonic(), wall - before
+
+
 def watch_clocks() -> None:
     """Prints how the clocks of this node differ, which they never do on a real machine."""
+    jumps = 0
+    low, high = wall_offset()
     while True:
-        wall, monotonic = time.time(), time.monotonic()
         time.sleep(0.1)
+        before = time.time()
         with open("beat", "w") as file:
             file.write("x")
-        age = time.time() - os.stat("beat").st_mtime
-        gained = time.time() - wall - (time.monotonic() - monotonic)
-        print(json.dumps({"wall": wall, "age": age, "gained": gained}), file=sys.stderr, flush=True)
+        modified = os.stat("beat").st_mtime
+        file_error = max(before - modified, modified - time.time(), 0)
+        earlier_low, earlier_high = low, high
+        low, high = wall_offset()
+        gained = max(low - earlier_high, earlier_low - high, 0)
+        print(json.dumps({"file": file_error, "gained": gained}), file=sys.stderr, flush=True)
+        if gained > 30:
+            jumps += 1
+            print("jumped" if jumps == 1 else "jumped back", flush=True)
+        print("sampled", flush=True)
 
 
 class Store:

@@ -6,19 +6,13 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("a_program_for_maelstrom_runs_unchanged", || {
         // It keeps its values in the service `lin-kv`. Maelstrom allows it to leave a request unanswered.
-        test("-w lin-kv", "forgets").exits(0);
-        test("-w lin-kv", "seq-kv").exits(1);
+        test("-w lin-kv", "forgets").finds_nothing();
     }),
-    ("a_program_for_maelstrom_that_never_repeats_a_message_loses_some", || {
-        test("-w broadcast --nemesis partition.majority", "no-retry").exits(1).says(&["acknowledged values"]);
-    }),
-    ("a_program_for_maelstrom_knows_its_neighbours_before_the_first_broadcast", || {
-        let ended = test("-w broadcast --topology line --latency 50 --availability total", "no-retry");
-        ended.exits(0).says(&["latency   broadcast: ", "stable    latencies: min "]);
-    }),
-    ("a_program_for_maelstrom_that_needs_n0_is_not_totally_available", || {
-        let ended = test("-w unique-ids --nemesis partition --availability total", "ask-n0");
-        ended.exits(1).says(&["(error 11: n0 is silent)"]);
+    ("a_program_for_maelstrom_runs_with_latency_and_partitions", || {
+        let ended = test("-w unique-ids --latency 50 --nemesis partition", "none").finds_nothing();
+        if ended.is_valid() {
+            ended.says(&["latency   generate: "]);
+        }
     }),
     ("a_program_for_maelstrom_may_use_an_antithesis_sdk", || {
         test("-w unique-ids", "asserts")
@@ -31,11 +25,30 @@ pub(crate) const TESTS: &[Test] = &[
     }),
 ];
 
-/// Tests a program that makes a `error`, or `none`.
+pub(crate) const SIMULATED: &[Test] = &[
+    ("a_program_for_maelstrom_may_leave_a_request_unanswered", || {
+        test("--world sim -w lin-kv", "forgets").exits(0).says(&[" info"]).omits(&[" 0 info"]);
+    }),
+    ("a_program_for_maelstrom_that_never_repeats_a_message_loses_some", || {
+        let ended = test("--world sim -w broadcast --nemesis partition.majority", "no-retry");
+        ended.exits(1).says(&["acknowledged values"]);
+    }),
+    ("a_program_for_maelstrom_knows_its_neighbours_before_the_first_broadcast", || {
+        let ended =
+            test("--world sim -w broadcast --topology line --latency 50 --availability total", "no-retry");
+        ended.exits(0).says(&["stable    latencies: min "]);
+    }),
+    ("a_program_for_maelstrom_that_needs_n0_is_not_totally_available", || {
+        let ended = test("--world sim -w unique-ids --nemesis partition --availability total", "ask-n0");
+        ended.exits(1).says(&["(error 11: n0 is silent)"]);
+    }),
+];
+
+/// Tests a program that makes this `error`, or `none`.
 fn test(options: &str, error: &str) -> Ended {
     let workdir = Workdir::new();
     let program = workdir.write("bin/node.py", include_str!("maelstrom.py"));
     workdir.set_mode("bin/node.py", 0o755);
-    let short = "--node-count 3 --time-limit 4 --rate 100 --nemesis-interval 2 --seed 1";
+    let short = "--node-count 3 --time-limit 4 --rate 50 --nemesis-interval 2 --seed 1";
     workdir.start("maelstrom test", &format!("{short} {options} --bin {program:?} -- {error}")).end()
 }

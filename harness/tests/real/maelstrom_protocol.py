@@ -25,6 +25,11 @@ def reply(request: dict[str, Any], **fields: Any) -> None:
     send_text(request["src"], json.dumps({"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]} | fields))
 
 
+def write_and_read() -> None:
+    send_text("lin-kv", f'{{"type": "write", "msg_id": 1, "key": 1, "value": {WIDE}}}')
+    confirmed.acquire()
+
+
 def initialise(request: dict[str, Any]) -> None:
     global me
     body = request["body"]
@@ -33,13 +38,14 @@ def initialise(request: dict[str, Any]) -> None:
         time.sleep(0.5)
     me = None if mode == "no-src" else body["node_id"]
     peers.extend(node for node in body["node_ids"] if node != me)
-    if mode == "wide":
-        send_text("lin-kv", f'{{"type": "write", "msg_id": 1, "key": 1, "value": {WIDE}}}')
-        confirmed.acquire()
+    if mode == "asks-first":
+        write_and_read()
     if mode == "stranger":
         send_text("n9", "{}")
         return
     reply(request)
+    if mode == "wide":
+        write_and_read()
     for peer in peers if mode in ("slow", "wide") else []:
         send_text(peer, f'{{"type": "note", "value": {WIDE}}}')
 

@@ -2,6 +2,10 @@
 //!
 //! The first argument of this binary selects its role: the test runner, or the outer process or the engine of a scenario. Their nodes are
 //! the program itself. On a machine that cannot open a lab, the tests are reported as ignored, with the reason.
+//!
+//! A test with real processes asserts only what holds under any timing. It waits for an event (`Workdir::run_until`), searches until it
+//! finds an anomaly (`UNTIL_FOUND`, `MANY_CHANCES`), or accepts a run that was too slow to show anything (`Ended::finds_nothing`). What
+//! depends on timing, such as a count or the anomaly that is reported, is tested with `--world sim` and a fixed seed.
 #![expect(clippy::disallowed_methods, reason = "tests of real processes wait for them, with a limit")]
 
 mod branches;

@@ -10,19 +10,39 @@ use systems::service::kv::Answer;
 
 use crate::clients::{Client, DirectSession, Reply};
 use crate::trial::{ClusterConfig, Pair, Trial};
-use crate::wait::{LIMIT, await_that};
+use crate::wait::{LIMIT, await_some, await_that};
 
 /// How long a client waits for an answer that must not come.
 const SILENCE: Duration = Duration::from_secs(4);
 
-/// Starts a pair and puts 1 at `a`. Also returns a client that has read this value from the primary.
+/// Starts a pair and puts 1 at `a`. Also returns a client that has read this value from the primary, and is still connected to it.
 fn pair_that_serves(servers: usize, flaw: Option<&'static str>) -> (Trial, Pair, Client<DirectSession>) {
     let mut trial = Trial::open(&ClusterConfig { servers, started: servers, flaw });
-    let pair = trial.await_pair();
+    trial.await_pair();
     trial.client().put("a", "1");
-    let mut direct = trial.direct(pair.primary, if flaw.is_some() { LIMIT } else { SILENCE });
-    assert_eq!(direct.ask("a"), answer("1"), "the primary serves");
+    let serving = await_some(LIMIT, || {
+        let pair = trial.await_pair();
+        let mut direct = trial.direct(pair.primary, LIMIT);
+        match direct.ask("a") {
+            // The view may have changed meanwhile.
+            Reply::Refusal(_) | Reply::Nothing => None,
+            reply @ Reply::Answer(_) => {
+                assert_eq!(reply, answer("1"));
+                (trial.await_pair() == pair).then_some((pair, direct))
+            }
+        }
+    });
+    let (pair, direct) = serving.expect("the primary serves");
     (trial, pair, direct)
+}
+
+/// The reply to a get that is under way, if it comes within [`SILENCE`].
+fn reply_to(pending: JoinHandle<Reply>) -> Reply {
+    if await_that(SILENCE, || pending.is_finished()) {
+        pending.join().expect("a session concludes")
+    } else {
+        Reply::Nothing
+    }
 }
 
 fn answer(value: &str) -> Reply {
@@ -44,20 +64,20 @@ fn pause_before_get(trial: &mut Trial, old: NodeId, direct: Client<DirectSession
     pending
 }
 
-/// A paused primary receives a get, and is replaced before it continues. Returns its reply.
-fn ask_paused_primary(flaw: Option<&'static str>) -> (Reply, Trial, NodeId) {
+/// A paused primary receives a get, and is replaced before it continues.
+fn ask_paused_primary(flaw: Option<&'static str>) -> (JoinHandle<Reply>, Trial, NodeId) {
     let (mut trial, Pair { primary: old, backup: new }, direct) = pair_that_serves(2, flaw);
     let pending = pause_before_get(&mut trial, old, direct);
     trial.await_primary(new);
     trial.client().put("a", "111");
     assert!(!pending.is_finished(), "a paused node has answered");
     trial.lab.resume(old).expect("it is paused");
-    (pending.join().expect("a session concludes"), trial, old)
+    (pending, trial, old)
 }
 
 pub(crate) fn get_at_paused_primary() {
-    let (message, mut trial, old) = ask_paused_primary(None);
-    expect_no_answer(&message);
+    let (pending, mut trial, old) = ask_paused_primary(None);
+    expect_no_answer(&reply_to(pending));
     trial.client().expect("a", "111");
     // It also gives no answer to a second request, nor after it is connected to the view service again.
     expect_no_answer(&trial.direct(old, SILENCE).ask("a"));
@@ -69,8 +89,8 @@ pub(crate) fn get_at_paused_primary() {
 
 /// Proves that the scenario detects the bug: a primary with the flaw answers.
 pub(crate) fn get_answered_by_flawed_primary() {
-    let (message, ..) = ask_paused_primary(Some("pb-get-local-read"));
-    assert_eq!(message, answer("1"), "this primary reads locally");
+    let (pending, _trial, _) = ask_paused_primary(Some("pb-get-local-read"));
+    assert_eq!(pending.join().expect("a session concludes"), answer("1"), "this primary reads locally");
 }
 
 pub(crate) fn get_long_under_way() {
@@ -83,8 +103,8 @@ pub(crate) fn get_long_under_way() {
     trial.client().put("a", "111");
     assert_eq!(trial.requests_arrived(old), before, "the get came too early: the scenario shows nothing");
     trial.shape_requests(old, &Impairment::NONE);
-    expect_no_answer(&pending.join().expect("a session concludes"));
-    assert!(before < trial.requests_arrived(old), "the get never arrived");
+    assert!(await_that(LIMIT, || before < trial.requests_arrived(old)), "the get never arrived");
+    expect_no_answer(&reply_to(pending));
     trial.client().expect("a", "111");
 }
 
@@ -97,7 +117,7 @@ pub(crate) fn successor_dies() {
     trial.kill(second);
     trial.lab.resume(old).expect("it is paused");
     // It has no backup to confirm an answer.
-    expect_no_answer(&pending.join().expect("a session concludes"));
+    expect_no_answer(&reply_to(pending));
     trial.await_primary(third);
     trial.client().expect("a", "2");
     trial.reconnect(old);

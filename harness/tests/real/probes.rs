@@ -1,7 +1,6 @@
 //! The probes of a manifest that start no program.
 
 use crate::program::Workdir;
-use crate::wait::{LIMIT, await_that};
 
 const MANIFEST: &str = r#"
 nodes = 2
@@ -23,10 +22,8 @@ pub(crate) fn check(world: &str) {
     workdir.write("kv.toml", MANIFEST);
     workdir.write("probed.py", include_str!("probed.py"));
     workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
-    let run = format!("run --world {world} --system kv.toml --workload echo.toml -c 1 -r 10");
-    let read = |name: &str| {
-        std::fs::read_to_string(workdir.path(&format!("store/latest/{name}"))).unwrap_or_default()
-    };
+    let run = format!("--world {world} --system kv.toml --workload echo.toml -c 1 -r 10 --seed 1");
+    let read = |name: &str| workdir.so_far(name);
     let has_seen_all = || {
         let events = read("n1/events.jsonl");
         events.contains(r#"{"term":"42"}"#)
@@ -35,12 +32,9 @@ pub(crate) fn check(world: &str) {
             && read("n1/values/5.log").ends_with("the reply is longer than 1 MiB\n")
     };
     if world == "sim" {
-        workdir.call(&format!("{run} --time-limit 1s")).exits(0);
+        workdir.run(&format!("{run} --time-limit 1s")).exits(0);
     } else {
-        let running = workdir.begin(&format!("{run} --time-limit 10m"));
-        await_that(LIMIT, || has_seen_all() && read("n2/events.jsonl").contains("became-primary"));
-        running.signal(rustix::process::Signal::TERM);
-        running.end();
+        workdir.run_until(&run, || has_seen_all() && read("n2/events.jsonl").contains("became-primary"));
     }
     let events = read("n1/events.jsonl");
     assert!(has_seen_all(), "{events}");

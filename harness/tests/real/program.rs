@@ -13,10 +13,17 @@ use tempfile::TempDir;
 
 use crate::marks::{MARK, Mark};
 use crate::python;
-use crate::wait::await_that;
+use crate::results::results;
+use crate::wait::{LIMIT, await_that};
 
 /// The directory of the schedules that tests use.
 pub(crate) const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real");
+
+/// Options for a real run that goes on until it has found an anomaly.
+pub(crate) const UNTIL_FOUND: &str = "--time-limit 10m --fail-fast";
+
+/// The same for an anomaly that shows only at the end of a run, or after a fault that comes only once.
+pub(crate) const MANY_CHANCES: &str = "--runs 30 --fail-fast";
 
 /// The id of a user without privileges.
 const UNPRIVILEGED: u32 = 65_534;
@@ -41,6 +48,7 @@ pub(crate) struct Running {
     pub(crate) mark: Mark,
     /// The files of its standard output and standard error.
     outputs: [PathBuf; 2],
+    directory: PathBuf,
 }
 
 /// A program that has ended.
@@ -51,6 +59,8 @@ pub(crate) struct Ended {
     pub(crate) printed: String,
     /// That, and its standard error.
     pub(crate) said: String,
+    /// Its working directory.
+    directory: PathBuf,
 }
 
 impl Workdir {
@@ -98,6 +108,11 @@ impl Workdir {
         serde_json::from_str(&self.read(name)).expect("it is JSON")
     }
 
+    /// What the last run has written to its file `name`. Empty if there is no such file yet.
+    pub(crate) fn so_far(&self, name: &str) -> String {
+        fs::read_to_string(self.path("store/latest").join(name)).unwrap_or_default()
+    }
+
     /// The directory of the last run.
     pub(crate) fn latest(&self) -> PathBuf {
         self.path("store/latest").canonicalize().expect("a run has begun")
@@ -117,6 +132,21 @@ impl Workdir {
     /// Executes `tribunal run` with these options, and waits for its end.
     pub(crate) fn run(&self, options: &str) -> Ended {
         self.start("run", options).end()
+    }
+
+    /// Executes `tribunal run` until something `has_happened`, and then interrupts it. It must not find an anomaly.
+    #[track_caller]
+    pub(crate) fn run_until(&self, options: &str, has_happened: impl Fn() -> bool) -> Ended {
+        let mut running = self.start("run", &format!("{options} --time-limit 10m"));
+        await_that(LIMIT, || has_happened() || running.is_over());
+        if !running.is_over() {
+            running.signal(Signal::TERM);
+        }
+        let ended = running.end();
+        assert!(has_happened(), "the awaited event did not happen:\n{}", ended.said);
+        let ended = ended.exits(2);
+        assert_eq!(ended.cause(), "interrupted", "{}", ended.said);
+        ended
     }
 
     /// Starts a command that keeps its runs in the store.
@@ -150,7 +180,7 @@ impl Workdir {
         let [out, err] =
             outputs.each_ref().map(|path| File::create(path).expect("the directory can be written"));
         let outer = command.env(MARK, &mark.0).stdin(Stdio::null()).stdout(out).stderr(err).spawn();
-        Running { outer: outer.expect("the program can be started"), mark, outputs }
+        Running { outer: outer.expect("the program can be started"), mark, outputs, directory: self.path("") }
     }
 }
 
@@ -175,7 +205,7 @@ impl Running {
             self.outputs.each_ref().map(|path| fs::read_to_string(path).unwrap_or_default());
         let message = format!("{printed}{errors}");
         assert!(is_over, "it was not over after {COMMAND_TIME_MAX:?}:\n{message}");
-        Ended { code, printed, said: message }
+        Ended { code, printed, said: message, directory: self.directory.clone() }
     }
 
     /// Whether the process that was started has ended.
@@ -218,6 +248,31 @@ impl Ended {
     pub(crate) fn exits(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{}", self.said);
         self
+    }
+
+    /// Checks that a single real run was valid, or too slow for a verdict: too few operations were answered, or processes waited for a CPU.
+    #[track_caller]
+    pub(crate) fn finds_nothing(self) -> Self {
+        let was_slow = self.code == Some(2) && (self.cause() == "vacuous" || self.cause() == "busy-machine");
+        if was_slow { self } else { self.exits(0) }
+    }
+
+    /// Checks that a simulated run was valid, or that a real one [found nothing](Self::finds_nothing).
+    #[track_caller]
+    pub(crate) fn passes_in(self, world: &str) -> Self {
+        if world == "sim" { self.exits(0) } else { self.finds_nothing() }
+    }
+
+    pub(crate) fn is_valid(&self) -> bool {
+        self.code == Some(0)
+    }
+
+    /// The `cause` in the results of the run whose record it has named.
+    #[track_caller]
+    fn cause(&self) -> Value {
+        let record = self.printed.lines().find_map(|line| line.trim_start().strip_prefix("record "));
+        let Some(record) = record else { panic!("it named no record:\n{}", self.said) };
+        results(&self.directory.join(record.trim()))["cause"].take()
     }
 
     /// Checks that it said all of `texts`.

@@ -35,6 +35,7 @@ pub(crate) fn expect_fields(results: &Value) {
     has(values("by_f"), "ok fail info");
     has(values("under_fault"), "ok");
     has(list(&results["faults"]), "id family fault target nodes begin_ns end_ns verified resolved");
+    assert!(!list(&results["checkers"]).is_empty(), "no checker has run");
     has(list(&results["checkers"]), "name verdict ms checked_keys certificate");
     has(list(&results["anomalies"]), "kind key ops sentence");
     assert_eq!(

@@ -8,12 +8,17 @@ use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("services_start_in_order_with_their_names_and_addresses", || in_order("real")),
-    ("simulated_services_start_in_order_with_their_names_and_addresses", || in_order("sim")),
     ("a_job_that_fails_is_named_with_its_last_line", failed_job),
-    ("faults_hit_every_role_but_no_excluded_service", faults_by_role),
     ("a_service_is_restarted_and_gets_its_own_stop_signal", || restarted_and_stopped("real")),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("simulated_services_start_in_order_with_their_names_and_addresses", || in_order("sim")),
+    ("faults_hit_every_role_but_no_excluded_service", faults_by_role),
     ("a_simulated_service_is_restarted_and_gets_its_own_stop_signal", || restarted_and_stopped("sim")),
 ];
+
+const LOAD: &str = "--system kv.toml --workload register --rate 10 --concurrency 3 --seed 1";
 
 /// The register that `tribunal init` writes, without its bug, as the service `n`, so that its nodes keep their names. `others` are further services.
 fn system(keys: &str, others: &str) -> Workdir {
@@ -29,12 +34,6 @@ fn system(keys: &str, others: &str) -> Workdir {
         format!("main = 'n'\n{of_system}[services.n]\nnodes = 3\n{of_service}{keys}\n{others}"),
     );
     workdir
-}
-
-fn run(world: &str, options: &str) -> String {
-    format!(
-        "run --system kv.toml --world {world} --workload register --rate 10 --concurrency 3 --seed 1 --progress none {options}"
-    )
 }
 
 fn output(workdir: &Workdir, node: &str) -> String {
@@ -69,7 +68,13 @@ fn in_order(world: &str) {
         hostname = 'hello-{number}'
         run = 'uname -n; stat -c %a /dev/shm'";
     let workdir = system("after = ['migrate']", others);
-    workdir.call(&run(world, "--time-limit 1s")).exits(0);
+    if world == "sim" {
+        workdir.run(&format!("{LOAD} --world sim --time-limit 1s")).exits(0);
+    } else {
+        let has_served = || workdir.so_far("journal.jsonl").contains(r#""type":"ok""#);
+        workdir
+            .run_until(LOAD, || has_served() && workdir.so_far("greeter1/stdout.log").lines().count() == 2);
+    }
     let host = "172.30.1.7 ns.example name-server dns name1";
     assert_eq!(output(&workdir, "migrate1"), format!("172.30.1.7:53 migrate1 {host} {host}\n"));
     assert_eq!(output(&workdir, "greeter1"), "hello-1\n1777\n");
@@ -98,7 +103,8 @@ fn faults_by_role() {
         faults = false
         run = 'exec sleep 1000'";
     let workdir = system("", others);
-    workdir.call(&run("sim", "--nemesis pause,partition --time-limit 20s --nemesis-interval 200ms")).exits(0);
+    let faults = "--nemesis pause,partition --nemesis-interval 200ms";
+    workdir.run(&format!("{LOAD} {faults} --world sim --time-limit 20s")).exits(0);
     let results = workdir.json("store/latest/results.json");
     let faults = results["faults"].as_array().expect("there are faults");
     let hit: Vec<String> = faults.iter().map(|fault| fault["nodes"].to_string()).collect();
@@ -115,7 +121,7 @@ fn restarted_and_stopped(world: &str) {
         restart = 'on-failure'
         stop-signal = 'SIGUSR1'
         post-start = ['echo hook >>hooks']
-        ready = 'test -e up'
+        ready = 'test -e up -a -s hooks'
         run = '''
         test -e failed || { touch failed; exit 1; }
         trap 'echo got USR1 after $(cat hooks); exit 0' USR1
@@ -124,14 +130,16 @@ fn restarted_and_stopped(world: &str) {
         while true; do sleep 0.05; done
         '''";
     let workdir = system("", others);
-    workdir.write(
-        "stop.toml",
-        "[[fault]]\nfrom = '200ms'\nuntil = '2200ms'\nfault = 'stop'\ntarget = 'flaky'\n",
-    );
-    workdir
-        .call(&run(world, "--time-limit 3s --schedule stop.toml"))
-        .exits(0)
-        .says(&["flaky1", "was restarted"]);
+    let until = if world == "sim" { "2200ms" } else { "10m" };
+    let stop = format!("[[fault]]\nfrom = '200ms'\nuntil = '{until}'\nfault = 'stop'\ntarget = 'flaky'\n");
+    workdir.write("stop.toml", stop);
+    let options = format!("{LOAD} --schedule stop.toml");
+    let ended = if world == "sim" {
+        workdir.run(&format!("{options} --world sim --time-limit 3s")).exits(0)
+    } else {
+        workdir.run_until(&options, || workdir.so_far("flaky1/stdout.log").contains('\n'))
+    };
+    ended.says(&["flaky1", "was restarted"]);
     let printed = output(&workdir, "flaky1");
     assert!(printed.starts_with("got USR1 after hook") && !printed.contains("TERM"), "{printed}");
 }

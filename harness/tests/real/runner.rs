@@ -24,6 +24,20 @@ const LONG: &[&str] = &[
     "a_branch_follows_an_assertion_that_is_reached_for_the_first_time",
     "a_series_stops_a_run_only_at_a_violation_that_it_has_not_reported",
     "a_simulated_run_stops_at_an_alarm",
+    "a_program_for_maelstrom_may_ask_a_service_before_init_ok",
+    "shrink_finds_the_one_fault_that_matters_and_moves_it_to_the_start",
+    "the_lease_of_a_simulated_holder_that_sleeps_is_named",
+    "a_simulated_system_that_never_accepts_a_write_again_has_an_outage",
+    "an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines",
+    "a_simulated_run_draws_every_family_and_skips_no_fault",
+    "the_fix_of_the_tutorial_is_valid_in_a_simulation",
+    "the_stop_of_a_simulated_node_that_ends_by_itself_is_verified",
+    "a_simulated_server_that_repeats_a_failed_fsync_is_found",
+    "a_program_for_maelstrom_runs_with_latency_and_partitions",
+    "a_program_for_maelstrom_may_leave_a_request_unanswered",
+    "simulated_redis_with_fsync_keeps_its_logs",
+    "simulated_clients_see_the_flaws_that_real_runs_find",
+    "a_simulated_group_makes_every_change_of_its_members",
     "final_reads_pause_after_an_unknown_outcome",
     "the_version_is_not_asked_again_after_a_restart",
     "branches_give_the_same_run_without_snapshots",
@@ -89,7 +103,7 @@ const LONG: &[&str] = &[
     "a_slow_simulation_shows_its_phase_and_what_takes_the_time",
     "a_sole_primary_that_serves_after_its_restart_is_found",
     "a_stale_read_from_a_deposed_leader_is_found_and_a_replay_injects_the_recorded_faults",
-    "a_system_that_never_accepts_a_write_again_is_unavailable",
+    "a_system_that_never_accepts_a_write_again_is_not_valid",
     "a_system_that_refuses_nearly_everything_gets_a_warning",
     "a_verdict_that_cannot_be_written_is_printed",
     "a_view_service_that_forgets_is_found",
@@ -116,7 +130,6 @@ const LONG: &[&str] = &[
     "messages_of_peers_wait_for_init_ok",
     "redis_without_persistence_loses_messages",
     "replay_counts_each_anomaly_and_waits_for_all",
-    "shrink_leaves_the_store_as_it_was_but_for_the_smallest_run",
     "shrink_says_that_it_removed_nothing_if_the_failure_is_gone",
     "simulated_replicas_are_read_without_starting_another_client",
     "tests_of_one_program_in_one_store_keep_their_own_arguments",
@@ -164,6 +177,24 @@ const COMPUTING: &[&[Test]] = &[
     branches::TESTS,
     causality::TESTS,
     stale_reads::TESTS,
+    reactive::SIMULATED,
+    flaws::SIMULATED,
+    foreign::SIMULATED,
+    runs::SIMULATED,
+    cases::SIMULATED,
+    machines::SIMULATED,
+    faulty_systems::SIMULATED,
+    maelstrom::SIMULATED,
+    maelstrom_protocol::SIMULATED,
+    directories::SIMULATED,
+    coverage::SIMULATED,
+    foreign_logs::SIMULATED,
+    images::SIMULATED,
+    invariants::SIMULATED,
+    kafka::SIMULATED,
+    builtin_clients::SIMULATED,
+    roles::SIMULATED,
+    compose::SIMULATED,
     test_commands::SIMULATED,
     debug::TESTS,
     crash::TESTS,
@@ -200,6 +231,9 @@ pub(crate) fn run() -> ExitCode {
         trial(Kind::Computing, it.name, it.test).with_ignored_flag(is_ignored)
     });
     let trials: Vec<Trial> = everywhere.chain(unprivileged).chain(on_cluster).collect();
+    for name in LONG {
+        assert!(trials.iter().any(|trial| trial.name() == *name), "{name} is in LONG, but is no test");
+    }
     // Each test has a thread, in which it waits for its turn.
     arguments.test_threads.get_or_insert(trials.len());
     libtest_mimic::run(&arguments, trials).exit_code()
@@ -223,6 +257,7 @@ pub(crate) fn doctor() -> ExitCode {
 fn is_possible() -> bool {
     let output = this_binary().arg(DOCTOR).output().expect("this binary can start itself");
     let missing = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "the doctor failed: {missing}");
     !skipped::unless(missing.is_empty(), "lab", format!("the tests with real processes: {}", missing.trim()))
 }
 

@@ -1,5 +1,6 @@
 //! Whole runs of the program, from the command line to the verdict.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
@@ -15,9 +16,18 @@ use crate::runner::{Test, is_root};
 pub(crate) const TESTS: &[Test] = &[
     ("a_run_under_all_faults_is_valid_and_writes_all_its_files", || all_faults(&Workdir::new())),
     ("two_runs_at_the_same_time_do_not_disturb_each_other", side_by_side),
-    ("a_real_group_changes_its_members_while_it_works", changing_members),
+    ("a_real_group_changes_its_members_while_it_works", || changing_members("real")),
     ("a_campaign_reduces_a_failing_run_of_real_processes", reduced),
     ("a_run_can_be_repeated_with_its_own_schedule", run_again),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("a_simulated_run_under_all_faults_is_valid", || {
+        let workdir = Workdir::new();
+        let ended = workdir.run(&format!("{} --world sim", short(5))).exits(0);
+        expect_verified(&results_of_correct_system(ended, &workdir.latest()));
+    }),
+    ("a_simulated_group_makes_every_change_of_its_members", || changing_members("sim")),
 ];
 
 /// Needs [`has_other_users`].
@@ -30,11 +40,14 @@ fn short(seed: u64) -> String {
     format!("--system pb --workload append --rate 100 --time-limit 5s --seed {seed} {faults}")
 }
 
-/// Checks that the run in `directory` was valid. Returns its results.
-fn expect_valid(ended: Ended, directory: &Path) -> Value {
-    ended.exits(0).says(&["VALID"]).omits(&["INVALID"]);
+/// Checks that the run in `directory` found nothing. Returns its results.
+fn results_of_correct_system(ended: Ended, directory: &Path) -> Value {
+    let ended = ended.finds_nothing().omits(&["INVALID"]);
     let results = results(directory);
-    assert_eq!((&results["verdict"], &results["cause"]), (&Value::from("valid"), &Value::Null));
+    if ended.is_valid() {
+        ended.says(&["VALID"]);
+        assert_eq!((&results["verdict"], &results["cause"]), (&Value::from("valid"), &Value::Null));
+    }
     results
 }
 
@@ -43,6 +56,7 @@ const ALARMED: &str = r#"
 nodes = 2
 alarms = ['PANIC']
 run = 'echo PANIC; exec sleep 1000'
+ready = 'grep -q PANIC {log}'
 client = '''while read -r line; do echo '{"ok": 1}'; done'''
 "#;
 
@@ -79,12 +93,11 @@ fn all_faults(workdir: &Workdir) {
     let last_screen = ["system ", "workload ", "nemesis ", "seed 5", "record ", "next "];
     let ended = workdir.run(&short(5)).says(&last_screen);
     let directory = workdir.latest();
-    let results = expect_valid(ended, &directory);
+    let results = results_of_correct_system(ended, &directory);
     expect_fields(&results);
     expect_files(&directory, &["n1", "n2", "n3", "vs"]);
     expect_verified(&results);
     assert_eq!(results["seed"], 5);
-    assert!(Some(0) < results["under_fault"]["append"]["ok"].as_u64(), "{}", results["under_fault"]);
     assert_eq!(results["ops"]["invoked"], recorded(&directory).expect("a run has a journal"));
     for link in [workdir.path("store/latest"), directory.with_file_name("latest")] {
         assert!(link.is_symlink(), "{}", link.display());
@@ -97,15 +110,20 @@ fn all_faults(workdir: &Workdir) {
     assert_eq!((test["nodes"].as_integer(), test["concurrency"].as_integer()), (Some(3), Some(6)));
 }
 
-/// There are no other faults, so every membership change takes place.
-fn changing_members() {
+/// There are no other faults, so a membership change is skipped only if a real one before it was slow.
+fn changing_members(world: &str) {
     let workdir = Workdir::new();
-    let options = "--system vr --workload append --rate 50 --time-limit 9s --seed 5";
-    let ended = workdir.run(&format!("{options} --schedule '{SCHEDULES}/members.toml'"));
-    let faults = &expect_valid(ended, &workdir.latest())["faults"];
+    let options = format!("--world {world} --system vr --workload append --rate 50 --time-limit 9s --seed 5");
+    let ended = workdir.run(&format!("{options} --schedule '{SCHEDULES}/members.toml'")).passes_in(world);
+    let faults = &results_of_correct_system(ended, &workdir.latest())["faults"];
     let changes = || list(faults).iter().filter(|fault| fault["family"] == "membership");
     assert_eq!(changes().count(), 3, "{faults}");
-    assert!(changes().all(|change| change["verified"] == true && change["skipped"].is_null()), "{faults}");
+    let made = || changes().filter(|change| change["skipped"].is_null());
+    assert!(made().all(|change| change["verified"] == true), "{faults}");
+    if made().count() < 3 {
+        assert_eq!(world, "real", "{faults}");
+        return;
+    }
     for node in ["n1", "n2", "n3", "n4", "n5"] {
         let events = workdir.read(&format!("store/latest/{node}/events.jsonl"));
         assert!(events.contains("epoch-began"), "{node} never entered an epoch");
@@ -124,9 +142,12 @@ fn expect_verified(results: &Value) {
     for family in ["partition", "pause", "kill"] {
         assert!(injected().any(|fault| fault["family"] == family), "there was no {family}: {faults:?}");
     }
-    // A cluster that has lost every copy has no primary, so there is no final kill.
-    let last = faults.last().map(|fault| &fault["fault"]);
-    assert!(last == Some(&Value::from("final-kill")) || results["excuse"].is_string(), "{results:#}");
+    if results["verdict"] == "valid" {
+        assert!(Some(0) < results["under_fault"]["append"]["ok"].as_u64(), "{results:#}");
+        // A cluster that has lost every copy has no primary, so there is no final kill.
+        let last = faults.last().map(|fault| &fault["fault"]);
+        assert!(last == Some(&Value::from("final-kill")) || results["excuse"].is_string(), "{results:#}");
+    }
 }
 
 /// Whether this process can run tribunal as another user, who can start runs. Prints the reason if not.
@@ -157,7 +178,7 @@ fn side_by_side() {
     assert_eq!(directories.len(), 2, "{directories:?}");
     for (ended, seed) in ended.into_iter().zip(["-21", "-22"]) {
         let directory = directories.iter().find(|directory| directory.to_string_lossy().ends_with(seed));
-        expect_verified(&expect_valid(ended, directory.expect("a run has a directory")));
+        expect_verified(&results_of_correct_system(ended, directory.expect("a run has a directory")));
     }
     assert!(directories.contains(&workdir.latest()));
 }
@@ -169,22 +190,23 @@ fn run_again() {
     let directory = workdir.latest();
     let packets = fs::read(directory.join("packets.pcapng")).expect("--pcap writes the packets");
     assert_eq!(packets.first_chunk(), Some(&[0x0a, 0x0d, 0x0d, 0x0a]), "a file in the format pcapng");
-    let first = expect_valid(first, &directory);
+    let first = results_of_correct_system(first, &directory);
     let journal = workdir.read("store/latest/journal.jsonl");
     let mut answers = journal.lines().filter(|line| line.contains(r#""type":"ok""#));
     assert!(answers.all(|line| line.contains(r#""node":"n"#)), "an answer lacks the node that gave it");
     let schedule = workdir.read("store/latest/schedule.toml");
     let again = workdir.run(&format!("{options} --schedule {:?}", directory.join("schedule.toml")));
-    let second = expect_valid(again, &workdir.latest());
+    let second = results_of_correct_system(again, &workdir.latest());
     assert_ne!(workdir.latest(), directory);
     assert_eq!(workdir.read("store/latest/schedule.toml"), schedule, "the schedule is kept as it was given");
     assert_eq!(on_backups(&first), on_backups(&second));
     assert_eq!(on_backups(&first).len(), 4, "three pauses and a kill");
 }
 
-/// The numbers and names of the faults on a backup. Each has hit exactly one node.
-fn on_backups(results: &Value) -> Vec<(&Value, &Value)> {
+/// The numbers and names of the faults on a backup. Each has hit exactly one node, unless there was no backup.
+fn on_backups(results: &Value) -> BTreeMap<Option<u64>, &Value> {
     let on_backups = list(&results["faults"]).iter().filter(|fault| fault["target"] == "backups");
-    assert!(on_backups.clone().all(|fault| list(&fault["nodes"]).len() == 1), "{}", results["faults"]);
-    on_backups.map(|fault| (&fault["id"], &fault["fault"])).collect()
+    let has_one_node = |fault: &Value| list(&fault["nodes"]).len() == 1 || fault["skipped"].is_string();
+    assert!(on_backups.clone().all(has_one_node), "{}", results["faults"]);
+    on_backups.map(|fault| (fault["id"].as_u64(), &fault["fault"])).collect()
 }

@@ -41,7 +41,7 @@ pub(crate) const UNPRIVILEGED: Test = ("a_simulated_run_replays_exactly_without_
     let workdir = Workdir::unprivileged();
     stale_read(&workdir);
     one_node(&workdir, "echo > /dev/null || exit", "");
-    run(&workdir, ONE_NODE).exits(0);
+    run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(0);
 });
 
 /// The system of the tutorial, whose nodes read their own copy.
@@ -168,7 +168,11 @@ fn changed_input() {
 fn unsupported_call() {
     let workdir = Workdir::new();
     one_node(&workdir, "python3 -c 'import ctypes; ctypes.CDLL(None).msgget(0, 0)'", "");
-    run(&workdir, ONE_NODE).exits(2).says(&["UNKNOWN (unsupported)", "msgget", "--world real"]);
+    run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(2).says(&[
+        "UNKNOWN (unsupported)",
+        "msgget",
+        "--world real",
+    ]);
 }
 
 fn confinement() {
@@ -176,7 +180,7 @@ fn confinement() {
     let kept = workdir.write("inputs/kept", "before");
     let command = format!("echo after > {kept:?}; echo forged >> ../events.jsonl; echo own > own; cat own");
     one_node(&workdir, &command, &format!("readable = [{:?}]", workdir.path("inputs")));
-    run(&workdir, ONE_NODE).exits(0);
+    run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(0);
     assert_eq!(workdir.read("inputs/kept"), "before");
     assert_eq!(workdir.read("store/latest/n1/stderr.log").matches("Read-only file system").count(), 2);
     assert!(workdir.read("store/latest/n1/stdout.log").starts_with("own\n"));
@@ -267,7 +271,7 @@ fn refusals() {
         .exits(254)
         .says(&["cannot be simulated", "--world real"]);
     run(&workdir, &format!("{TUTORIAL} --swarm on")).exits(254).says(&["--swarm on"]);
-    run(&workdir, "--world sim --system vr --workload register --time-limit 1s").exits(0);
+    run(&workdir, "--world sim --system vr --workload register --time-limit 1s --seed 1").exits(0);
     workdir.call("replay latest --system register").exits(254).says(&["real processes"]);
     workdir.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
 }

@@ -89,6 +89,7 @@ fn lacks_fuse(user: User, scenario: &str) -> bool {
 fn missing(user: User) -> Option<String> {
     let output = this_binary(user).arg(DOCTOR).output().expect("this binary can start itself");
     let missing = String::from_utf8_lossy(&output.stderr).trim().to_owned();
+    assert!(output.status.success(), "the doctor failed: {missing}");
     (!missing.is_empty()).then_some(missing)
 }
 

@@ -8,7 +8,7 @@ use std::process;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
-use replication::server::{BootArgs, Client, EventLine, Listen, Server, ServerError};
+use replication::server::{BootArgs, Client, EventLine, Listen, LogError, Server, ServerError};
 use replication::{ClientId, Conclusion, NodeId};
 use tempfile::TempDir;
 use tokio::task::{JoinHandle, LocalSet};
@@ -73,11 +73,13 @@ impl TestCluster {
         self.running.insert(node, tokio::task::spawn_local(server.run(std::future::pending())));
     }
 
-    /// Opens a node as soon as its earlier incarnation has released its address.
+    /// Opens a node as soon as its address and its log are free. Other tests copy all descriptors of this process for a moment.
     pub(crate) async fn open_released(&self, node: NodeId) -> Result<Server<Toy>, ServerError> {
         loop {
             match self.open(node).await {
-                Err(ServerError::Bind { .. }) => tokio::task::yield_now().await,
+                Err(ServerError::Bind { .. } | ServerError::Log(LogError::InUse(_))) => {
+                    tokio::task::yield_now().await
+                }
                 opened => return opened,
             }
         }

@@ -52,12 +52,18 @@ fn a_message_reaches_only_its_receiver() {
 #[test]
 fn a_node_is_unreachable_until_it_runs() {
     with_stopped(2, async |mut cluster| {
-        let mut client = cluster.hasty_client(50);
-        let begun = Instant::now();
-        assert_eq!(client.invoke((node(2), Ask::Seed)).await, Conclusion::Unknown);
-        let attempts = client.session().unreachable.len() as u128;
-        let attempts_max = 1 + begun.elapsed().as_millis() / 5;
-        assert!((1..=attempts_max).contains(&attempts), "{attempts} attempts, which must be 5 ms apart");
+        // A client may give up before it learns that its first attempt has failed.
+        let mut client = loop {
+            let mut client = cluster.hasty_client(50);
+            let begun = Instant::now();
+            assert_eq!(client.invoke((node(2), Ask::Seed)).await, Conclusion::Unknown);
+            let attempts = client.session().unreachable.len() as u128;
+            let attempts_max = 1 + begun.elapsed().as_millis() / 5;
+            assert!(attempts <= attempts_max, "{attempts} attempts, which must be 5 ms apart");
+            if 0 < attempts {
+                break client;
+            }
+        };
         cluster.start(node(2)).await;
         assert!(matches!(ask(&mut client, node(2), Ask::Seed).await, Answer::Seed(_)));
     });
