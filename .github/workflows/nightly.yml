@@ -84,7 +84,10 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       # .ci/run runs all other ignored tests.
-      - run: cargo test --release --locked -p explorer --test it -- --ignored
+      - run: |
+          cargo test --release --locked -p explorer --test it -- --ignored | tee output.txt
+          grep -q '^test result: ok\. [1-9]' output.txt
+        shell: bash
   # Debian's Python and Go, which are the versions whose differences are listed.
   simulated-suites:
     runs-on: ubuntu-24.04

@@ -47,6 +47,7 @@ fn verdict_of(file: &str, model: ModelName) -> String {
 fn files_are_judged_as_expected() {
     let path = testdata().join("judgements.tsv");
     let expected = std::fs::read_to_string(&path).unwrap();
+    assert!(!expected.is_empty(), "{} lists no file", path.display());
     let mut actual = String::new();
     for line in expected.lines() {
         let mut fields = line.split('\t');
@@ -67,6 +68,7 @@ fn porcupines_files_get_the_same_verdicts_as_from_porcupine() {
     let directory =
         PathBuf::from(std::env::var_os("PORCUPINE_DATA").expect("PORCUPINE_DATA names the directory"));
     let verdicts = std::fs::read_to_string(directory.join("VERDICTS.tsv")).unwrap();
+    assert!(!verdicts.is_empty(), "VERDICTS.tsv lists no file");
     for line in verdicts.lines() {
         let (file, expected) = line.split_once('\t').unwrap();
         let model = if file.starts_with("kv/") { ModelName::Kv } else { ModelName::CasRegister };
