@@ -102,7 +102,7 @@ flaws! {
         }
 
         BlockingSend = "px-blocking-send" {
-            summary: "a leader waits forevery peer's answer before it sends anything else",
+            summary: "a leader waits for every peer's answer before it sends anything else",
             source: "YASP, synchronous Call",
             anomaly: "unavailable with a majority up"
         }

@@ -98,9 +98,12 @@ impl<S: Service> Node<S> {
         let Some(fetch) = self.fetch_from(from, view) else {
             return ignore(from, Reason::OtherStatus, out);
         };
-        if !fetch.take_entries(after, entries, commit) {
+        let reached = fetch.reached();
+        let fits = fetch.take_entries(after, entries, commit);
+        if !fits {
             return ignore(from, Reason::Malformed, out);
         }
+        let has_progressed = reached < fetch.reached();
 
         self.suspicion.hear(self.me);
         if let Status::ViewChange(_) = self.status {
@@ -108,7 +111,10 @@ impl<S: Service> Node<S> {
         } else if let Some(fetched) = self.catch_up.finish_at(op) {
             self.finish_fetch(view, fetched, commit, out);
         }
-        self.catch_up.ask(self.now, out);
+        // If each copy of a reply caused a request, a network that duplicates messages would multiply them with every round trip.
+        if has_progressed {
+            self.catch_up.ask(self.now, out);
+        }
     }
 
     pub(super) fn on_new_snapshot(

@@ -58,3 +58,24 @@ fn an_interrupted_fetch_continues_where_it_was() {
     assert!(first.plus(8) <= last, "it started again: {begun:?}");
     world.check();
 }
+
+/// Each copy of a reply would otherwise cause another request, and their number would double with every page.
+#[test]
+fn duplicated_replies_do_not_multiply_the_requests_of_a_fetch() {
+    let replies = |duplicates: usize| {
+        let mut world = World::gathered(Config { entries_bytes_max: 30, ..config(3, None) });
+        let client = world.client(STUBBORN);
+        let away = [1, 2].map(|other| world.cut(n(other), n(3)));
+        append_all(&mut world, client, 0..12);
+        world.kill(n(1));
+        let sent = world.count(|packet| is_state(packet) && packet.goes(n(2), n(3)));
+        world.double(duplicates, is_state);
+        away.into_iter().for_each(|rule| world.end(rule));
+        world.wait_in(n(3), 1);
+        world.check();
+        world.counted(sent)
+    };
+    let pages = replies(1);
+    assert!(6 <= pages, "the fetch has only {pages} pages");
+    assert_eq!(replies(1_000), pages);
+}
