@@ -183,6 +183,14 @@ impl Cell {
         format!("{} {} {}{world}", self.system, self.workload, self.settings.nemesis)
     }
 
+    /// What summaries call one of its runs.
+    pub(crate) const fn run_noun(&self) -> &'static str {
+        match self.settings.world {
+            WorldKind::Sim => "simulated run",
+            WorldKind::Real => "real run",
+        }
+    }
+
     /// The command that runs the case of `seed`.
     pub(crate) fn command(&self, seed: u64) -> String {
         let options: Vec<String> = self.settings.arguments().iter().map(shell).collect();

@@ -13,6 +13,7 @@ use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID, worse};
 use record::results::{Cause, VerdictKind};
+use record::text::pace::pace;
 use record::text::quoting::{path, shell};
 use serde::Serialize;
 
@@ -240,15 +241,24 @@ impl Summary {
                 (_, _) => format!("{cases} and {flaws} in {seconds:.0} s, from seed {seed}"),
             };
         }
-        let rate = runs as f64 / seconds.max(1e-9);
+        let pace = pace(runs, seconds).map_or_else(String::new, |pace| format!("{pace}, "));
         let runs = match branches {
-            0 => counted(runs, "run"),
-            1 => format!("{} and 1 branch", counted(runs, "run")),
-            _ => format!("{} and {branches} branches", counted(runs, "run")),
+            0 => self.runs_by_world(),
+            1 => format!("{} and 1 branch", self.runs_by_world()),
+            _ => format!("{} and {branches} branches", self.runs_by_world()),
         };
         format!(
-            "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {rate:.1} runs per second, {cpu_s:.0} s of CPU time"
+            "{runs} in {seconds:.0} s: {valid} valid, {unknown} unknown, {invalid} invalid; {pace}{cpu_s:.0} s of CPU time"
         )
+    }
+
+    /// `4 real runs and 200 simulated runs`.
+    fn runs_by_world(&self) -> String {
+        let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
+        for (cell, counts) in self.plan.goals.cells.iter().zip(&self.total.cells) {
+            *runs.entry(cell.run_noun()).or_default() += counts.runs;
+        }
+        Vec::from_iter(runs.into_iter().map(|(noun, runs)| counted(runs, noun))).join(" and ")
     }
 
     /// All regressions, and the canaries that were missed.

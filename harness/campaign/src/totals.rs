@@ -9,9 +9,11 @@ use std::time::Duration;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Counts;
 use record::aggregate::tally::{Tally, Thresholds};
+use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID, worse};
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunDirectory;
+use record::text::pace::pace;
 use report::terminal::banner;
 use serde_json::{Value, json};
 use trials::config::fail_fast::FailFast;
@@ -45,6 +47,8 @@ pub struct Totals {
 struct NotValid {
     seed: u64,
     failure: String,
+    /// The same for people.
+    in_words: String,
     reason: String,
 }
 
@@ -97,8 +101,9 @@ impl Totals {
                 format!("  snapshots   some runs began at the start instead: {}\n", histories::plain(reason))
             }),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
-            format!("  done        {operations} operations, {faults} faults\n"),
-            format!("  time        {took_s:.1} s: {:.1} runs per second", runs as f64 / took_s),
+            format!("  done        {}, {}\n", counted(operations, "operation"), counted(faults, "fault")),
+            format!("  time        {took_s:.1} s"),
+            pace(runs, took_s).map_or_else(String::new, |pace| format!(": {pace}")),
             // A real run takes longer than its load.
             only(took_s < length_s, format!(", {:.0} simulated seconds per second", length_s / took_s)),
             "\n\n".to_owned(),
@@ -114,7 +119,7 @@ impl Totals {
         let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
         let results =
             self.kept.values().map(|directory| Results::read(&RunDirectory::open(directory).results()));
-        let not_valid = self.not_valid.iter().map(|NotValid { seed, failure, reason }| {
+        let not_valid = self.not_valid.iter().map(|NotValid { seed, failure, reason, .. }| {
             json!({"seed": seed, "failure": failure, "reason": reason, "record": self.kept.get(seed)})
         });
         Ok(json!({
@@ -147,6 +152,7 @@ impl Totals {
         let failure = outcome.failure.clone();
         self.not_valid.extend(failure.map(|failure| NotValid {
             seed,
+            in_words: failure.signature.in_words(),
             failure: failure.failure,
             reason: failure.reason,
         }));
@@ -158,7 +164,9 @@ impl Totals {
         self.not_judged += 1;
         self.tally.add(VerdictKind::Unknown, Some(Cause::Harness));
         self.code = self.exit_code();
-        self.not_valid.push(NotValid { seed: self.last_seed(), failure: "not judged".to_owned(), reason });
+        let failure = "not judged".to_owned();
+        let in_words = "the harness failed".to_owned();
+        self.not_valid.push(NotValid { seed: self.last_seed(), failure, in_words, reason });
     }
 
     /// Notes that a run could not be written. Returns the sentence that says so.
@@ -185,10 +193,12 @@ impl Totals {
     fn seeds_by_failure(&self) -> String {
         let mut seeds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for run in &self.not_valid {
-            seeds.entry(&run.failure).or_default().push(run.seed.to_string());
+            seeds.entry(&run.in_words).or_default().push(run.seed.to_string());
         }
         let line = |(failure, seeds): (_, Vec<_>)| {
-            format!("  not valid   {} with {failure}; seeds {}\n", seeds.len(), seeds.join(" "))
+            let runs = counted(seeds.len() as u64, "run");
+            let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
+            format!("  not valid   in {runs}, {failure}: {noun} {}\n", seeds.join(", "))
         };
         seeds.into_iter().map(line).collect()
     }

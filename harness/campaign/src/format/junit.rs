@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use record::aggregate::shard::Counts;
+use record::counted;
 use record::exit_code::{INVALID, VALID};
 use record::text::quoting::xml;
 
@@ -24,7 +25,8 @@ pub(super) fn junit(summary: &Summary) -> String {
         };
         let mut case = TestCase::new(xml(&cell.name()), status);
         case.set_time(Duration::try_from_secs_f64(cpu_s).unwrap_or_default());
-        case.set_system_out(format!("{runs} runs, {valid} valid, {unknown} unknown, {invalid} invalid"));
+        let runs = counted(runs, cell.run_noun());
+        case.set_system_out(format!("{runs}, {valid} valid, {unknown} unknown, {invalid} invalid"));
         cells.add_test_case(case);
     }
     let mut failures = TestSuite::new("signatures");

@@ -3,6 +3,7 @@
 pub(crate) mod counted;
 pub mod duration;
 mod numbers;
+pub mod pace;
 pub mod quantity;
 pub mod quoting;
 

@@ -50,6 +50,16 @@ impl Signature {
         self.0.rsplit('/').next().unwrap_or_default()
     }
 
+    /// The same as a clause: `a read returned an old value (stale-read)`.
+    #[must_use]
+    pub fn in_words(&self) -> String {
+        let name = self.failure();
+        match AnomalyKind::ALL.iter().find(|kind| kind.name() == name) {
+            Some(kind) => format!("{} ({name})", kind.meaning().headline.to_lowercase()),
+            None => format!("nothing was decided ({name})"),
+        }
+    }
+
     /// What this signature is called now. Campaign files may still have its former name.
     #[must_use]
     pub fn renamed(self) -> Self {
@@ -92,6 +102,13 @@ mod tests {
     #[test]
     fn a_node_that_answers_from_an_old_state_has_the_signature_of_the_read_that_shows_it() {
         assert_eq!(signature(&[AnomalyKind::StaleAnswer]), signature(&[AnomalyKind::StaleRead]));
+    }
+
+    #[test]
+    fn a_signature_reads_as_a_clause() {
+        let in_words = |failure| Signature::new("kv", failure).in_words();
+        assert_eq!(in_words("departed"), "a node stopped unexpectedly (departed)");
+        assert_eq!(in_words("vacuous"), "nothing was decided (vacuous)");
     }
 
     #[test]
