@@ -4,7 +4,7 @@
 //! the lowest seed represents each signature, so shards can be merged in any order.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Counts, Group, Shard, Shrunk, Symptoms};
@@ -227,6 +227,12 @@ impl Summary {
         self.failures.iter().filter(|failure| failure.status == Status::New)
     }
 
+    /// The run that `latest` stands for: that of the first new failure, or else of any failure.
+    #[must_use]
+    pub fn first_run(&self) -> Option<&Path> {
+        self.new_failures().chain(&self.failures).find_map(Failure::run)
+    }
+
     /// Number and rate of the runs, in a sentence.
     pub(crate) fn runs(&self) -> String {
         let Counts { runs, valid, unknown, invalid, branches, cpu_s, .. } = self.total.sum();
@@ -297,6 +303,12 @@ impl Failure {
         }
     }
 
+    /// The run to look at, which is the smallest one. `None` if none was kept.
+    #[must_use]
+    pub fn run(&self) -> Option<&Path> {
+        self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
+    }
+
     /// The signature, what it means, and where it was found.
     pub(crate) fn headline(&self) -> String {
         let cells = match &self.cells[..] {
@@ -334,8 +346,7 @@ impl Failure {
         if let Some(shrunk) = &self.shrunk {
             facts.push(("smallest", shrunk.size.clone()));
         }
-        // The run to look at is the smallest one.
-        if let Some(record) = self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()) {
+        if let Some(record) = self.run() {
             facts.push(("report", path(&record.join("report.html"))));
             facts.push(("replay", format!("tribunal replay {}", shell(record))));
         }

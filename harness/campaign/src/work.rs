@@ -13,8 +13,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use record::aggregate::shard::{Group, Shard};
-use record::store::RunDirectory;
 use record::store::tidy::remove_run;
+use record::store::{RunDirectory, Store};
 use trials::config::test::WorldKind::{Real, Sim};
 use trials::runner::interrupt;
 use worlds::host::machine_time;
@@ -79,6 +79,7 @@ pub fn execute(
     let mut work = Work { directory, plan, number, lock, shard, unneeded, began, written, renewed, reporter };
     work.shard.finished = work.all_phases(workers, &interrupted)?;
     work.write()?;
+    Store::at(directory.runs(number)).repair_latest()?;
     Ok(work.shard.finished)
 }
 

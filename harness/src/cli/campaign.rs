@@ -6,7 +6,7 @@ mod results;
 mod scheduler;
 mod selection;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use campaign::plan::{Goals, Program};
@@ -15,6 +15,7 @@ use campaign::{CampaignDirectory, Plan, history, work};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
+use record::store::Store;
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::progress_bar::{ProgressDisplay, ProgressMode};
@@ -165,6 +166,13 @@ impl CampaignArgs {
         let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(registry), Ok)?;
         let is_finished = self.how.work(&directory, &plan, 0)?;
         let summary = output.conclude(&directory)?;
+        // The other commands look for `latest` in the directory above the default one.
+        if let Some(run) = summary.first_run()
+            && let Some(runs) = self.store.parent()
+            && self.store == Path::new(STORE)
+        {
+            Store::at(runs).point_latest_to(run)?;
+        }
         if is_finished {
             history::add(&self.store, &directory, &summary)?;
         }

@@ -57,7 +57,7 @@ fn valid(home: &Home, directory: &str) -> Vec<[u64; 2]> {
 fn a_campaign_of_a_correct_system_is_valid() {
     let home = Home::new();
     let line = "campaign --system pb --workload append,register --runs 5 --seed 1 --junit out.xml";
-    home.run(line).prints(0, &["VALID", "10 runs"]);
+    home.run(line).prints(0, &["VALID", "10 simulated runs"]);
     assert_eq!(valid(&home, LATEST), [[5, 5], [5, 5]]);
     contains(&home.read("out.xml"), &[r#"name="pb append all""#, r#"failures="0""#]);
 }
@@ -382,4 +382,18 @@ fn the_number_of_real_runs_at_a_time_comes_from_the_command_line_or_else_the_fil
         let plan = CampaignDirectory::at(home.path().join(directory)).plan().expect("it was written");
         assert_eq!(plan.goals.real_runs, Some(expected));
     }
+}
+
+#[test]
+fn latest_is_the_failure_of_the_last_campaign() {
+    let home = Home::with(&[("flawed.toml", &flawed())]);
+    home.run("campaign flawed.toml --seed 1").prints(1, &["INVALID", "simulated runs"]);
+    let summary = home.json(&format!("{LATEST}/summary.json"));
+    let failure = &summary["failures"][0];
+    let run = failure["shrunk"]["record"].as_str().unwrap_or_else(|| text(&failure["record"]));
+    let story = |name: &str| home.run(&format!("inspect {name} --json")).json()["story"].take();
+    for name in ["latest", "latest --store store/campaigns", LATEST] {
+        assert_eq!(story(name), story(run), "{name}");
+    }
+    assert!(home.path().join(LATEST).join("shard-0/runs/latest/results.json").is_file());
 }

@@ -94,6 +94,29 @@ impl Store {
         point(&self.root.join("latest"), name)
     }
 
+    /// Points all `latest` links to the newest runs that are left, and removes those for which there is none.
+    ///
+    /// # Errors
+    /// When a directory cannot be read, or a link cannot be changed.
+    pub fn repair_latest(&self) -> io::Result<()> {
+        tidy::remove_links(self)?;
+        tidy::finished_runs(&self.root)?.iter().try_for_each(|run| self.make_latest(&run.name()))
+    }
+
+    /// Points `latest` to a `run` that is further down in this directory, such as one of a campaign.
+    ///
+    /// # Errors
+    /// When the link cannot be written.
+    pub fn point_latest_to(&self, run: &Path) -> io::Result<()> {
+        let root = fs_err::canonicalize(&self.root)?;
+        // A campaign may have been moved, or merged without the runs of its shards.
+        let run = files::optional(fs_err::canonicalize(run))?;
+        match run.as_deref().and_then(|run| run.strip_prefix(root).ok()) {
+            Some(name) => point(&self.root.join("latest"), name),
+            None => Ok(()),
+        }
+    }
+
     /// Finds a run of `tribunal crash` like [`Store::find`], and reads its results.
     #[must_use]
     pub fn find_crash_test(&self, name: &str) -> Option<(RunDirectory, Results)> {
@@ -105,11 +128,12 @@ impl Store {
         results.crash_test.is_some().then_some((directory, results))
     }
 
-    /// Finds a run by its directory, its name within the store, or `latest`.
+    /// Finds a run by its directory, its name within the store, or `latest`. The directory of a campaign stands for its first new failure.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<RunDirectory> {
         [PathBuf::from(name), self.root.join(name)]
             .into_iter()
+            .map(|path| if path.join("plan.json").is_file() { path.join("latest") } else { path })
             .find(|path| path.join("test.toml").is_file())
             .map(|path| RunDirectory { path })
     }

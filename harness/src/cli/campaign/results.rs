@@ -8,7 +8,7 @@ use campaign::plan::Goals;
 use campaign::{CampaignDirectory, Summary};
 use clap::Args;
 use fs_err::OpenOptions;
-use record::store::files;
+use record::store::{Store, files};
 use record::text::quoting::path;
 use report::terminal;
 use trials::Registry;
@@ -70,6 +70,9 @@ impl Output<'_> {
         directory.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
         directory.write("summary.md", &markdown)?;
         directory.write("junit.xml", &xml)?;
+        if let Some(run) = summary.first_run() {
+            Store::at(directory.path()).point_latest_to(run)?;
+        }
         if std::env::var_os("GITHUB_ACTIONS").is_some() {
             terminal::print_exactly(&Format::Annotations.of(&summary))?;
         }

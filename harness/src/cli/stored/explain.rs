@@ -17,7 +17,7 @@ const JOBS_MAX: u64 = 64;
 pub struct ExplainArgs {
     /// Directory of a simulated run of a system with a manifest, its name in the store, or latest
     run: String,
-    /// Kind of anomaly to explain, such as alarm [default: the first one of the report]
+    /// Kind of anomaly to explain, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]
     anomaly: Option<String>,
     /// Number of futures at a time [default: one for each CPU]

@@ -63,7 +63,7 @@ const JOBS_MAX: u64 = 64;
 pub struct ShrinkArgs {
     /// Directory of the run, its name in the store, or latest
     run: String,
-    /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report]
+    /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]
     anomaly: Option<String>,
     /// Number of runs of processes at a time [default: two real ones or one simulated one for each CPU, at most 8]
@@ -101,7 +101,7 @@ impl ShrinkArgs {
             Some(results) => StoredRun { folder: directory, results },
             None => self.run_until_failure(&case)?,
         };
-        let goal = Goal::of(&results, case.test.execution(), self.anomaly.as_deref())?;
+        let goal = Goal::of(&results, self.anomaly.as_deref())?;
         if case.test.execution() == Execution::InProcess && self.jobs.is_some() {
             return Err(CliError::arguments(
                 "--jobs needs a run of real processes, or of a system with a manifest",

@@ -113,15 +113,20 @@ pub fn remove_store(store: &Store) -> io::Result<()> {
             remove_run(&RunDirectory::open(run));
         }
     }
+    remove_links(store)?;
     for directory in kinds.iter().map(PathBuf::as_path).chain([store.root()]) {
-        let latest = directory.join("latest");
-        if latest.is_symlink() {
-            fs_err::remove_file(latest)?;
-        }
         // It stays if it has anything else.
         drop(std::fs::remove_dir(directory));
     }
     Ok(())
+}
+
+/// Removes the `latest` links of `store`.
+pub(super) fn remove_links(store: &Store) -> io::Result<()> {
+    let kinds = directories(store.root())?;
+    let links =
+        kinds.iter().map(PathBuf::as_path).chain([store.root()]).map(|directory| directory.join("latest"));
+    links.filter(|link| link.is_symlink()).try_for_each(fs_err::remove_file)
 }
 
 impl Tidied {

@@ -45,7 +45,7 @@ impl ExplainArgs {
         }
         case.test.system.check_installed().map_err(CliError::arguments)?;
         trials::check(slice::from_ref(&case), RunOptions::SILENT)?;
-        let goal = Goal::of(&results, Execution::Traced, self.anomaly.as_deref())?;
+        let goal = Goal::of(&results, self.anomaly.as_deref())?;
         terminal::print(&format!("{goal}\n"))?;
 
         let run = StoredRun { folder: directory, results };

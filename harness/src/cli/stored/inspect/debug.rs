@@ -78,10 +78,13 @@ impl InspectArgs {
 fn why_not(directory: &RunDirectory, results: &Results) -> String {
     if directory.call_checksums().exists() {
         "this run was interrupted, so it cannot be replayed exactly".to_owned()
-    } else if results.world == "real" {
+    } else if directory.system().is_dir() {
         "this run is real; make one with --world sim".to_owned()
     } else {
-        format!("{} is built in, and has no processes in a simulation", plain(&results.system))
+        format!(
+            "{} is built in, and has no manifest; `--node NODE --at TIME` alone shows its state and its events",
+            plain(&results.system)
+        )
     }
 }
 

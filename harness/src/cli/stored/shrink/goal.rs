@@ -8,7 +8,6 @@ use record::Story;
 use record::aggregate::failure::Failure;
 use record::results::Results;
 use record::story::EvidenceSource;
-use trials::config::test::Execution;
 
 use crate::cli::CliError;
 
@@ -20,11 +19,7 @@ pub(in crate::cli::stored) struct Goal {
 
 impl Goal {
     /// The goal for a run with these `results`: the kind of anomaly with this `name`, or else the first one of its report.
-    pub(in crate::cli::stored) fn of(
-        results: &Results,
-        execution: Execution,
-        name: Option<&str>,
-    ) -> Result<Self, CliError> {
+    pub(in crate::cli::stored) fn of(results: &Results, name: Option<&str>) -> Result<Self, CliError> {
         let mut failure = Failure::of(results)
             .ok_or_else(|| CliError::arguments("the run is valid: there is nothing to shrink"))?;
         let all: BTreeSet<AnomalyKind> = results.anomalies.iter().map(|anomaly| anomaly.kind).collect();
@@ -36,9 +31,7 @@ impl Goal {
                 ))
             })?;
             failure.kinds = [*kind].into();
-        } else if execution.has_processes()
-            && let Some(kinds) = results.story.as_ref().and_then(first_anomaly)
-        {
+        } else if let Some(kinds) = results.story.as_ref().and_then(first_anomaly) {
             // A story also has nodes that logged that they had given up, which no judge reports.
             failure.kinds = Some(&kinds & &all).filter(|kinds| !kinds.is_empty()).unwrap_or(failure.kinds);
         }
