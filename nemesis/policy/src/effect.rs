@@ -61,13 +61,13 @@ impl fmt::Display for Effect {
             Self::CutOff(others) => write!(f, "cut off from {}", list(others)),
             Self::Isolated => f.write_str("cut off from every other node, each alone"),
             Self::Split { chosen, others } => write!(f, "{} | {}", list(chosen), list(others)),
-            Self::Deaf(others) => write!(f, "deaf to {}", list(others)),
-            Self::Unheard(others) => write!(f, "not heard by {}", list(others)),
+            Self::Deaf(others) => write!(f, "receives nothing from {}", list(others)),
+            Self::Unheard(others) => write!(f, "cannot send to {}", list(others)),
             Self::Ring(circle) => {
-                write!(f, "each hears the majority around it in the circle {}", list(circle))
+                write!(f, "each node reaches only the majority around it in the ring {}", list(circle))
             }
             Self::Bridge { node, left, right } => {
-                write!(f, "{node} alone joins {} and {}", list(left), list(right))
+                write!(f, "{} cut off from {}; only {node} reaches both sides", list(left), list(right))
             }
             Self::Link { from, to } => write!(f, "messages from {from} to {to} are lost"),
             Self::Clock(shift) => shift.fmt(f),

@@ -35,10 +35,9 @@ pub fn resolve(
 ) -> Result<Plan, ResolveError> {
     episode.fault.fits(&episode.target, roster)?;
     let mut rng = ChaCha8Rng::seed_from_u64(episode.seed);
-    episode
-        .fault
-        .plan(&episode.target, &mut ChoiceContext { roster, cluster_state: state, that_node, rng: &mut rng })
-        .map_err(ResolveError::Skipped)
+    let trigger = episode.triggers.on.as_ref();
+    let mut now = ChoiceContext { roster, cluster_state: state, trigger, that_node, rng: &mut rng };
+    episode.fault.plan(&episode.target, &mut now).map_err(ResolveError::Skipped)
 }
 
 #[cfg(test)]

@@ -139,6 +139,33 @@ impl Trigger {
         Self { count: 1, event, detail: String::new(), spot: Spot::Anywhere }
     }
 
+    /// Its event at `node` as a clause, for a fault that began at it: `n2 had just become primary`.
+    #[must_use]
+    pub fn in_words(&self, node: Option<NodeId>) -> String {
+        let node = node.as_ref().map_or("a node", NodeId::as_str);
+        let detail = &self.detail;
+        let one =
+            |noun: &str| if detail.is_empty() { format!("a {noun}") } else { format!("the {noun} {detail}") };
+        match self.event {
+            Event::NewPrimary => format!("{node} had just become primary"),
+            Event::ViewChange => format!("{node} had just begun a view change"),
+            Event::Acknowledgement if detail == WRITE => "a write had just been acknowledged".to_owned(),
+            Event::Acknowledgement => "an operation had just succeeded".to_owned(),
+            Event::Log => format!("{node} had just logged \"{detail}\""),
+            Event::Change => format!("{node} had just reported a new {detail}"),
+            Event::BeforeSend => format!("{node} was about to send {}", one("message")),
+            Event::AfterSend => format!("{node} had just sent {}", one("message")),
+            Event::BeforeWrite => format!("{node} was about to write {}", one("record")),
+            Event::AfterWrite => format!("{node} had just written {}", one("record")),
+            Event::FileWrite => format!("{node} was about to write to {}", one("file")),
+            Event::FileSync => format!("{node} was about to sync {}", one("file")),
+            Event::FileRename if detail.is_empty() => format!("{node} was about to rename a file"),
+            Event::FileRename => format!("{node} was about to rename a file to {detail}"),
+            Event::Ready => format!("{node} had just become ready"),
+            Event::FirstMessage => format!("{node} had just sent its first message"),
+        }
+    }
+
     /// Whether an event at `node` counts for a fault that has hit the nodes `hit`.
     #[must_use]
     pub fn counts_at(&self, node: Option<NodeId>, hit: &[NodeId]) -> bool {
@@ -339,6 +366,16 @@ mod tests {
             assert_eq!(text.parse::<Trigger>().unwrap().to_string(), text);
         }
         assert_eq!("1 view-change".parse(), Ok(Trigger::next(Event::ViewChange)));
+    }
+
+    #[test]
+    fn an_event_reads_as_a_clause() {
+        let in_words = |text: &str, node| text.parse::<Trigger>().unwrap().in_words(node);
+        let n2 = Some(NodeId::replica(2));
+        assert_eq!(in_words("6 acknowledgement write", None), "a write had just been acknowledged");
+        assert_eq!(in_words("view-change", n2), "n2 had just begun a view change");
+        assert_eq!(in_words("2 before-send Forward", n2), "n2 was about to send the message Forward");
+        assert_eq!(in_words("file-sync", n2), "n2 was about to sync a file");
     }
 
     #[test]

@@ -76,7 +76,11 @@ fn the_description_names_the_nodes_and_the_reason() {
         Target::Primaries,
         "n1 was primary of view 3: cut off from vs",
     );
-    check(partition(Shape::OneWayIn), Target::Primaries, "n1 was primary of view 3: deaf to n2, n3, vs");
+    check(
+        partition(Shape::OneWayIn),
+        Target::Primaries,
+        "n1 was primary of view 3: receives nothing from n2, n3, vs",
+    );
     check(
         partition(Shape::Primaries),
         Target::Primaries,

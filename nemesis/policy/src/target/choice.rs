@@ -7,6 +7,7 @@ use replication_core::NodeId;
 use super::{Target, list, majority, minority, minority_third};
 use crate::cluster_state::ClusterState;
 use crate::roster::Roster;
+use crate::trigger::Trigger;
 
 /// The nodes from which a target is drawn and counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +30,9 @@ pub(crate) struct Choice {
 pub(crate) struct ChoiceContext<'a> {
     pub(crate) roster: &'a Roster,
     pub(crate) cluster_state: &'a ClusterState,
-    /// The node of the event at which the fault begins.
+    /// The event at which the fault begins.
+    pub(crate) trigger: Option<&'a Trigger>,
+    /// The node of that event.
     pub(crate) that_node: Option<NodeId>,
     pub(crate) rng: &'a mut ChaCha8Rng,
 }
@@ -147,10 +150,11 @@ fn backups(now: &ChoiceContext<'_>) -> Result<Choice, String> {
 
 fn that_node(now: &ChoiceContext<'_>) -> Result<Choice, String> {
     let node = now.that_node.ok_or("no node belongs to the event")?;
+    let words = now.trigger.map_or_else(|| were(&[node], "named"), |trigger| trigger.in_words(Some(node)));
     if now.roster.layout.excluded.contains(&node) {
-        return Err(format!("it happened at {node}, which is excluded from faults"));
+        return Err(format!("{words}, but it is excluded from faults"));
     }
-    Ok(Choice { nodes: vec![node], words: format!("it happened at {node}") })
+    Ok(Choice { nodes: vec![node], words })
 }
 
 fn named(nodes: &[NodeId], roster: &Roster) -> Result<Choice, String> {

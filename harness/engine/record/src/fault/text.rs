@@ -34,10 +34,10 @@ impl FaultRecord {
     /// What was done, when, and to which nodes, in a sentence.
     #[must_use]
     pub fn sentence(&self) -> String {
-        let nodes = listed(&self.names());
+        let nodes = listed(&self.nodes);
         let begin = self.begin();
         let end = self.end();
-        let were = if self.nodes.len() == 1 { "was" } else { "were" };
+        let were = were(&self.nodes);
         match self.family() {
             Some(Family::Kill) if self.is_stop() => {
                 format!("{nodes} {were} shut down at {begin} and started again at {end}")
@@ -54,7 +54,7 @@ impl FaultRecord {
             }
             Some(Family::Pause) => format!("{nodes} {were} paused from {begin} to {end}"),
             Some(Family::Partition) => {
-                format!("from {begin} to {end}, {}", self.partition(&format!("{nodes} {were}")))
+                format!("from {begin} to {end}, {}", self.partition())
             }
             Some(Family::Clock) => match &self.impact {
                 Some(Impact { effect: Effect::Clock(shift), .. }) => {
@@ -66,12 +66,15 @@ impl FaultRecord {
                 let until = self.repaired_ns.map_or(end, Moment::after_begin);
                 let then = if self.repaired_ns.is_some() { format!("at {end}") } else { "then".to_owned() };
                 format!(
-                    "{} of {nodes} from {begin} to {until}; {then} {nodes} lost power and {were} started again",
+                    "from {begin} to {until}, {nodes} had the disk fault `{}`; {then} {nodes} lost power and {were} started again",
                     self.fault
                 )
             }
-            Some(Family::Packet | Family::Membership | Family::Disk | Family::Resource) | None => {
-                format!("{} of {nodes} from {begin} to {end}", self.fault)
+            Some(Family::Membership) => {
+                format!("the members were changed at {begin} and changed back at {end} ({})", self.resolved)
+            }
+            Some(Family::Packet | Family::Disk | Family::Resource) | None => {
+                format!("from {begin} to {end}, {nodes} had the {} fault `{}`", self.family, self.fault)
             }
         }
     }
@@ -84,33 +87,50 @@ impl FaultRecord {
         self.fault == Fault::Stop.name()
     }
 
-    /// What a partition did, and why to these nodes: `n3 was cut off from n1, n2 (n3 was primary of view 3)`. `nodes_were` begins a sentence
-    /// about them.
-    fn partition(&self, nodes_were: &str) -> String {
+    /// What a partition did, and why to these nodes: `n3 was cut off from n1 and n2 (n3 was primary of view 3)`.
+    fn partition(&self) -> String {
         let Some(Impact { why, effect }) = &self.impact else { return self.resolved.clone() };
-        match effect {
-            Effect::Split { others, .. } => {
-                format!("{nodes_were} {} ({why})", Effect::CutOff(others.clone()))
+        let nodes = listed(&self.nodes);
+        let what = match effect {
+            Effect::CutOff(others) | Effect::Split { others, .. } => cut_off(&self.nodes, others),
+            Effect::Isolated => format!("each of {nodes} was cut off from every other node"),
+            Effect::Deaf(others) => format!("{nodes} received nothing from {}", listed(others)),
+            Effect::Unheard(others) => format!("{} received nothing from {nodes}", listed(others)),
+            Effect::Link { from, to } => format!("{to} received nothing from {from}"),
+            Effect::Bridge { node, left, right } => {
+                format!("{}, and only {node} reached both sides", cut_off(left, right))
             }
-            _ if done_to_nodes(effect).is_some() => format!("{nodes_were} {effect} ({why})"),
-            _ => format!("{effect} ({why})"),
-        }
+            Effect::Ring(ring) => {
+                let ring = Vec::from_iter(ring.iter().map(NodeId::as_str)).join(", ");
+                format!("each node reached only the majority around it in the ring {ring}")
+            }
+            Effect::Clock(shift) => shift.in_the_past().to_string(),
+        };
+        format!("{what} ({why})")
     }
+}
+
+fn cut_off(nodes: &[NodeId], others: &[NodeId]) -> String {
+    format!("{} {} cut off from {}", listed(nodes), were(nodes), listed(others))
+}
+
+const fn were(nodes: &[NodeId]) -> &'static str {
+    if nodes.len() == 1 { "was" } else { "were" }
 }
 
 /// What a partition did to the chosen nodes, if that takes two words.
 const fn done_to_nodes(effect: &Effect) -> Option<&'static str> {
     match effect {
         Effect::CutOff(_) | Effect::Isolated | Effect::Split { .. } => Some("cut off"),
-        Effect::Deaf(_) => Some("deaf"),
-        Effect::Unheard(_) => Some("not heard"),
+        Effect::Deaf(_) => Some("cannot receive"),
+        Effect::Unheard(_) => Some("cannot send"),
         Effect::Ring(_) | Effect::Bridge { .. } | Effect::Link { .. } | Effect::Clock(_) => None,
     }
 }
 
 /// `n1, n2 and n3`.
-fn listed(names: &[&str]) -> String {
-    match names {
+fn listed(nodes: &[NodeId]) -> String {
+    match &Vec::from_iter(nodes.iter().map(NodeId::as_str))[..] {
         [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
         names => names.concat(),
     }
@@ -135,12 +155,12 @@ mod tests {
             assert_eq!(fault.sentence(), format!("from 0.000 s to 1.500 s, {text} (as named)"));
         };
         let [n1, n2, n3] = [1, 2, 3].map(NodeId::replica);
-        check(&[n3], Effect::CutOff(vec![n1, n2]), "n3 cut off", "n3 was cut off from n1, n2");
+        check(&[n3], Effect::CutOff(vec![n1, n2]), "n3 cut off", "n3 was cut off from n1 and n2");
         let split = Effect::Split { chosen: vec![n1, n2], others: vec![n3] };
         check(&[n1, n2], split, "n1 n2 cut off", "n1 and n2 were cut off from n3");
-        check(&[n2], Effect::Unheard(vec![n1, n3]), "n2 not heard", "n2 was not heard by n1, n3");
+        check(&[n2], Effect::Unheard(vec![n1, n3]), "n2 cannot send", "n1 and n3 received nothing from n2");
         let bridge = Effect::Bridge { node: n1, left: vec![n2], right: vec![n3] };
-        check(&[n1], bridge, "partition primaries", "n1 alone joins n2 and n3");
+        check(&[n1], bridge, "partition primaries", "n2 was cut off from n3, and only n1 reached both sides");
     }
 
     #[test]

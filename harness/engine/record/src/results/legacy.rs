@@ -40,13 +40,14 @@ impl Results {
 /// Reads `n3 was primary of view 2: cut off from n1, n2`. Reports show other shapes as they were written.
 fn impact(resolved: &str) -> Option<Impact> {
     let (why, effect) = resolved.rsplit_once(": ")?;
+    let after_any = |prefixes: [&str; 2]| prefixes.into_iter().find_map(|prefix| effect.strip_prefix(prefix));
     let effect = if effect == Effect::Isolated.to_string() {
         Effect::Isolated
     } else if let Some(others) = effect.strip_prefix("cut off from ") {
         Effect::CutOff(nodes(others)?)
-    } else if let Some(others) = effect.strip_prefix("deaf to ") {
+    } else if let Some(others) = after_any(["receives nothing from ", "deaf to "]) {
         Effect::Deaf(nodes(others)?)
-    } else if let Some(others) = effect.strip_prefix("not heard by ") {
+    } else if let Some(others) = after_any(["cannot send to ", "not heard by "]) {
         Effect::Unheard(nodes(others)?)
     } else {
         let (chosen, others) = effect.split_once(" | ")?;

@@ -69,8 +69,11 @@ impl Faults {
             return Ok(());
         }
         let with_trigger = |words: String| match &episode.triggers.on {
-            Some(trigger) => format!("at {trigger}: {words}"),
-            None => words,
+            // For that target, the event is the reason that `words` already give.
+            Some(trigger) if episode.target != Target::ThatNode => {
+                format!("{}; {words}", trigger.in_words(that_node))
+            }
+            Some(_) | None => words,
         };
         let resolved = with_trigger(words);
         let impact = impact.map(|Impact { why, effect }| Impact { why: with_trigger(why), effect });

@@ -57,9 +57,15 @@ impl Faults {
         if !due.is_empty() {
             self.watch(context);
         }
-        for Waiting { episode, phase, .. } in due {
+        for Waiting { mut episode, phase, trigger, .. } in due {
             match phase {
                 Phase::Begin => {
+                    // The record names the kind of message that was drawn, and not `random`.
+                    if let Some(on) = &mut episode.triggers.on
+                        && on.event == trigger.event
+                    {
+                        *on = trigger;
+                    }
                     if let Some(lasts) = episode.triggers.lasts {
                         self.agenda.end_by(episode.id, context.world.now() + lasts);
                     }
