@@ -19,6 +19,7 @@ mod objects;
 pub mod operation;
 mod row;
 mod time;
+pub(crate) mod time_unit;
 mod views;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -186,13 +186,13 @@ impl<R: BufRead> Reader<R> {
         };
         match line {
             Ok(Line::Record(record)) => {
-                let (index, t) = self.order.advance(record.stamp)?;
+                let (index, t) = self.order.advance(record.stamp, self.line)?;
                 Ok(Some(Entry { index, t, line: self.line, event: self.event(record.event) }))
             }
             Ok(Line::CutOff(Some(defect))) if self.header.is_none() && self.order.is_empty() => Err(defect),
             Ok(Line::CutOff(_)) => Ok(None),
             Err(InvalidLine { stamp, defect }) => {
-                stamp.map_or(Ok(()), |stamp| self.order.check(stamp).map(drop))?;
+                stamp.map_or(Ok(()), |stamp| self.order.check(stamp, self.line))?;
                 Err(defect)
             }
         }

@@ -1,6 +1,7 @@
 //! An event as it stands in a file, before it has a place in a history.
 
 use super::words::{Word, Words};
+use crate::history::time_unit::WrittenTime;
 use crate::journal::{Edge, Nemesis};
 use crate::op::{Function, Process};
 use crate::values::{Item, Values};
@@ -26,7 +27,7 @@ pub(crate) struct Record {
 pub(crate) struct Stamp {
     /// The number of the event, if it has one.
     pub(crate) i: Option<u64>,
-    pub(crate) t: u64,
+    pub(crate) t: WrittenTime,
 }
 
 #[derive(Debug, PartialEq)]

@@ -29,6 +29,7 @@ mod proofs;
 mod queues;
 mod recorded_forms;
 mod script;
+mod seconds;
 mod sequential;
 mod tally;
 mod verify;

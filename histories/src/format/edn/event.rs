@@ -11,6 +11,7 @@ use super::form::Form;
 use crate::bank::TRANSFER;
 use crate::history::builder::ClientEvent;
 use crate::history::builder::pairs::Named;
+use crate::history::time_unit::{WrittenTime, bad_time};
 use crate::history::{Builder, Defect, Time};
 use crate::journal::{Edge, Index, Nemesis};
 use crate::micro_op::{Kind, is_deletion};
@@ -21,7 +22,7 @@ use crate::values::{Item, Values};
 #[derive(Debug, Default)]
 pub(super) struct Raw<'a> {
     pub(super) index: Option<u64>,
-    pub(super) time: Option<u64>,
+    pub(super) time: Option<WrittenTime>,
     /// Whether the time is -1, which `jepsen.history` writes for one that is missing.
     pub(super) is_timeless: bool,
     edge: Option<&'a Form<'a>>,
@@ -88,7 +89,7 @@ impl<'a> Raw<'a> {
                 "index" if *value == Form::Int(-1) => {}
                 "index" => raw.index = Some(whole_number(value, "index")?),
                 "time" if *value == Form::Int(-1) => raw.is_timeless = true,
-                "time" => raw.time = Some(whole_number(value, "time")?),
+                "time" => raw.time = Some(time(value)?),
                 "type" => raw.edge = Some(value),
                 "f" => raw.f = Some(value),
                 "process" => raw.process = Some(value),
@@ -461,6 +462,15 @@ const NEMESIS: &str = "nemesis";
 
 const BAD_PROCESS: Defect =
     Defect::BadField { field: "process", expected: "a non-negative integer, a keyword or a string" };
+
+fn time(form: &Form<'_>) -> Result<WrittenTime, Defect> {
+    match form {
+        // Unlike `Display`, this keeps the fraction of 2.0.
+        Form::Float(seconds) => WrittenTime::parse(&format!("{seconds:?}"), "time"),
+        Form::Notation(seconds) => WrittenTime::parse(seconds.trim_end_matches('M'), "time"),
+        _ => whole_number(form, "time").map(WrittenTime::Integer).map_err(|_| bad_time("time")),
+    }
+}
 
 fn whole_number(form: &Form<'_>, field: &'static str) -> Result<u64, Defect> {
     match form {

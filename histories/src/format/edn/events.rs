@@ -11,6 +11,7 @@ use super::names::{Names, Treatment};
 use crate::assumption::Assumption;
 use crate::format::{ReadOptions, ReadSettings, Ties, Vocabulary};
 use crate::history::builder::part::Numbers;
+use crate::history::time_unit::{TimeUnit, WrittenTime};
 use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Time, Warning};
 use crate::journal::{Edge, Index};
 use crate::op::Function;
@@ -29,6 +30,7 @@ pub(in crate::format) struct Events {
     count: u64,
     /// The time of the previous event, and what the file says of it.
     time: Option<(u64, Option<u64>)>,
+    unit: TimeUnit,
     /// Whether events of the same time are concurrent.
     has_ties: bool,
     /// The `:index` of the previous event.
@@ -41,7 +43,7 @@ pub(in crate::format) struct Events {
 #[derive(Debug, Clone, Copy)]
 struct Stamp {
     index: Option<u64>,
-    time: Option<u64>,
+    time: Option<WrittenTime>,
     /// Whether it says that the time is missing.
     is_timeless: bool,
     /// People put transactions together by hand, from several places of a history.
@@ -59,6 +61,7 @@ impl Events {
             clients: Clients::default(),
             count: 0,
             time: None,
+            unit: TimeUnit::default(),
             has_ties: options.ties == Ties::Concurrent,
             last: None,
             is_irregular: false,
@@ -133,7 +136,8 @@ impl Events {
         (tables, numbers): (&'a Tables, &mut Option<Numbers<'a>>),
     ) -> Result<(), Defect> {
         let is_transaction = event.client.f == Function::Txn;
-        let stamp = Stamp { index: event.index, time: event.time, is_timeless: false, is_transaction };
+        let time = event.time.map(WrittenTime::Integer);
+        let stamp = Stamp { index: event.index, time, is_timeless: false, is_transaction };
         let Position { index, time, .. } = self.position(stamp, line)?;
         let builder = self.builder.as_mut().expect("it is there from the first event on");
         let numbers = numbers.get_or_insert_with(|| builder.add_tables(tables));
@@ -147,6 +151,7 @@ impl Events {
         Stamp { index, time, is_timeless, is_transaction }: Stamp,
         line: u64,
     ) -> Result<Position, Defect> {
+        let time = time.map(|time| self.unit.read(time, "time", line)).transpose()?;
         let clock = if time.is_some() { Clock::Nanoseconds } else { Clock::Ranks };
         let builder = self.builder.get_or_insert_with(|| Builder::for_jepsen(clock));
         let recorded_time = if is_timeless { None } else { time };
@@ -208,6 +213,7 @@ impl Events {
             builder.settle_transactions();
         }
         warnings.extend(self.names.warnings(file));
+        warnings.extend(self.unit.warning(file));
         if self.is_irregular {
             builder.assume(Assumption::LineOrder);
         }

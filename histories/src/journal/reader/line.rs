@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use super::raw::{RawLine, key, reason, string, syntax, whole_number, with_unknown_fields, word_or_null};
 use crate::history::Defect;
+use crate::history::time_unit::WrittenTime;
 use crate::journal::{Edge, Nemesis};
 use crate::op::{Function, Process};
 use crate::parts::{Client, Record, Recorded, Stamp, Tables};
@@ -94,10 +95,9 @@ fn nemesis(fields: Map<String, Value>) -> Result<Record, InvalidLine> {
 }
 
 fn stamp(i: Option<&str>, t: Option<&str>) -> Result<Stamp, Defect> {
-    let number = |text: &str, field| text.parse::<u64>().map_err(|_| whole_number(field));
-    let i = i.map(|text| number(text, "i")).transpose()?;
+    let i = i.map(|text| text.parse::<u64>().map_err(|_| whole_number("i"))).transpose()?;
     let t = t.ok_or(Defect::MissingField("t"))?;
-    Ok(Stamp { i, t: number(t, "t")? })
+    Ok(Stamp { i, t: WrittenTime::parse(t, "t")? })
 }
 
 fn client(raw: &RawLine<'_>, process: &RawValue, tables: &mut Tables) -> Result<Client, Defect> {

@@ -4,6 +4,7 @@
 //! other lines are left to the slow parser. Both parsers give the same result for a line that they accept.
 
 use crate::cursor::Cursor;
+use crate::history::time_unit::WrittenTime;
 use crate::journal::Edge;
 use crate::op::{Function, Process};
 use crate::parts::{Client, Record, Recorded, Stamp, Tables, Word, Words};
@@ -112,7 +113,7 @@ impl Fields {
     fn record(self, line: u32) -> Option<Record> {
         let Self { seen, count, i, t, client } = self;
         let is_event = seen & NEEDED == NEEDED && seen.count_ones() == count;
-        let stamp = Stamp { i: (seen & I != 0).then_some(i), t };
+        let stamp = Stamp { i: (seen & I != 0).then_some(i), t: WrittenTime::Integer(t) };
         is_event.then_some(Record { stamp, line, event: Recorded::Client(client) })
     }
 }

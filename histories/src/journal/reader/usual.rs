@@ -2,6 +2,7 @@
 
 use super::scan::{edge, function, item, word_or_null};
 use crate::cursor::Cursor;
+use crate::history::time_unit::WrittenTime;
 use crate::op::Process;
 use crate::parts::{Client, Record, Recorded, Stamp, Tables};
 
@@ -13,7 +14,7 @@ pub(super) fn read<'a>(text: Cursor<'a>, line: u32, tables: &mut Tables) -> Opti
     cursor.word(b"{\"i\":")?;
     let i = Some(cursor.digits()?);
     cursor.word(b",\"t\":")?;
-    let stamp = Stamp { i, t: cursor.digits()? };
+    let stamp = Stamp { i, t: WrittenTime::Integer(cursor.digits()?) };
     cursor.word(b",\"type\":")?;
     let edge = edge(&mut cursor)?;
     cursor.word(b",\"process\":")?;

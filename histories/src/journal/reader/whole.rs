@@ -100,14 +100,15 @@ impl Whole {
         self.builder.expect((operations * SPARE_ROOM) as usize);
     }
 
-    pub(super) fn finish(self, answers: Answers) -> Parsed {
+    pub(super) fn finish(mut self, answers: Answers) -> Parsed {
+        self.warnings.extend(self.order.warning(&self.file));
         Parsed { history: self.builder.finish_with(answers), warnings: self.warnings, header: self.header }
     }
 
     fn end(&mut self, line: u64, end: End) -> Result<(), Defect> {
         match end {
             End::InvalidLine(InvalidLine { stamp, defect }) => {
-                stamp.map_or(Ok(()), |stamp| self.order.check(stamp).map(drop))?;
+                stamp.map_or(Ok(()), |stamp| self.order.check(stamp, line))?;
                 Err(defect)
             }
             End::CutOff(Some(defect)) if self.header.is_none() && self.order.is_empty() => Err(defect),
@@ -141,7 +142,7 @@ impl PartConsumer for Whole {
         let mut numbers = self.builder.add_tables(&part.tables);
         for record in part.records {
             let line = before + u64::from(record.line);
-            let placed = self.order.advance(record.stamp);
+            let placed = self.order.advance(record.stamp, line);
             let taken = placed
                 .and_then(|(index, t)| self.builder.recorded((index, t, line), record.event, &mut numbers));
             taken.map_err(|defect| HistoryError { file: self.file.clone(), line: Some(line), defect })?;
