@@ -2,6 +2,7 @@
 //!
 //! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
 
+mod before_data_loss;
 mod displaced_clients;
 mod failover;
 pub mod faults;
@@ -193,6 +194,9 @@ impl<'run> Interpreter<'run> {
         loop {
             self.poll_commands()?;
             self.faults.due(&mut self.context)?;
+            if self.faults.awaits_reads() {
+                self.read_before_data_loss(load)?;
+            }
             self.abandon_unanswerable(load)?;
             if let Some(primaries) = &mut self.primaries {
                 if self.faults.primary().is_some_and(LatestPrimary::take_change) {

@@ -22,6 +22,7 @@ pub mod run_log;
 mod served;
 mod starved_clients;
 pub mod transactions;
+mod unread_writes;
 mod validity;
 
 use std::cmp::Reverse;

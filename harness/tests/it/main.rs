@@ -2,6 +2,7 @@
 
 mod campaign;
 mod command_line;
+mod data_loss;
 mod documents;
 mod error_types;
 mod external_histories;

@@ -27,7 +27,7 @@ pub(crate) fn system(name: &str) -> SystemUnderTest {
     name.parse().expect("it is one of ours")
 }
 
-fn test(system: &SystemUnderTest, workload: Workload, seed: u64) -> Test {
+pub(crate) fn test(system: &SystemUnderTest, workload: Workload, seed: u64) -> Test {
     Test {
         concurrency: Count::new(5),
         rate: Rate::new(100.0),

@@ -131,7 +131,10 @@ fn unusual_fields_are_reported_with_their_line() {
     );
     line(OK.replace('2', "0").as_str(), "time runs backwards, from 1 to 0");
     line(OK.replace('2', "-2").as_str(), "the field `t` must be a non-negative integer");
-    line(OK.replace('2', "-2.5").as_str(), "or seconds with a fraction");
+    line(
+        OK.replace('2', "-2.5").as_str(),
+        "the field `t` must be a non-negative integer in nanoseconds, or seconds",
+    );
     line(OK.replace("\"t\":2,", "").as_str(), "the field `t` is missing");
     line(OK.replace("\"type\":\"ok\",", "").as_str(), "the field `type` is missing");
     line(OK.replace('3', "\"x\"").as_str(), "the field `process` must be an integer, or \"nemesis\"");

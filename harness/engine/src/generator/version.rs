@@ -22,8 +22,11 @@ impl GeneratorVersion {
     /// An invocation has a later time than the completions before it, also if no virtual time has passed.
     pub const ORDERS_TIES: Self = Self(3);
 
+    /// Every key is read before a fault destroys the last copy of the data.
+    pub const READS_BEFORE_DATA_LOSS: Self = Self(4);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::ORDERS_TIES;
+    pub const CURRENT: Self = Self::READS_BEFORE_DATA_LOSS;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
@@ -32,6 +35,10 @@ impl GeneratorVersion {
 
     pub(crate) fn orders_ties(self) -> bool {
         Self::ORDERS_TIES <= self
+    }
+
+    pub(crate) fn reads_before_data_loss(self) -> bool {
+        Self::READS_BEFORE_DATA_LOSS <= self
     }
 
     pub(crate) const fn first() -> Self {

@@ -2,6 +2,7 @@
 //! faults of a reactive schedule take the same path, when its nemesis asks for them.
 
 mod branches;
+mod held;
 mod injection;
 mod quiet_period;
 mod reactive;
@@ -23,9 +24,11 @@ use record::fault::{FINAL_KILL, FaultRecord};
 use record::text::duration::nanos;
 
 use self::branches::Branches;
+use self::held::Held;
 use crate::Case;
 use crate::config::test::Execution;
 use crate::generator::is_read;
+use crate::interpreter::before_data_loss::read_function;
 use crate::interpreter::latest_primary::LatestPrimary;
 
 /// Why a fault was skipped that had not begun when the load ended.
@@ -64,6 +67,9 @@ pub struct Faults {
     last_id: FaultId,
     /// Faults that wait for an event to begin or to end.
     waiting: Vec<Waiting>,
+    held: Vec<Held>,
+    /// Whether the keys of this run are read before a fault destroys the last copy of the data.
+    reads_before_data_loss: bool,
     /// Successful operations. The world does not report them as events.
     acknowledgements: Vec<Occurrence>,
     /// Number of clients at a time.
@@ -122,6 +128,8 @@ impl Faults {
             records: Vec::new(),
             last_id,
             waiting: Vec::new(),
+            held: Vec::new(),
+            reads_before_data_loss: test.generator.reads_before_data_loss() && read_function(test).is_some(),
             acknowledgements: Vec::new(),
             clients: test.concurrency.get(),
             has_clients: test.has_clients(),
@@ -133,6 +141,7 @@ impl Faults {
     pub(crate) fn next_due(&self) -> Option<Duration> {
         let healing = self.repaired.values().min().copied();
         match &self.reactive {
+            Some(_) if self.awaits_reads() => healing,
             Some(reactive) => healing.or_else(|| Some(reactive.next_due()?.max(self.quiet_until))),
             None => [healing, self.agenda.next_due(), self.branches.next_due()].into_iter().flatten().min(),
         }
@@ -188,6 +197,7 @@ impl Faults {
                 },
                 Phase::End => {
                     self.give_up_waiting(&edge.episode, context);
+                    self.end_held(edge.episode.id);
                     self.end(edge.episode.id, context)?;
                 }
             }

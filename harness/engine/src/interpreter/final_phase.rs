@@ -7,7 +7,7 @@ use std::time::Duration;
 use contract::ReplicaStates;
 use contract::observations::{AppliedIndexes, FinalPhase, FinalReads, FinalWrite, PrimaryKill, SilentNodes};
 use contract::replica_states::REPLICA_STATES_EVENT;
-use histories::{Completion, Function, Key, Outcome};
+use histories::{Completion, Function, Key, Outcome, Process};
 use record::text::duration::nanos;
 use replication_core::NodeId;
 
@@ -31,7 +31,9 @@ impl Interpreter<'_> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
-        let write = if self.test.execution().has_processes() { definition.last_write } else { None };
+        let must_accept_writes =
+            self.test.execution().has_processes() && self.context.world.excuse().is_none();
+        let write = if must_accept_writes { definition.last_write } else { None };
         let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
         let keys = std::mem::take(&mut self.touched).keys;
         let reads = match definition.recovered {
@@ -53,7 +55,8 @@ impl Interpreter<'_> {
         } else {
             None
         };
-        let primary_killed = self.kill_primary(reads, load)?;
+        let is_gone = !healed.unread.is_empty() && self.context.world.excuse().is_some();
+        let primary_killed = if is_gone { PrimaryKill::Spared } else { self.kill_primary(reads, load)? };
         let excuse = self.context.world.excuse();
         Ok(FinalPhase {
             written,
@@ -241,15 +244,21 @@ impl Interpreter<'_> {
         Ok(FinalReads { begin, took, unread: reads.into_unread() })
     }
 
-    fn issue_reads(&mut self, reads: &mut Reads) -> io::Result<()> {
+    /// Gives one of `reads` to each free client, and returns the processes that got one.
+    pub(super) fn issue_reads(&mut self, reads: &mut Reads) -> io::Result<Vec<Process>> {
         for release in reads.take_releases() {
             self.invoke(release)?;
         }
+        let mut readers = Vec::new();
         for process in self.processes.all_free(self.now()) {
+            if self.faults.pause().includes(process) {
+                continue;
+            }
             if let Some(read) = reads.take(process, self.processes.client_index(process)) {
                 self.invoke(read)?;
+                readers.push(process);
             }
         }
-        Ok(())
+        Ok(readers)
     }
 }

@@ -35,6 +35,7 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     gaps.extend(too_few_operations(facts));
     gaps.extend(silent_nodes(facts));
     gaps.extend(refusing_nodes(facts));
+    gaps.extend(super::unread_writes::gap(facts));
     gaps.extend(super::nemeses::without_faults(facts));
     if !test.needs_coverage() {
         gaps.iter_mut().for_each(|gap| gap.essential = false);

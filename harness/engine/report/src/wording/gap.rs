@@ -24,6 +24,13 @@ pub enum CoverageGap<'a> {
         nodes: &'a [NodeId],
         too_few_clients: Option<u64>,
     },
+    /// The final reads of so many `keys` got no answer, and nothing had read them after so many acknowledged `writes`.
+    UnreadWrites {
+        writes: u64,
+        keys: u64,
+    },
+    /// The final reads of a lock, transaction or custom workload got no answer.
+    UnansweredFinalReads,
     /// No fault of this nemesis was injected.
     UnusedNemesis(&'a str),
 }
@@ -47,6 +54,16 @@ impl CoverageGap<'_> {
                     format!(", because {} cannot reach all nodes", counted(clients, "client"))
                 });
                 Gap::minor("final reads from every node".to_owned()).because(none_from(nodes) + &reason)
+            }
+            Self::UnreadWrites { writes, keys } => {
+                Gap::minor("a read after every acknowledged write".to_owned()).because(format!(
+                    "the system stopped before anything had read {} to {}",
+                    counted(writes, "write"),
+                    counted(keys, "key")
+                ))
+            }
+            Self::UnansweredFinalReads => {
+                Gap::minor("the final reads".to_owned()).because("the system had stopped")
             }
             Self::UnusedNemesis(name) => Gap::minor(format!("the nemesis `{name}`")),
         }

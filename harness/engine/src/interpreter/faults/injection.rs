@@ -27,10 +27,24 @@ impl Faults {
         that_node: Option<NodeId>,
         context: &mut FaultContext<'_>,
     ) -> io::Result<()> {
+        if self.must_hold(episode, that_node, context) {
+            self.hold(episode.clone(), that_node);
+            return Ok(());
+        }
+        self.begin_now(episode, that_node, context)
+    }
+
+    pub(super) fn begin_now(
+        &mut self,
+        episode: &Episode,
+        that_node: Option<NodeId>,
+        context: &mut FaultContext<'_>,
+    ) -> io::Result<()> {
         let state = context.world.cluster().cluster_state();
         let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
         // Recorded simulations depend on such a fault being skipped.
-        if needs_primary && state.primaries.is_empty() && self.execution.has_processes() {
+        let can_wait = self.execution.has_processes() && self.reactive.is_none();
+        if needs_primary && state.primaries.is_empty() && can_wait {
             self.wait_for(Trigger::next(Event::NewPrimary), Phase::Begin, episode.clone(), context);
             return Ok(());
         }

@@ -24,8 +24,8 @@ impl Faults {
         if self.is_quiet(context.world.now()) {
             return Ok(());
         }
-        // The nemesis takes a repaired fault for ended, so it must not go on before that is true.
-        while self.repaired.is_empty() {
+        // The nemesis takes a repaired fault for ended and a held one for begun, so it must not go on before that is true.
+        while self.repaired.is_empty() && !self.awaits_reads() {
             let snapshot = self.snapshot(context);
             let state = snapshot.cluster_state.clone();
             match self.reactive.as_mut().and_then(|reactive| reactive.step(snapshot)) {
@@ -33,7 +33,11 @@ impl Faults {
                     self.last_id = episode.id;
                     // Otherwise the test of a disk could be blocked for an event that nobody waits for any more.
                     self.watch(context);
-                    self.begin_in(&episode, &state, that_node, context)?;
+                    if self.must_hold(&episode, that_node, context) {
+                        self.hold(episode, that_node);
+                    } else {
+                        self.begin_in(&episode, &state, that_node, context)?;
+                    }
                 }
                 Some(Command::End(id)) => self.end(id, context)?,
                 None => break,
