@@ -169,10 +169,8 @@ impl Findings {
     /// Tokens in another order than their appends. Missing ones would have to come last.
     fn order(&mut self, appends: &AppendIndex<'_>, deadline: &Deadline<'_>) {
         let mut latest: Option<Added> = None;
-        let is_first =
-            |&(position, token): &(usize, &Symbol)| appends.token(*token).position == Some(position);
         let there =
-            appends.order().iter().enumerate().filter(is_first).filter_map(|(_, &token)| appends.add(token));
+            (0..appends.order().len()).filter_map(|position| appends.add(appends.new_token_at(position)?));
         for append in deadline.limit(there.chain(appends.unseen())) {
             if self.is_full() {
                 return;
@@ -209,20 +207,19 @@ impl Findings {
         if let Some(append) = sightings.called_after(read) {
             self.add(append.token, appends.foreseen(read, append));
         }
-        if let Some(before) = sightings.longer_before(appends, read) {
-            self.vanished(appends, before, read);
+        if let Some((before, token)) = sightings.longer_before(appends, read) {
+            self.vanished(appends, token, before, read);
         } else if let Some(append) = sightings.acknowledged_before(read) {
             self.missing(appends, append, read);
         }
     }
 
     /// A read that lacks a token of an earlier one. If the token returns, it was resurrected.
-    fn vanished(&mut self, appends: &AppendIndex<'_>, before: Read<'_>, read: Read<'_>) {
-        let token = before.tokens[read.tokens.len()];
+    fn vanished(&mut self, appends: &AppendIndex<'_>, token: Symbol, before: Read<'_>, read: Read<'_>) {
         if self.is_full() || !self.missed.insert(token) {
             return;
         }
-        let mut anomaly = appends.vanished(before, read);
+        let mut anomaly = appends.vanished(token, before, read);
         if anomaly.kind == AnomalyKind::StaleRead {
             anomaly.kind = AnomalyKind::Resurrected;
         }

@@ -121,6 +121,12 @@ impl<'a> Narrator<'a> {
         }
     }
 
+    /// The operation with its process and the time of its call: `the acquire of process 3 at 1.204 s`.
+    pub(crate) fn briefly(self, id: OperationId) -> String {
+        let Operation { f, process, .. } = self.operation(id);
+        format!("the {f} of process {process} at {}", self.called(id))
+    }
+
     pub(crate) fn called(self, id: OperationId) -> String {
         let [at] = self.history.clock().show([self.operation(id).call]);
         at

@@ -51,8 +51,8 @@ fn find_lost_update(
         let narrator = Narrator::new(history);
         let sentence = format!(
             "{} and {} both wrote {value} into the counter that the lock protects, so one increment is lost",
-            narrator.describe(first),
-            narrator.describe(id)
+            narrator.briefly(first),
+            narrator.briefly(id)
         );
         let proof = Proof { kind: AnomalyKind::LostUpdate, ops: &[first, id] };
         return Verdict::Invalid(vec![narrator.anomaly(proof, sentence)]);

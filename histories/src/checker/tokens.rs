@@ -137,6 +137,12 @@ impl<'a> AppendIndex<'a> {
         self.reference.map_or(&[], |index| self.reads[index].tokens)
     }
 
+    /// The element at `position` of the longest read, unless it is also at an earlier one.
+    pub(super) fn new_token_at(&self, position: usize) -> Option<Symbol> {
+        let token = self.order()[position];
+        (self.token(token).position == Some(position)).then_some(token)
+    }
+
     /// Acknowledged additions that are not in the longest read, in the order of their calls.
     pub(super) fn unseen(&self) -> impl Iterator<Item = Added> {
         let is_unseen = |add: &Added| add.ret != FOREVER && self.token(add.token).position.is_none();

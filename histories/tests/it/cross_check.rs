@@ -5,8 +5,9 @@ use histories::checker::linearizable::Method;
 use histories::history::{Ending, History};
 use histories::journal::Index;
 use histories::verify::verify;
-use histories::{Checker, ExactlyOnce, Limits, Linearizable, Operation, Verdict};
+use histories::{Anomaly, Checker, ExactlyOnce, Limits, Linearizable, Operation, Verdict};
 
+use crate::claims;
 use crate::generate::Sort;
 use crate::oracle;
 
@@ -46,6 +47,12 @@ pub(crate) fn compare(
 ) -> Result<Found, String> {
     let mut proofs = Vec::new();
     let is_linearizable = expected == Expected::Linearizable;
+    let check_anomaly = |anomaly: &Anomaly| {
+        if anomaly.ops.is_empty() || !is_proof(&anomaly.ops) {
+            return Err(format!("this is not a proof: {anomaly:?}"));
+        }
+        if matches!(sort, Sort::Append | Sort::GrowingSet) { claims::check(history, anomaly) } else { Ok(()) }
+    };
     for method in [Method::Fitting, Method::Search, Method::Impatient, Method::Forgetful] {
         let checker = Linearizable::new(sort.model()).with_method(method);
         let report = checker.check(history, &Limits::default());
@@ -63,9 +70,7 @@ pub(crate) fn compare(
             Verdict::Unknown(reason) if is_linearizable && reason.starts_with("vacuous") => {}
             Verdict::Invalid(anomalies) if !is_linearizable => {
                 for anomaly in anomalies {
-                    if anomaly.ops.is_empty() || !is_proof(&anomaly.ops) {
-                        return Err(format!("{method:?}: this is not a proof: {anomaly:?}"));
-                    }
+                    check_anomaly(anomaly).map_err(|wrong| format!("{method:?}: {wrong}"))?;
                     proofs.push(anomaly.ops.len());
                 }
             }
@@ -78,6 +83,9 @@ pub(crate) fn compare(
         let verdict = ExactlyOnce.check(history, &Limits::default()).verdict;
         if matches!(verdict, Verdict::Invalid(_)) == is_linearizable {
             return Err(format!("exactly-once: {expected:?} was expected, but it said {verdict:?}"));
+        }
+        if let Verdict::Invalid(anomalies) = &verdict {
+            anomalies.iter().try_for_each(check_anomaly).map_err(|wrong| format!("exactly-once: {wrong}"))?;
         }
     }
     Ok(Found { is_linearizable, proofs })

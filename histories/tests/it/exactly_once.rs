@@ -114,6 +114,18 @@ fn a_duplicate_is_found() {
 }
 
 #[test]
+fn a_read_that_lacks_only_the_second_copy_of_a_token_contains_it() {
+    let duplicate = |at: u64| {
+        format!(
+            "duplicate-append: append t1 was called once; the read of process 1 (called at {at}.000 s, returned [t1, t1] at {}.000 s) contains it 2 times",
+            at + 1
+        )
+    };
+    check("0 append t1\n0 ok\n1 read\n1 ok [t1]\n1 read\n1 ok [t1 t1]", &[&duplicate(5)]);
+    check("0 append t1\n0 ok\n1 read\n1 ok [t1 t1]\n1 read\n1 ok [t1]", &[&duplicate(3)]);
+}
+
+#[test]
 fn a_phantom_is_found() {
     check(
         "0 append t1

@@ -3,6 +3,7 @@
 mod agreement;
 #[cfg(feature = "archives")]
 mod archives;
+mod claims;
 mod cross_check;
 mod edn;
 mod eventual;

@@ -2,13 +2,16 @@
 
 use crate::checker::tokens::{Added, AppendIndex, Read};
 use crate::history::FOREVER;
+use crate::values::Symbol;
 
 #[derive(Debug)]
 pub(super) struct ReadIndex {
     /// For each number of tokens, the append among these first ones that was called last.
     latest_call: Vec<Option<Added>>,
-    /// For each position, the append from there on that was acknowledged first.
+    /// For each position, the append that was acknowledged first among those that no earlier position has.
     earliest_acknowledged: Vec<Option<Added>>,
+    /// For each position, the next one whose token is not a duplicate.
+    next_new: Vec<Option<usize>>,
     /// For each return of a read, in time order, the longest read that had returned by then.
     longest: Vec<LongestRead>,
 }
@@ -25,15 +28,21 @@ impl ReadIndex {
         Self {
             latest_call: latest_call(appends),
             earliest_acknowledged: earliest_acknowledged(appends),
+            next_new: next_new(appends),
             longest: longest(appends),
         }
     }
 
-    /// The longest read that returned before `read` was called, if it is longer.
-    pub(super) fn longer_before<'a>(&self, appends: &AppendIndex<'a>, read: Read<'a>) -> Option<Read<'a>> {
+    /// The longest read that returned before `read` was called, and its first token that `read` lacks. `None` if there is no such token.
+    pub(super) fn longer_before<'a>(
+        &self,
+        appends: &AppendIndex<'a>,
+        read: Read<'a>,
+    ) -> Option<(Read<'a>, Symbol)> {
         let after = self.longest.partition_point(|longest| longest.ret < read.call);
         let index = self.longest[..after].last()?.read;
-        Some(appends.reads[index]).filter(|before| before.tokens.len() > read.tokens.len())
+        let before = appends.reads[index];
+        Some((before, *before.tokens.get(self.next_new[read.tokens.len()]?)?))
     }
 
     /// The first acknowledged append that `read` lacks, if it was acknowledged before `read` was called.
@@ -60,12 +69,22 @@ fn latest_call(appends: &AppendIndex<'_>) -> Vec<Option<Added>> {
 fn earliest_acknowledged(appends: &AppendIndex<'_>) -> Vec<Option<Added>> {
     let mut earliest: Option<Added> = None;
     let mut all = vec![None];
-    for &token in appends.order().iter().rev() {
-        let acknowledged = appends.add(token).filter(|append| append.ret != FOREVER);
+    for position in (0..appends.order().len()).rev() {
+        let append = appends.new_token_at(position).and_then(|token| appends.add(token));
+        let acknowledged = append.filter(|append| append.ret != FOREVER);
         earliest = earliest.into_iter().chain(acknowledged).min_by_key(|append| append.ret);
         all.push(earliest);
     }
     all.reverse();
+    all
+}
+
+fn next_new(appends: &AppendIndex<'_>) -> Vec<Option<usize>> {
+    let mut all = vec![None; appends.order().len() + 1];
+    for position in (0..appends.order().len()).rev() {
+        all[position] =
+            if appends.new_token_at(position).is_some() { Some(position) } else { all[position + 1] };
+    }
     all
 }
 

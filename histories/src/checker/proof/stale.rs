@@ -58,7 +58,30 @@ fn explain(
     (value, initial): (Symbol, Symbol),
     narrator: Narrator<'_>,
 ) -> Option<Anomaly> {
-    phantom(spans, read, (value, initial), narrator).or_else(|| replaced(spans, read, value, narrator))
+    phantom(spans, read, (value, initial), narrator)
+        .or_else(|| replaced(spans, first_stale(spans, read, value)?, value, narrator))
+}
+
+/// The first read that returned `value` after it had been replaced, if the `known` one did.
+fn first_stale(
+    spans: &[Span<RegisterOp>],
+    known: Span<RegisterOp>,
+    value: Symbol,
+) -> Option<Span<RegisterOp>> {
+    let writers = spans.iter().filter(|span| written(span) == Some(value) && span.call < known.ret);
+    let last_written = writers.map(|span| span.ret).max();
+    let replaces = |span: &&Span<RegisterOp>| {
+        span.necessity == Necessity::Must
+            && written(span).is_some_and(|it| it != value)
+            && last_written < Some(span.call)
+    };
+    let replaced_at = spans.iter().filter(replaces).map(|span| span.ret).min()?;
+    let is_stale = |span: &&Span<RegisterOp>| {
+        matches!(span.op, RegisterOp::Read(read) if read == value)
+            && replaced_at < span.call
+            && span.ret <= known.ret
+    };
+    spans.iter().filter(is_stale).min_by_key(|span| span.ret).copied()
 }
 
 fn written(span: &Span<RegisterOp>) -> Option<Symbol> {

@@ -58,9 +58,11 @@ impl<'a> AppendIndex<'a> {
     }
 
     fn duplicate(&self, read: Read<'_>, append: Added) -> Anomaly {
+        let was_refused = self.token(append.token).refused.is_some();
         let sentence = format!(
-            "append {} was called once; {} contains it {} times",
-            self.narrator.value(append.token),
+            "{} was called once{}; {} contains it {} times",
+            self.narrator.describe_call(append.id),
+            if was_refused { " without being refused" } else { "" },
             self.describe_at(read, append.token),
             count(&read, append.token)
         );

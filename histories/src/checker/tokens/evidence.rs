@@ -1,7 +1,10 @@
 //! Describes reads and additions that contradict each other in time.
 
+use std::collections::BTreeSet;
+
 use super::sweep::{OutOfOrder, Step};
 use super::{Added, AppendIndex, Kind, Read};
+use crate::values::Symbol;
 use crate::verdict::{Anomaly, AnomalyKind};
 
 impl<'a> AppendIndex<'a> {
@@ -9,7 +12,11 @@ impl<'a> AppendIndex<'a> {
     pub(in crate::checker) fn out_of_order(&self, (later, earlier): OutOfOrder<'a>) -> Anomaly {
         match (later, earlier) {
             (Step::Add(add), Step::Read(read)) => self.missing(add, read),
-            (Step::Read(before), Step::Read(read)) => self.vanished(before, read),
+            (Step::Read(before), Step::Read(read)) => {
+                let present: BTreeSet<&Symbol> = read.tokens.iter().collect();
+                let token = before.tokens.iter().find(|token| !present.contains(token));
+                self.vanished(*token.expect("the earlier read is longer, and has no duplicate"), before, read)
+            }
             (Step::Read(read), Step::Add(add)) => self.foreseen(read, add),
             (Step::Add(add), Step::Add(other)) => self.overtaken(add, other),
         }
@@ -30,12 +37,7 @@ impl<'a> AppendIndex<'a> {
     }
 
     /// A read lacks a token that an earlier one contained.
-    pub(in crate::checker) fn vanished(&self, before: Read<'a>, read: Read<'a>) -> Anomaly {
-        let vanished = match self.kind {
-            Kind::List => before.tokens.get(read.tokens.len()),
-            Kind::Set => before.tokens.iter().find(|token| !read.tokens.contains(token)),
-        };
-        let token = *vanished.expect("the earlier read is longer");
+    pub(in crate::checker) fn vanished(&self, token: Symbol, before: Read<'a>, read: Read<'a>) -> Anomaly {
         let read = self.first_lacking(token, before.ret, read);
         let add = self.add(token);
         let [returned, called] = self.narrator.returned_called(before.id, read.id);

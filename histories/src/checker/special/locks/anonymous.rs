@@ -101,7 +101,7 @@ fn describe_overfull(
     let (done, other) = if kind == 0 { ("acquired", "release") } else { ("released", "acquire") };
     let mut inside = inside.to_vec();
     inside.reverse();
-    let descriptions: Vec<String> = inside.iter().take(2).map(|&id| narrator.describe(id)).collect();
+    let descriptions: Vec<String> = inside.iter().take(2).map(|&id| narrator.briefly(id)).collect();
     let sentence = match (&descriptions[..], inside.len(), possible) {
         ([only], ..) => format!("{only} succeeded, but the lock had not been acquired"),
         ([first, second], 2, 0) => {

@@ -70,7 +70,7 @@ impl Conflict {
     }
 
     fn sentence(self, spans: &[Span<LockOp>], narrator: Narrator<'_>) -> String {
-        let describe = |index: SpanIndex| narrator.describe(spans[index].id);
+        let describe = |index: SpanIndex| narrator.briefly(spans[index].id);
         match self {
             Self::Twice(first, second) => {
                 format!(
@@ -90,22 +90,28 @@ impl Conflict {
                 )
             }
             Self::Taken { held, taken, refused } => format!(
-                "{} and {} had the lock at the same time: the first holder gave it back only with {}",
+                "{} and {} both succeeded, but the first holder tried to release the lock only at {}",
                 describe(held),
                 describe(taken),
-                describe(refused)
+                narrator.called(spans[refused].id)
             ),
             Self::Both(first, second) => format!(
-                "{} and {} had the lock at the same time: {}",
+                "{} and {} both succeeded, but {}",
                 describe(first.acquire),
                 describe(second.acquire),
                 first_release(spans, narrator, first, second)
             ),
             Self::Fence(first, second) => {
+                let fence = |section: CriticalSection| {
+                    let answer = narrator.operation(spans[section.acquire].id).answer().copied();
+                    answer.map_or_else(|| "?".to_owned(), |fence| narrator.datum(fence))
+                };
                 format!(
-                    "{} did not return a greater fence than {}",
+                    "{} got the fencing token {}, although {} had already got {}",
                     describe(second.acquire),
-                    describe(first.acquire)
+                    fence(second),
+                    describe(first.acquire),
+                    fence(first)
                 )
             }
             Self::Free { before, refused, after } => {
@@ -137,7 +143,9 @@ fn first_release(
 ) -> String {
     let earlier = if first.until <= second.until { first } else { second };
     match earlier.release {
-        Some(release) => format!("the first release was called at {}", narrator.called(spans[release].id)),
-        None => "neither released it".to_owned(),
+        Some(release) => {
+            format!("the first release was called only at {}", narrator.called(spans[release].id))
+        }
+        None => "neither holder released the lock".to_owned(),
     }
 }
