@@ -25,7 +25,7 @@ const GAP: &str = "a read after every acknowledged write";
 fn run(workload: Workload, generator: GeneratorVersion, faults: &str) -> SimRun {
     let test = Test { generator, time_limit: Duration::from_secs(5), ..test(&system("pb"), workload, 1) };
     let case = template(test, "none").case(1, 0).expect("the template makes a case");
-    let schedule = Schedule::parse(faults, &case.test.roster()).expect("it is a schedule");
+    let schedule = Schedule::parse("faults", faults, &case.test.roster()).expect("it is a schedule");
     SimRun::run(&Case { schedule, ..case }, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)
 }
 

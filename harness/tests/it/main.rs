@@ -17,6 +17,7 @@ mod load;
 mod logs;
 mod options;
 mod pages;
+mod proofs;
 mod quoting;
 mod records;
 mod release_files;

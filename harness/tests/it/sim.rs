@@ -47,7 +47,7 @@ pub(crate) fn template(test: Test, nemeses: &str) -> CaseTemplate {
 }
 
 /// The case that a swarm draws from `seed` for `system`.
-fn drawn_of(system: &SystemUnderTest, workload: Workload, seed: u64) -> Case {
+pub(crate) fn drawn_of(system: &SystemUnderTest, workload: Workload, seed: u64) -> Case {
     let template =
         CaseTemplate { free: Some(Randomized::ALL), ..template(test(system, workload, seed), "all") };
     template.case(seed, 0).expect("the template makes a case")
@@ -69,7 +69,7 @@ fn has_logged(run: &SimRun, event: &str) -> bool {
     run.events.values().any(|log| String::from_utf8_lossy(log).contains(event))
 }
 
-fn hold(case: &Case, recording: Recording) -> SimRun {
+pub(crate) fn hold(case: &Case, recording: Recording) -> SimRun {
     SimRun::run(case, &SimRunOptions::recording(recording), &mut NoProgress)
 }
 

@@ -13,10 +13,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
-use histories::{Anomaly, AnomalyKind};
-use replication_core::EventLine;
-use replication_core::{ClientId, NodeId, Replica};
+use histories::{Anomaly, AnomalyKind, Operation, Process};
+use replication_core::group::CommandId;
+use replication_core::service::RequestNumber;
+use replication_core::{ClientId, EventLine, NodeId, Replica};
 
+use crate::Lifetime;
 use crate::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, LogChecker, LogReport, RunFacts};
 
 /// Checks the events of a system's nodes against the rules of its protocol.
@@ -59,6 +61,8 @@ struct Violation {
     t: u64,
     kind: AnomalyKind,
     nodes: BTreeSet<NodeId>,
+    /// The request of a client that it is about.
+    request: Option<CommandId>,
     sentence: String,
 }
 
@@ -112,15 +116,31 @@ impl Findings {
     /// Adds a violation that the current event shows. `sentence` names the nodes, what they did, and what was expected; the time is added
     /// in front of it.
     pub fn add(&mut self, kind: AnomalyKind, nodes: impl IntoIterator<Item = NodeId>, sentence: String) {
+        self.push(kind, nodes.into_iter().collect(), None, sentence);
+    }
+
+    /// The same for a violation in the handling of `request`. Reports then show what its client saw.
+    pub fn add_about(
+        &mut self,
+        request: CommandId,
+        kind: AnomalyKind,
+        nodes: impl IntoIterator<Item = NodeId>,
+        sentence: String,
+    ) {
+        self.push(kind, nodes.into_iter().collect(), Some(request), sentence);
+    }
+
+    fn push(
+        &mut self,
+        kind: AnomalyKind,
+        nodes: BTreeSet<NodeId>,
+        request: Option<CommandId>,
+        sentence: String,
+    ) {
         let sentences = self.sentences.entry(kind).or_default();
         if sentences.len() < FINDINGS_PER_KIND_MAX && !sentences.contains(&sentence) {
             sentences.insert(sentence.clone());
-            self.violations.push(Violation {
-                t: self.now,
-                kind,
-                nodes: nodes.into_iter().collect(),
-                sentence,
-            });
+            self.violations.push(Violation { t: self.now, kind, nodes, request, sentence });
         }
     }
 
@@ -155,13 +175,40 @@ impl Findings {
     /// The violations, with the times of the history.
     #[must_use]
     pub fn anomalies(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
+        let named: BTreeSet<CommandId> = self.violations.iter().filter_map(|found| found.request).collect();
+        let operations: BTreeMap<CommandId, Operation<'_>> =
+            requests(run_facts).filter(|(id, _)| named.contains(id)).take(named.len()).collect();
         let anomaly = |found: &Violation| {
             let t = found.t;
             let sentence = format!("at {}, {}", time(t, run_facts), found.sentence);
-            Anomaly { at_ns: Some(t.saturating_sub(run_facts.began_ns)), ..anomaly(found.kind, sentence) }
+            let anomaly = match found.request.and_then(|request| operations.get(&request)) {
+                Some(operation) => anomaly_about(operation, found.kind, sentence),
+                None => anomaly(found.kind, sentence),
+            };
+            Anomaly { at_ns: Some(t.saturating_sub(run_facts.began_ns)), ..anomaly }
         };
         self.violations.iter().map(anomaly).collect()
     }
+}
+
+/// All operations with the request that each caused. Each process counts its requests from 1. There are none if a client served several
+/// processes, because it then answered some operations itself.
+pub fn requests<'a>(run_facts: &'a RunFacts<'_>) -> impl Iterator<Item = (CommandId, Operation<'a>)> {
+    let operations = run_facts.history.operations();
+    let known = if run_facts.clients == Lifetime::Process { operations.len() } else { 0 };
+    let mut counts: BTreeMap<Process, u64> = BTreeMap::new();
+    operations.iter().take(known).map(move |operation| {
+        let count = counts.entry(operation.process).or_default();
+        *count += 1;
+        (CommandId { client: ClientId(operation.process.0), number: RequestNumber(*count) }, operation)
+    })
+}
+
+/// An anomaly in the handling of an `operation` of a client.
+#[must_use]
+pub fn anomaly_about(operation: &Operation<'_>, kind: AnomalyKind, sentence: String) -> Anomaly {
+    let key = operation.key.map(ToString::to_string);
+    Anomaly { key, ops: vec![operation.index], ..anomaly(kind, sentence) }
 }
 
 /// An anomaly without operations of clients as evidence.

@@ -52,7 +52,7 @@ pub struct Story {
     pub primaries: Option<String>,
     /// What each node believed at that moment.
     pub nodes: Vec<NodeState>,
-    /// The operations that prove the first finding that operations prove, drawn with plain characters.
+    /// The operations that prove what clients saw, drawn with plain characters.
     pub drawing: Vec<Line>,
     /// What is drawn there. Pages draw it with colours.
     #[serde(skip)]
@@ -62,21 +62,21 @@ pub struct Story {
     pub others: Vec<Self>,
 }
 
-/// Findings of one kind, represented by the earliest of them.
+/// Findings of one kind, represented by one of them: the earliest, or the one about the operation that the nodes' logs blame.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     pub seen: EvidenceSource,
     pub kind: AnomalyKind,
-    /// The earliest, in a sentence.
+    /// That one, in a sentence.
     pub sentence: String,
     /// Number of findings of this kind.
     pub count: usize,
     /// Number of keys they are about.
     pub keys: usize,
-    /// When the earliest became visible.
+    /// When it became visible.
     #[serde(rename = "at_ns", default, skip_serializing_if = "Option::is_none")]
     pub at: Option<Moment>,
-    /// The events that called the operations that prove the earliest.
+    /// The events that called the operations that prove it.
     #[serde(default)]
     pub ops: Vec<Index>,
 }

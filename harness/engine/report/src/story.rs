@@ -15,6 +15,7 @@ mod suspects;
 use std::ops::RangeInclusive;
 
 use histories::history::Time;
+use histories::report::scene::Part;
 use histories::report::text::draw;
 use histories::report::{Band, Scene};
 use record::Moment;
@@ -75,9 +76,13 @@ impl Run {
         let around = |from: Moment, to: Moment, margin: &RangeInclusive<i64>| {
             from.plus(*margin.start()).0..=to.plus(*margin.end()).0
         };
-        let proof = story.findings.iter().find(|finding| !finding.ops.is_empty());
-        let proof = proof.into_iter().flat_map(|finding| finding.ops.iter().rev().take(OPERATIONS_MAX));
-        let proof = proof.filter_map(|index| self.operation(*index)).map(|operation| {
+        let rows = story
+            .with_others()
+            .find_map(|story| story.scene.as_ref())
+            .into_iter()
+            .flat_map(|scene| &scene.rows);
+        let proof = rows.filter(|row| row.part == Part::Proof).rev().take(OPERATIONS_MAX);
+        let proof = proof.filter_map(|row| self.operation(row.index)).map(|operation| {
             let from = Moment::from(operation.call);
             let end = operation.completed.map_or(from, Moment::from);
             around(from, end.min(from.plus(OPERATION_NS_MAX)), &AROUND_OPERATION_NS)
@@ -96,7 +101,8 @@ fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
     } else {
         (meaning.headline.to_owned(), meaning.rule.to_owned(), advice::on(run, &cause.finding, &faults))
     };
-    let scene = incident.all().find_map(|found| scene(run, found, &faults));
+    let proof = incident.proof();
+    let scene = proof.and_then(|found| scene(run, found, &faults));
     let scheduled = faults.iter().filter(|fault| !fault.is_final());
     Story {
         headline,
@@ -112,7 +118,7 @@ fn story_of(run: &Run, incident: &Incident<'_>) -> Story {
         fault_ids: scheduled.clone().map(|fault| fault.id).collect(),
         other_faults: run.results.injected().count() - scheduled.count(),
         losses: faults.iter().flat_map(|fault| power_losses::stories(fault)).collect(),
-        primaries: incident.all().find_map(|found| leader_terms::describe(run, found)),
+        primaries: proof.and_then(|found| leader_terms::describe(run, found)),
         drawing: scene.as_ref().map(draw).unwrap_or_default(),
         scene,
         ..Story::default()

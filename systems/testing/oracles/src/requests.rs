@@ -4,17 +4,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use contract::Lifetime;
 use contract::log_checker::{FINDINGS_PER_KIND_MAX, RunFacts};
+use contract::oracle::{anomaly_about, requests};
 use histories::history::Ending;
-use histories::{Anomaly, AnomalyKind, Function, Operation, Process, plain};
+use histories::values::{Datum, Symbol};
+use histories::{Anomaly, AnomalyKind, Function, History, Operation, plain};
+use systems::NodeId;
 use systems::group::CommandId;
 use systems::server::EventLine;
+use systems::service::Outcome;
 use systems::service::kv::Answer;
-use systems::service::{Outcome, RequestNumber};
-use systems::{ClientId, NodeId};
 
-use super::{Findings, anomaly, time};
+use super::{Findings, time};
 
 /// All requests that were executed, at log positions `P`.
 #[derive(Debug, Clone)]
@@ -79,15 +80,12 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
             let answer = describe(answer);
             let sentence =
                 format!("{node} answered {id} with {answer}, but {other} had answered with {first}");
-            findings.add(AnomalyKind::AnswersDiffer, [node, *other], sentence);
+            findings.add_about(id, AnomalyKind::AnswersDiffer, [node, *other], sentence);
         }
     }
 
     /// Compares what the nodes did with what the clients saw.
     pub(super) fn conclude(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
-        if run_facts.clients != Lifetime::Process {
-            return Vec::new();
-        }
         let early = requests(run_facts).filter_map(|(id, op)| self.answered_early(id, &op, run_facts));
         let twice = requests(run_facts).filter_map(|(id, op)| self.applied_twice(id, &op, run_facts));
         [first_different(early), first_different(twice)].concat()
@@ -109,13 +107,13 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
             Some(Execution { t, node, .. }) => format!("{node} was the first, at {}", time(t, run_facts)),
             None => "no node ever did".to_owned(),
         };
-        let operation_name = name(op);
+        let operation_name = name(op, run_facts.history);
         let answered = time(answered, run_facts);
         let by = op.node.map_or_else(String::new, |node| format!(" by {node}"));
         let sentence = format!(
             "{operation_name} was answered{by} at {answered} before any node had executed it: {executed}"
         );
-        Some(evidence(AnomalyKind::NotReplicated, op, sentence))
+        Some(anomaly_about(op, AnomalyKind::NotReplicated, sentence))
     }
 
     /// Whether a write took effect at two positions.
@@ -126,11 +124,11 @@ impl<P: Copy + PartialEq + Display> Requests<P> {
         };
         let writes = !matches!(op.f, Function::Read | Function::Get);
         writes.then(|| {
-            let operation_name = name(op);
-            let first = effect(first);
-            let second = effect(second);
-            let sentence = format!("{operation_name} took effect twice, as {first} and as {second}");
-            evidence(AnomalyKind::AppliedTwice, op, sentence)
+            let operation_name = name(op, run_facts.history);
+            let sentence =
+                format!("{operation_name} took effect twice, as {} and as {}", effect(first), effect(second));
+            let at_ns = Some(second.t.saturating_sub(run_facts.began_ns));
+            Anomaly { at_ns, ..anomaly_about(op, AnomalyKind::AppliedTwice, sentence) }
         })
     }
 }
@@ -142,16 +140,6 @@ fn first_different(anomalies: impl Iterator<Item = Anomaly>) -> Vec<Anomaly> {
         .filter(|anomaly| sentences.insert(anomaly.sentence.clone()))
         .take(FINDINGS_PER_KIND_MAX)
         .collect()
-}
-
-/// All operations with the number that the client's session gave them. Each process counts from 1.
-fn requests<'a>(run_facts: &'a RunFacts<'_>) -> impl Iterator<Item = (CommandId, Operation<'a>)> {
-    let mut counts: BTreeMap<Process, u64> = BTreeMap::new();
-    run_facts.history.operations().iter().map(move |operation| {
-        let count = counts.entry(operation.process).or_default();
-        *count += 1;
-        (CommandId { client: ClientId(operation.process.0), number: RequestNumber(*count) }, operation)
-    })
 }
 
 fn describe(answer: &Answer) -> String {
@@ -167,13 +155,12 @@ fn describe(answer: &Answer) -> String {
     }
 }
 
-fn name(Operation { f, process, key, .. }: &Operation<'_>) -> String {
+/// `the append of t7 on key k1 by process 3`.
+fn name(Operation { f, process, key, value, .. }: &Operation<'_>, history: &History) -> String {
+    let argument = match *value {
+        Datum::One(symbol) if symbol != Symbol::NULL => format!(" of {}", history.values().show(symbol)),
+        Datum::One(_) | Datum::Many(_) => String::new(),
+    };
     let key = key.map(|key| format!(" on key {}", plain(&key.0))).unwrap_or_default();
-    format!("the {f}{key} by process {process}")
-}
-
-/// An anomaly with an operation of a client as evidence.
-fn evidence(kind: AnomalyKind, operation: &Operation<'_>, sentence: String) -> Anomaly {
-    let key = operation.key.map(ToString::to_string);
-    Anomaly { key, ops: vec![operation.index], ..anomaly(kind, sentence) }
+    format!("the {f}{argument}{key} by process {process}")
 }

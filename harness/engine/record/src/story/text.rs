@@ -142,8 +142,8 @@ impl fmt::Display for Finding {
         let bound = if self.count < FINDINGS_PER_KIND_MAX { "" } else { "at least " };
         match (self.count, self.keys) {
             (1, _) => Ok(()),
-            (count, 0 | 1) => write!(f, " (first of {bound}{count} such cases)"),
-            (count, keys) => write!(f, " (first of {bound}{count} such cases on {keys} keys)"),
+            (count, 0 | 1) => write!(f, " (one of {bound}{count} such cases)"),
+            (count, keys) => write!(f, " (one of {bound}{count} such cases on {keys} keys)"),
         }
     }
 }

@@ -1,7 +1,11 @@
 //! What was found in a run, the cause first, findings of one kind as one.
+//!
+//! Each kind is represented by its earliest anomaly. But if the nodes' logs blame operations, the earliest of those that clients saw go
+//! wrong represents both what the logs show and what clients saw. So the headline, the states and the proof are about one operation.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use histories::journal::Index;
 use histories::{Anomaly, AnomalyKind, plain};
 use record::Moment;
 use record::crash::error_line;
@@ -17,7 +21,7 @@ const LOSSES_MAX: usize = 200;
 /// The error of a crash is looked for among this many lines that the node logged before it.
 const LINES_MAX: usize = 500;
 
-/// A finding, and what else is known of its earliest anomaly.
+/// A finding, and what else is known of the anomaly that represents it.
 pub(super) struct Found {
     pub finding: Finding,
     pub anomaly: Anomaly,
@@ -25,6 +29,11 @@ pub(super) struct Found {
 }
 
 impl Found {
+    /// Whether both name one operation.
+    pub(super) fn shares_operation_with(&self, other: &Self) -> bool {
+        self.finding.ops.iter().any(|index| other.finding.ops.contains(index))
+    }
+
     /// The first moment at which the record shows it.
     pub(super) fn at(&self) -> Option<Moment> {
         self.loss.map(|loss| loss.until).or(self.finding.at)
@@ -68,13 +77,40 @@ pub(super) fn of(run: &Run) -> Vec<Found> {
     let mut groups: Vec<_> = groups.into_iter().map(|group| (nearest(&group.1), group)).collect();
     groups.sort_by_key(|(nearest, _)| *nearest);
     let reads = Reads::of(run);
-    groups.into_iter().filter_map(|(_, ((seen, _), symptoms))| folded(run, &reads, seen, &symptoms)).collect()
+    let blamed = blamed_operation(run, groups.iter().flat_map(|(_, (_, symptoms))| symptoms));
+    let fold =
+        |(_, ((seen, _), symptoms)): (_, (_, Vec<Symptom>))| folded(run, &reads, seen, &symptoms, blamed);
+    groups.into_iter().filter_map(fold).collect()
 }
 
-fn folded(run: &Run, reads: &Reads<'_>, seen: EvidenceSource, symptoms: &[Symptom]) -> Option<Found> {
+/// The operation that the logs blame and that is part of a proof of clients: of the kind nearest to the cause, the earliest.
+fn blamed_operation<'a>(run: &Run, symptoms: impl Iterator<Item = &'a Symptom>) -> Option<Index> {
+    let of_clients =
+        run.results.anomalies.iter().filter(|anomaly| seen(anomaly.kind) == EvidenceSource::ByClients);
+    let in_proofs: BTreeSet<Index> = of_clients.flat_map(|anomaly| anomaly.ops.iter().copied()).collect();
+    let inside = symptoms.filter(|symptom| symptom.anomaly.kind.is_inside());
+    let blamed = inside.filter_map(|Symptom { anomaly, at, .. }| {
+        let operation = anomaly.ops.iter().find(|index| in_proofs.contains(index))?;
+        Some((anomaly.distance(), at.unwrap_or(Moment(i64::MAX)), *operation))
+    });
+    blamed.min().map(|(.., operation)| operation)
+}
+
+fn folded(
+    run: &Run,
+    reads: &Reads<'_>,
+    seen: EvidenceSource,
+    symptoms: &[Symptom],
+    blamed: Option<Index>,
+) -> Option<Found> {
     let keys: BTreeSet<&str> = symptoms.iter().filter_map(|symptom| symptom.anomaly.key.as_deref()).collect();
     let never = Moment(i64::MAX);
-    let mut earliest: Vec<&Symptom> = symptoms.iter().collect();
+    let is_about_blamed =
+        |symptom: &&Symptom| blamed.is_some_and(|index| symptom.anomaly.ops.contains(&index));
+    let mut earliest: Vec<&Symptom> = symptoms.iter().filter(is_about_blamed).collect();
+    if earliest.is_empty() {
+        earliest.extend(symptoms);
+    }
     earliest.sort_by_key(|symptom| symptom.at.unwrap_or(never));
     let losses = earliest.into_iter().take(LOSSES_MAX).map(|symptom| (symptom, reads.loss(&symptom.anomaly)));
     let (first, loss) =

@@ -52,7 +52,7 @@ impl Reads {
             let sentence = format!(
                 "{node} answered a read ({request}) from its state after slot {state} although a leader had applied slot {expected} before the read arrived"
             );
-            findings.add(AnomalyKind::StaleAnswer, [node], sentence);
+            findings.add_about(request, AnomalyKind::StaleAnswer, [node], sentence);
         }
     }
 }

@@ -54,7 +54,7 @@ impl VrOracle {
             let sentence = format!(
                 "{node} answered a read ({request}) as primary of view {view} from its state after slot {state} although {primary} had applied slot {slot} as primary of view {later}"
             );
-            self.findings.add(AnomalyKind::StaleAnswer, [node, primary], sentence);
+            self.findings.add_about(request, AnomalyKind::StaleAnswer, [node, primary], sentence);
         }
     }
 }
