@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use histories::plain;
 use record::aggregate::shard::{Counts, Group, Shard};
+use record::counted;
 
 use crate::Plan;
 use crate::series::Totals;
@@ -64,9 +65,9 @@ fn failures(shard: &Shard) -> String {
     groups.sort_by_key(|group| std::cmp::Reverse(group.count()));
     let line = |group: &&Group| {
         let signature = plain(&group.failure.signature.to_string());
-        let runs = group.count();
+        let runs = counted(group.count(), "run");
         let seed = group.first().seed;
-        format!("  {signature:<28}{runs:>7} runs, such as seed {seed}\n")
+        format!("  {signature:<28}{runs:>12}, such as seed {seed}\n")
     };
     let mut text: String = groups.iter().take(SIGNATURES_MAX).map(line).collect();
     if let Some(more @ 1..) = groups.len().checked_sub(SIGNATURES_MAX) {

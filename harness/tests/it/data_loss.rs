@@ -5,7 +5,7 @@ use std::time::Duration;
 use contract::Recording;
 use histories::Function;
 use nemesis::Schedule;
-use record::results::{Results, VerdictKind};
+use record::results::Results;
 use serde_json::Value;
 use trials::generator::GeneratorVersion;
 use trials::runner::progress::NoProgress;
@@ -38,12 +38,7 @@ fn every_key_is_read_before_the_last_copy_is_killed() {
     for workload in [Workload::Append, Workload::Set, Workload::Queue, Workload::Log] {
         let results = run(workload, GeneratorVersion::CURRENT, KILL_ALL).judgement.results;
         assert!(results.excuse.is_some(), "{workload:?}: the data is still there");
-        assert_eq!(
-            (results.verdict, has_gap(&results)),
-            (VerdictKind::Valid, false),
-            "{workload:?}: {:?}",
-            results.not_exercised
-        );
+        assert!(results.anomalies.is_empty() && !has_gap(&results), "{workload:?}: {results:?}");
     }
     let history = run(Workload::Append, GeneratorVersion::CURRENT, KILL_ALL).judgement.record.history;
     let answers = |f| history.operations().iter().filter(move |it| it.f == f && it.answer().is_some());

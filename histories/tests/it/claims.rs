@@ -12,12 +12,15 @@ struct Shown<'a> {
 /// Checks that the sentence of `anomaly` names an element with which its operations show its kind.
 pub(crate) fn check(history: &History, anomaly: &Anomaly) -> Result<(), String> {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let shown = |operation: Operation<'_>| match history
-        .values()
-        .json(operation.answer().copied().unwrap_or(operation.value))
-    {
-        Value::Array(elements) => elements.iter().map(text).collect(),
-        element => vec![text(&element)],
+    let shown = |operation: Operation<'_>| {
+        let datum = match operation.answer() {
+            Some(list) if operation.f == Function::Read => *list,
+            _ => operation.value,
+        };
+        match history.values().json(datum) {
+            Value::Array(elements) => elements.iter().map(text).collect(),
+            element => vec![text(&element)],
+        }
     };
     let proof = history.operations().iter().filter(|operation| anomaly.ops.contains(&operation.index));
     let (reads, adds): (Vec<Shown<'_>>, Vec<Shown<'_>>) = proof

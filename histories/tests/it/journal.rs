@@ -130,11 +130,9 @@ fn unusual_fields_are_reported_with_their_line() {
         "process 3 completes a write of k but invoked a write in line 1",
     );
     line(OK.replace('2', "0").as_str(), "time runs backwards, from 1 to 0");
-    line(OK.replace('2', "-2").as_str(), "the field `t` must be a non-negative integer");
-    line(
-        OK.replace('2', "-2.5").as_str(),
-        "the field `t` must be a non-negative integer in nanoseconds, or seconds",
-    );
+    let bad_time = "the field `t` must be a non-negative integer in nanoseconds, or seconds with a fraction below 18,446,744,073";
+    line(OK.replace('2', "-2").as_str(), bad_time);
+    line(OK.replace('2', "-2.5").as_str(), bad_time);
     line(OK.replace("\"t\":2,", "").as_str(), "the field `t` is missing");
     line(OK.replace("\"type\":\"ok\",", "").as_str(), "the field `type` is missing");
     line(OK.replace('3', "\"x\"").as_str(), "the field `process` must be an integer, or \"nemesis\"");

@@ -49,7 +49,7 @@ fn whole_seconds_before_the_first_fraction_get_a_warning() {
 
 #[test]
 fn a_negative_or_huge_time_is_refused() {
-    for time in ["-0.5", "1700000000000.5", "1e30"] {
+    for time in ["-0.5", "1700000000000.5", "1e12"] {
         for file in files(["0.5", time, "3.5", "4.5"]) {
             let error =
                 read_from(file.as_bytes(), "file", ReadOptions::default()).expect_err("it is refused");

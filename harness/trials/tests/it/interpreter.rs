@@ -177,7 +177,7 @@ fn a_fault_can_begin_at_an_event() {
     let fault = triggered("3 acknowledgement");
     assert!((31_000_000..=36_000_000).contains(&fault.begin_ns), "{fault:?}");
     assert_eq!(fault.end_ns - fault.begin_ns, 30_000_000);
-    assert!(fault.resolved.starts_with("at 3 acknowledgement: "), "{fault:?}");
+    assert!(fault.resolved.starts_with("an operation had just succeeded; "), "{fault:?}");
 }
 
 #[test]

@@ -289,7 +289,7 @@ fn acceptances_in_two_ballots_are_no_quorum() {
 fn an_answered_request_had_been_applied() {
     led().call().done().choose(1, "a", "a").breaks(
         NotReplicated,
-        "the append on key k by process 7 was answered at 0.008 s before any node had executed it: n2 was the first, at 0.012 s",
+        "the append of x on key k by process 7 was answered at 0.008 s before any node had executed it: n2 was the first, at 0.012 s",
     );
     led().call().choose(1, "a", "a").done().holds();
 }
@@ -299,7 +299,7 @@ fn a_write_takes_effect_in_one_slot() {
     let repeated = || led().call().choose(1, "a", "a").done().propose(2, "a", &[2, 1]);
     let again = |outcome| repeated().log(1, command_applied(2, "a", "aa", 1, outcome));
     again(Outcome::Now)
-        .breaks(AppliedTwice, "the append on key k by process 7 took effect twice, as slot 1 (by n2 at 0.011 s) and as slot 2 (by n1 at 0.017 s)");
+        .breaks(AppliedTwice, "the append of x on key k by process 7 took effect twice, as slot 1 (by n2 at 0.011 s) and as slot 2 (by n1 at 0.017 s)");
     again(Outcome::Before).holds();
 }
 

@@ -399,7 +399,7 @@ fn an_answered_request_had_been_executed() {
         .call()
         .done()
         .commit("a")
-        .breaks(NotReplicated, "the append on key k by process 7 was answered at");
+        .breaks(NotReplicated, "the append of x on key k by process 7 was answered at");
     group().call().commit("a").done().holds();
 }
 
@@ -408,7 +408,7 @@ fn a_write_takes_effect_in_one_slot() {
     let repeated = || group().call().commit("a").done().each(&[1, 3], appended(V0, "aa"));
     let again = |outcome| repeated().log(3, command_executed(V0, Backup, "aa", 1, outcome));
     again(Outcome::Now)
-        .breaks(AppliedTwice, "the append on key k by process 7 took effect twice, as slot 1 (by n1 at");
+        .breaks(AppliedTwice, "the append of x on key k by process 7 took effect twice, as slot 1 (by n1 at");
     again(Outcome::Before).holds();
 }
 
