@@ -178,6 +178,9 @@ impl<S: Service> Primary<S> {
         let backup = self.backups.get_mut(&from).ok_or(Reason::Malformed)?;
         backup.at = Some(at);
         backup.granted = self.beats.get(&beat).copied().max(backup.granted);
+        // After a restart, backups still answer the last heartbeat of the former incarnation. If its number is higher, every duplicated or
+        // overtaken answer would seem to prove a loss, and cause another copy of the entries.
+        let beat = if beat <= self.beat { beat } else { Beat::ZERO };
         if backup.on_answer(through, beat, op) {
             out.send(from, next_entries(backup, store, config.entries_bytes_max, self.beat));
         }

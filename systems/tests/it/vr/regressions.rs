@@ -4,7 +4,7 @@ use systems::Slot;
 use systems::vr::{Config, Event};
 
 use super::cluster::{append_all, config};
-use super::{is_beat, is_prepare, is_state};
+use super::{is_beat, is_change, is_prepare, is_state};
 use crate::kv::append;
 use crate::timeouts::STUBBORN;
 use crate::world::{World, ms, n};
@@ -78,4 +78,25 @@ fn duplicated_replies_do_not_multiply_the_requests_of_a_fetch() {
     let pages = replies(1);
     assert!(6 <= pages, "the fetch has only {pages} pages");
     assert_eq!(replies(1_000), pages);
+}
+
+/// Until a restarted primary's first heartbeat arrives, its backups answer the last one of the former incarnation. That says nothing about
+/// the entries sent since. If it counted as a later heartbeat, each duplicate of an answer would cause more entries, and more answers.
+#[test]
+fn an_answer_to_a_former_incarnation_does_not_prove_that_entries_were_lost() {
+    let (mut world, client) = World::gathered(config(3, None)).with_client();
+    world.lose(is_change);
+    for restart in 0..8 {
+        world.run(ms(300));
+        let heartbeats = world.lose(is_beat);
+        world.restart(n(1));
+        world.wait_in(n(1), 0);
+        world.lose_next(1, |packet| is_prepare(packet) && packet.goes(n(1), n(3)));
+        let sent = world.count(|packet| is_prepare(packet) && packet.goes(n(1), n(3)));
+        append_all(&mut world, client, 2 * restart..2 * restart + 2);
+        world.run(ms(20));
+        assert_eq!(world.counted(sent), 2, "restart {restart}");
+        world.end(heartbeats);
+    }
+    world.check();
 }

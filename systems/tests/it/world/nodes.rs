@@ -39,7 +39,8 @@ impl<S: System> World<S> {
         self.lives += 1;
         let boot = Boot {
             node,
-            incarnation: Incarnation(self.lives * 1000 + self.rng.u64(0..1000)),
+            // As in a real node, a later incarnation can have a lower number.
+            incarnation: Incarnation(self.rng.u64(0..1000) * 1000 + self.lives),
             seed: self.rng.u64(..),
         };
         let host = self.hosts.get_mut(&node).unwrap();
