@@ -25,10 +25,7 @@ pub fn main() -> ExitCode {
 /// The built-in systems, or none without the feature `builtin`.
 #[must_use]
 pub fn registry() -> Registry {
-    #[cfg(feature = "builtin")]
-    return Registry::builtin();
-    #[cfg(not(feature = "builtin"))]
-    return Registry::new(Vec::new());
+    Registry::standard()
 }
 
 /// The whole program with the systems of `registry`. Call it before there is a second thread.

@@ -10,3 +10,19 @@ pub mod replay;
 pub mod serve;
 pub mod shrink;
 pub mod tidy;
+
+use histories::plain;
+use record::store::RunDirectory;
+use trials::Registry;
+use trials::config::as_processes::SUFFIX;
+
+/// How to get a run of simulated processes instead of the run of `system` in `directory`.
+fn needs_processes(directory: &RunDirectory, system: &str) -> String {
+    if directory.system().is_dir() || system.ends_with(SUFFIX) {
+        "this run is real; make one with --world sim".to_owned()
+    } else if Registry::standard().systems().iter().any(|known| known.name() == system) {
+        format!("for this built-in system, make one with --world sim --system {system}{SUFFIX}")
+    } else {
+        format!("{} is built in, and has no processes in a simulation", plain(system))
+    }
+}

@@ -10,6 +10,7 @@
 
 mod branches;
 mod builtin_clients;
+mod builtin_processes;
 mod cases;
 mod causality;
 mod clients;

@@ -8,10 +8,10 @@ use rustix::process::geteuid;
 
 use crate::turns::Kind;
 use crate::{
-    DOCTOR, branches, builtin_clients, cases, causality, cluster, compose, coverage, crash, deaths, debug,
-    directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs, images, invariants, kafka, library,
-    machines, maelstrom, maelstrom_protocol, reactive, roles, runs, scenario, stale_reads, test_commands,
-    traced,
+    DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, compose, coverage,
+    crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs, images,
+    invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, roles, runs, scenario,
+    stale_reads, test_commands, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -67,6 +67,8 @@ const LONG: &[&str] = &[
     "a_kill_while_the_disks_are_slow_leaves_no_process",
     "a_killed_engine_leaves_nothing_but_a_readable_journal",
     "a_killed_outer_process_leaves_nothing_but_a_readable_journal",
+    "a_flaw_of_a_built_in_server_replays_exactly_and_is_explained",
+    "the_built_in_servers_are_valid_as_simulated_processes",
     "a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name",
     "a_line_just_before_a_simulated_kill_has_the_time_of_the_kill",
     "a_line_that_is_no_answer_shifts_no_answers",
@@ -197,6 +199,7 @@ const COMPUTING: &[&[Test]] = &[
     compose::SIMULATED,
     test_commands::SIMULATED,
     debug::TESTS,
+    builtin_processes::TESTS,
     crash::TESTS,
     crash::controls::TESTS,
     crash::reports::TESTS,

@@ -231,16 +231,8 @@ pub(crate) mod in_shrink {
     pub type Tries = crate::shrink::Attempts;
 }
 
-/// The registry of the functions that take none.
-fn default_registry() -> crate::Registry {
-    #[cfg(feature = "builtin")]
-    return crate::Registry::builtin();
-    #[cfg(not(feature = "builtin"))]
-    return crate::Registry::new(Vec::new());
-}
-
 inventory::submit!(engine::DefaultSystems {
-    builtin: || default_registry().systems(),
-    look_up: |name| default_registry().look_up(name),
+    builtin: || crate::Registry::standard().systems(),
+    look_up: |name| crate::Registry::standard().look_up(name),
     of_manifest: crate::config::registry::of_manifest,
 });

@@ -15,7 +15,7 @@ const JOBS_MAX: u64 = 64;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal explain latest")]
 pub struct ExplainArgs {
-    /// Directory of a simulated run of a system with a manifest, its name in the store, or latest
+    /// Directory of a run of simulated processes, its name in the store, or latest
     run: String,
     /// Kind of anomaly to explain, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]

@@ -174,6 +174,6 @@ impl InsideArgs {
 
     fn refusal(&self, reason: &str) -> CliError {
         let option = self.options().next().unwrap_or_default();
-        CliError::arguments(format!("{option} needs a simulated run of a system with a manifest: {reason}"))
+        CliError::arguments(format!("{option} needs a run of simulated processes: {reason}"))
     }
 }

@@ -62,7 +62,7 @@ pub struct ReplayArgs {
     /// Let a real run go to its end, whatever it shows
     #[arg(long, conflicts_with = "fail_fast", help_heading = "Runs")]
     no_fail_fast: bool,
-    /// List the system calls of a simulated system with a manifest in calls.log, between these times of the run, such as 4s..4.5s
+    /// List the system calls of simulated processes in calls.log, between these times of the run, such as 4s..4.5s
     #[arg(long, value_name = "FROM..TO", value_parser = parse_period, help_heading = "Output")]
     calls: Option<Range<Duration>>,
     /// Directory in which runs are kept
@@ -94,7 +94,10 @@ impl ReplayArgs {
         // A manifest does not turn the run of a built-in system into one of traced programs.
         let execution = if recorded == Execution::InProcess { recorded } else { case.test.execution() };
         if self.calls.is_some() && execution != Execution::Traced {
-            return Err(CliError::arguments("--calls needs a simulated run of a system with a manifest"));
+            return Err(CliError::arguments(format!(
+                "--calls needs a run of simulated processes: {}",
+                super::needs_processes(&directory, case.test.system.name())
+            )));
         }
         match execution {
             Execution::InProcess if self.system.is_some() => Err(CliError::arguments(

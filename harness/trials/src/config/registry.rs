@@ -8,6 +8,7 @@ use contract::{BuiltinNode, System};
 use foreign::{ExternalSystem, ManifestError, Package};
 use nemesis::UnknownName;
 
+use crate::config::as_processes::{AsProcesses, SUFFIX};
 use crate::config::test::{SystemError, SystemUnderTest};
 use crate::{SystemLookup, SystemName};
 
@@ -26,7 +27,16 @@ impl Registry {
         Self { systems: systems.into_iter().map(Arc::from).collect(), added: Vec::new() }
     }
 
-    /// The same with a `system` that a user has written.
+    /// The built-in systems, if this build has them.
+    #[must_use]
+    pub fn standard() -> Self {
+        #[cfg(feature = "builtin")]
+        return Self::builtin();
+        #[cfg(not(feature = "builtin"))]
+        return Self::new(Vec::new());
+    }
+
+    /// The same registry with a `system` that a user has written.
     #[must_use]
     pub fn with(mut self, system: impl BuiltinNode + 'static) -> Self {
         self.added.push(Arc::new(system));
@@ -62,6 +72,10 @@ impl Registry {
         }
         if let Some(system) = self.compiled(name.as_str()) {
             return Ok(SystemUnderTest::from(system.clone() as Arc<dyn System>));
+        }
+        let protocol = name.as_str().strip_suffix(SUFFIX);
+        if let Some(system) = self.systems.iter().find(|system| Some(system.name()) == protocol) {
+            return Ok(SystemUnderTest::of(AsProcesses::of(Arc::clone(system))));
         }
         let shipped = Self::shipped();
         if let Some(system) = shipped.iter().find(|system| system.name() == name.as_str()) {

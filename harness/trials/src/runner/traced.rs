@@ -141,7 +141,7 @@ fn run_in(
 
 /// The case in `directory`, with its copy of the system. Every run uses that, like its replays.
 fn stored_case(directory: &RunDirectory) -> io::Result<Case> {
-    Case::load(directory, &Registry::new(Vec::new()))
+    Case::load(directory, &Registry::standard())
 }
 
 /// The same with the schedule that repeats its run exactly.

@@ -20,7 +20,8 @@ impl Execution {
     /// How the nodes of `system` are executed in `world`.
     #[must_use]
     pub fn of(world: WorldKind, system: &dyn System) -> Self {
-        match (world, system.is_external()) {
+        let has_only_processes = system.as_processes().is_some() && system.as_simulated().is_none();
+        match (world, system.is_external() || has_only_processes) {
             (WorldKind::Real, _) => Self::Lab,
             (WorldKind::Sim, true) => Self::Traced,
             (WorldKind::Sim, false) => Self::InProcess,

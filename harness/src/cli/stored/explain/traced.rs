@@ -34,9 +34,10 @@ impl ExplainArgs {
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         if case.test.execution() != Execution::Traced {
-            return Err(CliError::arguments(
-                "explain needs a run of a system with a manifest and --world sim",
-            ));
+            return Err(CliError::arguments(format!(
+                "explain needs a run of simulated processes: {}",
+                crate::cli::stored::needs_processes(&directory, case.test.system.name())
+            )));
         }
         environment::restore(&directory)?;
         let results = Results::read(&directory.results()).map_err(CliError::arguments)?;

@@ -1,4 +1,4 @@
-//! Looks inside the nodes of a simulated run of a system with a manifest, by replaying it up to a moment.
+//! Looks inside the nodes of a run of simulated processes, by replaying it up to a moment.
 
 mod console;
 mod session;
@@ -8,7 +8,6 @@ use std::io::{self, Write};
 use std::process::{Command, Stdio};
 use std::slice;
 
-use histories::plain;
 use record::Moment;
 use record::results::{Cause, NodeExit, Results};
 use record::store::RunDirectory;
@@ -23,7 +22,7 @@ use self::session::Session;
 use super::InspectArgs;
 use super::moment::At;
 use crate::cli::CliError;
-use crate::cli::stored::{environment, replay};
+use crate::cli::stored::{environment, needs_processes, replay};
 
 /// An exit belongs to a failure that a node's log shows if it follows within this time, like that after a panic's message.
 const EXIT_AFTER_ALARM_NS: i64 = 100_000_000;
@@ -40,7 +39,7 @@ impl InspectArgs {
         };
         environment::restore_with(directory, |line| io::stderr().write_all(line.as_bytes()))?;
         let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
-        let mut case = Case::load(&directory, &Registry::new(Vec::new())).map_err(CliError::arguments)?;
+        let mut case = Case::load(&directory, &Registry::standard()).map_err(CliError::arguments)?;
         recorded.restore_schedule(&mut case)?;
         let nodes = case.test.roster().all_nodes();
         let node = self.node.as_deref().map(|name| find_node(&nodes, name)).transpose()?;
@@ -78,13 +77,8 @@ impl InspectArgs {
 fn why_not(directory: &RunDirectory, results: &Results) -> String {
     if directory.call_checksums().exists() {
         "this run was interrupted, so it cannot be replayed exactly".to_owned()
-    } else if directory.system().is_dir() {
-        "this run is real; make one with --world sim".to_owned()
     } else {
-        format!(
-            "{} is built in, and has no manifest; `--node NODE --at TIME` alone shows its state and its events",
-            plain(&results.system)
-        )
+        needs_processes(directory, &results.system)
     }
 }
 

@@ -167,6 +167,9 @@ impl Stopped<'_> {
     #[must_use]
     pub fn servers(&self, node: NodeId) -> Vec<ProcessInfo> {
         let all = self.cluster.simulation.processes(self.host(node));
+        if !self.cluster.hosts.has_supervisors() {
+            return all;
+        }
         let Some(supervisor) = all.iter().find(|process| process.is_first) else { return Vec::new() };
         // The supervisor starts the manifest's `run` before any probe.
         let mut probes: Vec<i32> = all

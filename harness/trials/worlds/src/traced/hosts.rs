@@ -57,6 +57,8 @@ pub(super) struct Hosts {
     /// What the clients can read beside the machine's files.
     client_directories: Vec<Directory>,
     software: Vec<Software>,
+    /// Of the first program of a node: the supervisor of an external system, or a built-in server.
+    node_role: Role,
     /// The directory of the machine with the volumes that nodes share.
     pub(super) shared_volumes: Option<TempDir>,
 }
@@ -78,7 +80,7 @@ pub(super) fn configs(
     let software = |host| {
         if host != roster.clients && system.has_image(host) {
             Software::Image(RootConfig { path: ROOT, shared_device })
-        } else if system.is_self_contained() {
+        } else if system.is_self_contained() || !system.is_external() {
             Software::OwnProgram
         } else {
             Software::Machine
@@ -124,8 +126,15 @@ impl Hosts {
         let nodes = roster.all_nodes();
         let addresses = addresses(roster);
         let names: Vec<NodeId> = nodes.iter().copied().chain([roster.clients]).collect();
-        let mut hosts =
-            Self { names, programs: Vec::new(), client_directories: Vec::new(), software, shared_volumes };
+        let node_role = if system.is_external() { Role::Observer } else { Role::Ordinary };
+        let mut hosts = Self {
+            names,
+            programs: Vec::new(),
+            client_directories: Vec::new(),
+            software,
+            node_role,
+            shared_volumes,
+        };
         let mut seeds = stream(config.seed, Purpose::Nodes);
         let original = system.manifest().and_then(|manifest| Some(manifest.parent()?.to_owned()));
         for node in nodes {
@@ -153,11 +162,7 @@ impl Hosts {
                 .client_directories
                 .extend(directories.iter().filter(|directory| directory.path == directory.source).cloned());
         }
-        hosts.client_directories.push(Directory {
-            path: VIEW.into(),
-            source: STORAGE.into(),
-            access: Access::Writable,
-        });
+        hosts.client_directories.push(whole_storage());
         let clients = simulation.storage(hosts.clients());
         (config.write_client_files)(&clients)?;
         fs::create_dir_all(clients.join(roster.clients.as_str()))?;
@@ -181,6 +186,11 @@ impl Hosts {
 
     pub(super) fn nodes(&self) -> impl Iterator<Item = (HostId, NodeId)> {
         self.all().take(self.names.len() - 1)
+    }
+
+    /// Whether the first program of each node only starts and watches the server.
+    pub(super) fn has_supervisors(&self) -> bool {
+        self.node_role == Role::Observer
     }
 
     pub(super) fn has_image(&self, id: HostId) -> bool {
@@ -225,7 +235,8 @@ impl Hosts {
 
     fn start(&self, simulation: &mut Simulation, id: HostId, command: Command) -> io::Result<()> {
         let prepare = |command: &mut Command| self.prepare(id, command);
-        simulation.start(id, Program { command, role: Role::Observer, prepare: &prepare }).map_err(io_error)
+        let role = if id == self.clients() { Role::Observer } else { self.node_role };
+        simulation.start(id, Program { command, role, prepare: &prepare }).map_err(io_error)
     }
 
     /// The storage of a host hides what the machine has at its path.
@@ -277,6 +288,8 @@ impl Paths<'_> {
             source: self.below(STORAGE, &source),
             access,
         };
+        // A built-in server is this program, whose path must not show in the run.
+        let program = if matches!(files, Files::Shared) { "/proc/self/exe".into() } else { program };
         NodeProgram {
             program,
             args: args.iter().map(|arg| self.below(VIEW, Path::new(arg)).into_os_string()).collect(),
@@ -288,7 +301,7 @@ impl Paths<'_> {
                     directories.into_iter().map(directory).collect(),
                     self.translate_root(root),
                 ),
-                Files::Shared => Files::Shared,
+                Files::Shared => Files::Isolated(vec![whole_storage()]),
             },
         }
     }
@@ -322,6 +335,11 @@ impl Paths<'_> {
             path.to_owned()
         }
     }
+}
+
+/// The storage of a host, for programs of our own.
+fn whole_storage() -> Directory {
+    Directory { path: VIEW.into(), source: STORAGE.into(), access: Access::Writable }
 }
 
 /// The directories of the shared libraries that this program has loaded.
