@@ -206,7 +206,7 @@ impl Worker<'_> {
         let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
         // Beside a known anomaly, a smaller case only has to show the new one.
         let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
-        let symptoms = Symptoms::of(&results, Some(directory));
+        let symptoms = Symptoms::of(&results);
         let mut tries =
             Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) }.with_symptoms(symptoms);
         let case = Case::load(directory, self.registry)?;

@@ -33,7 +33,7 @@ use contract::observations::Observations;
 use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
-use record::results::{Cause, Results, VerdictKind};
+use record::results::{Cause, Results, Undecided, VerdictKind};
 use report::wording::Inconclusive;
 
 use crate::config::consistency::Consistency;
@@ -240,6 +240,12 @@ fn conclude(mut checks: Vec<Check>, results: &mut Results) {
     results.verdict = worst.map_or(VerdictKind::Valid, |worst| VerdictKind::from(&worst.verdict));
     results.cause = worst.map(|worst| worst.cause);
     results.reason = worst.and_then(|worst| reason(&worst.verdict));
+    if results.verdict == VerdictKind::Invalid {
+        results.otherwise_unknown = checks.iter().find_map(|check| match &check.verdict {
+            Verdict::Unknown(reason) => Some(Undecided { cause: check.cause, reason: reason.clone() }),
+            Verdict::Valid | Verdict::Invalid(_) => None,
+        });
+    }
     let anomalies = checks.into_iter().flat_map(|check| match check.verdict {
         Verdict::Invalid(anomalies) => anomalies,
         Verdict::Valid | Verdict::Unknown(_) => Vec::new(),

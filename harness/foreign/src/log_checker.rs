@@ -11,7 +11,9 @@ mod setup;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use contract::log_checker::{FaultRecord, LogChecker, LogReport, Moment, Property, RunFacts, Shortage};
+use contract::log_checker::{
+    AnomalyDetail, FaultRecord, LogChecker, LogReport, Moment, Property, RunFacts, Shortage, wording,
+};
 use histories::{Anomaly, AnomalyKind, plain};
 use replication::NodeId;
 use replication::replica::Incarnation;
@@ -26,6 +28,9 @@ use crate::event::Event;
 use crate::manifest::{Invariant, Manifest};
 use crate::report::Source;
 
+/// Further alarms of a run are not told apart.
+const ALARM_WORDINGS_MAX: usize = 100;
+
 /// Collects the alarms, values and assertions of all nodes, and the version of the system.
 #[derive(Debug)]
 pub(crate) struct ExternalLogChecker {
@@ -33,6 +38,8 @@ pub(crate) struct ExternalLogChecker {
     watched: bool,
     events: u64,
     alarms: BTreeMap<NodeId, Alarm>,
+    /// Each different alarm that counts, and after the check each broken invariant and assertion.
+    details: Vec<AnomalyDetail>,
     shortages: Vec<Shortage>,
     /// The alarms that nodes logged during a shortage.
     excused: BTreeMap<NodeId, Alarm>,
@@ -66,6 +73,7 @@ impl ExternalLogChecker {
             watched: manifest.services.iter().any(|service| !service.alarms.is_empty()),
             events: 0,
             alarms: BTreeMap::new(),
+            details: Vec::new(),
             shortages: Vec::new(),
             excused: BTreeMap::new(),
             version: None,
@@ -80,6 +88,18 @@ impl ExternalLogChecker {
             warnings: BTreeSet::new(),
             unread_assertions: BTreeSet::new(),
         }
+    }
+
+    fn note_alarm(&mut self, node: NodeId, t: u64, text: String) {
+        let is_excused = self.has_shortage(node, t);
+        let detail = wording(&text);
+        let is_new = self.details.iter().all(|known| known.detail != detail);
+        if !is_excused && is_new && self.details.len() < ALARM_WORDINGS_MAX {
+            let sentence = format!("{node} logged an alarm: {}", plain(&text));
+            self.details.push(AnomalyDetail { kind: AnomalyKind::Alarm, detail, sentence });
+        }
+        let alarms = if is_excused { &mut self.excused } else { &mut self.alarms };
+        alarms.entry(node).or_insert(Alarm { text, first_ns: t, count: 0 }).count += 1;
     }
 
     /// Whether a fault denied `node` a disk, memory or file descriptors when the machine's clock showed `t`.
@@ -114,6 +134,10 @@ impl LogChecker for ExternalLogChecker {
             .collect()
     }
 
+    fn anomaly_details(&self) -> Vec<AnomalyDetail> {
+        self.details.clone()
+    }
+
     fn last_values(&self) -> BTreeMap<NodeId, BTreeMap<String, String>> {
         let mut last: BTreeMap<NodeId, BTreeMap<String, String>> = BTreeMap::new();
         for Sample { node, report, .. } in &self.samples {
@@ -144,11 +168,7 @@ impl LogChecker for ExternalLogChecker {
         };
         self.events += u64::from(self.watched || is_judged);
         match line.event {
-            Event::Alarm(text) => {
-                let alarms =
-                    if self.has_shortage(node, line.t) { &mut self.excused } else { &mut self.alarms };
-                alarms.entry(node).or_insert(Alarm { text, first_ns: line.t, count: 0 }).count += 1;
-            }
+            Event::Alarm(text) => self.note_alarm(node, line.t, text),
             Event::Reported(report) => {
                 let last = self.last_numbers.entry((node, line.incarnation, report.source)).or_default();
                 if *last < report.number {
@@ -201,6 +221,11 @@ impl LogChecker for ExternalLogChecker {
         anomalies.extend(self.findings.iter().flat_map(|finding| finding.anomalies.clone()));
         anomalies.extend(self.assertions.anomalies(run_facts.began_ns));
         anomalies.extend(self.restarts.anomalies(run_facts.began_ns));
+        self.details.extend(self.findings.iter().filter_map(|finding| {
+            Some(AnomalyDetail::of(finding.anomalies.first()?, finding.property.name.clone()))
+        }));
+        self.details.extend(self.assertions.details(run_facts.began_ns));
+        self.details.extend(self.restarts.details(run_facts.began_ns));
         let involved_nodes =
             self.findings.iter().flat_map(|finding| finding.involved_nodes.clone()).collect();
         LogReport { events: self.events, anomalies, involved_nodes, version: self.version.clone() }
@@ -245,6 +270,7 @@ mod tests {
             alarms.read(node, &line);
         }
         assert_eq!(alarms.alarms.values().map(Alarm::describe).collect::<Vec<_>>(), ["later", "elsewhere"]);
+        assert_eq!(Vec::from_iter(alarms.details.iter().map(|it| &it.detail)), ["later", "elsewhere"]);
         assert!(matches!(&alarms.warnings()[..], [warning] if warning.ends_with("does not count: no space")));
     }
 

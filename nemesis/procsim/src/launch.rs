@@ -135,7 +135,11 @@ fn launch(
         machine_proc: File::open("/proc")?,
         last_id,
     };
-    let child = sys::fork(|| launch.run(namespaces))?;
+    let child = sys::fork(|| {
+        // With a copy of this end, the program would wait forever for a tracer that was killed.
+        let _ = nix::unistd::close(traced_writer.as_raw_fd());
+        launch.run(namespaces)
+    })?;
     let boot = Boot { child, lifeline: Some(lifeline_writer) };
     let mut pid = [0; 4];
     reports.read_exact(&mut pid)?;

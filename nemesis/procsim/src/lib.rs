@@ -20,6 +20,7 @@ mod buffered;
 mod calls;
 mod clock;
 mod cpu;
+mod cpu_time;
 mod cpuid;
 pub mod debug;
 mod descriptor;
@@ -53,6 +54,7 @@ mod vdso;
 
 pub use crate::calls::signals::Recipients;
 pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
+pub use cpu_time::cpu_time_of_ended_programs;
 pub use cpuid::MaskedCpu;
 pub use error::{Error, Obstacle};
 pub use host::{Event, HostConfig, HostId, Preemption};

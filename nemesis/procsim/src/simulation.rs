@@ -381,6 +381,12 @@ impl Simulation {
         self.shared.profiler.profile()
     }
 
+    /// The CPU time of the programs that have not ended. See also [`cpu_time_of_ended_programs`](crate::cpu_time_of_ended_programs).
+    #[must_use]
+    pub fn cpu_time_of_running_programs(&self) -> Duration {
+        self.hosts.iter().map(Host::cpu_time).sum()
+    }
+
     /// Kills all programs, and completes the trace. The storage can still be read.
     ///
     /// # Errors

@@ -9,8 +9,9 @@ use histories::checker::progress::Window;
 use histories::{Anomaly, History};
 pub use record::Moment;
 pub use record::fault::FaultRecord;
-pub use record::results::{InvolvedNodes, NodeExit, Property, PropertyKind, PropertyStatus};
+pub use record::results::{AnomalyDetail, InvolvedNodes, NodeExit, Property, PropertyKind, PropertyStatus};
 pub use record::story::FINDINGS_PER_KIND_MAX;
+pub use record::text::wording;
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -26,6 +27,11 @@ pub trait LogChecker: Debug {
 
     /// What [`LogChecker::check_logs`] has found about each invariant and assertion of a user's system.
     fn properties(&self) -> Vec<Property> {
+        Vec::new()
+    }
+
+    /// Each different alarm, invariant and assertion among the anomalies that [`LogChecker::check_logs`] has found.
+    fn anomaly_details(&self) -> Vec<AnomalyDetail> {
         Vec::new()
     }
 

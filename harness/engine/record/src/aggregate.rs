@@ -2,6 +2,7 @@
 
 pub mod failure;
 pub mod history;
+pub mod identity;
 pub mod outcome;
 pub mod shard;
 pub mod signature;

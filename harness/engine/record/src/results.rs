@@ -3,6 +3,7 @@
 mod counts;
 pub mod cycle;
 mod decision;
+mod detail;
 mod gap;
 mod involved_nodes;
 pub mod latency;
@@ -37,7 +38,8 @@ use crate::results::stable_latency::StableLatencies;
 use crate::store::files;
 
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
-pub use decision::{Cause, VerdictKind};
+pub use decision::{Cause, Undecided, VerdictKind};
+pub use detail::AnomalyDetail;
 pub use gap::Gap;
 pub use involved_nodes::InvolvedNodes;
 pub use property::{Property, PropertyKind, PropertyStatus};
@@ -84,6 +86,9 @@ pub struct Results {
     pub cause: Option<Cause>,
     /// The cause in one sentence.
     pub reason: Option<String>,
+    /// Why an invalid run would be unknown without its anomalies. That matters if a campaign excuses them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub otherwise_unknown: Option<Undecided>,
     /// What the workload needs to test its promise, and the run did not reach.
     pub not_exercised: Vec<Gap>,
     /// The invariants of the system's manifest and the assertions of its program.
@@ -138,6 +143,9 @@ pub struct Results {
     pub certificates: Vec<Certificate>,
     /// The evidence. What clients saw comes first.
     pub anomalies: Vec<Anomaly>,
+    /// The alarms, assertions, invariants and rules among them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub anomaly_details: Vec<AnomalyDetail>,
     /// The nodes that took part in the anomalies that event logs show. `None` if the logs show none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub involved_nodes: Option<Vec<InvolvedNodes>>,
@@ -176,13 +184,16 @@ pub struct NodeExit {
     pub at_ns: u64,
     /// Its exit status, for people.
     pub status: String,
+    /// The error with which it ended, if it printed one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub message: Option<String>,
 }
 
 impl NodeExit {
     /// The anomaly that reports this exit.
     #[must_use]
     pub fn anomaly(&self) -> Anomaly {
-        let Self { node, at_ns, status } = self;
+        let Self { node, at_ns, status, .. } = self;
         let at_s = Duration::from_nanos(*at_ns).as_secs_f64();
         let sentence = format!("{node} exited by itself at {at_s:.3} s ({status}); see {node}/stderr.log");
         Anomaly { kind: AnomalyKind::Departed, key: None, ops: Vec::new(), sentence, at_ns: Some(*at_ns) }

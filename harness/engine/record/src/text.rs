@@ -7,4 +7,4 @@ pub mod pace;
 pub mod quantity;
 pub mod quoting;
 
-pub use numbers::without_numbers;
+pub use numbers::{without_numbers, wording};

@@ -18,6 +18,7 @@ pub mod crash_test;
 #[cfg(feature = "terminal")]
 mod directory;
 mod event;
+mod exit_message;
 mod explanation;
 #[cfg(feature = "terminal")]
 pub mod index;

@@ -145,6 +145,9 @@ impl AnalyzedRun {
             self.results.cycles = transactions::cycles_while(&self.record.history, level, &|| budget.lasts());
         }
         let mut run = self.for_reports(traces);
+        for exit in &mut self.results.exits {
+            exit.message = run.exit_message(exit);
+        }
         let mut times = Vec::new();
         if self.results.verdict != VerdictKind::Valid {
             times = run.times_to_explain(self.results.story.insert(run.story()));

@@ -51,9 +51,12 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
     for exit @ UnexpectedExit { node, status, at } in &facts.observations.unexpected_exits {
         match status {
             ExitReason::OutOfMemory => killed = killed.or(Some(exit)),
-            ExitReason::ByItself(status) => {
-                results.exits.push(NodeExit { node: *node, at_ns: nanos(*at), status: status.clone() })
-            }
+            ExitReason::ByItself(status) => results.exits.push(NodeExit {
+                node: *node,
+                at_ns: nanos(*at),
+                status: status.clone(),
+                message: None,
+            }),
         }
     }
     let killed = killed

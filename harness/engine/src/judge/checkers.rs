@@ -52,7 +52,10 @@ pub(super) fn check(
         let named_anomalies = match (&criteria.own, &verdict) {
             (Some(custom), Verdict::Invalid(_)) if report.name == RULES => {
                 // The check has just ended within its time, so repeating it needs no limit.
-                Rules(custom.clone()).named_anomalies(history, &Limits { may_go_on: &|| true, ..limits })
+                let limits = Limits { may_go_on: &|| true, ..limits };
+                let rules = Rules(custom.clone());
+                results.anomaly_details.extend(rules.broken(history, &limits));
+                rules.named_anomalies(history, &limits)
             }
             _ => Vec::new(),
         };

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::{Property, PropertyKind, PropertyStatus};
+use contract::log_checker::{AnomalyDetail, Property, PropertyKind, PropertyStatus};
 use histories::{Anomaly, AnomalyKind, plain};
 use replication::NodeId;
 
@@ -39,8 +39,16 @@ impl Assertions {
     }
 
     pub(super) fn anomalies(&self, began_ns: u64) -> impl Iterator<Item = Anomaly> {
-        let failures = self.0.values().filter(|it| it.evaluation.outcome == Outcome::Failed);
-        failures.map(move |failure| failure.anomaly(began_ns))
+        self.failures().map(move |failure| failure.anomaly(began_ns))
+    }
+
+    pub(super) fn details(&self, began_ns: u64) -> impl Iterator<Item = AnomalyDetail> {
+        self.failures()
+            .map(move |failure| AnomalyDetail::of(&failure.anomaly(began_ns), failure.property().name))
+    }
+
+    fn failures(&self) -> impl Iterator<Item = &Decisive> {
+        self.0.values().filter(|it| it.evaluation.outcome == Outcome::Failed)
     }
 
     pub(super) fn properties(&self) -> impl Iterator<Item = Property> {

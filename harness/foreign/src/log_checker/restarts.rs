@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::NodeExit;
+use contract::log_checker::{AnomalyDetail, NodeExit};
 use histories::Anomaly;
 use replication::NodeId;
 
@@ -31,12 +31,18 @@ impl Restarts {
         for exit in self.0.iter().filter(|exit| exit.counts(began_ns)) {
             first.entry(exit.node).or_insert(exit);
         }
-        let anomaly = |&Exit { node, t, code, .. }: &Exit| {
-            let status =
-                format!("exit code {code}; if it may do that, set `restart = \"always\"` in the manifest");
-            NodeExit { node, at_ns: t - began_ns, status }.anomaly()
-        };
-        first.into_values().map(anomaly).collect()
+        first.into_values().map(|exit| exit.anomaly(began_ns)).collect()
+    }
+
+    /// The first exit that counts with each code.
+    pub(super) fn details(&self, began_ns: u64) -> impl Iterator<Item = AnomalyDetail> {
+        let mut first = BTreeMap::new();
+        for exit in self.0.iter().filter(|exit| exit.counts(began_ns)) {
+            first.entry(exit.code).or_insert(exit);
+        }
+        first.into_values().map(move |exit| {
+            AnomalyDetail::of(&exit.anomaly(began_ns), format!("exit status: {}", exit.code))
+        })
     }
 
     /// The exits that do not count.
@@ -49,6 +55,12 @@ impl Restarts {
 }
 
 impl Exit {
+    fn anomaly(&self, began_ns: u64) -> Anomaly {
+        let status =
+            format!("exit code {}; if it may do that, set `restart = \"always\"` in the manifest", self.code);
+        NodeExit { node: self.node, at_ns: self.t - began_ns, status, message: None }.anomaly()
+    }
+
     const fn counts(&self, began_ns: u64) -> bool {
         !self.is_excused && began_ns <= self.t
     }

@@ -145,12 +145,12 @@ impl ReplayArgs {
         crate::cli::run::check_for_simulation(self.engine)?;
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
         let before = Results::read(&directory.results()).ok();
-        let mut endings = Outcomes::new(before.as_ref(), None);
+        let mut endings = Outcomes::new(before.as_ref());
         let mut last = None;
         let mut difference = None;
         for _ in 0..self.runs.get() {
             let run = SimRun::run(case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
-            endings.count(&run.judgement.results, None);
+            endings.count(&run.judgement.results);
             difference = difference.or(run.first_difference(directory)?);
             last = Some(run.judgement.results);
         }
@@ -188,11 +188,10 @@ impl ReplayArgs {
         {
             case.test.time_limit = case.test.time_limit.min(stop.max(case.schedule.ends()) + AFTER_STOP);
         }
-        let mut endings = Outcomes::new(before.as_ref(), Some(directory));
+        let mut endings = Outcomes::new(before.as_ref());
         for _ in 0..self.runs.get() {
-            let StoredRun { folder: directory, results } =
-                trials::run(&case, &Store::at(&self.store), self.engine)?;
-            endings.count(&results, Some(&directory));
+            let StoredRun { results, .. } = trials::run(&case, &Store::at(&self.store), self.engine)?;
+            endings.count(&results);
             terminal::print(&format!("{}\n", ending(&results)))?;
             if results.cause == Some(Cause::Interrupted) || interrupt::came_during_a_real_run() {
                 endings.code = worse(endings.code, UNKNOWN);

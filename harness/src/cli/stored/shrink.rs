@@ -174,7 +174,7 @@ impl ShrinkArgs {
             jobs: Jobs::new(jobs),
             ..Attempts::new(scratch, Some(within - for_repetitions))
         }
-        .with_symptoms(Symptoms::of(&results, Some(&original.directory)));
+        .with_symptoms(Symptoms::of(&results));
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL))
             .with_exact_schedule(exact_schedule(&original.case, &original.directory)?);
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;

@@ -2,10 +2,12 @@
 
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
+use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 
 use super::{Event, Host, ProcessId, Shared, ThreadId};
+use crate::cpu_time;
 use crate::launch::reap;
 
 /// What is ending.
@@ -41,6 +43,11 @@ impl Host {
         }
     }
 
+    /// The CPU time of the processes that have not ended.
+    pub(crate) fn cpu_time(&self) -> Duration {
+        self.processes.values().map(|process| cpu_time::of(process.pid)).sum()
+    }
+
     /// Kills every process.
     pub(crate) fn kill(&mut self) {
         while let Some(process) = self.processes.keys().next_back().copied() {
@@ -70,6 +77,7 @@ impl Host {
             }
             self.forget_thread(thread);
         }
+        cpu_time::note_end(process.pid);
         let status = status.or_else(|| reap(process.pid)).unwrap_or(libc::SIGKILL);
         for timer in process.interval_timers.values().chain(process.posix_timers.values()) {
             self.timers.remove(*timer);

@@ -5,6 +5,7 @@
 
 use std::fs::File;
 use std::io::{self, PipeReader, PipeWriter, Read, Write};
+use std::os::fd::AsRawFd;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 
@@ -40,6 +41,8 @@ pub(crate) fn start(beside: Pid, software: Software, mut command: Command) -> io
     let (traced, mut traced_writer) = io::pipe()?;
     let child = sys::fork(|| {
         reporting(&report, || {
+            // With a copy of this end, the program would wait forever for a tracer that was killed.
+            nix::unistd::close(traced_writer.as_raw_fd())?;
             sys::reset_signal_actions(None);
             sys::leave_terminal()?;
             for namespace in &namespaces {

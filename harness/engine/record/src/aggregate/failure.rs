@@ -9,7 +9,6 @@ use histories::AnomalyKind;
 use crate::Moment;
 use crate::aggregate::symptoms::Symptoms;
 use crate::results::{Cause, Results};
-use crate::store::RunDirectory;
 
 /// How a run failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,13 +37,13 @@ impl Failure {
         results.cause == Some(self.cause) && (is_bare || !self.kinds.is_disjoint(&shown))
     }
 
-    /// Whether the run with these `results`, in `directory`, has one of its anomalies, with the same details as the `original` run.
+    /// Whether the run with these `results` has one of its anomalies, with the same details as the `original` run.
     #[must_use]
-    pub fn recurs_in(&self, original: &Symptoms, results: &Results, directory: &RunDirectory) -> bool {
+    pub fn recurs_in(&self, original: &Symptoms, results: &Results) -> bool {
         if self.kinds.is_empty() {
             return self.is_that_of(results);
         }
-        let symptoms = Symptoms::of(results, Some(directory));
+        let symptoms = Symptoms::of(results);
         self.kinds.iter().any(|kind| original.recurs_in(*kind, &symptoms))
     }
 

@@ -1,148 +1,188 @@
-//! What tells two anomalies of one kind apart, if the kind says little: the line of an alarm, the status and the error of an exit, and the
-//! name of an invariant or an assertion.
+//! The different failures that a run shows, each with its [`Identity`].
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
-use histories::AnomalyKind;
-use serde_json::Value;
+use histories::{Anomaly, AnomalyKind, plain};
+use serde::{Deserialize, Serialize};
 
-use crate::NodeOutput;
-use crate::crash::error_line;
-use crate::results::{PropertyKind, PropertyStatus, Results};
-use crate::store::RunDirectory;
-use crate::text::without_numbers;
+use crate::aggregate::identity::{Identity, IdentitySet};
+use crate::aggregate::signature::Signature;
+use crate::results::{AnomalyDetail, NodeExit, Results};
+use crate::text::wording;
 
-/// The words of dates, which differ between runs as numbers do.
-const DATE_WORDS: [&str; 19] = [
-    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "Mon", "Tue", "Wed",
-    "Thu", "Fri", "Sat", "Sun",
-];
+/// Stands between the status of an exit and its error.
+const BEFORE_MESSAGE: &str = ", after: ";
 
-/// The anomalies of a run, with their details.
-#[derive(Debug, Clone)]
-pub struct Symptoms {
-    kinds: BTreeSet<AnomalyKind>,
-    details: BTreeMap<Detail, BTreeSet<String>>,
-}
+/// The failures of a run, the one nearest to the cause first.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Symptoms(Vec<Symptom>);
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Detail {
-    AlarmLine,
-    ExitStatus,
-    ExitError,
-    Invariant,
-    Assertion,
+/// One failure of a run.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Symptom {
+    pub kind: AnomalyKind,
+    #[serde(flatten)]
+    pub identity: Identity,
+    /// Its first occurrence.
+    pub sentence: String,
 }
 
 impl Symptoms {
-    /// Those of the run with these `results`. Alarm lines and errors are known only if its `directory` has the logs of its nodes.
+    /// Those of the run with these `results`.
     #[must_use]
-    pub fn of(results: &Results, directory: Option<&RunDirectory>) -> Self {
-        let kinds: BTreeSet<AnomalyKind> = results.anomalies.iter().map(|anomaly| anomaly.kind).collect();
-        let needs_logs = kinds.contains(&AnomalyKind::Alarm) || !results.exits.is_empty();
-        let output = match directory {
-            Some(directory) if needs_logs => NodeOutput::read(directory.path()).unwrap_or_default(),
-            Some(_) | None => NodeOutput::default(),
-        };
-        let errors =
-            results.exits.iter().filter_map(|exit| error_line(output.stderr.get(exit.node.as_str())?));
-        let violated = |kind: PropertyKind| -> BTreeSet<String> {
-            let properties = results.properties.iter().filter(|property| property.kind == kind);
-            let violated = properties.filter(|property| property.status == PropertyStatus::Violated);
-            violated.map(|property| property.name.clone()).collect()
-        };
-        let details = [
-            (
-                Detail::AlarmLine,
-                output.logs.values().flat_map(|log| alarms(log)).map(|line| wording(&line)).collect(),
-            ),
-            (Detail::ExitStatus, results.exits.iter().map(|exit| status(&exit.status)).collect()),
-            (Detail::ExitError, errors.map(|error| wording(&error)).collect()),
-            (Detail::Invariant, violated(PropertyKind::Invariant)),
-            (Detail::Assertion, &violated(PropertyKind::Assertion) | &violated(PropertyKind::Command)),
-        ];
-        Self { kinds, details: details.into() }
+    pub fn of(results: &Results) -> Self {
+        let mut anomalies: Vec<&Anomaly> = results.anomalies.iter().collect();
+        anomalies.sort_by_key(|anomaly| anomaly.distance());
+        let details = details(results);
+        let mut kinds = BTreeSet::new();
+        let mut symptoms: Vec<Symptom> = Vec::new();
+        for &Anomaly { kind, ref sentence, .. } in anomalies {
+            let is_first_of_kind = kinds.insert(kind);
+            if !is_first_of_kind {
+                continue;
+            }
+            let symptom = |detail: Option<&String>, sentence: &String| {
+                let signature = Signature::of_kind(&results.system, kind);
+                Symptom {
+                    kind,
+                    identity: Identity { signature, detail: detail.cloned() },
+                    sentence: sentence.clone(),
+                }
+            };
+            let count_before = symptoms.len();
+            for known in details.iter().filter(|known| known.kind == kind) {
+                let next = symptom(Some(&known.detail), &known.sentence);
+                if symptoms.iter().all(|earlier| earlier.identity != next.identity) {
+                    symptoms.push(next);
+                }
+            }
+            if symptoms.len() == count_before {
+                symptoms.push(symptom(None, sentence));
+            }
+        }
+        Self(symptoms)
     }
 
-    /// Whether this run's anomaly of a `kind` is in the run of `other` too.
+    /// All of them, in order.
+    pub fn iter(&self) -> impl Iterator<Item = &Symptom> {
+        self.0.iter()
+    }
+
+    /// The identity of each.
+    #[must_use]
+    pub fn identities(&self) -> BTreeSet<Identity> {
+        self.iter().map(|symptom| symptom.identity.clone()).collect()
+    }
+
+    /// The first one that is not among the `known` failures.
+    #[must_use]
+    pub fn first_beyond(&self, known: &IdentitySet) -> Option<&Symptom> {
+        self.iter().find(|symptom| !known.contains(&symptom.identity))
+    }
+
+    /// Drops those that have none of these `identities`.
+    pub fn retain(&mut self, identities: &BTreeSet<Identity>) {
+        self.0.retain(|symptom| identities.contains(&symptom.identity));
+    }
+
+    /// Whether one of its failures of this `kind` is among the `other` ones too. Those may be of a system with another name.
     #[must_use]
     pub fn recurs_in(&self, kind: AnomalyKind, other: &Self) -> bool {
-        let is_shared = |detail| {
-            let own = &self.details[detail];
-            own.is_empty() || !own.is_disjoint(&other.details[detail])
+        let details = |symptoms: &Self| -> Vec<Option<String>> {
+            symptoms.iter().filter(|it| it.kind == kind).map(|it| it.identity.detail.clone()).collect()
         };
-        other.kinds.contains(&kind) && Detail::of(kind).iter().all(is_shared)
+        let later = details(other);
+        details(self).iter().any(|own| later.iter().any(|later| is_same(own.as_deref(), later.as_deref())))
     }
 }
 
-impl Detail {
-    const fn of(kind: AnomalyKind) -> &'static [Self] {
-        use AnomalyKind::{
-            Alarm, Departed, FailedAssertion, TwoPrimaries, ValueChanged, ValueDecreased, ValuesDiffer,
-        };
-        match kind {
-            Alarm => &[Self::AlarmLine],
-            Departed => &[Self::ExitStatus, Self::ExitError],
-            FailedAssertion => &[Self::Assertion],
-            TwoPrimaries | ValueChanged | ValueDecreased | ValuesDiffer => &[Self::Invariant],
-            _ => &[],
-        }
-    }
+/// The runs of earlier versions lack the details of most anomalies, and the errors of exits.
+fn is_same(recorded: Option<&str>, later: Option<&str>) -> bool {
+    let status = later.and_then(|later| later.split(BEFORE_MESSAGE).next());
+    recorded.is_none() || recorded == later || recorded == status
 }
 
-/// The lines of the alarms in an event `log`.
-fn alarms(log: &[u8]) -> Vec<String> {
-    let alarm =
-        |line: &str| Some(serde_json::from_str::<Value>(line).ok()?["event"]["alarm"].as_str()?.to_owned());
-    String::from_utf8_lossy(log).lines().filter(|line| line.contains("\"alarm\"")).filter_map(alarm).collect()
+fn details(results: &Results) -> Vec<AnomalyDetail> {
+    let commands = results.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::FailedAssertion);
+    let commands =
+        commands.filter_map(|anomaly| Some(AnomalyDetail::of(anomaly, plain(anomaly.key.as_ref()?))));
+    let named = results.checkers.iter().flat_map(|checker| &checker.named_anomalies).map(|named| {
+        let first = results.anomalies.iter().find(|it| it.kind == named.kind && it.ops == named.ops);
+        let sentence = first.map_or_else(|| format!("found {}", named.name), |first| first.sentence.clone());
+        AnomalyDetail { kind: named.kind, detail: named.name.clone(), sentence }
+    });
+    // An exit after which a node was restarted is among the details already.
+    let is_listed =
+        |exit: &&NodeExit| results.anomaly_details.iter().any(|it| it.sentence == exit.anomaly().sentence);
+    let exits = results.exits.iter().filter(|exit| !is_listed(exit)).map(of_exit);
+    commands.chain(named).chain(exits).chain(results.anomaly_details.iter().cloned()).collect()
 }
 
 /// The status of a process is its code or its signal. That of a simulated protocol is the message of its panic.
-fn status(status: &str) -> String {
-    if status.starts_with("exit status") { status.to_owned() } else { wording(status) }
-}
-
-/// The words of a line that are not numbers, ids or parts of a date.
-fn wording(line: &str) -> String {
-    let line = without_numbers(line);
-    let words = line.split(|char: char| !char.is_alphabetic());
-    Vec::from_iter(words.filter(|word| !word.is_empty() && !DATE_WORDS.contains(word))).join(" ")
+fn of_exit(exit: &NodeExit) -> AnomalyDetail {
+    let status =
+        if exit.status.starts_with("exit status") { exit.status.clone() } else { wording(&exit.status) };
+    let mut described = AnomalyDetail::of(&exit.anomaly(), status);
+    if let Some(message) = &exit.message {
+        described.detail += &format!("{BEFORE_MESSAGE}{}", wording(message));
+        described.sentence += &format!("; it ended with \"{}\"", plain(message));
+    }
+    described
 }
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
+    use AnomalyKind::{Alarm, Departed, FailedAssertion, StaleRead};
     use replication_core::NodeId;
-    use serde_json::json;
 
     use super::*;
-    use crate::results::NodeExit;
 
     /// A run in which n1 has logged `line` as an alarm, and then exited with `code`.
     fn symptoms(line: &str, code: u8) -> Symptoms {
-        let directory = tempfile::tempdir().unwrap();
-        let home = directory.path().join("n1");
-        fs::create_dir(&home).unwrap();
-        fs::write(home.join("events.jsonl"), json!({"t": 1, "event": {"alarm": line}}).to_string()).unwrap();
-        fs::write(home.join("stderr.log"), line).unwrap();
-        let exit = NodeExit { node: NodeId::replica(1), at_ns: 1, status: format!("exit status: {code}") };
-        let results =
-            Results { exits: vec![exit], ..Results::showing(&[AnomalyKind::Alarm, AnomalyKind::Departed]) };
-        Symptoms::of(&results, Some(&RunDirectory::open(directory.path())))
+        let status = format!("exit status: {code}");
+        let exit = NodeExit { node: NodeId::replica(1), at_ns: 1, status, message: Some(line.to_owned()) };
+        let alarm = AnomalyDetail { kind: Alarm, detail: wording(line), sentence: line.to_owned() };
+        Symptoms::of(&Results {
+            exits: vec![exit],
+            anomaly_details: vec![alarm],
+            ..Results::showing(&[Alarm, Departed])
+        })
     }
 
     #[test]
     fn an_alarm_or_an_exit_recurs_only_with_the_same_words_and_status() {
         let first = symptoms("panic: 31 Dec: no entry 7 in 3fa9", 2);
         let check = |other: Symptoms, expected: [bool; 2]| {
-            assert_eq!(
-                [AnomalyKind::Alarm, AnomalyKind::Departed].map(|kind| first.recurs_in(kind, &other)),
-                expected
-            );
+            assert_eq!([Alarm, Departed].map(|kind| first.recurs_in(kind, &other)), expected);
         };
         check(symptoms("panic: 1 Jan: no entry 12 in 07c", 2), [true, true]);
         check(symptoms("panic: 31 Dec: no entry 7 in 3fa9", 137), [true, false]);
         check(symptoms("panic: 31 Dec: the disk is full", 2), [false, false]);
+    }
+
+    #[test]
+    fn a_run_of_an_earlier_version_recurs_without_its_details() {
+        let exit = NodeExit {
+            node: NodeId::replica(1),
+            at_ns: 1,
+            status: "exit status: 2".to_owned(),
+            message: None,
+        };
+        let earlier = Symptoms::of(&Results { exits: vec![exit], ..Results::showing(&[Alarm, Departed]) });
+        let recurs = |code| [Alarm, Departed].map(|kind| earlier.recurs_in(kind, &symptoms("panic", code)));
+        assert_eq!([recurs(2), recurs(20)], [[true, true], [true, false]]);
+    }
+
+    #[test]
+    fn each_assertion_and_test_command_has_an_identity_of_its_own() {
+        let mut results = Results::showing(&[StaleRead, FailedAssertion, FailedAssertion]);
+        results.anomalies[1].key = Some("audit".to_owned());
+        results.anomaly_details =
+            vec![AnomalyDetail::of(&results.anomalies[2], "always: no holes".to_owned())];
+        let identities = Vec::from_iter(Symptoms::of(&results).identities().iter().map(Identity::to_string));
+        let expected =
+            [r#"vr/failed-assertion "always: no holes""#, r#"vr/failed-assertion "audit""#, "vr/stale-read"];
+        assert_eq!(identities, expected);
     }
 }

@@ -61,6 +61,13 @@ pub enum Cause {
     Unsupported,
 }
 
+/// Why a part of a run has no verdict.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Undecided {
+    pub cause: Cause,
+    pub reason: String,
+}
+
 impl VerdictKind {
     /// Its name in files.
     #[must_use]

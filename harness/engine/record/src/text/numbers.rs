@@ -1,5 +1,19 @@
 //! Makes names and lines comparable that differ only in their numbers.
 
+/// The words of dates, which differ between runs as numbers do.
+const DATE_WORDS: [&str; 19] = [
+    "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec", "Mon", "Tue", "Wed",
+    "Thu", "Fri", "Sat", "Sun",
+];
+
+/// The words of a line that are not numbers, ids or parts of a date.
+#[must_use]
+pub fn wording(line: &str) -> String {
+    let line = without_numbers(line);
+    let words = line.split(|char: char| !char.is_alphabetic());
+    Vec::from_iter(words.filter(|word| !word.is_empty() && !DATE_WORDS.contains(word))).join(" ")
+}
+
 /// `text` with `#` for each word that has a digit, such as a sequence number or a hash.
 #[must_use]
 pub fn without_numbers(text: &str) -> String {

@@ -19,7 +19,7 @@ mod unique;
 use contract::client::NOT_OFFERED;
 use histories::history::Ending;
 use histories::{Checker, History, Limits, Report, Verdict, plain};
-use record::results::{Gap, NamedAnomaly, RULES};
+use record::results::{AnomalyDetail, Gap, NamedAnomaly, RULES};
 
 use self::effect::Changes;
 use super::CustomWorkload;
@@ -57,6 +57,28 @@ impl Rules {
         let file = self.0.file();
         let findings = file.log_rules().flat_map(|rule| kafka::check(rule, file, history, limits).findings);
         findings.map(NamedAnomaly::from).collect()
+    }
+
+    /// The rules that `history` breaks, apart from those whose anomalies have names of their own.
+    pub(crate) fn broken(&self, history: &History, limits: &Limits<'_>) -> Vec<AnomalyDetail> {
+        let mut details: Vec<AnomalyDetail> = Vec::new();
+        for rule in &self.0.file().rules {
+            let subject = match rule {
+                Rule::Total(f) | Rule::Unique(f) | Rule::Grows(f) | Rule::Echoes(f) | Rule::Program(f) => {
+                    f.clone()
+                }
+                Rule::Keeps(Additions { added, read }) | Rule::Sum(Additions { added, read }) => {
+                    format!("{added}, {read}")
+                }
+                Rule::Model(_) | Rule::Kafka(_) => continue,
+            };
+            let Verdict::Invalid(mut anomalies) = self.judge_by(rule, history, limits) else { continue };
+            anomalies.sort_by_key(|anomaly| anomaly.kind);
+            anomalies.dedup_by_key(|anomaly| anomaly.kind);
+            let name = plain(&format!("{}: {subject}", <&str>::from(rule)));
+            details.extend(anomalies.iter().map(|anomaly| AnomalyDetail::of(anomaly, name.clone())));
+        }
+        details
     }
 
     fn gaps_by(&self, is_wanted: fn(&Rule) -> bool, history: &History) -> Vec<Gap> {

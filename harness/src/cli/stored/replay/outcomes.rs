@@ -8,7 +8,6 @@ use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::exit_code::worse;
 use record::results::Results;
-use record::store::RunDirectory;
 use trials::config::test::COMMIT;
 
 pub(super) struct Outcomes<'a> {
@@ -26,25 +25,17 @@ pub(super) struct Outcomes<'a> {
 }
 
 impl<'a> Outcomes<'a> {
-    /// The `directory` of a run has the logs that tell its alarms and exits from others.
-    pub(super) fn new(before: Option<&'a Results>, directory: Option<&RunDirectory>) -> Self {
+    pub(super) fn new(before: Option<&'a Results>) -> Self {
         let by_kind =
             before.iter().flat_map(|before| &before.anomalies).map(|anomaly| (anomaly.kind, 0)).collect();
-        Self {
-            before,
-            symptoms: before.map(|before| Symptoms::of(before, directory)),
-            times: 0,
-            alike: 0,
-            by_kind,
-            code: 0,
-        }
+        Self { before, symptoms: before.map(Symptoms::of), times: 0, alike: 0, by_kind, code: 0 }
     }
 
-    pub(super) fn count(&mut self, results: &Results, directory: Option<&RunDirectory>) {
+    pub(super) fn count(&mut self, results: &Results) {
         self.code = worse(self.code, results.exit_code());
         self.times += 1;
         let Some((before, recorded)) = self.before.zip(self.symptoms.as_ref()) else { return };
-        let symptoms = Symptoms::of(results, directory);
+        let symptoms = Symptoms::of(results);
         let mut is_alike = self.by_kind.is_empty() && before.cause == results.cause;
         for (kind, count) in &mut self.by_kind {
             let is_renamed = results.anomalies.iter().any(|anomaly| was_called(before, *kind, anomaly.kind));
@@ -104,8 +95,8 @@ mod tests {
         let before = results(Some(Cause::Violation), &[StaleRead, Departed]);
         let crash = results(Some(Cause::Unavailable), &[Departed]);
         let valid = results(None, &[]);
-        let mut endings = Outcomes::new(Some(&before), None);
-        [&crash, &valid, &crash, &valid, &valid].into_iter().for_each(|results| endings.count(results, None));
+        let mut endings = Outcomes::new(Some(&before));
+        [&crash, &valid, &crash, &valid, &valid].into_iter().for_each(|results| endings.count(results));
         let text = endings.to_string();
         for expected in ["reproduced  2 of 5 times (40 %)", "0 of 5: stale-read", "2 of 5: departed"] {
             assert!(text.contains(expected), "{text}");

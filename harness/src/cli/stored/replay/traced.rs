@@ -37,12 +37,12 @@ impl ReplayArgs {
             Duration::from_nanos(before.as_ref().and_then(|results| results.began_ns).unwrap_or_default());
         let log_calls = self.calls.clone().map(|period| LoggedCalls { began, period });
         let replay = Replay { of: recorded.is_some().then_some(&directory), log_calls };
-        let mut outcomes = Outcomes::new(before.as_ref(), Some(&directory));
+        let mut outcomes = Outcomes::new(before.as_ref());
         let mut exact = 0;
         for number in 1..=self.runs.get() {
             let StoredRun { folder: directory, results } =
                 traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
-            outcomes.count(&results, Some(&directory));
+            outcomes.count(&results);
             if results.cause == Some(Cause::Interrupted) {
                 terminal::print(&format!("{}\n", ending(&results)))?;
                 return Ok(outcomes.code.max(UNKNOWN));

@@ -105,7 +105,7 @@ impl Question<'_> {
         let faults: Vec<FaultRecord> = results.injected().cloned().collect();
         let edges = faults.iter().flat_map(|fault| [fault.begin_ns, fault.end_ns]).map(Duration::from_nanos);
         let mut bisection = Bisection::new(shown, edges);
-        let symptoms = Symptoms::of(results, Some(directory));
+        let symptoms = Symptoms::of(results);
         let mut round = Round {
             times: VecDeque::new(),
             next_seed: 1,
@@ -126,7 +126,7 @@ impl Question<'_> {
             let futures = self.run_round(&case, &mut round)?;
             for (branch, StoredRun { folder: future, results }) in futures {
                 if has_verdict(&results) {
-                    let has_failed = self.failure.recurs_in(&symptoms, &results, &future);
+                    let has_failed = self.failure.recurs_in(&symptoms, &results);
                     bisection.record(branch.at, if has_failed { Ending::Failed } else { Ending::Passed });
                 }
                 remove_run(&future);

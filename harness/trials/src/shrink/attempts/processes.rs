@@ -85,7 +85,7 @@ impl Attempts {
         StoredRun { folder: directory, results }: StoredRun,
         failure: &Failure,
     ) -> Option<Results> {
-        let has_symptom = |original: &Symptoms| failure.recurs_in(original, &results, &directory);
+        let has_symptom = |original: &Symptoms| failure.recurs_in(original, &results);
         if !self.accepts(case, failure, &results) || !self.jobs.symptoms.as_ref().is_none_or(has_symptom) {
             remove_run(&directory);
             return None;

@@ -1,0 +1,55 @@
+//! The identity of a failure, by which excuses, series, branches, `replay`, `shrink` and `explain` tell it from others.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::aggregate::signature::Signature;
+
+/// A system, a kind of anomaly, and what tells anomalies of that kind apart. It is the same in every run that shows the failure.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Identity {
+    pub signature: Signature,
+    /// The words of an alarm, the status and the error of an exit, or the name of an assertion, a test command, an invariant or a rule.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+}
+
+/// Some failures, such as those that are excused or have been reported.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct IdentitySet {
+    /// It has all failures with these signatures, whatever their details.
+    pub signatures: BTreeSet<Signature>,
+    pub identities: BTreeSet<Identity>,
+}
+
+impl IdentitySet {
+    /// Whether it has this failure.
+    #[must_use]
+    pub fn contains(&self, identity: &Identity) -> bool {
+        self.signatures.contains(&identity.signature) || self.identities.contains(identity)
+    }
+}
+
+impl From<Signature> for Identity {
+    fn from(signature: Signature) -> Self {
+        Self { signature, detail: None }
+    }
+}
+
+impl Identity {
+    /// Without the system: `alarm "slow disk"`.
+    #[must_use]
+    pub fn failure(&self) -> String {
+        let kind = self.signature.failure();
+        self.detail.as_ref().map_or_else(|| kind.to_owned(), |detail| format!("{kind} {detail:?}"))
+    }
+}
+
+impl fmt::Display for Identity {
+    /// `kv/alarm "slow disk"`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", self.signature.system(), self.failure())
+    }
+}
