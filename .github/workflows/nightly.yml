@@ -61,6 +61,15 @@ jobs:
       # With `shell: bash`, a pipeline fails if any of its commands does.
       - run: .ci/flaw-hints ${{ matrix.measurement }} | tee -a "$GITHUB_STEP_SUMMARY"
         shell: bash
+  combinations:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/test --profile ci -- --include-ignored no_way_to_run_passes
+        env:
+          TRIBUNAL_COMBINATIONS: all
   interleavings:
     runs-on: ubuntu-24.04
     timeout-minutes: 330

@@ -153,7 +153,7 @@ pub(crate) const ALL: &[RealBug] = &[
         ..bug(
             "etcd-14370",
             System::Shipped("etcd"),
-            "--nodes 1 --workload append --nemesis kill,power --rate 20 --time-limit 10s",
+            "--nodes 1 --workload append --nemesis kill,power,pause --rate 20 --time-limit 10s",
             LOSS,
         )
     },

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::shard::{Group, Symptoms};
-use record::aggregate::signature::Signature;
+use record::aggregate::symptoms;
 use record::results::Results;
 
 use crate::excuse::unexcused;
@@ -25,15 +26,15 @@ pub trait Base {
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
     pub(crate) repetitions: Compared,
-    /// Anomalies that are neither known nor shown by the base.
-    pub(crate) new: BTreeSet<Signature>,
+    /// Failures that are neither known nor shown by the base.
+    pub(crate) new: BTreeSet<Identity>,
 }
 
 impl Comparison {
     /// Repeats a run of `groups` for each set of anomalies that is not yet excused, and stops at the first that remains so.
     pub(crate) fn of(groups: &[Group], goals: &Goals, base: &dyn Base) -> Self {
         let mut comparison = Self::default();
-        let mut excuses = goals.known_signatures();
+        let mut excuses = goals.known_failures();
         for group in groups {
             for symptoms in group.symptom_sets() {
                 let cell = &goals.cells[symptoms.run.cell];
@@ -53,28 +54,27 @@ impl Comparison {
         symptoms: &Symptoms,
         cell: &Cell,
         base: &dyn Base,
-        excuses: &mut BTreeSet<Signature>,
+        excuses: &mut IdentitySet,
     ) {
         let signature = &group.failure.signature;
+        let mut shows = symptoms.identities();
         // A failure without an anomaly shows only its signature.
-        let mut shows = symptoms.shows.clone();
-        shows.insert(signature.clone());
-        let record = if symptoms.run == group.first() { group.failure.record.as_deref() } else { None };
+        if shows.is_empty() {
+            shows.insert(signature.clone().into());
+        }
         self.new = unexcused(signature, &shows, excuses);
         for _ in 0..base.repetitions(cell) {
             if self.new.is_empty() {
                 return;
             }
-            let anomalies = base.repeat(cell, symptoms.run.seed, record).map(|results| results.anomalies);
+            let results =
+                base.repeat(cell, symptoms.run.seed, symptoms.record.as_deref()).unwrap_or_default();
             // The manifest of the base may have another name.
-            let shown: BTreeSet<Signature> = anomalies
-                .iter()
-                .flatten()
-                .map(|anomaly| Signature::of_kind(&cell.system, anomaly.kind))
-                .collect();
+            let shown =
+                symptoms::Symptoms::of(&Results { system: cell.system.clone(), ..results }).identities();
             self.repetitions.runs += 1;
             self.repetitions.failed += u64::from(!shown.is_disjoint(&shows));
-            excuses.extend(shown);
+            excuses.identities.extend(shown);
             self.new = unexcused(signature, &shows, excuses);
         }
     }

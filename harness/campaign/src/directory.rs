@@ -17,6 +17,7 @@ use trials::{Case, Registry, Settings, SystemName, is_manifest};
 
 use crate::lease::Lease;
 use crate::plan::{Cell, Plan};
+use crate::regressions;
 
 /// The directory of a campaign.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,24 +97,17 @@ impl CampaignDirectory {
         systems: &[SystemUnderTest],
         registry: &Registry,
     ) -> io::Result<Vec<String>> {
-        let mut names = Vec::new();
-        for entry in fs_err::read_dir(from)? {
-            let entry = entry?;
-            let case = RunDirectory::open(entry.path());
-            if case.test().is_file() {
-                let name = entry.file_name().to_string_lossy().into_owned();
-                let copy = self.regression(&name);
-                fs_err::create_dir_all(copy.path())?;
-                let mut case = Case::load(&case, registry)?;
-                if let Some(system) = systems.iter().find(|system| system.name() == case.test.system.name()) {
-                    case.test.take_system(system.clone());
-                }
-                case.test.system.check_installed().map_err(io::Error::other)?;
-                case.write(&copy)?;
-                names.push(name);
+        let names = Vec::from_iter(regressions::list(from)?.into_keys());
+        for name in &names {
+            let copy = self.regression(name);
+            fs_err::create_dir_all(copy.path())?;
+            let mut case = Case::load(&RunDirectory::open(from.join(name)), registry)?;
+            if let Some(system) = systems.iter().find(|system| system.name() == case.test.system.name()) {
+                case.test.take_system(system.clone());
             }
+            case.test.system.check_installed().map_err(io::Error::other)?;
+            case.write(&copy)?;
         }
-        names.sort();
         Ok(names)
     }
 
@@ -195,8 +189,14 @@ impl CampaignDirectory {
         files::optional(files::read_json(&self.of_shard(number).join("shard.json")))
     }
 
-    pub(crate) fn write_shard(&self, number: u64, shard: &Shard) -> io::Result<()> {
-        files::write(&self.of_shard(number).join("shard.json"), files::json(shard)?)
+    /// Writes the results of a shard of `plan`, with their origin.
+    ///
+    /// # Errors
+    /// When they cannot be written.
+    pub fn write_shard(&self, plan: &Plan, number: u64, shard: &Shard) -> io::Result<()> {
+        fs_err::create_dir_all(self.of_shard(number))?;
+        let shard = Shard { origin: plan.origin(number), ..shard.clone() };
+        files::write(&self.of_shard(number).join("shard.json"), files::json(&shard)?)
     }
 
     /// The store with the failing runs of a shard.

@@ -1,86 +1,63 @@
 //! Decides which anomalies of a failing run do not count.
 //!
-//! An excuse is a signature: one that the campaign's file lists as known, or one that the base of the same system has shown. It covers
-//! exactly what it names, which is one kind of anomaly of one system. Two kinds name a cause, and so include their effects in the same run:
+//! An excuse is an entry that the campaign's file lists as known, or a failure that the base of the same system has shown. It covers
+//! exactly what it names: one identity, or for an entry without `detail` all of a signature. Two kinds name a cause, and so include their
+//! effects in the same run:
 //!
 //! * a broken rule of the protocol that an oracle found, if no anomaly of the run is nearer to the cause;
 //! * a node that exited, whose effect is an outage.
 //!
 //! An alarm, an invariant, an assertion or a wrong response is only a symptom. Another symptom may have another cause.
 
-use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use histories::{Anomaly, AnomalyKind};
+use histories::AnomalyKind;
+use record::aggregate::identity::{Identity, IdentitySet};
+use record::aggregate::outcome::FailureInfo;
 use record::aggregate::signature::Signature;
-use record::results::{Cause, Gap, Results, VerdictKind};
+use record::results::Cause;
 
-/// The signatures that a run `shows` and that none of the `excuses` covers. `nearest` is the signature of the run.
+/// The failures that a run `shows` and that none of the `excuses` covers. `nearest` is the signature of the run.
 pub(crate) fn unexcused(
     nearest: &Signature,
-    shows: &BTreeSet<Signature>,
-    excuses: &BTreeSet<Signature>,
-) -> BTreeSet<Signature> {
-    let is_excused_cause = |kind: AnomalyKind| {
-        let cause = Signature::of_kind(nearest.system(), kind);
-        shows.contains(&cause) && excuses.contains(&cause)
+    shows: &BTreeSet<Identity>,
+    excuses: &IdentitySet,
+) -> BTreeSet<Identity> {
+    let (excused, mut remaining): (BTreeSet<Identity>, BTreeSet<Identity>) =
+        shows.iter().cloned().partition(|identity| excuses.contains(identity));
+    let has = |failures: &BTreeSet<Identity>, signature: &Signature| {
+        failures.iter().any(|it| it.signature == *signature)
     };
-    if excuses.contains(nearest) && names_a_broken_protocol_rule(nearest) {
+    if names_a_broken_protocol_rule(nearest) && has(&excused, nearest) && !has(&remaining, nearest) {
         return BTreeSet::new();
     }
-    let mut remaining: BTreeSet<Signature> = shows.difference(excuses).cloned().collect();
-    if is_excused_cause(AnomalyKind::Departed) {
-        remaining.remove(&Signature::of_kind(nearest.system(), AnomalyKind::Unavailable));
+    if has(&excused, &Signature::of_kind(nearest.system(), AnomalyKind::Departed)) {
+        remaining.remove(&Signature::of_kind(nearest.system(), AnomalyKind::Unavailable).into());
     }
     remaining
 }
 
-/// The `results` by which a run counts if these signatures are `known`.
+/// Prepares the `failure` of a run for a campaign in which these failures are `known`.
 ///
-/// A run whose signature is known keeps only the anomalies that are not. If there are none, it counts as the known failure, unless the rest
-/// of it could not be judged.
-pub(crate) fn beyond<'a>(known: &BTreeSet<Signature>, results: &'a Results) -> Cow<'a, Results> {
-    let Some(signature) = Signature::of(results) else { return Cow::Borrowed(results) };
-    if results.verdict != VerdictKind::Invalid || !known.contains(&signature) {
-        return Cow::Borrowed(results);
-    }
-    let new = unexcused(&signature, &Signature::all_of(results), known);
-    let is_new = |anomaly: &&Anomaly| new.contains(&Signature::of_kind(&results.system, anomaly.kind));
-    let anomalies: Vec<Anomaly> = results.anomalies.iter().filter(is_new).cloned().collect();
-    if let Some(first) = anomalies.iter().min_by_key(|anomaly| anomaly.distance()) {
-        let reason = Some(format!("in addition to a known failure: {}", first.sentence));
-        return Cow::Owned(Results { anomalies, reason, story: None, ..results.clone() });
-    }
-    match undecided_part(results) {
-        Some(Undecided { cause, reason }) if !names_a_broken_protocol_rule(&signature) => {
-            Cow::Owned(Results {
-                verdict: VerdictKind::Unknown,
-                cause: Some(cause),
-                reason: Some(format!("apart from a known failure: {reason}")),
-                anomalies,
-                story: None,
-                ..results.clone()
-            })
+/// A run whose first failure is known keeps only those that are not, and counts under their signature.
+pub(crate) fn apply(known: &IdentitySet, failure: &mut FailureInfo) {
+    let Some(nearest) = failure.symptoms.iter().next().map(|symptom| symptom.identity.clone()) else {
+        return;
+    };
+    let new = unexcused(&failure.signature, &failure.symptoms.identities(), known);
+    failure.is_known = new.is_empty();
+    if !failure.is_known && !new.contains(&nearest) {
+        failure.symptoms.retain(&new);
+        failure.shows = new.into_iter().map(|identity| identity.signature).collect();
+        if let Some(first) = failure.symptoms.iter().next() {
+            failure.signature = first.identity.signature.clone();
+            failure.reason = format!("in addition to a known failure: {}", first.sentence);
         }
-        Some(_) | None => Cow::Borrowed(results),
     }
-}
-
-/// Why a run would be unknown if it had no anomaly.
-struct Undecided {
-    cause: Cause,
-    reason: String,
-}
-
-fn undecided_part(results: &Results) -> Option<Undecided> {
-    if let Some(reason) = Gap::reason(&results.not_exercised) {
-        return Some(Undecided { cause: Cause::Vacuous, reason });
+    // Anything can follow from a broken rule, also that the run tests too little.
+    if names_a_broken_protocol_rule(&failure.signature) {
+        failure.otherwise_unknown.take_if(|undecided| undecided.cause != Cause::Interrupted);
     }
-    let checker = results.checkers.iter().find(|checker| checker.verdict == VerdictKind::Unknown)?;
-    Some(Undecided {
-        cause: Cause::CheckerLimit,
-        reason: format!("the checker {} gave no verdict", checker.name),
-    })
 }
 
 /// Whether an oracle reports `signature` for a safety rule of the protocol, from whose violation anything can follow.

@@ -98,7 +98,7 @@ pub struct CellEntry {
     /// Share of the time of all these combinations together, compared with other entries.
     #[serde(deserialize_with = "weight")]
     pub weight: f64,
-    /// Maximum number of runs of each combination.
+    /// Number of runs of each combination.
     #[serde(deserialize_with = "runs")]
     pub runs: Option<u64>,
     /// Further options of `tribunal run`.
@@ -189,6 +189,9 @@ impl CampaignFile {
         }
         for (number, known) in self.known.iter().enumerate() {
             known.check(&goals.cells).map_err(|error| self.refuse_in("known", number, error))?;
+            // Otherwise a known failure would end a run before a new one shows.
+            let cells = goals.cells.iter_mut().filter(|cell| cell.system == known.signature.system());
+            cells.for_each(Cell::run_to_the_end);
         }
         Ok(goals)
     }

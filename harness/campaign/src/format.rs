@@ -44,7 +44,11 @@ fn for_terminals(summary: &Summary) -> String {
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.text())));
     text += &format!("\n  {}\n", summary.runs());
+    text.extend(
+        summary.total.sum().branch_verdicts.in_words().map(|verdicts| format!("  branches: {verdicts}\n")),
+    );
     text.extend(summary.total.sum().gaps().map(|gaps| format!("  not exercised: {gaps}\n")));
+    text.extend(summary.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
     text
 }
 
@@ -63,5 +67,6 @@ fn in_markdown(summary: &Summary) -> String {
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.markdown())));
     text.extend(summary.total.sum().gaps().map(|gaps| format!("\nNot exercised: {}.\n", markdown(&gaps))));
+    text.extend(summary.warnings.iter().map(|warning| format!("\nWarning: {}.\n", markdown(warning))));
     format!("{text}\n{}; commit {}.\n", summary.runs(), markdown(&summary.plan.commit_under_test()))
 }

@@ -1,12 +1,11 @@
 //! What a worker process is asked to do, and what it answers. Each is a line of JSON.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
-use record::aggregate::signature::Signature;
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
@@ -19,8 +18,8 @@ use crate::canary::Canary;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Setup {
     pub cells: Vec<Settings>,
-    /// The signatures that do not count as failures.
-    pub known: BTreeSet<Signature>,
+    /// The failures that do not count.
+    pub known: IdentitySet,
     /// Directory in which runs are kept.
     pub store: PathBuf,
 }
@@ -30,7 +29,7 @@ pub(crate) struct Setup {
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Job {
     /// Runs the case that this seed draws from the options of a cell. A real run is kept if it is not valid.
-    Run { cell: usize, seed: u64, early_stop: EarlyStop },
+    Run { cell: usize, seed: u64, options: SeedOptions },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
     /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it.
@@ -41,12 +40,24 @@ pub(crate) enum Job {
     Find(Canary),
 }
 
+/// How a series wants a seed of processes to be run.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct SeedOptions {
+    /// The failures that it has reported. They need not be confirmed again.
+    pub reported: IdentitySet,
+    pub early_stop: EarlyStop,
+    /// Whether the run is kept even if it is valid.
+    pub is_kept: bool,
+}
+
 /// What a worker answers.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Answer {
     /// The result of the run.
     Ran(Box<Outcome>),
+    /// The same for a valid run that was to be kept, with its directory.
+    RanAndKept(Box<Outcome>, PathBuf),
     /// The run is in this directory.
     Kept(PathBuf),
     Shrunk(Shrunk),
@@ -80,7 +91,7 @@ impl Answer {
     /// The result of a run or a replay, or why there is none.
     pub(crate) fn outcome(self) -> Result<Outcome, String> {
         match self {
-            Self::Ran(outcome) => Ok(*outcome),
+            Self::Ran(outcome) | Self::RanAndKept(outcome, _) => Ok(*outcome),
             Self::Failed(reason) => Err(reason),
             answer => unreachable!("a worker answered a run with {answer:?}"),
         }
@@ -103,8 +114,8 @@ mod tests {
     #[test]
     fn a_long_run_is_planned_to_take_long() {
         let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
-        let setup = Setup { cells: vec![settings], known: BTreeSet::new(), store: PathBuf::new() };
-        let run = Job::Run { cell: 0, seed: 1, early_stop: EarlyStop::Never };
+        let setup = Setup { cells: vec![settings], known: IdentitySet::default(), store: PathBuf::new() };
+        let run = Job::Run { cell: 0, seed: 1, options: SeedOptions::default() };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let directory = tempfile::tempdir().expect("there is room for temporary files");
         let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, WorldKind::Real);

@@ -2,10 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use histories::AnomalyKind;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::signature::Signature;
+use record::text::wording;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use trials::config::settings::SettingsError;
 
@@ -17,6 +20,9 @@ use crate::plan::Cell;
 pub struct Known {
     #[serde(deserialize_with = "read_signature")]
     pub signature: Signature,
+    /// Which alarm, exit, assertion, test command, invariant or rule, as a summary gives it. Without it, the entry covers all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
     /// The issue about it.
     pub issue: Option<String>,
     /// The last day on which it does not count as a failure.
@@ -28,6 +34,25 @@ impl Known {
     /// Whether its last day has passed.
     pub(crate) fn is_over(&self) -> bool {
         self.until < Timestamp::now().to_zoned(TimeZone::UTC).date()
+    }
+
+    /// Adds the failures that it covers to `known`. An alarm may be given with its numbers and punctuation.
+    pub(crate) fn add_to(&self, known: &mut IdentitySet) {
+        let identity = |detail| Identity { signature: self.signature.clone(), detail: Some(detail) };
+        match &self.detail {
+            Some(detail) if self.signature.failure() == AnomalyKind::Alarm.name() => {
+                known.identities.insert(identity(wording(detail)))
+            }
+            Some(detail) => known.identities.insert(identity(detail.clone())),
+            None => known.signatures.insert(self.signature.clone()),
+        };
+    }
+
+    /// Whether it covers this failure.
+    pub(crate) fn covers(&self, identity: &Identity) -> bool {
+        let mut known = IdentitySet::default();
+        self.add_to(&mut known);
+        known.contains(identity)
     }
 
     /// Checks that the signature names at most one of the systems of `cells`. Manifests in different directories can have the same name.

@@ -23,6 +23,7 @@ mod lease;
 pub mod plan;
 pub mod pool;
 pub mod progress;
+pub mod regressions;
 mod reorder_buffer;
 pub mod series;
 pub mod summary;

@@ -1,11 +1,12 @@
 //! The plan of a campaign. It is written once, when the campaign begins, and never changes, so that every machine finds the same runs in
 //! it, however often it starts again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use record::aggregate::signature::Signature;
+use record::aggregate::identity::IdentitySet;
+use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
 use record::text::quoting::shell;
 use serde::{Deserialize, Serialize, de};
@@ -25,7 +26,7 @@ pub struct Goals {
     /// How long a failing run may be shrunk.
     #[serde(with = "optional_seconds", rename = "shrink-s")]
     pub shrink: Option<Duration>,
-    /// It ends early after this many new signatures.
+    /// It ends early after this many new failures.
     pub fail_fast: Option<usize>,
     /// Number of real runs at a time on each machine. Without it, each machine measures how many it can sustain.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -39,6 +40,9 @@ pub struct Goals {
     /// Identifies the programs of each external system.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub builds: BTreeMap<String, String>,
+    /// The digest of each recorded case that must not fail again, by its name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub recorded_cases: BTreeMap<String, String>,
 }
 
 /// Runs that differ in their seed only.
@@ -51,7 +55,7 @@ pub struct Cell {
     pub workload: String,
     /// Share of the time, compared with other cells.
     pub weight: f64,
-    /// Maximum number of runs.
+    /// The number of runs that must be made. Without it, the budget decides.
     pub runs: Option<u64>,
     pub settings: Settings,
     /// A copy of `settings.nemesis`.
@@ -83,6 +87,9 @@ struct StoredCell {
 /// A campaign as it was planned.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
+    /// Differs between any two plans, even of the same goals. Earlier versions had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
     pub goals: Goals,
     /// Names of the recorded cases that must not fail again.
     pub regressions: Vec<String>,
@@ -121,18 +128,33 @@ impl Goals {
         Self { canaries, variants, ..Self::default() }
     }
 
-    /// What is known of this failure, unless its last day has passed.
-    pub(crate) fn known(&self, signature: &Signature) -> Option<&Known> {
-        self.known.iter().find(|known| known.signature == *signature && !known.is_over())
+    /// The entries of `known` whose last day has not passed.
+    pub(crate) fn current_known(&self) -> impl Iterator<Item = &Known> {
+        self.known.iter().filter(|known| !known.is_over())
     }
 
-    /// The known signatures whose last day has not passed.
-    pub(crate) fn known_signatures(&self) -> BTreeSet<Signature> {
-        self.known.iter().filter(|known| !known.is_over()).map(|known| known.signature.clone()).collect()
+    /// The failures that these cover.
+    pub(crate) fn known_failures(&self) -> IdentitySet {
+        let mut failures = IdentitySet::default();
+        self.current_known().for_each(|known| known.add_to(&mut failures));
+        failures
+    }
+
+    /// Turns off `fail-fast`, because it is not clear until the end which failures count. Returns whether it was on.
+    pub fn never_fail_fast(&mut self) -> bool {
+        let was_on = self.fail_fast.is_some() || self.cells.iter().any(|cell| cell.settings.fail_fast);
+        self.fail_fast = None;
+        self.cells.iter_mut().for_each(Cell::run_to_the_end);
+        was_on
     }
 }
 
 impl Plan {
+    /// What the results of the shard with this `number` must say of themselves.
+    pub(crate) fn origin(&self, number: u64) -> Option<Origin> {
+        self.id.clone().map(|plan| Origin { plan, number })
+    }
+
     /// The commits of the systems under test: `8ab1 of kv`; that of this program if the systems are part of it.
     pub(crate) fn commit_under_test(&self) -> String {
         let commits = self.commits.iter().map(|(system, commit)| format!("{commit} of {system}"));
@@ -174,6 +196,12 @@ impl Cell {
             options: settings.arguments(),
             settings,
         }
+    }
+
+    /// Turns off `fail-fast` within its runs.
+    pub(crate) fn run_to_the_end(&mut self) {
+        self.settings.fail_fast = false;
+        self.options = self.settings.arguments();
     }
 
     /// `pb append all`, and the world if it is not simulated.
@@ -242,6 +270,8 @@ impl Program {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeSet;
+
     use super::*;
 
     fn plan(shards: u64) -> Plan {
@@ -249,7 +279,7 @@ mod tests {
         let program = Program { commit: "c".to_owned(), digest: "d".to_owned() };
         let regressions = Vec::new();
         let commits = BTreeMap::new();
-        Plan { goals, regressions, first_seed: u64::MAX - 100, shards, program, commits }
+        Plan { id: None, goals, regressions, first_seed: u64::MAX - 100, shards, program, commits }
     }
 
     #[test]

@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{io, thread};
 
+use record::aggregate::outcome::Outcome;
 use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
@@ -115,17 +116,19 @@ fn collect_failures<S: Scheduler>(mut tasks: Vec<Task<S::Purpose>>, scheduler: &
         for index in worker::ready(tasks.iter().map(|task| &task.worker), TICK)?.into_iter().rev() {
             let Task { purpose, mut worker, .. } = tasks.remove(index);
             let Ok(Answer::Ran(outcome)) = worker.answer() else { continue };
-            let Some(record) = outcome.failure.as_ref().and_then(|failure| failure.record.as_ref()) else {
-                continue;
-            };
-            if outcome.verdict == VerdictKind::Invalid {
+            if outcome.worst_verdict() == VerdictKind::Invalid && outcome.records().next().is_some() {
                 scheduler.done(purpose, Answer::Ran(outcome))?;
             } else {
-                remove_run(&RunDirectory::open(record));
+                remove_records(&outcome);
             }
         }
     }
     Ok(())
+}
+
+/// Removes the directories of runs that will not be counted.
+pub(crate) fn remove_records(outcome: &Outcome) {
+    outcome.records().for_each(|record| _ = remove_run(&RunDirectory::open(record)));
 }
 
 impl<P> Task<P> {

@@ -1,7 +1,7 @@
 //! The runs of `tribunal run`: one cell, one seed after another.
 //!
 //! A series uses the same workers as a campaign. Its seeds are consecutive and it names every failing one, because scripts rely on both.
-//! Its real runs go one at a time, and each prints its verdict.
+//! By default its real runs go one at a time, and each prints its verdict.
 
 mod sweep;
 
@@ -19,6 +19,7 @@ use trials::runner::sim::SimRunOptions;
 use trials::{Case, RunOptions, Settings, StoredRun};
 
 use crate::event::{Event, Reporter};
+use crate::pool::processors;
 pub use crate::totals::Totals;
 
 /// Runs that differ in their seed only. The first has the seed of the template.
@@ -28,6 +29,8 @@ pub struct Series {
     /// The settings from which workers make the same template.
     pub settings: Settings,
     pub count: u64,
+    /// Number of runs at a time. By default, one real run, or one simulated run for each CPU.
+    pub jobs: Option<usize>,
     pub store: Store,
     pub options: RunOptions,
 }
@@ -39,14 +42,16 @@ impl Series {
     /// When no case can be made, the machine cannot run real clusters, or the reporter fails.
     pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Totals> {
         let mut totals = Totals::new(self.template.test.seed, self.count);
-        match (self.template.test.execution(), self.count) {
-            (Execution::Lab, _) | (Execution::Traced, 1) => self.one_by_one(&mut totals, reporter)?,
-            (Execution::InProcess, 1) => self.single(&mut totals, reporter)?,
-            (Execution::InProcess, _) => sweep::run(self, &mut totals, reporter)?,
-            (Execution::Traced, _) => {
-                trials::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;
-                sweep::run(self, &mut totals, reporter)?;
-            }
+        let execution = self.template.test.execution();
+        let is_real = execution == Execution::Lab;
+        let jobs = self.jobs.unwrap_or_else(|| if is_real { 1 } else { processors() });
+        if 1 < self.count && !(is_real && jobs == 1) {
+            trials::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;
+            sweep::run(self, jobs, &mut totals, reporter)?;
+        } else if execution.has_processes() {
+            self.one_by_one(&mut totals, reporter)?;
+        } else {
+            self.single(&mut totals, reporter)?;
         }
         Ok(totals)
     }
@@ -67,12 +72,9 @@ impl Series {
                     let kept = Some(&directory);
                     reporter.report(Event::Ran { test, results: &results, directory: kept })?;
                     totals.add(&Outcome::of(&results, None));
-                    totals.kept.insert(results.seed, directory.path().to_owned());
+                    totals.keep(results.seed, directory.path().to_owned());
                     if results.cause == Some(Cause::Interrupted) {
                         totals.interrupt();
-                        break;
-                    }
-                    if totals.ends_by(&case.test.fail_fast) {
                         break;
                     }
                 }
@@ -80,6 +82,9 @@ impl Series {
                     totals.add_failed(error.to_string());
                     reporter.report(Event::Problem(&error.to_string()))?;
                 }
+            }
+            if totals.ends_by(&case.test.fail_fast) {
+                break;
             }
         }
         Ok(())

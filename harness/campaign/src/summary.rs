@@ -3,15 +3,17 @@
 //! Final reports come from the merged summary, not from progress events, because no process sees the events of other machines. The run with
 //! the lowest seed represents each signature, so shards can be merged in any order.
 
+mod verdict;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use record::aggregate::identity::Identity;
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{Counts, Group, Shard, Shrunk, Symptoms};
+use record::aggregate::shard::{Counts, FailingRun, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
-use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
-use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID, worse};
+use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID};
 use record::results::{Cause, VerdictKind};
 use record::text::pace::pace;
 use record::text::quoting::{path, shell};
@@ -25,6 +27,9 @@ use crate::flaw_stats::FlawStats;
 use crate::plan::Plan;
 use crate::table::Table;
 
+/// The most details of a failure that are printed.
+const DETAILS_MAX: usize = 10;
+
 /// The result of a campaign.
 #[derive(Debug, Clone, Serialize)]
 pub struct Summary {
@@ -33,11 +38,15 @@ pub struct Summary {
     pub exit_code: u8,
     /// What is wrong, in short sentences. None if the campaign is valid.
     pub reasons: Vec<String>,
+    /// What does not change the verdict, but may make it say less than it seems to.
+    pub warnings: Vec<String>,
     pub failures: Vec<Failure>,
     pub regressions: Vec<Check>,
     pub canaries: Vec<Check>,
     /// Numbers of the shards that are not finished.
     pub unfinished: Vec<u64>,
+    /// Each part of the plan that was not carried out.
+    pub unfulfilled: Vec<Check>,
     /// The commit of this program.
     pub commit: String,
     /// The commit of each external system.
@@ -48,6 +57,9 @@ pub struct Summary {
     pub plan: Plan,
     #[serde(skip)]
     pub(crate) flaws: Vec<FlawStats>,
+    /// Why each unfinished shard is so.
+    #[serde(skip)]
+    shard_problems: BTreeMap<u64, String>,
 }
 
 /// A failure and its runs.
@@ -57,6 +69,9 @@ pub struct Failure {
     pub signature: Signature,
     /// The signatures of other runs with the same cause.
     pub also: Vec<Signature>,
+    /// Each different alarm, exit, assertion, test command, invariant and rule that its runs show.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<Detail>,
     pub status: Status,
     /// How it ended with what the campaign is compared with.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -76,6 +91,19 @@ pub struct Failure {
     /// The runs of each signature.
     #[serde(skip)]
     pub groups: Vec<Group>,
+    /// The same as `not_on_base`, with their details.
+    #[serde(skip)]
+    new_beside_base: BTreeSet<Identity>,
+}
+
+/// A failure with a detail, and the first run that shows it.
+#[derive(Debug, Clone, Serialize)]
+pub struct Detail {
+    #[serde(flatten)]
+    pub identity: Identity,
+    pub seed: u64,
+    pub reason: String,
+    pub record: Option<PathBuf>,
 }
 
 /// Repetitions of a failing run with another build.
@@ -102,7 +130,7 @@ pub enum Status {
     Harness,
 }
 
-/// A recorded case or a canary, and whether it ended as it should.
+/// A recorded case, a canary or another part of the plan, and whether it ended as it should.
 #[derive(Debug, Clone, Serialize)]
 pub struct Check {
     pub name: String,
@@ -114,22 +142,34 @@ impl Summary {
     /// Merges the shards of the campaign in `directory`.
     ///
     /// # Errors
-    /// When the plan or a shard cannot be read.
+    /// When the plan cannot be read.
     pub fn of(directory: &CampaignDirectory) -> std::io::Result<Self> {
         let plan = directory.plan()?;
         let mut total = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
-        let mut unfinished = Vec::new();
+        let mut problems = BTreeMap::new();
         for number in 0..plan.shards {
-            let shard = directory.shard(number)?.unwrap_or_default();
-            if !shard.finished {
-                unfinished.push(number);
-            }
-            total.merge(shard);
+            let problem = match directory.shard(number) {
+                Err(error) => format!("it cannot be read: {error}"),
+                Ok(None) => "it was not begun".to_owned(),
+                Ok(Some(shard)) if shard.origin != plan.origin(number) => {
+                    "its results are of another plan or shard".to_owned()
+                }
+                Ok(Some(shard)) => {
+                    let is_finished = shard.finished;
+                    total.merge(shard);
+                    if is_finished {
+                        continue;
+                    }
+                    "it is not finished".to_owned()
+                }
+            };
+            problems.insert(number, problem);
         }
-        Ok(Self::new(plan, total, unfinished))
+        total.finished = problems.is_empty();
+        Ok(Self::new(plan, total, problems))
     }
 
-    pub(crate) fn new(plan: Plan, total: Shard, unfinished: Vec<u64>) -> Self {
+    pub(crate) fn new(plan: Plan, total: Shard, shard_problems: BTreeMap<u64, String>) -> Self {
         // A known failure must not hide a new one, so it is never put together with others.
         let (new, rest): (Vec<&Group>, Vec<&Group>) =
             total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
@@ -137,13 +177,16 @@ impl Summary {
         let failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
         let flaws = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
-            verdict: VerdictKind::Valid,
-            exit_code: VALID,
+            verdict: VerdictKind::Unknown,
+            exit_code: UNKNOWN,
             reasons: Vec::new(),
+            warnings: broad_excuses(&plan, &total),
             failures,
             regressions: total.regressions.iter().map(Check::of_regression).collect(),
             canaries: flaws.iter().map(Check::of_flaw).collect(),
-            unfinished,
+            unfinished: shard_problems.keys().copied().collect(),
+            unfulfilled: Vec::new(),
+            shard_problems,
             commit: plan.program.commit.clone(),
             system_commits: plan.commits.clone(),
             first_seed: plan.first_seed,
@@ -166,60 +209,11 @@ impl Summary {
             if new.is_empty() {
                 failure.status = Status::Old;
             }
-            failure.not_on_base = new;
+            failure.not_on_base = new.iter().map(|identity| identity.signature.clone()).collect();
+            failure.new_beside_base = new;
+            failure.point_to_what_is_new(&self.plan);
         }
         self.judge();
-    }
-
-    pub(crate) fn judge(&mut self) {
-        let cells = (0..self.total.cells.len())
-            .map(|cell| self.tally(cell).conclusion(Thresholds::CAMPAIGN).exit_code());
-        let checks = self.regressions.iter().chain(&self.canaries).map(|check| check.exit_code);
-        let shards = if self.unfinished.is_empty() { VALID } else { UNKNOWN };
-        self.exit_code = cells.chain(checks).fold(shards, worse);
-        self.verdict = VerdictKind::of_exit_code(self.exit_code);
-        self.reasons = self.what_is_wrong();
-    }
-
-    /// The runs of `cell`. Known and old failures are accepted.
-    fn tally(&self, cell: usize) -> Tally {
-        let runs_with = |status: Status| {
-            let failures = self.failures.iter().filter(|failure| failure.status == status);
-            failures.flat_map(|failure| &failure.groups).filter_map(|group| group.runs.get(&cell)).sum()
-        };
-        Tally {
-            invalid: runs_with(Status::New),
-            failed: runs_with(Status::Harness),
-            ..self.total.cells[cell].tally()
-        }
-    }
-
-    fn what_is_wrong(&self) -> Vec<String> {
-        let count =
-            |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
-        let cases = |code| count(&self.regressions, code);
-        let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
-        let cells =
-            |is_wrong: fn(&Counts) -> bool| self.total.cells.iter().filter(|cell| is_wrong(cell)).count();
-        let findings = [
-            (with(&Status::New), "new signature", "new signatures"),
-            (cases(INVALID), "regression", "regressions"),
-            (count(&self.canaries, HARNESS_FAILURE), "missed canary", "missed canaries"),
-            (with(&Status::Harness), "failure of the harness", "failures of the harness"),
-            (
-                cases(HARNESS_FAILURE),
-                "recorded case that could not be run",
-                "recorded cases that could not be run",
-            ),
-            (cases(UNKNOWN), "undecided recorded case", "undecided recorded cases"),
-            (self.unfinished.len(), "unfinished shard", "unfinished shards"),
-            (cells(|counts| counts.runs == 0), "cell without a run", "cells without a run"),
-            (cells(Counts::is_undecided), "undecided cell", "undecided cells"),
-        ];
-        let found = findings.into_iter().filter(|(count, ..)| *count != 0);
-        found
-            .map(|(count, one, several)| format!("{count} {}", if count == 1 { one } else { several }))
-            .collect()
     }
 
     /// The failures that make the campaign fail.
@@ -267,9 +261,10 @@ impl Summary {
         Vec::from_iter(runs.into_iter().map(|(noun, runs)| counted(runs, noun))).join(" and ")
     }
 
-    /// All regressions, and the canaries that were missed.
+    /// All regressions, the canaries that were missed, and what was not carried out.
     pub(crate) fn notable_checks(&self) -> impl Iterator<Item = &Check> {
-        self.regressions.iter().chain(self.canaries.iter().filter(|check| check.exit_code != VALID))
+        let missed = self.canaries.iter().filter(|check| check.exit_code != VALID);
+        self.regressions.iter().chain(missed).chain(&self.unfulfilled)
     }
 
     /// The runs, and the flaws of each system.
@@ -285,10 +280,11 @@ impl Failure {
         let group = groups[0];
         let first = group.first();
         let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
-        let with_branches = if group.failure.is_of_branch { " --runs 2" } else { "" };
         Self {
             signature: group.failure.signature.clone(),
             also: groups[1..].iter().map(|group| group.failure.signature.clone()).collect(),
+            details: Detail::all_of(groups),
+            new_beside_base: BTreeSet::new(),
             status: Status::of(group, plan),
             base: None,
             not_on_base: BTreeSet::new(),
@@ -298,7 +294,7 @@ impl Failure {
             reason: group.failure.reason.clone(),
             record: group.failure.record.clone(),
             shrunk: group.shrunk.clone(),
-            command: plan.goals.cells[first.cell].command(first.seed) + with_branches,
+            command: command(plan, first, group.failure.is_of_branch),
             groups: groups.iter().copied().cloned().collect(),
         }
     }
@@ -307,6 +303,28 @@ impl Failure {
     #[must_use]
     pub fn run(&self) -> Option<&Path> {
         self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
+    }
+
+    /// If its first run shows only what the base shows too, lets another one represent it.
+    fn point_to_what_is_new(&mut self, plan: &Plan) {
+        let runs = self.groups.iter().flat_map(Group::symptom_sets);
+        for (index, symptoms) in runs.enumerate() {
+            let is_new = |identity| self.new_beside_base.contains(identity);
+            let Some(position) = symptoms.failures.iter().position(|symptom| is_new(&symptom.identity))
+            else {
+                continue;
+            };
+            if let Some(symptom) = symptoms.failures.iter().nth(position)
+                && (index, position) != (0, 0)
+            {
+                self.reason.clone_from(&symptom.sentence);
+                self.seed = symptoms.run.seed;
+                self.command = command(plan, symptoms.run, symptoms.is_of_branch);
+                self.record.clone_from(&symptoms.record);
+                self.shrunk = None;
+            }
+            return;
+        }
     }
 
     /// The signature, what it means, and where it was found.
@@ -326,6 +344,14 @@ impl Failure {
             let also: Vec<String> = self.also.iter().map(ToString::to_string).collect();
             facts.push(("also as", also.join(", ")));
         }
+        for Detail { identity, seed, record, .. } in self.details.iter().take(DETAILS_MAX) {
+            let run = record.as_ref().map_or_else(|| format!("seed {seed}"), |record| path(record));
+            let place = if self.details.len() == 1 { String::new() } else { format!(", in {run}") };
+            facts.push(("detail", format!("{}{place}", identity.failure())));
+        }
+        if DETAILS_MAX < self.details.len() {
+            facts.push(("detail", format!("{} more are in summary.json", self.details.len() - DETAILS_MAX)));
+        }
         let ever = self.groups.iter().flat_map(|group| &group.ever);
         let others: BTreeSet<&str> = ever
             .filter(|other| **other != self.signature && !self.also.contains(other))
@@ -338,10 +364,16 @@ impl Failure {
         if let Some(Compared { runs, failed }) = self.base {
             let mut fact = format!("{failed} of {} failed on the base", counted(runs, "run"));
             if 0 < failed && !self.not_on_base.is_empty() {
-                let kinds: Vec<&str> = self.not_on_base.iter().map(Signature::failure).collect();
+                let kinds: Vec<String> = self.new_beside_base.iter().map(Identity::failure).collect();
                 fact += &format!(", but none with {}", kinds.join(", "));
             }
             facts.push(("base", fact));
+        }
+        if matches!(self.status, Status::Old | Status::Known { .. })
+            && let Some(undecided) =
+                self.groups.iter().find_map(|group| group.failure.otherwise_unknown.as_ref())
+        {
+            facts.push(("unknown", format!("apart from this failure: {}", undecided.reason)));
         }
         if let Some(shrunk) = &self.shrunk {
             facts.push(("smallest", shrunk.size.clone()));
@@ -355,14 +387,61 @@ impl Failure {
     }
 }
 
+impl Detail {
+    fn all_of(groups: &[&Group]) -> Vec<Self> {
+        let mut details: Vec<Self> = Vec::new();
+        for symptoms in groups.iter().flat_map(|group| group.symptom_sets()) {
+            for symptom in symptoms.failures.iter().filter(|symptom| symptom.identity.detail.is_some()) {
+                if details.iter().all(|known| known.identity != symptom.identity) {
+                    details.push(Self {
+                        identity: symptom.identity.clone(),
+                        seed: symptoms.run.seed,
+                        reason: symptom.sentence.clone(),
+                        record: symptoms.record.clone(),
+                    });
+                }
+            }
+        }
+        details
+    }
+}
+
+/// The command that makes `run` again. Only a series has branches.
+fn command(plan: &Plan, run: FailingRun, is_of_branch: bool) -> String {
+    plan.goals.cells[run.cell].command(run.seed) + if is_of_branch { " --runs 2" } else { "" }
+}
+
+/// A warning for each known entry that covers several different failures.
+fn broad_excuses(plan: &Plan, total: &Shard) -> Vec<String> {
+    let symptoms = total.failures.values().flat_map(Group::symptom_sets);
+    let shown: BTreeSet<Identity> = symptoms.flat_map(|symptoms| symptoms.identities()).collect();
+    let mut warnings = Vec::new();
+    for known in plan.goals.current_known() {
+        let covered = shown.iter().filter(|identity| known.covers(identity));
+        let details =
+            Vec::from_iter(covered.filter_map(|identity| Some(format!("{:?}", identity.detail.as_ref()?))));
+        if 1 < details.len() {
+            warnings.push(format!(
+                "the known signature {} covers {} different failures: {}; give each entry a `detail`",
+                known.signature,
+                details.len(),
+                details[..details.len().min(DETAILS_MAX)].join(", ")
+            ));
+        }
+    }
+    warnings
+}
+
 impl Status {
     fn of(group: &Group, plan: &Plan) -> Self {
         let signature = &group.failure.signature;
         // The workers have applied the same rule, but an excuse may have expired since.
-        let excuses = plan.goals.known_signatures();
-        let is_excused = |symptoms: &Symptoms| unexcused(signature, &symptoms.shows, &excuses).is_empty();
-        let known =
-            if group.symptom_sets().iter().all(is_excused) { plan.goals.known(signature) } else { None };
+        let excuses = plan.goals.known_failures();
+        let is_excused =
+            |symptoms: &Symptoms| unexcused(signature, &symptoms.identities(), &excuses).is_empty();
+        let identity = group.identities().pop_first().unwrap_or_else(|| signature.clone().into());
+        let entry = plan.goals.current_known().find(|known| known.covers(&identity));
+        let known = if group.symptom_sets().iter().all(is_excused) { entry } else { None };
         match (known, group.failure.cause) {
             (Some(known), _) => Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
             (None, Cause::Harness) => Self::Harness,

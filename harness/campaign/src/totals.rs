@@ -1,17 +1,19 @@
 //! The counts of a series. Unlike a shard, it names every run that is not valid.
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use record::aggregate::outcome::Outcome;
+use histories::plain;
+use record::aggregate::identity::Identity;
+use record::aggregate::outcome::{FailureInfo, Outcome};
 use record::aggregate::shard::Counts;
 use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
-use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID, worse};
-use record::results::{Cause, Results, VerdictKind};
+use record::results::{Results, VerdictKind};
 use record::store::RunDirectory;
 use record::text::pace::pace;
 use report::terminal::banner;
@@ -23,14 +25,13 @@ use trials::config::fail_fast::FailFast;
 pub struct Totals {
     /// The exit code for all runs so far: [`Self::exit_code`].
     pub code: u8,
-    tally: Tally,
     /// Whether the directory of a run could not be written.
     has_lost_a_run: bool,
     /// Number of requested runs.
     pub(crate) asked: u64,
     pub(crate) counts: Counts,
     /// The directories of the runs that were kept, by seed.
-    pub(crate) kept: BTreeMap<u64, PathBuf>,
+    pub(crate) kept: BTreeMap<u64, BTreeSet<PathBuf>>,
     first_seed: u64,
     /// Number of seeds before the last one that were not counted, because the series was interrupted.
     skipped: u64,
@@ -47,8 +48,9 @@ pub struct Totals {
 struct NotValid {
     seed: u64,
     failure: String,
-    /// The same for people.
-    in_words: String,
+    /// The same for people: its signature, and each failure that has a detail.
+    in_words: BTreeSet<String>,
+    record: Option<PathBuf>,
     reason: String,
 }
 
@@ -56,19 +58,18 @@ impl Totals {
     /// The exit code for all runs together.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
-        let of_series = if self.has_lost_a_run {
-            HARNESS_FAILURE
-        } else if self.interrupted {
-            UNKNOWN
-        } else {
-            VALID
-        };
-        worse(self.tally.conclusion(Thresholds::SERIES).exit_code(), of_series)
+        let mut tally = self.counts.tally();
+        tally.merge(Tally {
+            failed: u64::from(self.has_lost_a_run),
+            aborted: u64::from(self.interrupted),
+            ..Tally::default()
+        });
+        tally.conclusion(self.asked, Thresholds::SERIES).exit_code()
     }
 
-    /// Whether the series is over, because a run was invalid and it has to fail fast.
+    /// Whether the series is over: a run was invalid and it has to fail fast, or its system does not start.
     pub(crate) fn ends_by(&self, fail_fast: &FailFast) -> bool {
-        !fail_fast.is_never() && 0 < self.counts.invalid
+        !fail_fast.is_never() && 0 < self.counts.invalid || self.counts.never_starts()
     }
 
     /// The summary of a series that `took` this long.
@@ -82,23 +83,26 @@ impl Totals {
         [
             format!("\n{}\n\n", banner(VerdictKind::of_exit_code(self.exit_code()))),
             only(self.interrupted, format!("  interrupted after {runs} of {asked} runs\n")),
-            format!("  runs        {runs} with seeds {first_seed} to {last_seed}: "),
-            format!("{valid} valid, {unknown} unknown, {invalid} invalid"),
+            only(
+                self.counts.never_starts() && runs < *asked,
+                format!("  stopped after {runs} of {asked} runs, because none of them could start\n"),
+            ),
+            format!("  runs        {runs} with "),
+            if last_seed == *first_seed {
+                format!("seed {first_seed}")
+            } else {
+                format!("seeds {first_seed} to {last_seed}")
+            },
+            format!(": {valid} valid, {} unknown, {invalid} invalid", unknown - not_judged),
             only(0 < *not_judged, format!(", {not_judged} not judged")) + "\n",
             self.seeds_by_failure(),
             only(
                 0 < *redrawn,
-                format!("  redrawn     {redrawn} settings, because their runs had tested too little\n"),
+                format!("  redrawn     {}, because a run had tested too little\n", counted(*redrawn, "time")),
             ),
-            only(
-                0 < self.counts.branches,
-                format!(
-                    "  branches    {} more runs, each of which interrupted a node in the middle of a change\n",
-                    self.counts.branches
-                ),
-            ),
+            self.branches(),
             self.snapshot_refusal.as_ref().map_or_else(String::new, |reason| {
-                format!("  snapshots   some runs began at the start instead: {}\n", histories::plain(reason))
+                format!("  snapshots   some runs began at the start instead: {}\n", plain(reason))
             }),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             format!("  done        {}, {}\n", counted(operations, "operation"), counted(faults, "fault")),
@@ -117,17 +121,20 @@ impl Totals {
     /// When the results of a kept run cannot be read.
     pub fn json(&self) -> io::Result<Value> {
         let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
-        let results =
-            self.kept.values().map(|directory| Results::read(&RunDirectory::open(directory).results()));
-        let not_valid = self.not_valid.iter().map(|NotValid { seed, failure, reason, .. }| {
-            json!({"seed": seed, "failure": failure, "reason": reason, "record": self.kept.get(seed)})
+        let results = self
+            .kept
+            .values()
+            .flatten()
+            .map(|directory| Results::read(&RunDirectory::open(directory).results()));
+        let not_valid = self.not_valid.iter().map(|NotValid { seed, failure, reason, record, .. }| {
+            json!({"seed": seed, "failure": failure, "reason": reason, "record": record})
         });
         Ok(json!({
-            "asked": self.asked, "runs": runs, "valid": valid, "unknown": unknown, "invalid": invalid,
+            "asked": self.asked, "runs": runs, "valid": valid, "unknown": unknown - self.not_judged, "invalid": invalid,
             "not_judged": self.not_judged, "interrupted": self.interrupted,
             "first_seed": self.first_seed, "last_seed": self.last_seed(),
             "operations": operations, "faults": faults, "branches": self.counts.branches,
-            "redrawn": self.redrawn, "duration_s": length_s,
+            "branch_verdicts": self.counts.branch_verdicts, "redrawn": self.redrawn, "duration_s": length_s,
             "not_exercised": self.counts.not_exercised,
             "not_valid": not_valid.collect::<Value>(), "results": results.collect::<io::Result<Vec<_>>>()?,
         }))
@@ -142,31 +149,57 @@ impl Totals {
         self.first_seed.wrapping_add(number)
     }
 
+    /// Counts a run and its branches. Of the branches that were not kept, it names one for each way to fail.
     pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.counts.add(outcome);
         self.snapshot_refusal = self.snapshot_refusal.take().or_else(|| outcome.snapshot_refusal.clone());
         self.redrawn += u64::from(outcome.redrawn);
-        self.tally.add(outcome.verdict, outcome.failure.as_ref().map(|failure| failure.cause));
         self.code = self.exit_code();
-        let seed = outcome.seed;
-        let failure = outcome.failure.clone();
-        self.not_valid.extend(failure.map(|failure| NotValid {
-            seed,
-            in_words: failure.signature.in_words(),
-            failure: failure.failure,
-            reason: failure.reason,
-        }));
+        let mut runs = Vec::from_iter(outcome.runs());
+        runs.sort_by_key(|run| Reverse(run.verdict));
+        let mut named = BTreeSet::new();
+        for failure in runs.into_iter().filter_map(|run| run.failure.as_ref()) {
+            let mut in_words = BTreeSet::new();
+            for Identity { signature, detail } in failure.symptoms.identities() {
+                in_words.extend(detail.map(|detail| format!("{}, namely {detail:?}", signature.in_words())));
+            }
+            if failure.symptoms.iter().next().is_none_or(|first| first.identity.detail.is_none()) {
+                in_words.insert(failure.signature.in_words());
+            }
+            if in_words.is_subset(&named) && failure.record.is_none() {
+                continue;
+            }
+            named.extend(in_words.clone());
+            let FailureInfo { failure, reason, record, .. } = failure.clone();
+            self.kept.entry(outcome.seed).or_default().extend(record.clone());
+            self.not_valid.push(NotValid { seed: outcome.seed, failure, in_words, record, reason });
+        }
+    }
+
+    /// Notes the directory of the run with this `seed`, which has been counted.
+    pub(crate) fn keep(&mut self, seed: u64, directory: PathBuf) {
+        if let Some(run) = self.not_valid.iter_mut().rfind(|run| run.seed == seed) {
+            run.record.get_or_insert_with(|| directory.clone());
+        }
+        self.kept.entry(seed).or_default().insert(directory);
+    }
+
+    /// The run that `latest` should stand for: the first failure of the last seed with one, or else the last run that was kept.
+    pub(crate) fn latest(&self) -> Option<&PathBuf> {
+        let recorded = || self.not_valid.iter().filter(|run| run.record.is_some());
+        let first_of_last =
+            recorded().next_back().and_then(|last| recorded().find(|run| run.seed == last.seed));
+        first_of_last.and_then(|run| run.record.as_ref()).or_else(|| self.kept.values().flatten().next_back())
     }
 
     /// Counts a run that could not be judged.
     pub(crate) fn add_failed(&mut self, reason: String) {
-        self.counts.runs += 1;
+        self.counts.add(&Outcome::failed("", 0, String::new()));
         self.not_judged += 1;
-        self.tally.add(VerdictKind::Unknown, Some(Cause::Harness));
         self.code = self.exit_code();
         let failure = "not judged".to_owned();
-        let in_words = "the harness failed".to_owned();
-        self.not_valid.push(NotValid { seed: self.last_seed(), failure, in_words, reason });
+        let in_words = [format!("the harness failed ({})", plain(&reason))].into();
+        self.not_valid.push(NotValid { seed: self.last_seed(), failure, in_words, record: None, reason });
     }
 
     /// Notes that a run could not be written. Returns the sentence that says so.
@@ -190,11 +223,25 @@ impl Totals {
         self.seed((self.counts.runs + self.skipped).saturating_sub(1))
     }
 
+    fn branches(&self) -> String {
+        let Counts { branches, branch_verdicts, .. } = self.counts;
+        let verdicts =
+            branch_verdicts.in_words().map_or_else(String::new, |verdicts| format!(": {verdicts}"));
+        if branches == 0 && verdicts.is_empty() {
+            return String::new();
+        }
+        format!(
+            "  branches    {} that interrupted a node in the middle of a change{verdicts}\n",
+            counted(branches, "more run")
+        )
+    }
+
     fn seeds_by_failure(&self) -> String {
         let mut seeds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for run in &self.not_valid {
-            seeds.entry(&run.in_words).or_default().push(run.seed.to_string());
+            run.in_words.iter().for_each(|words| seeds.entry(words).or_default().push(run.seed.to_string()));
         }
+        seeds.values_mut().for_each(Vec::dedup);
         let line = |(failure, seeds): (_, Vec<_>)| {
             let runs = counted(seeds.len() as u64, "run");
             let noun = if seeds.len() == 1 { "seed" } else { "seeds" };

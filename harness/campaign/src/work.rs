@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use record::aggregate::shard::{Group, Shard};
+use record::aggregate::shard::Shard;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use trials::config::test::WorldKind::{Real, Sim};
@@ -68,7 +68,13 @@ pub fn execute(
 ) -> io::Result<bool> {
     let interrupted = interrupt::flag()?;
     let lock = directory.lock(number)?;
-    let shard = directory.shard(number)?.unwrap_or_else(|| Shard::new(plan.goals.cells.len()));
+    let mut stored = directory.shard(number)?;
+    if stored.take_if(|shard| shard.origin != plan.origin(number)).is_some() {
+        reporter.report(Event::Problem(&format!(
+            "the results in shard-{number} are of another plan or shard, and are replaced"
+        )))?;
+    }
+    let shard = stored.unwrap_or_else(|| Shard::new(plan.goals.cells.len()));
     if shard.finished {
         return Ok(true);
     }
@@ -87,7 +93,7 @@ impl Work<'_> {
     /// Whether all phases came to their end.
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
         let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
-        let known = self.plan.goals.known_signatures();
+        let known = self.plan.goals.known_failures();
         let setup = &Setup { cells, known, store: self.directory.runs(self.number) };
         let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
@@ -108,16 +114,15 @@ impl Work<'_> {
         budget.mul_f64(if has_failures { share * (1.0 - FOR_FAILURES) } else { share })
     }
 
-    /// Number of signatures that are not known.
+    /// Number of different failures that are not known.
     fn new_failures(&self) -> usize {
-        let goals = &self.plan.goals;
-        let is_new = |group: &&Group| group.is_invalid() && goals.known(&group.failure.signature).is_none();
-        self.shard.failures.values().filter(is_new).count()
+        let new = self.shard.failures.values().filter(|group| group.is_invalid() && !group.failure.is_known);
+        new.map(|group| group.identities().len().max(1)).sum()
     }
 
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
-        self.directory.write_shard(self.number, &self.shard)?;
+        self.directory.write_shard(self.plan, self.number, &self.shard)?;
         for directory in self.unneeded.drain(..) {
             remove_run(&RunDirectory::open(directory));
         }

@@ -1,37 +1,35 @@
 //! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
 
-use std::cell::RefCell;
-use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::rc::Rc;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use contract::Recording;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use record::aggregate::failure::Failure;
+use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::{Finding, Shrunk};
 use record::aggregate::signature::Signature;
-use record::aggregate::symptoms::Symptoms;
 use record::results::{Cause, Results, VerdictKind};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::time::{ClockId, clock_gettime};
 use trials::config::template::CaseTemplate;
-use trials::config::test::Execution;
 use trials::flaw_search::{FlawSearch, templates};
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
-use trials::search::{EarlyStop, Explored, Search};
+use trials::search::{Explored, ExploredRun, Search};
 use trials::shrink::{Attempts, Shrinker, exact_schedule};
 use trials::{Case, Registry, RunOptions, Settings, StoredRun};
-use worlds::host::machine_time;
 
 use crate::canary::Canary;
-use crate::excuse::beyond;
-use crate::job::{Answer, Job, Setup};
+use crate::excuse;
+use crate::job::{Answer, Job, SeedOptions, Setup};
+use crate::pool::remove_records;
 
 /// The most smaller cases that are tried for a failure.
 const SHRINK_TRIES_MAX: u64 = 10_000;
@@ -49,9 +47,9 @@ const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
 struct Worker<'a> {
     registry: &'a Registry,
     cells: Vec<Cell>,
-    known: BTreeSet<Signature>,
+    known: IdentitySet,
     store: Store,
-    search: RefCell<Search>,
+    search: Search,
 }
 
 /// What the cases of a cell are made from, and how they are run.
@@ -67,6 +65,9 @@ struct Cell {
 pub fn serve(registry: &Registry) -> io::Result<()> {
     // A campaign that is killed leaves no process behind.
     worlds::host::end_with_parent()?;
+    if is_input_closed()? {
+        return Ok(());
+    }
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
     let Setup { cells, known, store } = serde_json::from_str(&setup?)?;
     let cell = |settings: &Settings| {
@@ -74,7 +75,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
     };
     let cells = cells.iter().map(cell).collect::<io::Result<_>>()?;
-    let worker = Worker { registry, cells, known, store: Store::at(store), search: RefCell::default() };
+    let mut worker = Worker { registry, cells, known, store: Store::at(store), search: Search::default() };
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
@@ -82,113 +83,94 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
     })
 }
 
+/// Whether the campaign has ended before this process could ask to end with it.
+fn is_input_closed() -> io::Result<bool> {
+    let input = io::stdin();
+    let mut pipes = [PollFd::new(&input, PollFlags::IN)];
+    poll(&mut pipes, Some(&Timespec::default()))?;
+    Ok(pipes[0].revents().contains(PollFlags::HUP))
+}
+
 impl Worker<'_> {
-    fn answer(&self, job: &Job) -> io::Result<Answer> {
-        if !matches!(job, Job::Run { .. }) {
+    fn answer(&mut self, job: &Job) -> io::Result<Answer> {
+        if !matches!(job, Job::Run { cell, .. } if self.cells[*cell].template.test.execution().has_processes())
+        {
             // Its snapshot would keep this process on one CPU.
-            self.search.take();
+            self.search = Search::default();
         }
-        match job {
-            Job::Run { cell, seed, early_stop } => {
-                self.run(&self.cells[*cell], *seed, early_stop).map(Box::new).map(Answer::Ran)
-            }
-            Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest),
+        let before = self.cpu_time()?;
+        let mut answer = match job {
+            Job::Run { cell, seed, options } => self.run(*cell, *seed, options)?,
+            Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest)?,
             Job::Shrink { run, within_s } => {
-                self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s)).map(Answer::Shrunk)
+                Answer::Shrunk(self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s))?)
             }
             Job::Replay { case } => {
                 let case = Case::load(&RunDirectory::open(case), self.registry)?;
-                let run = || trials::run(&case, &self.store, RunOptions::SILENT).map(Explored::from);
-                self.outcome_of(&case, &self.known, run).map(Box::new).map(Answer::Ran)
+                let (outcome, valid_run) =
+                    outcome_of(trials::run(&case, &self.store, RunOptions::SILENT)?.into())?;
+                valid_run.iter().for_each(|run| _ = remove_run(run));
+                Answer::Ran(Box::new(outcome))
             }
-            Job::Find(expected) => find(expected, self.registry).map(Answer::Searched),
+            Job::Find(expected) => Answer::Searched(find(expected, self.registry)?),
+        };
+        if let Answer::Ran(outcome) | Answer::RanAndKept(outcome, _) = &mut answer {
+            outcome.cpu_s = self.cpu_time()?.saturating_sub(before).as_secs_f64();
+            outcome.failures_mut().for_each(|failure| excuse::apply(&self.known, failure));
         }
+        Ok(answer)
     }
 
-    fn run(&self, cell: &Cell, seed: u64, early_stop: &EarlyStop) -> io::Result<Outcome> {
-        let template = &cell.template;
+    fn run(&mut self, cell: usize, seed: u64, options: &SeedOptions) -> io::Result<Answer> {
+        let template = &self.cells[cell].template;
         if template.test.execution().has_processes() {
-            return self.run_processes(cell, seed, early_stop);
+            return self.run_processes(cell, seed, options);
         }
-        self.search.take();
-        let before = cpu_s();
         let run = template.run(seed, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)?;
         let analyzed = &run.trial.judgement;
-        let outcome = Outcome::of(&beyond(&self.known, &analyzed.results), Some(&analyzed.record.history));
-        Ok(Outcome { redrawn: run.redrawn, cpu_s: cpu_s() - before, ..outcome })
+        let outcome = Outcome::of(&analyzed.results, Some(&analyzed.record.history));
+        Ok(Answer::Ran(Box::new(Outcome { redrawn: run.redrawn, ..outcome })))
     }
 
-    /// Runs the case of `seed` with processes. If nothing succeeded under a fault, the run shows nothing, and another seed is tried.
-    fn run_processes(&self, cell: &Cell, seed: u64, early_stop: &EarlyStop) -> io::Result<Outcome> {
-        let reported = match early_stop {
-            EarlyStop::Never => &self.known,
-            EarlyStop::AtViolationBeyond(reported) => reported,
-        };
+    /// Runs the case of `seed` with processes. If the run and its branches show nothing, another seed is tried.
+    fn run_processes(&mut self, cell: usize, seed: u64, options: &SeedOptions) -> io::Result<Answer> {
+        let cell = &self.cells[cell];
+        let mut known = self.known.clone();
+        known.identities.extend(options.reported.identities.iter().cloned());
         let mut redrawn = 0;
         loop {
-            let seed = seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP);
-            let case = cell.template.case(seed, 0)?;
-            let outcome = self.outcome_of(&case, reported, || {
-                let known = reported.clone();
-                let is_new = move |results: &Results| {
-                    Signature::of(&beyond(&known, results)).is_some_and(|it| !known.contains(&it))
-                };
-                self.search.borrow_mut().run(&case, &self.store, cell.options, Rc::new(is_new), early_stop)
-            })?;
-            match outcome
-                .failure
-                .as_ref()
-                .filter(|failure| failure.cause == Cause::Vacuous && redrawn < REDRAWN_MAX)
-            {
-                Some(failure) => {
-                    failure.record.iter().for_each(|directory| _ = remove_run(&RunDirectory::open(directory)))
-                }
-                None => return Ok(Outcome { redrawn, ..outcome }),
+            let case = cell.template.case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?;
+            let explored = self.search.run(&case, &self.store, cell.options, &known, &options.early_stop)?;
+            let (outcome, valid_run) = outcome_of(explored)?;
+            let shows_nothing = outcome.cause() == Some(Cause::Vacuous)
+                && outcome.runs().skip(1).all(|branch| branch.verdict == VerdictKind::Valid);
+            if shows_nothing && redrawn < REDRAWN_MAX {
+                remove_records(&outcome);
+                redrawn += 1;
+                continue;
             }
-            redrawn += 1;
+            let outcome = Box::new(Outcome { redrawn, ..outcome });
+            if let Some(run) = valid_run {
+                if options.is_kept && outcome.worst_verdict() == VerdictKind::Valid {
+                    return Ok(Answer::RanAndKept(outcome, run.path().to_owned()));
+                }
+                remove_run(&run);
+            }
+            return Ok(Answer::Ran(outcome));
         }
     }
 
-    /// Runs a case with `run`. The directory stays only if the run is not valid. The reason names what has not been `reported`.
-    fn outcome_of(
-        &self,
-        case: &Case,
-        reported: &BTreeSet<Signature>,
-        run: impl FnOnce() -> io::Result<Explored>,
-    ) -> io::Result<Outcome> {
-        // A simulation keeps one CPU busy, with this process or one of its programs.
-        let spent_s = || match case.test.execution() {
-            Execution::Traced => Ok(machine_time().as_secs_f64()),
-            Execution::Lab | Execution::InProcess => children_cpu_s(),
-        };
-        let before = spent_s()?;
-        let Explored { run: StoredRun { folder: directory, results }, branches, is_branch, refusal, .. } =
-            run()?;
-        let mut outcome = Outcome {
-            branches,
-            snapshot_refusal: refusal,
-            ..Outcome::of(&beyond(&self.known, &results), None)
-        };
-        outcome.cpu_s = spent_s()? - before;
-        match &mut outcome.failure {
-            Some(failure) => {
-                failure.record = Some(directory.path().to_owned());
-                failure.is_of_branch = is_branch;
-                let news = Outcome::of(&beyond(reported, &results), None);
-                if let (VerdictKind::Invalid, Some(news)) = (news.verdict, news.failure) {
-                    failure.reason = news.reason;
-                }
-            }
-            None => _ = remove_run(&directory),
-        }
-        Ok(outcome)
+    /// Of this process, of all that it has started, and of the programs that they have simulated.
+    fn cpu_time(&mut self) -> io::Result<Duration> {
+        let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
+        let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
+        let children = Duration::from_micros(
+            (usage.user_time() + usage.system_time()).num_microseconds().unsigned_abs(),
+        );
+        Ok(own + children + self.search.cpu_time_of_programs())
     }
 
     fn keep(&self, template: &CaseTemplate, seed: u64, digest: Option<u64>) -> io::Result<Answer> {
-        if template.test.execution().has_processes() {
-            let run = trials::run(&template.case(seed, 0)?, &self.store, RunOptions::SILENT)?;
-            return Ok(Answer::Kept(run.folder.path().to_owned()));
-        }
         let simulated =
             template.run(seed, &SimRunOptions::recording(Recording::Events), &mut NoProgress)?.trial;
         if digest.is_some_and(|before| before != digest_of(&simulated.judgement.record.history)) {
@@ -202,11 +184,17 @@ impl Worker<'_> {
     /// The smallest case that fails like the run in `directory`, with the same signature.
     fn shrink(&self, directory: &RunDirectory, within: Duration) -> io::Result<Shrunk> {
         let results = Results::read(&directory.results())?;
-        let new = beyond(&self.known, &results);
-        let failure = Failure::of(&new).ok_or_else(|| io::Error::other("the run is valid"))?;
-        // Beside a known anomaly, a smaller case only has to show the new one.
-        let signature = Signature::of(&results).filter(|signature| !self.known.contains(signature));
-        let symptoms = Symptoms::of(&results);
+        let valid = || io::Error::other("the run is valid");
+        let mut new = Outcome::of(&results, None).failure.ok_or_else(valid)?;
+        excuse::apply(&self.known, &mut new);
+        // Beside a known failure, a smaller case only has to show a new one.
+        let mut without_known = results.clone();
+        without_known
+            .anomalies
+            .retain(|anomaly| new.symptoms.iter().any(|symptom| symptom.kind == anomaly.kind));
+        let failure = Failure::of(&without_known).ok_or_else(valid)?;
+        let signature = Signature::of(&results).filter(|signature| *signature == new.signature);
+        let symptoms = new.symptoms;
         let mut tries =
             Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) }.with_symptoms(symptoms);
         let case = Case::load(directory, self.registry)?;
@@ -233,14 +221,33 @@ fn find(
     Ok(FlawSearch { templates, flaw, seeds_max: *within, client_seeds_max: *clients_within }.from(*start)?)
 }
 
-/// CPU time of this process so far.
-fn cpu_s() -> f64 {
-    let time = clock_gettime(ClockId::ProcessCPUTime);
-    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
-}
-
-/// CPU time of all processes so far that this one has started, and those have started, and so on.
-fn children_cpu_s() -> io::Result<f64> {
-    let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
-    Ok((usage.user_time() + usage.system_time()).num_microseconds() as f64 / 1e6)
+/// The outcome of a seed with those of all its branches, and the directory of its trunk if that is valid.
+fn outcome_of(explored: Explored) -> io::Result<(Outcome, Option<RunDirectory>)> {
+    let of_run = |ExploredRun { results, directory }: &ExploredRun, is_branch| {
+        let mut outcome = Outcome::of(results, None);
+        if let Some(failure) = &mut outcome.failure {
+            failure.record = directory.as_ref().map(|directory| PathBuf::from(directory.path()));
+            failure.is_of_branch = is_branch;
+        }
+        outcome
+    };
+    let mut branch_outcomes = Vec::from_iter(explored.branches.iter().map(|branch| of_run(branch, true)));
+    let first = match &explored.trunk {
+        Some(trunk) => of_run(trunk, false),
+        None => {
+            let failed = branch_outcomes.iter().rposition(|branch| branch.records().next().is_some());
+            branch_outcomes
+                .remove(failed.ok_or_else(|| io::Error::other("the run has ended without a failure"))?)
+        }
+    };
+    let valid_run = explored.trunk.filter(|trunk| trunk.results.verdict == VerdictKind::Valid);
+    let outcome = Outcome {
+        branches: explored.branches.len() as u64,
+        branch_outcomes,
+        skipped_branches: explored.skipped_branches,
+        is_cut_short: explored.is_cut_short,
+        snapshot_refusal: explored.refusal,
+        ..first
+    };
+    Ok((outcome, valid_run.and_then(|trunk| trunk.directory)))
 }

@@ -118,7 +118,7 @@ impl<O: Operation> TestPlan<O> {
         let runs = if only_seed.is_some() { 1 } else { self.runs };
         let Series { tally, failed, undecided } =
             Series::run(&template, only_seed.unwrap_or(self.first_seed), runs);
-        match tally.conclusion(Thresholds::LIBRARY) {
+        match tally.conclusion(runs, Thresholds::LIBRARY) {
             Conclusion::Valid => match &setup.unreached()[..] {
                 unreached @ [_, ..] if only_seed.is_none() => {
                     Err(format!("none of {runs} runs reached {unreached:?}"))
@@ -131,7 +131,8 @@ impl<O: Operation> TestPlan<O> {
                 let repeat = format!("{SEED}={} cargo test {test}", failed.case.test.seed);
                 Err(in_threads(1, || explain(setup, &failed, &repeat)).concat())
             }
-            Conclusion::HarnessFailed | Conclusion::TooManyUnknown => {
+            Conclusion::Incomplete => Err(format!("only {} of {runs} runs were made", tally.runs)),
+            Conclusion::HarnessFailed | Conclusion::Aborted | Conclusion::TooManyUnknown => {
                 let (seed, reason) = undecided.first_key_value().expect("a run was unknown");
                 Err(format!(
                     "{} of {runs} runs could not be judged, such as {SEED}={seed}: {reason}",

@@ -29,12 +29,10 @@ pub(super) use self::selection::STARTS_MAX;
 use self::selection::{Machines, Selection};
 use super::CliError;
 use super::output::console::{Console, Form};
+use super::run::JOBS_MAX;
 
 /// Where campaigns are kept by default.
 const STORE: &str = "store/campaigns";
-
-/// The most worker processes.
-const PROCESSORS_MAX: u64 = 4_096;
 
 /// Time between two plain lines of progress.
 const LINE_INTERVAL: Duration = Duration::from_secs(10);
@@ -116,7 +114,7 @@ struct WorkArgs {
 struct WorkOptions {
     /// Number of simulated runs at a time [default: one for each CPU]
     #[arg(long, short, alias = "processors", value_name = "N", help_heading = "Runs")]
-    jobs: Option<Count<PROCESSORS_MAX>>,
+    jobs: Option<Count<JOBS_MAX>>,
     /// How progress is shown
     #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     progress: ProgressMode,
@@ -159,11 +157,14 @@ impl CampaignArgs {
     }
 
     fn whole(self, registry: &Registry) -> Result<u8, CliError> {
-        let goals = self.what.goals(registry)?;
+        let mut goals = self.what.goals(registry)?;
         // The JUnit file may be meant to go into the store.
         fs_err::create_dir_all(&self.store)?;
         let output = self.results.check(&goals, registry)?;
-        let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(registry), Ok)?;
+        if output.has_base() && goals.never_fail_fast() {
+            terminal::print("fail-fast is off, because the base may excuse the first failures\n")?;
+        }
+        let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(goals, registry), Ok)?;
         let is_finished = self.how.work(&directory, &plan, 0)?;
         let summary = output.conclude(&directory)?;
         // The other commands look for `latest` in the directory above the default one.
@@ -179,12 +180,12 @@ impl CampaignArgs {
         Ok(summary.exit_code)
     }
 
-    fn begin(&self, registry: &Registry) -> Result<(CampaignDirectory, Plan), CliError> {
+    fn begin(&self, goals: Goals, registry: &Registry) -> Result<(CampaignDirectory, Plan), CliError> {
         let directory = CampaignDirectory::create_in(&self.store, Timestamp::now())?;
         // Errors in the arguments leave no directory behind.
         let plan = self
             .what
-            .plan(&directory, Machines::This, registry)
+            .plan(goals, &directory, Machines::This, registry)
             .inspect_err(|_| drop(fs_err::remove_dir_all(directory.path())))?;
         directory.make_latest()?;
         Ok((directory, plan))
@@ -221,7 +222,9 @@ impl PlanArgs {
         }
         fs_err::create_dir_all(&self.directory)?;
         let directory = CampaignDirectory::at(&self.directory);
-        let plan = self.what.plan(&directory, Machines::Others { shards: self.shards.get() }, registry)?;
+        let goals = self.what.goals(registry)?;
+        let plan =
+            self.what.plan(goals, &directory, Machines::Others { shards: self.shards.get() }, registry)?;
         let path = shell(&self.directory);
         terminal::print(&format!(
             "cells     {}, in {} shards\n  next      tribunal campaign work {path} --shard 0\n  at last   tribunal campaign merge {path}\n",

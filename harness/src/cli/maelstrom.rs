@@ -227,6 +227,7 @@ impl MaelstromArgs {
             let run = RunArgs {
                 settings: test.settings(&files, consistency)?,
                 runs: test.runs,
+                jobs: None,
                 store: test.store.clone(),
                 progress: test.progress,
                 json: false,

@@ -16,6 +16,9 @@ use super::output::console::{Console, Form};
 /// The most runs of one command.
 pub(super) const RUNS_MAX: u64 = 1_000_000_000;
 
+/// The most runs at a time.
+pub(super) const JOBS_MAX: u64 = 4_096;
+
 /// Options of `tribunal run`.
 #[derive(Debug, Args)]
 #[command(
@@ -27,6 +30,9 @@ pub struct RunArgs {
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1", alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Count<RUNS_MAX>,
+    /// Number of runs at a time [default: one real run, or one simulated run for each CPU]
+    #[arg(long, short, value_name = "N", help_heading = "Runs")]
+    pub(super) jobs: Option<Count<JOBS_MAX>>,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store", help_heading = "Output")]
     pub(super) store: PathBuf,
@@ -53,8 +59,9 @@ impl RunArgs {
         let count = self.runs.get();
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
         let mut console = Console::new(ProgressDisplay::new(options.progress), self.form());
+        let jobs = self.jobs.map(Count::size);
         let series =
-            Series { template, settings: self.settings, count, store: Store::at(self.store), options };
+            Series { template, settings: self.settings, count, jobs, store: Store::at(self.store), options };
         let totals = series.run(&mut console)?;
         if 1 < count {
             console.conclude(&totals)?;

@@ -292,6 +292,49 @@ fn options_for_the_results_are_checked_before_the_first_run() {
 }
 
 #[test]
+fn a_budget_that_ends_before_the_planned_runs_leaves_the_verdict_unknown() {
+    let line = "campaign --system pb --workload append --nemesis none --time-limit 1s --runs 1000000 --budget 200ms --jobs 1";
+    Home::new().run(line).prints(2, &["pb append none: "]);
+}
+
+#[test]
+fn a_shard_counts_only_for_its_own_plan_and_number() {
+    let home = Home::new();
+    let plan = "campaign plan --system pb --workload append --nemesis none --time-limit 1s --runs 2 --seed 1 --shards 2";
+    home.run(&format!("{plan} --directory yesterday")).prints(0, &[]);
+    home.run(&format!("{plan} --directory today")).prints(0, &[]);
+    home.run("campaign work yesterday --shard 1").prints(0, &[]);
+    home.run("campaign work today --shard 0").prints(0, &[]);
+    let others = [home.read("yesterday/shard-1/shard.json"), home.read("today/shard-0/shard.json")];
+    for (shard, problem) in
+        [("{", "cannot be read"), (&others[0], "another plan"), (&others[1], "another plan")]
+    {
+        home.write("today/shard-1/shard.json", shard);
+        home.run("campaign merge today").prints(2, &["1 unfinished shard", problem]);
+    }
+    home.run("campaign work today --shard 1").prints(0, &[]);
+    home.run("campaign merge today").prints(0, &[]);
+}
+
+#[test]
+fn every_entry_among_the_regressions_is_run_or_refused() {
+    let cell = "regressions = 'regressions'\ncells = [{ system = 'pb', workload = 'append', nemesis = 'none', time-limit = '1s', runs = 1 }]";
+    let home = Home::with(&[("ci.toml", cell), ("regressions/README.md", "")]);
+    home.run("campaign ci.toml").prints(0, &[]);
+
+    // As if it had been interrupted before the case was added.
+    fs::remove_file(home.path().join(LATEST).join("shard-0/shard.json")).unwrap();
+    home.run("run --world sim --system pb --workload append --time-limit 1s").prints(0, &[]);
+    for file in ["test.toml", "schedule.toml"] {
+        home.write(&format!("regressions/added/{file}"), &home.read(&format!("store/latest/{file}")));
+    }
+    home.run("campaign ci.toml").prints(0, &["added: valid"]);
+
+    std::os::unix::fs::symlink("nowhere", home.path().join("regressions/link")).unwrap();
+    home.run("campaign ci.toml").complains(254, &["regressions/link is not a recorded case"]);
+}
+
+#[test]
 fn a_file_with_only_canaries_runs_no_cell() {
     let home = Home::with(&[("ci.toml", "canaries = [{ system = 'pb', flaw = 'pb-get-local-read' }]")]);
     home.run("campaign ci.toml --seed 1").prints(0, &["1 flaw in ", "from seed 1\n"]);
@@ -324,6 +367,12 @@ fn a_case_without_results_can_be_shrunk() {
     home.run("shrink case --runs 3").prints(1, &["no results, so it is run first", "cases tried"]);
 }
 
+/// Writes the results of a shard of the campaign in `parts`.
+fn write_shard(home: &Home, number: u64, shard: &Shard) {
+    let directory = CampaignDirectory::at(home.path().join("parts"));
+    directory.write_shard(&directory.plan().unwrap(), number, shard).unwrap();
+}
+
 #[test]
 fn a_shard_that_is_continued_makes_the_rest_of_its_own_searches() {
     let home = Home::new();
@@ -331,7 +380,7 @@ fn a_shard_that_is_continued_makes_the_rest_of_its_own_searches() {
         "campaign plan --flaws --flaw pb-exit-on-sync-failure --repetitions 4 --shards 2 --directory parts",
     );
     let begun = Shard { canaries: [(0, Finding::Missed)].into(), ..Shard::new(0) };
-    home.write("parts/shard-0/shard.json", &serde_json::to_string(&begun).unwrap());
+    write_shard(&home, 0, &begun);
     home.run("campaign work parts --shard 0").prints(0, &[]);
     let shard: Shard = serde_json::from_str(&home.read("parts/shard-0/shard.json")).unwrap();
     assert_eq!(shard.canaries.into_keys().collect::<Vec<_>>(), [0, 2]);
@@ -347,9 +396,9 @@ fn junit_has_an_error_exactly_if_the_campaign_fails() {
         outcome.failure.as_mut().unwrap().cause = Cause::Vacuous;
         (0..unknown).for_each(|_| drop(shard.add(0, outcome.clone())));
         shard.cells[0].runs += valid;
-        home.write("parts/shard-0/shard.json", &serde_json::to_string(&shard).unwrap());
+        write_shard(&home, 0, &shard);
         let second = Shard { finished: second_is_finished, ..Shard::new(1) };
-        home.write("parts/shard-1/shard.json", &serde_json::to_string(&second).unwrap());
+        write_shard(&home, 1, &second);
         let code = home.run("campaign merge parts").code;
         (code, !home.read("parts/junit.xml").contains("<error"))
     };

@@ -29,7 +29,7 @@ fn nasty() -> Summary {
     let mut shard = Shard { finished: true, seconds: 2.0, ..Shard::new(1) };
     shard.regressions.insert(NASTY.to_owned(), run.clone());
     shard.add(0, run);
-    home.write("shard-0/shard.json", &record::store::files::json(&shard).expect("it has a form in JSON"));
+    directory.write_shard(&plan, 0, &shard).expect("it can be written");
     Summary::of(&directory).expect("it was written")
 }
 

@@ -64,7 +64,7 @@ fn narrow_window() {
 
 fn stalled_thread() {
     let workdir = planted("hasty");
-    let options = "--nemesis kill --time-limit 4s --seed 1 --runs 8 --fail-fast --json";
+    let options = "--nemesis kill,pause --time-limit 4s --seed 1 --runs 8 --fail-fast --json";
     let series = workdir.call(&format!("{LOAD} {options}")).exits(1);
     let (run, _) = first_failure(&workdir, &series.printed);
     assert_eq!(workdir.read("store/latest/results.json"), workdir.read(&format!("{run}/results.json")));
@@ -72,6 +72,8 @@ fn stalled_thread() {
     let results = workdir.json(&format!("{run}/results.json"));
     assert_eq!(results["repetition"]["result"], "exact");
     assert!(results["notes"].to_string().contains("a branch stalled the thread"), "{}", results["notes"]);
+    workdir.call(&format!("inspect {run}")).says(&["a thread of n1"]);
+    assert!(workdir.read(&format!("{run}/schedule.toml")).contains("a thread of n1 was stalled"));
 }
 
 fn early_report() {
@@ -159,7 +161,7 @@ fn correct_system() {
     planted("none")
         .call(&format!("{LOAD} {KILLS} --runs 4"))
         .exits(0)
-        .says(&["4 valid", "  branches    4 more runs"])
+        .says(&["4 valid", " more runs that interrupted a node"])
         .omits(&["snapshots"]);
 }
 

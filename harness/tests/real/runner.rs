@@ -8,10 +8,10 @@ use rustix::process::geteuid;
 
 use crate::turns::Kind;
 use crate::{
-    DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, compose, coverage,
-    crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs, images,
-    invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, roles, runs, scenario,
-    stale_reads, test_commands, traced,
+    DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
+    coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
+    images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, roles, runs,
+    scenario, series, stale_reads, test_commands, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -38,6 +38,12 @@ const LONG: &[&str] = &[
     "simulated_redis_with_fsync_keeps_its_logs",
     "simulated_clients_see_the_flaws_that_real_runs_find",
     "a_simulated_group_makes_every_change_of_its_members",
+    "a_frequent_failure_hides_no_other_of_its_kind",
+    "an_excuse_names_its_alarm_or_its_exit_message",
+    "a_failure_that_needs_a_snapshot_is_not_blamed_on_the_system",
+    "a_campaign_counts_the_cpu_time_of_simulated_programs",
+    "a_killed_series_leaves_no_process",
+    "no_way_to_run_passes_a_broken_system_or_fails_a_correct_one",
     "final_reads_pause_after_an_unknown_outcome",
     "the_version_is_not_asked_again_after_a_restart",
     "branches_give_the_same_run_without_snapshots",
@@ -177,6 +183,8 @@ const WAITING: &[&[Test]] = &[
 const COMPUTING: &[&[Test]] = &[
     traced::TESTS,
     branches::TESTS,
+    series::TESTS,
+    combinations::TESTS,
     causality::TESTS,
     stale_reads::TESTS,
     reactive::SIMULATED,

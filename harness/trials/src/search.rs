@@ -2,47 +2,61 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::rc::Rc;
+use std::time::Duration;
 
+use record::aggregate::identity::IdentitySet;
 use record::aggregate::signature::Signature;
 use record::results::Results;
-use record::store::Store;
+use record::store::{RunDirectory, Store};
 use serde::{Deserialize, Serialize};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use crate::runner::traced::{Snapshots, explore};
 use crate::{Case, RunOptions, StoredRun};
 
-/// Whether a run has a failure that is not known.
-pub type IsNew = Rc<dyn Fn(&Results) -> bool>;
-
-/// Whether runs of simulated processes stop before their end, even without `--fail-fast`.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+/// Whether simulated processes stop before their end, even without `--fail-fast`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum EarlyStop {
-    /// For a campaign. It may excuse a failure later, so it has to know all else that the run shows.
+    #[default]
     Never,
-    /// For a series, which has reported these signatures. Its user waits for any other.
+    /// At a violation with none of these signatures, so that the user sees it soon. The caller then runs the seed again, to its end.
     AtViolationBeyond(BTreeSet<Signature>),
 }
 
-/// What one seed has shown.
-#[derive(Debug)]
+/// All that one seed has shown.
+#[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Explored {
-    /// The run of the seed, or one of its branches that has failed.
-    pub run: StoredRun,
-    /// How many branches were run.
-    pub branches: u64,
-    /// Whether `run` is one of them.
-    pub is_branch: bool,
-    /// Why the run or a branch had no snapshot, if one had none.
+    /// The run of the seed itself. `None` if a failing branch has ended it.
+    pub trunk: Option<ExploredRun>,
+    /// Every branch that was run.
+    pub branches: Vec<ExploredRun>,
+    /// The number of branches for which no time was left.
+    pub skipped_branches: u64,
+    /// Whether a failure has ended the trunk, or the search for further branches.
+    pub is_cut_short: bool,
+    /// Why the trunk or a branch had no snapshot, if one had none.
     pub refusal: Option<String>,
+}
+
+/// The trunk or a branch.
+#[derive(Debug)]
+pub struct ExploredRun {
+    pub results: Results,
+    /// The trunk is always kept, and a branch if it is the first of its seed to fail in its way.
+    pub directory: Option<RunDirectory>,
+}
+
+impl From<StoredRun> for ExploredRun {
+    fn from(StoredRun { folder, results }: StoredRun) -> Self {
+        Self { results, directory: Some(folder) }
+    }
 }
 
 impl From<StoredRun> for Explored {
     fn from(run: StoredRun) -> Self {
-        Self { run, branches: 0, is_branch: false, refusal: None }
+        Self { trunk: Some(run.into()), ..Self::default() }
     }
 }
 
@@ -54,7 +68,7 @@ pub struct Search {
 }
 
 impl Search {
-    /// Like [`run`](crate::run).
+    /// Like [`run`](crate::run). A simulated trunk is made a second time unless all its failures are `known`.
     ///
     /// # Errors
     /// When the run cannot be written, or the world cannot be set up.
@@ -67,14 +81,22 @@ impl Search {
         case: &Case,
         store: &Store,
         options: RunOptions,
-        is_new: IsNew,
+        known: &IdentitySet,
         early_stop: &EarlyStop,
     ) -> io::Result<Explored> {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         if case.test.execution() == crate::config::test::Execution::Traced {
-            return explore(&mut self.snapshots, case, store, is_new, early_stop.clone());
+            return explore(&mut self.snapshots, case, store, known, early_stop);
         }
         *self = Self::default();
         crate::run(case, store, options).map(Explored::from)
+    }
+
+    /// The CPU time of all programs that this process has simulated. It is not part of that of its children.
+    pub fn cpu_time_of_programs(&mut self) -> Duration {
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        return self.snapshots.cpu_time_of_programs();
+        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        return Duration::ZERO;
     }
 }

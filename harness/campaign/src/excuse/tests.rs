@@ -12,10 +12,10 @@ use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shard;
 use record::aggregate::signature::Signature;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
-use record::results::{Cause, CheckerResult, Gap, Results, VerdictKind};
+use record::results::{AnomalyDetail, Cause, Results, Undecided, VerdictKind};
 use trials::Settings;
 
-use super::beyond;
+use super::apply;
 use crate::base::Base;
 use crate::known::Known;
 use crate::plan::{Cell, Goals, Plan, Program};
@@ -59,6 +59,7 @@ impl Campaign {
             |system: &str| Cell::new(system.to_owned(), "kv".to_owned(), 1.0, None, Settings::default());
         let known = |signature: &Signature| Known {
             signature: signature.clone(),
+            detail: None,
             issue: None,
             until: jiff::civil::Date::MAX,
         };
@@ -69,6 +70,7 @@ impl Campaign {
                 ..Goals::default()
             },
             regressions: Vec::new(),
+            id: None,
             first_seed: 0,
             shards: 1,
             program: Program { commit: String::new(), digest: String::new() },
@@ -76,13 +78,14 @@ impl Campaign {
         };
         let mut shard = Shard::new(SYSTEMS.len());
         for (seed, Run { system, results }) in (0..).zip(&self.runs) {
-            let outcome = Outcome::of(&beyond(&self.known, results), None);
+            let mut outcome = Outcome::of(results, None);
+            outcome.failures_mut().for_each(|failure| apply(&plan.goals.known_failures(), failure));
             shard.add(*system, Outcome { seed, ..outcome });
         }
         // A cell without a run would make every campaign unknown.
         let valid = Results { verdict: VerdictKind::Valid, ..Results::default() };
         (0..SYSTEMS.len()).for_each(|cell| drop(shard.add(cell, Outcome::of(&valid, None))));
-        let mut summary = Summary::new(plan, shard, Vec::new());
+        let mut summary = Summary::new(plan, shard, BTreeMap::new());
         summary.compare_with(self);
         summary
     }
@@ -156,15 +159,34 @@ fn a_base_excuses_only_what_it_shows_itself() {
 }
 
 #[test]
-fn a_known_failure_does_not_make_an_undecided_run_count() {
-    let undecided = CheckerResult { verdict: VerdictKind::Unknown, ..CheckerResult::default() };
-    let unchecked = Results { checkers: vec![undecided], ..showing("cache", &[Alarm]) };
-    let gap = Gap::essential("a successful write".to_owned());
-    let vacuous = Results { not_exercised: vec![gap], ..showing("cache", &[Alarm]) };
-    for results in [unchecked, vacuous] {
-        let campaign = Campaign { runs: vec![Run { system: 0, results }], ..Campaign::default() };
-        assert_eq!(campaign.knowing(&["cache/alarm"]).exit_code(), UNKNOWN);
+fn an_excused_failure_does_not_make_an_undecided_run_count() {
+    let undecided = |cause| Results {
+        otherwise_unknown: Some(Undecided { cause, reason: String::new() }),
+        ..showing("cache", &[Alarm])
+    };
+    let stopped = Results { stopped_early_ns: Some(1), ..showing("cache", &[Alarm]) };
+    for results in [undecided(Cause::CheckerLimit), undecided(Cause::Vacuous), stopped] {
+        let campaign =
+            || Campaign { runs: vec![Run { system: 0, results: results.clone() }], ..Campaign::default() };
+        assert_eq!(campaign().knowing(&["cache/alarm"]).exit_code(), UNKNOWN);
+        assert_eq!(campaign().with_base("cache", &[&[Alarm]]).exit_code(), UNKNOWN);
     }
+}
+
+#[test]
+fn a_known_signature_covers_all_its_alarms_with_a_warning() {
+    let run = |words: &str| {
+        let mut results = showing("cache", &[Alarm]);
+        results.anomaly_details = vec![AnomalyDetail::of(&results.anomalies[0], words.to_owned())];
+        Run { system: 0, results }
+    };
+    let summary = |alarms: [&str; 2]| {
+        Campaign { runs: alarms.map(run).into(), ..Campaign::default() }.knowing(&["cache/alarm"]).summary()
+    };
+    assert_eq!(summary(["slow disk", "slow disk"]).warnings, [""; 0]);
+    let several = summary(["slow disk", "checksum mismatch"]);
+    assert_eq!(several.exit_code, VALID);
+    assert!(several.warnings[0].contains(r#""checksum mismatch", "slow disk""#), "{:?}", several.warnings);
 }
 
 const KINDS: [AnomalyKind; 8] =

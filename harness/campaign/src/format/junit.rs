@@ -14,15 +14,11 @@ use crate::summary::{Check, Failure, Status, Summary};
 /// The text of `junit.xml`.
 pub(super) fn junit(summary: &Summary) -> String {
     let mut cells = TestSuite::new("cells");
-    for (cell, counts) in summary.plan.goals.cells.iter().zip(&summary.total.cells) {
+    for (index, (cell, counts)) in summary.plan.goals.cells.iter().zip(&summary.total.cells).enumerate() {
         let Counts { runs, valid, unknown, invalid, cpu_s, .. } = *counts;
-        let status = if runs == 0 {
-            with(NonSuccessKind::Error, "it was never run", "")
-        } else if counts.is_undecided() {
-            with(NonSuccessKind::Error, &format!("{unknown} of {runs} runs are undecided"), "")
-        } else {
-            TestCaseStatus::success()
-        };
+        let problem = summary.problem_of(index);
+        let status =
+            problem.map_or_else(TestCaseStatus::success, |problem| with(NonSuccessKind::Error, &problem, ""));
         let mut case = TestCase::new(xml(&cell.name()), status);
         case.set_time(Duration::try_from_secs_f64(cpu_s).unwrap_or_default());
         let runs = counted(runs, cell.run_noun());
@@ -33,9 +29,8 @@ pub(super) fn junit(summary: &Summary) -> String {
     failures.add_test_cases(summary.failures.iter().map(of_failure));
     let mut checks = TestSuite::new("checks");
     checks.add_test_cases(summary.regressions.iter().chain(&summary.canaries).map(of_check));
-    checks.add_test_cases(summary.unfinished.iter().map(|number| {
-        TestCase::new(format!("shard {number}"), with(NonSuccessKind::Error, "it is not finished", ""))
-    }));
+    let is_cell = |check: &Check| summary.plan.goals.cells.iter().any(|cell| cell.name() == check.name);
+    checks.add_test_cases(summary.unfulfilled.iter().filter(|check| !is_cell(check)).map(of_check));
     let mut report = Report::new("tribunal");
     report.set_time(Duration::try_from_secs_f64(summary.total.seconds).unwrap_or_default());
     report.add_test_suites([cells, failures, checks]);

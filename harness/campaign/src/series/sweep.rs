@@ -1,10 +1,15 @@
-//! Simulated runs on all CPUs. The last run and some of each kind of failure are kept in directories.
+//! The runs of a series on several CPUs. The last run and some of each failure are kept in directories.
+//!
+//! Simulated processes stop at a new kind of violation, so that it is reported soon. Their seed is then run again to its end, and that run
+//! is counted: no failure shortens the search for another.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
+use std::path::PathBuf;
 
+use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{FailureInfo, Outcome};
-use record::results::VerdictKind;
+use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::fail_fast::FailFast;
@@ -13,11 +18,11 @@ use trials::search::EarlyStop;
 
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};
-use crate::job::{Answer, Job, Setup};
-use crate::pool::{self, End, Scheduler, processors};
+use crate::job::{Answer, Job, SeedOptions, Setup};
+use crate::pool::{self, End, Scheduler, remove_records};
 use crate::reorder_buffer::ReorderBuffer;
 
-/// The most runs of one kind of failure that are kept in directories.
+/// The most runs with the same kinds of anomalies that are kept in directories, unless they show a failure for the first time.
 const KEPT_PER_FAILURE: usize = 5;
 
 struct Sweep<'a> {
@@ -27,33 +32,39 @@ struct Sweep<'a> {
     /// Number of runs that were begun.
     begun: u64,
     finished: ReorderBuffer<Result<Outcome, String>>,
-    to_keep: VecDeque<Job>,
-    /// The failing runs that are kept, by seed.
-    failures: BTreeMap<u64, (VerdictKind, FailureInfo)>,
-    /// The failing runs that were reported before their turn, by seed.
-    reported_early: BTreeMap<u64, FailureInfo>,
+    /// The jobs that come before further seeds.
+    urgent: VecDeque<Job>,
+    /// The outcomes of the seeds that are being run again, because a failure has cut them short.
+    cut_short: BTreeMap<u64, Outcome>,
+    /// The failures that were reported, or will be once their run is kept.
+    reported: IdentitySet,
+    /// The number of such runs, by their cause and their kinds of anomalies.
+    kept: BTreeMap<String, usize>,
+    /// The runs that were reported before their turn.
+    reported_early: BTreeSet<PathBuf>,
+    /// The failures whose runs a worker repeats to keep them, by seed.
+    to_report: BTreeMap<u64, (VerdictKind, FailureInfo)>,
 }
 
-pub(super) fn run(series: &Series, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
+pub(super) fn run(
+    series: &Series,
+    jobs: usize,
+    totals: &mut Totals,
+    reporter: &mut dyn Reporter,
+) -> io::Result<()> {
     let setup = Setup {
         cells: vec![series.settings.clone()],
-        known: BTreeSet::new(),
+        known: IdentitySet::default(),
         store: series.store.root().to_owned(),
     };
     let mut sweep = Sweep::new(&series.template.test.fail_fast, totals, reporter);
-    let end = pool::run(processors(), &setup, &*interrupt::flag()?, &mut sweep)?;
-    if end == End::Interrupted {
+    if pool::run(jobs, &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
         sweep.count_waiting_failures()?;
-        totals.interrupt();
+        sweep.totals.interrupt();
     }
-    // The newest run may have been removed or interrupted, or begun after the failure that has ended the series.
-    let is_latest_wrong = series.store.find("latest").is_none()
-        || end == End::Interrupted
-        || totals.ends_by(&series.template.test.fail_fast);
-    match totals.kept.values().next_back() {
-        Some(last) if is_latest_wrong => series.store.make_latest(&RunDirectory::open(last).name()),
-        Some(_) | None => Ok(()),
-    }
+    // These began after the run that has ended the series.
+    sweep.finished.take_early().values().flatten().for_each(remove_records);
+    totals.latest().map_or(Ok(()), |run| series.store.make_latest(&RunDirectory::open(run).name()))
 }
 
 impl<'a> Sweep<'a> {
@@ -64,16 +75,46 @@ impl<'a> Sweep<'a> {
             reporter,
             begun: 0,
             finished: ReorderBuffer::starting_at(0),
-            to_keep: VecDeque::new(),
-            failures: BTreeMap::new(),
-            reported_early: BTreeMap::new(),
+            urgent: VecDeque::new(),
+            cut_short: BTreeMap::new(),
+            reported: IdentitySet::default(),
+            kept: BTreeMap::new(),
+            reported_early: BTreeSet::new(),
+            to_report: BTreeMap::new(),
         }
+    }
+
+    fn job(&self, seed: u64, early_stop: EarlyStop) -> Job {
+        let options =
+            SeedOptions { reported: self.reported.clone(), early_stop, is_kept: self.is_last(seed) };
+        Job::Run { cell: 0, seed, options }
+    }
+
+    const fn is_last(&self, seed: u64) -> bool {
+        seed == self.totals.seed(self.totals.asked - 1)
     }
 
     /// Counts the finished runs in the order of their seeds.
     fn count(&mut self, seed: u64, answer: Answer) -> io::Result<()> {
-        let outcome = answer.outcome();
-        outcome.iter().try_for_each(|outcome| self.report_early(outcome))?;
+        if let Answer::RanAndKept(_, directory) = &answer {
+            self.totals.keep(seed, directory.clone());
+        }
+        let mut outcome = answer.outcome();
+        let earlier = self.cut_short.remove(&seed);
+        let is_first = earlier.is_none();
+        if let Some(earlier) = earlier {
+            outcome = self.combine(earlier, outcome);
+        }
+        if let Ok(outcome) = &outcome
+            && self.fail_fast.is_never()
+        {
+            self.report_early(outcome)?;
+            if is_first && outcome.is_cut_short {
+                self.cut_short.insert(seed, outcome.clone());
+                self.urgent.push_back(self.job(seed, EarlyStop::Never));
+                return Ok(());
+            }
+        }
         self.finished.add(seed.wrapping_sub(self.totals.seed(0)), outcome);
         while !self.totals.ends_by(self.fail_fast)
             && let Some(outcome) = self.finished.take()
@@ -86,72 +127,137 @@ impl<'a> Sweep<'a> {
         Ok(())
     }
 
+    /// The outcome of a seed that was run to its end. The runs that were reported `earlier` stand for those that show nothing else.
+    fn combine(&mut self, mut earlier: Outcome, whole: Result<Outcome, String>) -> Result<Outcome, String> {
+        let is_invalid = |outcome: &Outcome| outcome.worst_verdict() == VerdictKind::Invalid;
+        let mut whole = match whole {
+            Ok(whole) if is_invalid(&whole) || !is_invalid(&earlier) => whole,
+            other => {
+                other.iter().for_each(remove_records);
+                return Ok(earlier);
+            }
+        };
+        for first in earlier.failures_mut() {
+            let Some(record) = first.record.take() else { continue };
+            if !self.reported_early.contains(&record) {
+                remove_run(&RunDirectory::open(record));
+                continue;
+            }
+            let shown = first.symptoms.identities();
+            let is_same = |later: &&mut FailureInfo| {
+                later.cause == first.cause
+                    && later.symptoms.identities() == shown
+                    && later.record.as_ref().is_some_and(|record| !self.reported_early.contains(record))
+            };
+            if let Some(later) = whole.failures_mut().find(is_same) {
+                later
+                    .record
+                    .replace(record)
+                    .iter()
+                    .for_each(|later| _ = remove_run(&RunDirectory::open(later)));
+            } else {
+                self.totals.kept.entry(whole.seed).or_default().insert(record);
+            }
+        }
+        Ok(whole)
+    }
+
     /// Counts the invalid runs of processes that wait for an earlier seed, which will never end. The user may have seen them already.
     fn count_waiting_failures(&mut self) -> io::Result<()> {
+        for (seed, outcome) in std::mem::take(&mut self.cut_short) {
+            self.finished.add(seed.wrapping_sub(self.totals.seed(0)), Ok(outcome));
+        }
         for (number, outcome) in self.finished.take_early() {
             let Ok(outcome) = outcome else { continue };
-            let is_stored = outcome.failure.as_ref().is_some_and(|failure| failure.record.is_some());
-            if outcome.verdict == VerdictKind::Invalid && is_stored {
+            if outcome.records().any(|record| self.reported_early.contains(record))
+                || outcome.worst_verdict() == VerdictKind::Invalid && outcome.records().next().is_some()
+            {
                 self.totals.skip_to(number);
                 self.add(outcome)?;
+            } else {
+                remove_records(&outcome);
             }
         }
         Ok(())
     }
 
-    /// The branches of an earlier seed may take minutes. So a run of processes that fails in a new way is reported at once, unless the
-    /// series may end before it is counted.
-    fn report_early(&mut self, &Outcome { seed, verdict, ref failure, .. }: &Outcome) -> io::Result<()> {
-        let Some(failure @ FailureInfo { record: Some(record), .. }) = failure else { return Ok(()) };
-        let is_known = self
-            .reported_early
-            .values()
-            .any(|reported| reported.failure == failure.failure && failure.shows.is_subset(&reported.shows));
-        if is_known || *self.fail_fast != FailFast::Never {
-            return Ok(());
-        }
-        self.reported_early.insert(seed, failure.clone());
-        self.reporter.report(Event::Failed { seed, verdict, failure, record: Some(record) })
-    }
-
-    /// Has the run kept if it is the last one, or one of the first that fail in this way.
-    fn add(&mut self, outcome: Outcome) -> io::Result<()> {
-        self.totals.add(&outcome);
-        let Outcome { seed, verdict, failure, .. } = outcome;
-        let alike = |failure: &FailureInfo| {
-            self.failures.values().filter(|(_, kept)| kept.failure == failure.failure).count()
-        };
-        let is_last = seed == self.totals.seed(self.totals.asked - 1);
-        let is_kept = is_last
-            || self.reported_early.contains_key(&seed)
-            || failure.as_ref().is_some_and(|failure| alike(failure) < KEPT_PER_FAILURE);
-        // A failing run of processes has a directory already.
-        let record = failure.as_ref().and_then(|failure| failure.record.clone());
-        if !is_kept {
-            record.iter().for_each(|record| _ = remove_run(&RunDirectory::open(record)));
-            return Ok(());
-        }
-        let digest = failure.as_ref().and_then(|failure| failure.digest);
-        self.failures.extend(failure.map(|failure| (seed, (verdict, failure))));
-        match record {
-            Some(record) => self.kept(seed, Answer::Kept(record))?,
-            None => self.to_keep.push_back(Job::Keep { cell: 0, seed, digest }),
+    /// The branches of an earlier seed may take minutes. So a run of processes that fails in a new way is reported at once.
+    fn report_early(&mut self, outcome: &Outcome) -> io::Result<()> {
+        for run in outcome.runs() {
+            let Some(failure @ FailureInfo { record: Some(record), .. }) = &run.failure else { continue };
+            // An unknown run that was cut short may be valid when it is run to its end.
+            let is_final = run.verdict == VerdictKind::Invalid || !outcome.is_cut_short;
+            if is_final && failure.cause != Cause::Interrupted && self.is_new(failure) {
+                self.reported_early.insert(record.clone());
+                let failure = self.note_report(failure);
+                self.report(run.seed, run.verdict, &failure)?;
+            }
         }
         Ok(())
     }
 
+    fn is_new(&self, failure: &FailureInfo) -> bool {
+        !self.kept.contains_key(&failure.failure) || failure.symptoms.first_beyond(&self.reported).is_some()
+    }
+
+    /// Notes that `failure` is reported. Returns it with a reason that says what is new.
+    fn note_report(&mut self, failure: &FailureInfo) -> FailureInfo {
+        let mut reported = failure.clone();
+        if let Some(new) = failure.symptoms.first_beyond(&self.reported)
+            && failure.symptoms.iter().next() != Some(new)
+        {
+            reported.reason.clone_from(&new.sentence);
+        }
+        self.reported.identities.extend(failure.symptoms.identities());
+        *self.kept.entry(failure.failure.clone()).or_default() += 1;
+        reported
+    }
+
+    fn report(&mut self, seed: u64, verdict: VerdictKind, failure: &FailureInfo) -> io::Result<()> {
+        self.reporter.report(Event::Failed { seed, verdict, failure, record: failure.record.as_deref() })
+    }
+
+    /// Counts a seed. Keeps its runs if it is the last one, or they are among the first that fail in their way.
+    fn add(&mut self, mut outcome: Outcome) -> io::Result<()> {
+        let seed = outcome.seed;
+        let is_last = self.is_last(seed);
+        let verdicts =
+            Vec::from_iter(outcome.runs().filter(|run| run.failure.is_some()).map(|run| run.verdict));
+        for (failure, verdict) in outcome.failures_mut().zip(verdicts) {
+            if failure.record.as_ref().is_some_and(|record| self.reported_early.contains(record)) {
+                continue;
+            }
+            let has_room = self.kept.get(&failure.failure).is_none_or(|kept| *kept < KEPT_PER_FAILURE);
+            if !(is_last || has_room || self.is_new(failure)) {
+                failure.record.take().iter().for_each(|record| _ = remove_run(&RunDirectory::open(record)));
+            } else if failure.record.is_some() {
+                let failure = self.note_report(failure);
+                self.report(seed, verdict, &failure)?;
+            } else if failure.digest.is_some() {
+                let failure = self.note_report(failure);
+                self.urgent.push_back(Job::Keep { cell: 0, seed, digest: failure.digest });
+                self.to_report.insert(seed, (verdict, failure));
+            }
+        }
+        if is_last && outcome.worst_verdict() == VerdictKind::Valid && !self.totals.kept.contains_key(&seed) {
+            self.urgent.push_back(Job::Keep { cell: 0, seed, digest: None });
+        }
+        self.totals.add(&outcome);
+        Ok(())
+    }
+
     fn kept(&mut self, seed: u64, answer: Answer) -> io::Result<()> {
-        match answer {
-            Answer::Kept(record) => drop(self.totals.kept.insert(seed, record)),
-            Answer::Failed(why) => self.reporter.report(Event::Problem(&self.totals.lose(seed, &why)))?,
+        let record = match answer {
+            Answer::Kept(record) => Some(record),
+            Answer::Failed(why) => {
+                self.reporter.report(Event::Problem(&self.totals.lose(seed, &why)))?;
+                None
+            }
             answer => unreachable!("a worker kept a run, and answered {answer:?}"),
-        }
-        if self.reported_early.contains_key(&seed) {
-            return Ok(());
-        }
-        let record = self.totals.kept.get(&seed).map(AsRef::as_ref);
-        let Some((verdict, failure)) = self.failures.get(&seed) else { return Ok(()) };
-        self.reporter.report(Event::Failed { seed, verdict: *verdict, failure, record })
+        };
+        record.iter().for_each(|record| self.totals.keep(seed, record.clone()));
+        let Some((verdict, failure)) = self.to_report.remove(&seed) else { return Ok(()) };
+        self.report(seed, verdict, &FailureInfo { record, ..failure })
     }
 }
 
@@ -162,24 +268,23 @@ impl Scheduler for Sweep<'_> {
 
     fn next(&mut self) -> Option<(Job, Job)> {
         let goes_on = self.begun < self.totals.asked && !self.totals.ends_by(self.fail_fast);
-        let job = if self.to_keep.is_empty() && goes_on {
+        let job = if self.urgent.is_empty() && goes_on {
             let seed = self.totals.seed(self.begun);
             self.begun += 1;
-            let reported = self.reported_early.values().flat_map(|failure| failure.shows.clone());
-            Job::Run { cell: 0, seed, early_stop: EarlyStop::AtViolationBeyond(reported.collect()) }
+            let reported = self.reported.identities.iter().map(|identity| identity.signature.clone());
+            self.job(seed, EarlyStop::AtViolationBeyond(reported.collect()))
         } else {
-            self.to_keep.pop_front()?
+            self.urgent.pop_front()?
         };
         Some((job.clone(), job))
     }
 
     fn done(&mut self, job: Job, answer: Answer) -> io::Result<()> {
         match job {
-            Job::Run { seed, .. } => self.count(seed, answer)?,
-            Job::Keep { seed, .. } => self.kept(seed, answer)?,
+            Job::Run { seed, .. } => self.count(seed, answer),
+            Job::Keep { seed, .. } => self.kept(seed, answer),
             job => unreachable!("a series has no {job:?}"),
         }
-        Ok(())
     }
 
     fn tick(&mut self) -> io::Result<()> {
@@ -192,7 +297,7 @@ mod tests {
     use std::time::Duration;
 
     use record::exit_code::INVALID;
-    use record::results::{Cause, Results};
+    use record::results::Results;
 
     use super::*;
 

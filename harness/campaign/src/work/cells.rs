@@ -7,12 +7,11 @@ use std::time::Duration;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Counts;
 use trials::config::test::WorldKind;
-use trials::search::EarlyStop;
 use worlds::host::machine_time;
 
 use super::Work;
 use super::capacity::Capacity;
-use crate::job::{Answer, Job};
+use crate::job::{Answer, Job, SeedOptions};
 use crate::plan::Cell;
 use crate::pool::Scheduler;
 use crate::reorder_buffer::ReorderBuffer;
@@ -76,10 +75,8 @@ impl<'a, 'b> Cells<'a, 'b> {
         Self { queues, share, under_way: 0, capacity, work }
     }
 
-    fn is_over(&self) -> bool {
-        let enough = self.work.plan.goals.fail_fast;
-        self.work.limit(self.share) <= self.work.spent()
-            || enough.is_some_and(|enough| enough <= self.work.new_failures())
+    fn has_enough_failures(&self) -> bool {
+        self.work.plan.goals.fail_fast.is_some_and(|enough| enough <= self.work.new_failures())
     }
 
     /// Whether another run of `cell` is likely to end in time. Real runs take as long as their clients send operations, or longer.
@@ -103,23 +100,25 @@ impl Scheduler for Cells<'_, '_> {
 
     fn next(&mut self) -> Option<(Run, Job)> {
         let has_room = self.capacity.as_ref().is_none_or(|capacity| capacity.has_room(self.under_way));
-        if self.is_over() || !has_room {
+        if self.work.limit(self.share) <= self.work.spent() || !has_room {
             return None;
         }
         let open = self
             .queues
             .iter()
-            .filter(|(cell, queue)| queue.begun < queue.begun_max && self.is_in_time(**cell));
+            .filter(|(cell, queue)| queue.begun < queue.begun_max && self.is_in_time(**cell))
+            .filter(|(cell, _)| !self.work.shard.cells[**cell].never_starts());
         let began = machine_time();
         let open = open.map(|(&cell, queue)| Run { cell, index: queue.begun, began });
         let run = open.min_by(|one, other| self.served(one).total_cmp(&self.served(other)))?;
+        if self.has_enough_failures() {
+            self.work.shard.is_cut_short = true;
+            return None;
+        }
         self.queues.get_mut(&run.cell)?.begun += 1;
         self.under_way += 1;
-        let job = Job::Run {
-            cell: run.cell,
-            seed: self.work.plan.seed(self.work.number, run.index),
-            early_stop: EarlyStop::Never,
-        };
+        let seed = self.work.plan.seed(self.work.number, run.index);
+        let job = Job::Run { cell: run.cell, seed, options: SeedOptions::default() };
         Some((run, job))
     }
 

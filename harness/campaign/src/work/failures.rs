@@ -34,8 +34,8 @@ impl<'a, 'b> Failures<'a, 'b> {
         let goals = &work.plan.goals;
         let rounds = work.new_failures().div_ceil(workers).max(1) as u32;
         let share = goals.budget.map_or(Duration::MAX, |budget| budget.saturating_sub(work.spent()) / rounds);
-        let to_do = work.shard.failures.keys().filter(|signature| goals.known(signature).is_none());
-        Self { to_do: to_do.cloned().collect(), share, work }
+        let to_do = work.shard.failures.iter().filter(|(_, group)| !group.failure.is_known);
+        Self { to_do: to_do.map(|(signature, _)| signature.clone()).collect(), share, work }
     }
 
     /// What is to be done next about a `group`. `None` if nothing was recorded, or everything is done.

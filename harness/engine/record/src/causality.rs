@@ -1,10 +1,14 @@
 //! `causality.json`: how often the futures of a failing run fail too, from points along it.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
+
+/// A run can branch at least every 100 ms, so a shorter part has no point of its own.
+const RESOLUTION_NS: i64 = 120_000_000;
 
 /// What `tribunal explain` has found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,6 +21,13 @@ pub struct Causality {
     pub points: Vec<Point>,
     /// `None` if the share of futures that fail has no clear jump.
     pub jump: Option<Jump>,
+    /// The end of the part of the run that was to be searched.
+    #[serde(rename = "until_ns")]
+    pub until: Option<Moment>,
+    /// Whether the budget or the user has ended the search.
+    pub is_unfinished: bool,
+    /// The number of futures that could not be simulated to their end.
+    pub undecided: u64,
     /// What each node printed around the jump.
     pub logs: BTreeMap<String, Excerpt>,
 }
@@ -50,7 +61,17 @@ impl Causality {
     /// Without excerpts of logs.
     #[must_use]
     pub const fn new(failure: String, points: Vec<Point>, jump: Option<Jump>) -> Self {
-        Self { failure, points, jump, logs: BTreeMap::new() }
+        Self { failure, points, jump, until: None, is_unfinished: false, undecided: 0, logs: BTreeMap::new() }
+    }
+
+    /// The parts of the run before the first point and after the last one.
+    #[must_use]
+    pub fn untried(&self) -> Vec<Range<Moment>> {
+        let start = Moment::default();
+        let first = self.points.first().map_or(start, |point| point.at);
+        let last = self.points.last().map_or(start, |point| point.at);
+        let parts = [start..first, last..self.until.unwrap_or(last)];
+        parts.into_iter().filter(|part| RESOLUTION_NS < part.end.0 - part.start.0).collect()
     }
 
     /// The number of all futures.

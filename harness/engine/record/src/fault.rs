@@ -16,6 +16,9 @@ pub const CLIENTS: &str = "clients";
 /// The name of the last fault of every run: the kill of the primary after everything was healed and read.
 pub const FINAL_KILL: &str = "final-kill";
 
+/// The name of the fault with which a branch stalls one thread.
+pub const THREAD_STALL: &str = "stall-thread";
+
 /// A fault as it was applied.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -105,6 +108,12 @@ impl FaultRecord {
     #[must_use]
     pub fn ends_with_power_loss(&self) -> bool {
         self.is_of(Family::Disk) && self.fault != Fault::Disk(DiskFault::SlowSync).name()
+    }
+
+    /// Whether a branch has paused only one thread of its node.
+    #[must_use]
+    pub fn is_thread_stall(&self) -> bool {
+        self.fault == THREAD_STALL
     }
 
     /// Whether it is the kill at the end of every run.

@@ -22,7 +22,11 @@ pub fn headline(causality: &Causality) -> String {
             let how = if after.failed == after.trials { "inevitable" } else { "likely" };
             format!("The failure became {how} between {} and {}", before.at, after.at)
         }
+        None if causality.is_unfinished => "The time ran out before the search had found a jump".to_owned(),
         None if causality.points.is_empty() => "No future was run to its end".to_owned(),
+        None if 0 < causality.undecided || !causality.untried().is_empty() => {
+            "There is no clear jump in the part of the run that could be tried".to_owned()
+        }
         None if all(|point| point.failed == point.trials) => {
             "There is no jump: every future fails, so the failure needs none of the faults".to_owned()
         }
@@ -36,11 +40,20 @@ pub fn headline(causality: &Causality) -> String {
 /// The evidence for the headline.
 #[must_use]
 pub fn evidence(causality: &Causality) -> String {
-    let all = format!(
+    let mut all = format!(
         "{} branched from {} of the run, each with another seed and without further faults.",
         counted(causality.trials(), "future"),
         counted(causality.points.len() as u64, "point")
     );
+    for part in causality.untried() {
+        all += &format!(" The run from {} to {} was not tried.", part.start, part.end);
+    }
+    if 0 < causality.undecided {
+        all += &format!(" {} could not be simulated.", counted(causality.undecided, "further future"));
+    }
+    if causality.is_unfinished {
+        all += " The search is unfinished: give it a larger --budget.";
+    }
     match causality.jump {
         Some(Jump { before, after }) => format!(
             "{} of {} futures from {} fail in the same way, and {} of {} from {}. {all}",
@@ -118,4 +131,27 @@ pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
         text.extend(commands(jump, name).map(|(purpose, command)| format!("  {purpose:<10}{command}\n")));
     }
     text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nothing_is_claimed_about_a_part_that_was_not_tried() {
+        let second = |seconds: u64| Moment::after_begin(seconds * 1_000_000_000);
+        let points = [0, 2].map(|at| Point { at: second(at), trials: 2, failed: 0 });
+        let mut causality = Causality::new(String::new(), points.into(), None);
+        causality.until = Some(second(2));
+        assert!(headline(&causality).contains("decided after the load"));
+        causality.until = Some(second(9));
+        assert!(headline(&causality).contains("the part of the run that could be tried"));
+        assert!(
+            evidence(&causality).contains("from 2.000 s to 9.000 s was not tried"),
+            "{}",
+            evidence(&causality)
+        );
+        causality.is_unfinished = true;
+        assert!(headline(&causality).starts_with("The time ran out"));
+    }
 }

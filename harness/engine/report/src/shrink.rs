@@ -68,6 +68,17 @@ pub fn nothing_removed(search: Search, runs: u64, failed: u64) -> String {
     )
 }
 
+/// The same for simulated processes. Their smaller cases have other timings than the run, even with all of its faults.
+#[must_use]
+pub fn nothing_removed_from_simulation(search: Search, is_exact: bool) -> String {
+    let replay = if is_exact {
+        "The run itself replayed exactly when it was recorded, so its failure may need its exact timing."
+    } else {
+        "`tribunal replay` shows whether the run itself fails again."
+    };
+    format!("\nNothing was removed: the failure came back in no smaller case. {replay}\n{search}.\n\n")
+}
+
 impl fmt::Display for SmallestCase<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { test, results, .. } = self;

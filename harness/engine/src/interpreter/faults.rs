@@ -313,7 +313,8 @@ impl Faults {
     }
 
     /// The faults as they happened.
-    pub(crate) fn into_records(self) -> Vec<FaultRecord> {
+    pub(crate) fn into_records(mut self) -> Vec<FaultRecord> {
+        self.record_thread_stall();
         self.records
     }
 }

@@ -147,11 +147,16 @@ impl Repeater<'_> {
     }
 
     /// The results of the run in the directory `record` when it is repeated with `system`.
-    fn replay(&self, record: &Path, system: &SystemName) -> Option<Results> {
+    fn replay(&self, record: &Path, system: &SystemName, world: WorldKind) -> Option<Results> {
         let latest = || std::fs::read_link(self.store.join("latest")).ok();
         let before = latest();
         let mut command = Command::new(worlds::host::this_program().ok()?);
         command.arg("replay").arg(record).args(["--system", &system.to_string()]);
+        // Otherwise a real replay stops at the first alarm or assertion, before the others.
+        let recorded = Results::read(&RunDirectory::open(record).results()).ok()?;
+        if world == WorldKind::Real && !(recorded.anomaly_details.is_empty() && recorded.exits.is_empty()) {
+            command.arg("--no-fail-fast");
+        }
         command.arg("--store").arg(&self.store).output().ok()?;
         // A replay that could not start leaves the link at the run before.
         let run = latest().filter(|run| Some(run) != before.as_ref())?;
@@ -171,7 +176,7 @@ impl Base for Repeater<'_> {
     fn repeat(&self, cell: &Cell, seed: u64, record: Option<&Path>) -> Option<Results> {
         match (self.bases.0.get(&cell.system)?, record) {
             (Build::Program(program), _) => self.run(program, &cell.settings, seed),
-            (Build::Manifest(system), Some(record)) => self.replay(record, system),
+            (Build::Manifest(system), Some(record)) => self.replay(record, system, cell.settings.world),
             (Build::Manifest(system), None) => {
                 let settings = Settings { system: system.clone(), ..cell.settings.clone() };
                 self.run(&worlds::host::this_program().ok()?, &settings, seed)

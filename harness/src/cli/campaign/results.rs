@@ -57,10 +57,14 @@ impl ResultArgs {
 }
 
 impl Output<'_> {
+    pub(super) fn has_base(&self) -> bool {
+        !self.bases.is_empty()
+    }
+
     /// Merges the shards of a campaign, writes the results, and prints them.
     pub(super) fn conclude(&self, directory: &CampaignDirectory) -> Result<Summary, CliError> {
         let mut summary = Summary::of(directory).map_err(CliError::arguments)?;
-        if !self.bases.is_empty() {
+        if self.has_base() {
             let repeater = Repeater { bases: &self.bases, store: directory.path().join("base") };
             repeater.announce(&summary)?;
             summary.compare_with(&repeater);

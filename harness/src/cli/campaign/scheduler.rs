@@ -16,9 +16,9 @@ use report::terminal;
 use serde_json::json;
 use trials::Registry;
 
-use super::PROCESSORS_MAX;
 use super::results::ResultArgs;
 use crate::cli::CliError;
+use crate::cli::run::JOBS_MAX;
 
 /// How often the scheduler gets shards that it did not finish.
 const ROUNDS_MAX: u32 = 5;
@@ -54,7 +54,7 @@ pub(super) struct SchedulerArgs {
         value_name = "N",
         help_heading = "Scheduler"
     )]
-    jobs: Count<PROCESSORS_MAX>,
+    jobs: Count<JOBS_MAX>,
     /// Further options for the scheduler, such as "--partition=test" [Slurm and HyperQueue]
     #[arg(long, default_value = "", allow_hyphen_values = true, help_heading = "Scheduler")]
     options: String,

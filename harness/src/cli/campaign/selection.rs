@@ -1,12 +1,13 @@
 //! What a campaign runs: a file, or a few options.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use campaign::canary::Canary;
 use campaign::file::{CampaignFile, CellEntry, Names};
 use campaign::plan::{Goals, Program};
-use campaign::{CampaignDirectory, Plan};
+use campaign::{CampaignDirectory, Plan, regressions};
 use clap::Args;
 use jiff::Timestamp;
 use record::text::quantity::Count;
@@ -29,7 +30,7 @@ const RUNS_MAX: u64 = 1_000_000_000;
 #[derive(Debug, Args)]
 pub(super) struct Selection {
     /// File that says what to run, such as nightly.toml
-    #[arg(conflicts_with_all = ["system", "workload", "nemesis", "world", "runs", "flaws"])]
+    #[arg(conflicts_with_all = ["system", "workload", "nemesis", "world", "time_limit", "runs", "flaws"])]
     file: Option<PathBuf>,
     /// Systems to test: names or manifests, separated by commas [default: all built-in systems]
     #[arg(long, alias = "systems", value_name = "NAMES", help_heading = "What to test")]
@@ -43,11 +44,14 @@ pub(super) struct Selection {
     /// Real processes or a simulation
     #[arg(long, value_enum, help_heading = "What to test")]
     world: Option<WorldKind>,
-    /// Maximum number of runs of each system with each workload [default: no limit]
+    /// How long clients send operations in each run [default: as for `run`, but at most 10s for simulated built-in systems]
+    #[arg(long, value_parser = duration::parse, help_heading = "Runs")]
+    time_limit: Option<Duration>,
+    /// Number of runs of each system with each workload [default: as many as fit the budget]
     #[arg(long, value_name = "N", help_heading = "Runs")]
     runs: Option<Count<RUNS_MAX>>,
     /// Inject every flaw of these systems instead, and report how many of them are found
-    #[arg(long, conflicts_with_all = ["workload", "nemesis", "world", "runs"], help_heading = "Search for flaws")]
+    #[arg(long, conflicts_with_all = ["workload", "nemesis", "world", "time_limit", "runs"], help_heading = "Search for flaws")]
     flaws: bool,
     /// Only the flaw with this name
     #[arg(long, requires = "flaws", help_heading = "Search for flaws")]
@@ -96,6 +100,7 @@ impl Selection {
             workload: None,
             nemesis: None,
             world: None,
+            time_limit: None,
             runs: None,
             flaws: true,
             flaw,
@@ -111,7 +116,14 @@ impl Selection {
         let mut goals = if self.flaws {
             Goals::of_canaries(self.canaries(registry)?, registry)
         } else {
-            self.file()?.goals(registry).map_err(CliError::arguments)?
+            let file = self.file()?;
+            let recorded_cases = match &file.regressions {
+                Some(cases) if !is_yet_to_be_made(cases) => {
+                    regressions::list(cases).map_err(CliError::arguments)?
+                }
+                Some(_) | None => BTreeMap::new(),
+            };
+            Goals { recorded_cases, ..file.goals(registry).map_err(CliError::arguments)? }
         };
         goals.budget = self.budget.or(goals.budget);
         goals.real_runs = self.real_jobs.map(Count::size).or(goals.real_runs);
@@ -143,7 +155,10 @@ impl Selection {
     fn entry(&self) -> CellEntry {
         let default = CellEntry::default();
         let names = |given: &Option<String>, default| given.as_deref().map_or(default, Names::parse);
+        let time_limit =
+            self.time_limit.map(|limit| ("time-limit".to_owned(), format!("{}us", limit.as_micros()).into()));
         CellEntry {
+            options: time_limit.into_iter().collect(),
             system: names(&self.system, default.system),
             workload: names(&self.workload, default.workload),
             nemesis: names(&self.nemesis, default.nemesis),
@@ -156,11 +171,11 @@ impl Selection {
     /// Plans the campaign in `directory`. The plan is written last, when everything was checked.
     pub(super) fn plan(
         &self,
+        mut goals: Goals,
         directory: &CampaignDirectory,
         machines: Machines,
         registry: &Registry,
     ) -> Result<Plan, CliError> {
-        let mut goals = self.goals(registry)?;
         let first_seed =
             self.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs()));
         let file = self.file()?;
@@ -179,8 +194,7 @@ impl Selection {
         let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
         let commits = commits.collect();
         let regressions = match file.regressions {
-            // The usual directory is made when the first case is kept. Any other name is an error.
-            Some(cases) if cases.ends_with("regressions") && !cases.exists() => {
+            Some(cases) if is_yet_to_be_made(&cases) => {
                 terminal::print(&format!("{} does not exist yet: no recorded cases\n", cases.display()))?;
                 Vec::new()
             }
@@ -204,8 +218,14 @@ impl Selection {
                 shards
             }
         };
-        let plan = Plan { goals, regressions, first_seed, shards, program: Program::this()?, commits };
+        let id = Some(format!("{}-{}", Timestamp::now(), std::process::id()));
+        let plan = Plan { id, goals, regressions, first_seed, shards, program: Program::this()?, commits };
         directory.write_plan(&plan)?;
         Ok(plan)
     }
+}
+
+/// The usual directory of recorded cases is made when the first one is kept. If one with another name is missing, that is an error.
+fn is_yet_to_be_made(cases: &Path) -> bool {
+    cases.ends_with("regressions") && !cases.exists() && !cases.is_symlink()
 }

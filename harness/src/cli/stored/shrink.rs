@@ -18,12 +18,14 @@ use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
-use record::results::Results;
+use record::results::{Repetition, Results};
 use record::store::files::optional;
 use record::store::tidy::remove_store;
 use record::store::{RunDirectory, Store};
 use record::text::quantity::Count;
-use report::shrink::{Confidence, Reduction, Search, Size, SmallestCase, nothing_removed};
+use report::shrink::{
+    Confidence, Reduction, Search, Size, SmallestCase, nothing_removed, nothing_removed_from_simulation,
+};
 use report::terminal;
 use trials::config::test::Execution;
 use trials::judge::analyzed_run::rewrite_page;
@@ -175,6 +177,7 @@ impl ShrinkArgs {
             ..Attempts::new(scratch, Some(within - for_repetitions))
         }
         .with_symptoms(Symptoms::of(&results));
+        let is_exact = matches!(results.repetition, Some(Repetition::Exact { .. }));
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL))
             .with_exact_schedule(exact_schedule(&original.case, &original.directory)?);
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
@@ -189,7 +192,12 @@ impl ShrinkArgs {
             tries.repeat(&shrunk.case, &original.failure)?
         };
         if tries.failed.is_none() {
-            terminal::print(&nothing_removed(search(&shrunk), runs, failed))?;
+            let search = search(&shrunk);
+            terminal::print(&if is_traced {
+                nothing_removed_from_simulation(search, is_exact)
+            } else {
+                nothing_removed(search, runs, failed)
+            })?;
             return Ok(UNKNOWN);
         }
         let kept = tries.keep(&shrunk, &Store::at(&self.store))?;

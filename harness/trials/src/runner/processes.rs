@@ -98,7 +98,12 @@ pub(super) fn failed(
 /// Replaces the schedule of `case`, also in its `directory`, if the faults were drawn during the run.
 fn with_drawn_faults(case: &Case, directory: &RunDirectory, observations: &Observations) -> io::Result<Case> {
     let Some(schedule) = &observations.drawn else { return Ok(case.clone()) };
-    files::write(&directory.schedule(), schedule.to_string())?;
+    // The nemesis cannot be told to stall a thread, except by a branch.
+    let stalls = observations.faults.iter().filter(|fault| fault.is_thread_stall());
+    let comment = |stall: &FaultRecord| {
+        format!("# Also, {}. The branch in simulation.json repeats that.\n", stall.sentence())
+    };
+    files::write(&directory.schedule(), stalls.map(comment).collect::<String>() + &schedule.to_string())?;
     Ok(Case { schedule: schedule.clone(), ..case.clone() })
 }
 

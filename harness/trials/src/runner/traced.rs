@@ -43,7 +43,6 @@ use crate::config::test_file::TestFile;
 use crate::judge::analyzed_run::AnalyzedRun;
 use crate::runner::processes::{self, Ended};
 use crate::runner::{interrupt, real};
-use crate::search::IsNew;
 use crate::{Executor, RunOptions, StoredRun};
 
 pub use recording::Recorded;
@@ -72,8 +71,8 @@ pub struct LoggedCalls {
 enum Purpose<'a> {
     /// It is kept, with the data of its nodes unless it is valid.
     Record(&'a Replay<'a>),
-    /// It is kept too, but made a second time only if it fails in a new way.
-    Search(&'a IsNew),
+    /// It is kept too, but the caller decides whether it is made a second time.
+    Search,
     /// Only its results and its logs matter. If it is wanted after all, it is made again.
     Trial,
 }
@@ -101,8 +100,7 @@ impl Executor for Tracer {
     /// run is kept, because its history did happen.
     fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
         let results = Results::read(&earlier.results())?;
-        let replay = Replay { of: Some(earlier), log_calls: None };
-        let again = run(&exact_case(earlier)?, store, RunOptions::SILENT, &replay)?;
+        let again = run_again(earlier, store)?;
         if again.results.verdict == results.verdict {
             return Ok(again);
         }
@@ -127,6 +125,11 @@ pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>)
     let results = run_in(&stored_case(&directory)?, &directory, options, replay)?;
     real::limit_disk_use(store, &directory);
     Ok(StoredRun { folder: directory, results })
+}
+
+/// Runs the case of an `earlier` run from its start, and compares the two.
+fn run_again(earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
+    run(&exact_case(earlier)?, store, RunOptions::SILENT, &Replay { of: Some(earlier), log_calls: None })
 }
 
 /// Runs `case`, which is in `directory` already.
@@ -225,7 +228,7 @@ fn conclude(
     if !simulated.was_interrupted() {
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
-    let is_first_run = matches!(purpose, Purpose::Search(_) | Purpose::Record(Replay { of: None, .. }));
+    let is_first_run = matches!(purpose, Purpose::Search | Purpose::Record(Replay { of: None, .. }));
     let mut analyzed = match &simulated.error {
         // As in a real run, what has happened before Ctrl-C counts. A trial or a replay is of use only if it is complete.
         Some(_) if is_first_run && simulated.was_interrupted() && simulated.observations.interrupted => {
@@ -237,7 +240,7 @@ fn conclude(
     let (earlier, is_worth_repeating) = match purpose {
         // A case that is being shrunk is repeated at the end.
         Purpose::Record(replay) => (replay.of, !case.test.shrunk),
-        Purpose::Search(is_new) => (None, is_new(&analyzed.results)),
+        Purpose::Search => (None, false),
         Purpose::Trial => return Ok(analyzed),
     };
     if analyzed.results.verdict != VerdictKind::Valid

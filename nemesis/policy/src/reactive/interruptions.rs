@@ -20,12 +20,13 @@ pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Inte
         .map(|(_, crash)| crash);
     let can_stall = script.can_fail_over() && script.allows_any(&[Family::Pause, Family::Partition]);
     let stall = (can_stall && moment.activity != Activity::Restarting).then_some(Interruption::Stall);
+    // A stalled thread is a pause of a part of a node, which a system may treat as fatal.
+    let thread_stall = (crash.is_some() && script.allows(Family::Pause)).then_some(Interruption::StallThread);
     if moment.activity == Activity::Undisturbed {
-        // A plain crash of a node that serves needs no branch: the scenarios do that.
-        return crash.and(Some(Interruption::StallThread));
+        return thread_stall.or(crash);
     }
     match turn % 5 {
-        3 if crash.is_some() => Some(Interruption::StallThread),
+        3 => thread_stall.or(crash).or(stall),
         4 => stall.or(crash),
         _ => crash.or(stall),
     }

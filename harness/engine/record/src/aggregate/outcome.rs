@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
+use std::iter;
 use std::path::PathBuf;
 
 use histories::{History, Operation};
@@ -10,7 +11,9 @@ use twox_hash::XxHash64;
 
 use crate::aggregate::failure::Failure;
 use crate::aggregate::signature::Signature;
-use crate::results::{Cause, Property, Results, VerdictKind};
+use crate::aggregate::symptoms::Symptoms;
+use crate::aggregate::tally::{Tally, counts_in_branch};
+use crate::results::{Cause, Property, Results, Undecided, VerdictKind};
 
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -23,6 +26,15 @@ pub struct Outcome {
     /// Number of further runs that branched from it.
     #[serde(default)]
     pub branches: u64,
+    /// Their outcomes. If a failing branch has ended the run of the seed, this outcome is that branch's.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub branch_outcomes: Vec<Self>,
+    /// Number of branches for which no time was left.
+    #[serde(default)]
+    pub skipped_branches: u64,
+    /// Whether a failure has ended the run, or the search of its branches.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cut_short: bool,
     /// Why it or a branch could not begin at a snapshot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_refusal: Option<String>,
@@ -49,6 +61,15 @@ pub struct FailureInfo {
     pub signature: Signature,
     /// The signatures of all its anomalies.
     pub shows: BTreeSet<Signature>,
+    /// Each different failure among them.
+    #[serde(default)]
+    pub symptoms: Symptoms,
+    /// Whether the campaign knows all of these.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_known: bool,
+    /// How the run counts if its failures are excused. `None`: as valid.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub otherwise_unknown: Option<Undecided>,
     pub cause: Cause,
     /// The cause, and the kinds of the anomalies.
     pub failure: String,
@@ -57,7 +78,7 @@ pub struct FailureInfo {
     pub digest: Option<u64>,
     /// Directory of the run, if it was kept.
     pub record: Option<PathBuf>,
-    /// Whether a branch has failed, and not the run of the seed itself. Only a series runs branches.
+    /// Whether a branch has failed, and not the run of the seed itself.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_branch: bool,
 }
@@ -70,6 +91,9 @@ impl Outcome {
             Failure::of(results).zip(Signature::of(results)).map(|(failure, signature)| FailureInfo {
                 signature,
                 shows: Signature::all_of(results),
+                symptoms: Symptoms::of(results),
+                is_known: false,
+                otherwise_unknown: otherwise_unknown(results),
                 cause: failure.cause,
                 failure: failure.to_string(),
                 reason: reason(results),
@@ -83,6 +107,9 @@ impl Outcome {
             operations: results.ops.invoked,
             faults: results.injected().count() as u64,
             branches: 0,
+            branch_outcomes: Vec::new(),
+            skipped_branches: 0,
+            is_cut_short: false,
             snapshot_refusal: None,
             redrawn: 0,
             length_s: results.duration().as_secs_f64(),
@@ -104,6 +131,9 @@ impl Outcome {
         let failure = FailureInfo {
             signature: Signature::new(system, Cause::Harness.into()),
             shows: BTreeSet::new(),
+            symptoms: Symptoms::default(),
+            is_known: false,
+            otherwise_unknown: None,
             cause: Cause::Harness,
             failure: Cause::Harness.to_string(),
             reason,
@@ -120,6 +150,9 @@ impl Outcome {
             operations: 0,
             faults: 0,
             branches: 0,
+            branch_outcomes: Vec::new(),
+            skipped_branches: 0,
+            is_cut_short: false,
             snapshot_refusal: None,
             redrawn: 0,
             length_s: 0.0,
@@ -130,11 +163,65 @@ impl Outcome {
         }
     }
 
+    /// The run, and the branches that count against its seed if they are not valid.
+    pub fn runs(&self) -> impl Iterator<Item = &Self> {
+        iter::once(self).chain(self.branch_outcomes.iter().filter(|branch| counts_in_branch(branch.cause())))
+    }
+
+    /// The failures of [`Self::runs`], to be changed.
+    pub fn failures_mut(&mut self) -> impl Iterator<Item = &mut FailureInfo> {
+        let of_branches = self.branch_outcomes.iter_mut().filter_map(|branch| branch.failure.as_mut());
+        self.failure.iter_mut().chain(of_branches.filter(|failure| counts_in_branch(Some(failure.cause))))
+    }
+
+    /// The directories of all runs that were kept.
+    pub fn records(&self) -> impl Iterator<Item = &PathBuf> {
+        self.runs().filter_map(|run| run.failure.as_ref()?.record.as_ref())
+    }
+
+    /// Why the run itself is not valid.
+    #[must_use]
+    pub fn cause(&self) -> Option<Cause> {
+        self.failure.as_ref().map(|failure| failure.cause)
+    }
+
+    /// The worst verdict of the run and its branches.
+    #[must_use]
+    pub fn worst_verdict(&self) -> VerdictKind {
+        self.runs().map(|run| run.verdict).fold(self.verdict, Ord::max)
+    }
+
+    /// The run and its branches, counted as one.
+    #[must_use]
+    pub fn tally(&self) -> Tally {
+        let mut tally = Tally::default();
+        self.runs().for_each(|run| tally.add(run.verdict, run.cause()));
+        tally.as_one_run()
+    }
+
+    /// Whether the system or the harness has failed before the first operation.
+    #[must_use]
+    pub fn has_not_started(&self) -> bool {
+        self.operations == 0
+            && matches!(self.cause(), Some(Cause::BrokenProgram | Cause::Unsupported | Cause::Harness))
+    }
+
     /// The exit code that says how the run ended.
     #[must_use]
     pub fn exit_code(&self) -> u8 {
-        self.verdict.exit_code_with(self.failure.as_ref().map(|failure| failure.cause))
+        self.verdict.exit_code_with(self.cause())
     }
+}
+
+/// A run that has stopped at a failure says nothing about what would have followed.
+fn otherwise_unknown(results: &Results) -> Option<Undecided> {
+    if results.verdict == VerdictKind::Invalid && results.stopped_early_ns.is_some() {
+        return Some(Undecided {
+            cause: Cause::Interrupted,
+            reason: "`fail-fast` has stopped the run".to_owned(),
+        });
+    }
+    results.otherwise_unknown.clone()
 }
 
 fn not_exercised(results: &Results) -> BTreeSet<String> {

@@ -9,14 +9,22 @@ use std::path::PathBuf;
 use histories::plain;
 use serde::{Deserialize, Serialize};
 
+use crate::aggregate::identity::Identity;
 use crate::aggregate::outcome::{FailureInfo, Outcome};
 use crate::aggregate::signature::Signature;
-use crate::aggregate::tally::{Conclusion, Tally, Thresholds};
+use crate::aggregate::symptoms;
+use crate::aggregate::tally::{Tally, counts_in_branch};
 use crate::counted;
 use crate::results::{Gap, VerdictKind};
 
 /// The most seeds of a signature that are listed.
 const SEEDS_MAX: usize = 20;
+
+/// The most runs of a signature that are kept, each for a failure with other details.
+const RECORDS_MAX: usize = 10;
+
+/// If so many runs have not started, and none has, no further one is tried.
+const FAILED_STARTS_MAX: u64 = 3;
 
 /// The results of a shard so far.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -32,6 +40,20 @@ pub struct Shard {
     pub seconds: f64,
     /// Whether everything was done.
     pub finished: bool,
+    /// Whether `fail-fast` has ended its runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_cut_short: bool,
+    /// What it is a shard of. Earlier versions did not write that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Origin>,
+}
+
+/// Ties a shard to its plan, and so to the build that may work on that.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Origin {
+    /// The id of the plan.
+    pub plan: String,
+    pub number: u64,
 }
 
 /// How the search for a flaw ended.
@@ -46,7 +68,7 @@ pub enum Finding {
     Failed(String),
 }
 
-/// Counts of runs.
+/// Counts of runs. A run has the worst verdict of itself and its branches.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Counts {
     pub runs: u64,
@@ -58,6 +80,14 @@ pub struct Counts {
     /// Further runs that branched from these.
     #[serde(default)]
     pub branches: u64,
+    #[serde(default)]
+    pub branch_verdicts: BranchVerdicts,
+    /// How the runs and their branches ended. See [`Counts::tally`].
+    #[serde(default)]
+    pub endings: Tally,
+    /// Runs that failed before their first operation.
+    #[serde(default)]
+    pub not_started: u64,
     /// Length of all runs together, in simulated time if they were simulated.
     pub length_s: f64,
     /// CPU time of all runs together.
@@ -70,7 +100,18 @@ pub struct Counts {
     pub exercised: BTreeSet<String>,
 }
 
-/// The runs with one signature.
+/// What became of the branches that were not valid.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BranchVerdicts {
+    pub invalid: u64,
+    pub unknown: u64,
+    /// Those that showed no failure, but tested too little.
+    pub vacuous: u64,
+    /// Those for which no time was left.
+    pub skipped: u64,
+}
+
+/// The runs and branches with one signature.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Group {
     /// Number of runs by cell.
@@ -87,20 +128,32 @@ pub struct Group {
     /// Those that any of them shows.
     #[serde(default)]
     pub ever: BTreeSet<Signature>,
-    /// Each different set of them that a run shows. Empty in the files of earlier versions; see [`Group::symptom_sets`].
+    /// The first run of each set of them, and of each identity in such a set. See [`Group::symptom_sets`].
     #[serde(default)]
     pub symptoms: Vec<Symptoms>,
+    /// By cell, how those runs count that are unknown once their failures are excused.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub otherwise_unknown: BTreeMap<usize, Tally>,
     /// The smallest case that fails in the same way, and its size in words.
     pub shrunk: Option<Shrunk>,
 }
 
 /// The signatures of the anomalies that some runs show together.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Symptoms {
     /// The first of these runs.
     pub run: FailingRun,
     pub shows: BTreeSet<Signature>,
+    /// The failures of that run.
+    #[serde(default)]
+    pub failures: symptoms::Symptoms,
+    /// Its directory, if it was kept.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub record: Option<PathBuf>,
+    /// Whether it is a branch.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_branch: bool,
 }
 
 /// A run by its cell and seed.
@@ -125,17 +178,21 @@ impl Shard {
         Self { cells: vec![Counts::default(); cells], ..Self::default() }
     }
 
-    /// Counts the next run of a cell. Returns a directory that is not needed any more: of each signature only the first run is kept.
-    pub fn add(&mut self, cell: usize, outcome: Outcome) -> Option<PathBuf> {
+    /// Counts the next run of a cell, and its branches. Returns the directories that are not needed any more: of each failure only the
+    /// first run is kept.
+    pub fn add(&mut self, cell: usize, outcome: Outcome) -> Vec<PathBuf> {
         self.cells[cell].add(&outcome);
-        let failure = outcome.failure?;
-        let signature = failure.signature.clone();
-        let new = failure.record.clone();
-        let old = self.failures.get(&signature).and_then(|group| group.failure.record.clone());
+        let mut unneeded = BTreeSet::new();
         let found = FailingRun { cell, seed: outcome.seed };
-        self.add_group(signature.clone(), Group::of(found, outcome.verdict, failure));
-        let kept = &self.failures[&signature].failure.record;
-        [old, new].into_iter().flatten().find(|directory| Some(directory) != kept.as_ref())
+        for run in outcome.runs() {
+            let Some(failure) = run.failure.clone() else { continue };
+            let signature = failure.signature.clone();
+            let mut records = self.failures.get(&signature).map(Group::records).unwrap_or_default();
+            records.extend(failure.record.clone());
+            self.add_group(signature.clone(), Group::of(found, run.verdict, failure));
+            unneeded.extend(&records - &self.failures[&signature].records());
+        }
+        Vec::from_iter(unneeded)
     }
 
     fn add_group(&mut self, signature: Signature, group: Group) {
@@ -172,27 +229,38 @@ impl Shard {
         }
         self.seconds = self.seconds.max(other.seconds);
         self.finished &= other.finished;
+        self.is_cut_short |= other.is_cut_short;
     }
 }
 
 impl Counts {
-    /// Counts one more run.
+    /// Counts one more run, and its branches.
     pub fn add(&mut self, outcome: &Outcome) {
         self.runs += 1;
-        match outcome.verdict {
+        match outcome.worst_verdict() {
             VerdictKind::Valid => self.valid += 1,
             VerdictKind::Unknown => self.unknown += 1,
             VerdictKind::Invalid => self.invalid += 1,
         }
         self.operations += outcome.operations;
         self.faults += outcome.faults;
+        self.endings.merge(outcome.tally());
+        self.not_started += u64::from(outcome.has_not_started());
         self.branches += outcome.branches;
+        self.branch_verdicts.add(outcome);
         self.length_s += outcome.length_s;
         self.cpu_s += outcome.cpu_s;
         for situation in &outcome.not_exercised {
             *self.not_exercised.entry(situation.clone()).or_default() += 1;
         }
         self.add_exercised(&outcome.exercised);
+        outcome.branch_outcomes.iter().for_each(|branch| self.add_exercised(&branch.exercised));
+    }
+
+    /// Whether further runs would be a waste of time, because several have failed before their first operation and none got further.
+    #[must_use]
+    pub const fn never_starts(&self) -> bool {
+        FAILED_STARTS_MAX <= self.runs && self.not_started == self.runs
     }
 
     fn add_exercised(&mut self, exercised: &BTreeSet<String>) {
@@ -211,17 +279,10 @@ impl Counts {
         Gap::joined(&gaps)
     }
 
-    /// Whether too many runs are unknown to call the cell valid. In a few of thousands of simulated runs nothing can be decided, because no
-    /// operation succeeded under a fault.
-    #[must_use]
-    pub fn is_undecided(&self) -> bool {
-        self.tally().conclusion(Thresholds::CAMPAIGN) == Conclusion::TooManyUnknown
-    }
-
-    /// The runs, with every failure accepted. Whether one counts depends on its signature.
+    /// How the runs ended. The files of earlier versions have only the number of unknown ones.
     #[must_use]
     pub fn tally(&self) -> Tally {
-        Tally { runs: self.runs, unknown: self.unknown, ..Tally::default() }
+        Tally { runs: self.runs, unknown: self.unknown.max(self.endings.unknown), ..self.endings }
     }
 
     /// Adds the counts of other runs.
@@ -232,7 +293,10 @@ impl Counts {
         self.invalid += other.invalid;
         self.operations += other.operations;
         self.faults += other.faults;
+        self.endings.merge(other.endings);
+        self.not_started += other.not_started;
         self.branches += other.branches;
+        self.branch_verdicts.merge(other.branch_verdicts);
         self.length_s += other.length_s;
         self.cpu_s += other.cpu_s;
         for (situation, runs) in &other.not_exercised {
@@ -242,24 +306,116 @@ impl Counts {
     }
 }
 
+impl BranchVerdicts {
+    fn add(&mut self, outcome: &Outcome) {
+        let is_branch = outcome.failure.as_ref().is_some_and(|failure| failure.is_of_branch);
+        for branch in outcome.branch_outcomes.iter().chain(is_branch.then_some(outcome)) {
+            match branch.verdict {
+                VerdictKind::Valid => {}
+                VerdictKind::Unknown if counts_in_branch(branch.cause()) => self.unknown += 1,
+                VerdictKind::Unknown => self.vacuous += 1,
+                VerdictKind::Invalid => self.invalid += 1,
+            }
+        }
+        self.skipped += outcome.skipped_branches;
+    }
+
+    const fn merge(&mut self, other: Self) {
+        self.invalid += other.invalid;
+        self.unknown += other.unknown;
+        self.vacuous += other.vacuous;
+        self.skipped += other.skipped;
+    }
+
+    /// `1 invalid, 2 tested too little`. `None` if all were valid.
+    #[must_use]
+    pub fn in_words(&self) -> Option<String> {
+        let counts = [
+            (self.invalid, "invalid"),
+            (self.unknown, "unknown"),
+            (self.vacuous, "tested too little"),
+            (self.skipped, "more skipped for lack of time"),
+        ];
+        let parts = Vec::from_iter(
+            counts.iter().filter(|(count, _)| 0 < *count).map(|(count, how)| format!("{count} {how}")),
+        );
+        (!parts.is_empty()).then(|| parts.join(", "))
+    }
+}
+
+impl Symptoms {
+    /// The identities of the failures. The files of earlier versions have only their signatures.
+    #[must_use]
+    pub fn identities(&self) -> BTreeSet<Identity> {
+        let identities = self.failures.identities();
+        if identities.is_empty() {
+            self.shows.iter().cloned().map(Identity::from).collect()
+        } else {
+            identities
+        }
+    }
+}
+
 impl Group {
     /// The group of one run.
     fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
         let runs = BTreeMap::from([(found.cell, 1)]);
         let seeds = BTreeSet::from([found]);
         let always = failure.shows.clone();
-        let symptoms = vec![Symptoms { run: found, shows: always.clone() }];
-        Self { runs, seeds, verdict, failure, ever: always.clone(), always, symptoms, shrunk: None }
+        let symptoms = vec![Symptoms {
+            run: found,
+            shows: always.clone(),
+            failures: failure.symptoms.clone(),
+            record: failure.record.clone(),
+            is_of_branch: failure.is_of_branch,
+        }];
+        let mut otherwise_unknown = BTreeMap::<usize, Tally>::new();
+        if let Some(undecided) = &failure.otherwise_unknown
+            && (!failure.is_of_branch || counts_in_branch(Some(undecided.cause)))
+        {
+            otherwise_unknown.entry(found.cell).or_default().add(VerdictKind::Unknown, Some(undecided.cause));
+        }
+        Self {
+            runs,
+            seeds,
+            verdict,
+            failure,
+            ever: always.clone(),
+            always,
+            symptoms,
+            otherwise_unknown,
+            shrunk: None,
+        }
     }
 
     /// Each different set of anomalies, in the order of the runs. If they were not recorded, the first run stands for all anomalies.
     #[must_use]
     pub fn symptom_sets(&self) -> Vec<Symptoms> {
-        if self.symptoms.is_empty() {
-            vec![Symptoms { run: self.first(), shows: self.ever.clone() }]
-        } else {
-            self.symptoms.clone()
+        let mut sets = self.symptoms.clone();
+        if sets.is_empty() {
+            let failures = symptoms::Symptoms::default();
+            sets.push(Symptoms {
+                run: self.first(),
+                shows: self.ever.clone(),
+                failures,
+                record: None,
+                is_of_branch: false,
+            });
         }
+        // The first run of a built-in system is kept only at the end.
+        sets[0].record.clone_from(&self.failure.record);
+        sets
+    }
+
+    /// The identities of its own signature. Other anomalies of its runs may be effects of these.
+    #[must_use]
+    pub fn identities(&self) -> BTreeSet<Identity> {
+        let all = self.symptom_sets().into_iter().flat_map(|symptoms| symptoms.identities());
+        all.filter(|identity| identity.signature == self.failure.signature).collect()
+    }
+
+    fn records(&self) -> BTreeSet<PathBuf> {
+        self.symptom_sets().into_iter().filter_map(|symptoms| symptoms.record).collect()
     }
 
     /// Number of runs of all cells.
@@ -283,12 +439,13 @@ impl Group {
         self.verdict == VerdictKind::Invalid
     }
 
-    /// Both groups together. It does not matter in which order groups are put together. Undecided runs are counted, but do not represent a
-    /// group with invalid ones.
+    /// Both groups together. It does not matter in which order groups are put together. Undecided runs and known failures are counted, but
+    /// do not represent a group with worse ones.
     fn and(self, other: Self) -> Self {
-        let rank = |group: &Self| (Reverse(group.verdict), group.first());
+        let severity = |group: &Self| (group.verdict, !group.failure.is_known);
+        let rank = |group: &Self| (Reverse(severity(group)), group.first());
         let (mut first, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
-        if first.verdict == rest.verdict {
+        if severity(&first) == severity(&rest) {
             first.symptoms = first_of_each([first.symptom_sets(), rest.symptom_sets()].concat());
             first.seeds = first.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
             first.always.retain(|signature| rest.always.contains(signature));
@@ -297,17 +454,38 @@ impl Group {
         for (cell, runs) in rest.runs {
             *first.runs.entry(cell).or_default() += runs;
         }
+        for (cell, tally) in rest.otherwise_unknown {
+            first.otherwise_unknown.entry(cell).or_default().merge(tally);
+        }
         first.ever.extend(rest.ever);
         first
     }
 }
 
-/// Keeps the first run of each set of anomalies.
+/// Keeps the first run of each set of anomalies, and of each identity in such a set. Only the first runs with other details keep their
+/// directories.
 fn first_of_each(mut all: Vec<Symptoms>) -> Vec<Symptoms> {
-    all.sort();
-    let mut seen = BTreeSet::new();
-    all.retain(|symptoms| seen.insert(symptoms.shows.clone()));
-    all
+    all.sort_by_key(|symptoms| symptoms.run);
+    let mut seen: BTreeMap<BTreeSet<Signature>, BTreeSet<Identity>> = BTreeMap::new();
+    let mut recorded = BTreeSet::new();
+    let mut records = 0;
+    let mut firsts = Vec::new();
+    for mut symptoms in all {
+        let identities = symptoms.identities();
+        if seen.get(&symptoms.shows).is_some_and(|seen| identities.is_subset(seen)) {
+            continue;
+        }
+        let has_new_detail = identities.difference(&recorded).any(|identity| identity.detail.is_some());
+        if firsts.is_empty() || has_new_detail && symptoms.record.is_some() && records < RECORDS_MAX {
+            records += 1;
+            recorded.extend(identities.clone());
+        } else {
+            symptoms.record = None;
+        }
+        seen.entry(symptoms.shows.clone()).or_default().extend(identities);
+        firsts.push(symptoms);
+    }
+    firsts
 }
 
 #[cfg(test)]
@@ -402,6 +580,28 @@ mod tests {
     }
 
     #[test]
+    fn a_branch_counts_against_its_seed_unless_it_has_only_tested_too_little() {
+        let unknown = |cause| {
+            let mut branch = Outcome::failed("pb", 1, String::new());
+            branch.failure.as_mut().unwrap().cause = cause;
+            branch
+        };
+        let check = |branch_outcomes: Vec<Outcome>, expected: [u64; 4]| {
+            let mut counts = Counts::default();
+            counts.add(&Outcome {
+                verdict: VerdictKind::Valid,
+                failure: None,
+                branch_outcomes,
+                ..outcome(1, "pb/a")
+            });
+            assert_eq!([counts.valid, counts.unknown, counts.invalid, counts.tally().aborted], expected);
+        };
+        check(vec![unknown(Cause::Vacuous)], [1, 0, 0, 0]);
+        check(vec![unknown(Cause::Unsupported), unknown(Cause::Unsupported)], [0, 1, 0, 1]);
+        check(vec![outcome(1, "pb/a"), unknown(Cause::Unsupported)], [0, 0, 1, 1]);
+    }
+
+    #[test]
     fn undecided_runs_make_no_failure_and_hide_none() {
         let undecided = |seed| Outcome { verdict: VerdictKind::Unknown, ..outcome(seed, "pb/unavailable") };
         let mut shard = Shard::new(1);
@@ -419,7 +619,7 @@ mod tests {
         let mut add = |cell: usize, seed: u64| {
             let mut outcome = outcome(seed, "pb/a");
             outcome.failure.as_mut().unwrap().record = Some(format!("{cell}-{seed}").into());
-            shard.add(cell, outcome).map(|directory| directory.display().to_string())
+            shard.add(cell, outcome).pop().map(|directory| directory.display().to_string())
         };
         assert_eq!(add(1, 7), None);
         assert_eq!(add(1, 9).as_deref(), Some("1-9"));

@@ -1,10 +1,15 @@
-//! The one rule that turns many runs into one verdict: for a series, for each cell of a campaign, and for a test of a user's protocol.
+//! The one rule that turns many runs into one verdict: for a series, for each part of a campaign, and for a test of a user's protocol.
+//!
+//! [`Tally::conclusion`] compares what was planned with what happened. Nothing else concludes that many runs are valid.
+
+use serde::{Deserialize, Serialize};
 
 use crate::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID};
 use crate::results::{Cause, VerdictKind};
 
 /// How many runs ended in which way. The others were valid, or failed in a way that has been accepted.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Tally {
     pub runs: u64,
     pub invalid: u64,
@@ -14,6 +19,8 @@ pub struct Tally {
     pub unknown: u64,
     /// Those of the unknown runs that tested too little.
     pub vacuous: u64,
+    /// Those of the unknown runs that could not be run to their end, or whose evidence could not be read. None is tolerated.
+    pub aborted: u64,
 }
 
 /// How many runs may be unknown while all together are valid.
@@ -31,15 +38,25 @@ pub enum VacuousRuns {
     Ignored,
 }
 
-/// The verdict on many runs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The verdict on many runs, the best first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Conclusion {
     Valid,
-    Invalid,
-    HarnessFailed,
     TooManyUnknown,
+    /// There are fewer runs than were planned.
+    Incomplete,
     /// There is no run that counts.
     NothingTested,
+    /// See [`Tally::aborted`].
+    Aborted,
+    HarnessFailed,
+    Invalid,
+}
+
+/// Whether a branch that is not valid for this `cause` counts against its seed. Branches are short, so they may test too little.
+#[must_use]
+pub fn counts_in_branch(cause: Option<Cause>) -> bool {
+    cause != Some(Cause::Vacuous)
 }
 
 impl Thresholds {
@@ -61,11 +78,41 @@ impl Tally {
         self.failed += u64::from(cause == Some(Cause::Harness));
         self.unknown += u64::from(verdict == VerdictKind::Unknown);
         self.vacuous += u64::from(verdict == VerdictKind::Unknown && cause == Some(Cause::Vacuous));
+        let is_aborted = matches!(
+            cause,
+            Some(
+                Cause::Interrupted
+                    | Cause::BrokenProgram
+                    | Cause::Harness
+                    | Cause::Workload
+                    | Cause::Unsupported
+            )
+        );
+        self.aborted += u64::from(is_aborted);
     }
 
-    /// The verdict on all runs.
+    /// Adds the counts of other runs.
+    pub fn merge(&mut self, other: Self) {
+        self.runs += other.runs;
+        self.invalid += other.invalid;
+        self.failed += other.failed;
+        self.unknown += other.unknown;
+        self.vacuous += other.vacuous;
+        self.aborted += other.aborted;
+    }
+
+    /// Counts these runs, which are a trunk and its branches, as one that has ended in all of their ways.
     #[must_use]
-    pub fn conclusion(&self, thresholds: Thresholds) -> Conclusion {
+    pub fn as_one_run(self) -> Self {
+        let [runs, invalid, failed, unknown, vacuous, aborted] =
+            [self.runs, self.invalid, self.failed, self.unknown, self.vacuous, self.aborted]
+                .map(|count| count.min(1));
+        Self { runs, invalid, failed, unknown, vacuous, aborted }
+    }
+
+    /// The verdict on all runs, if at least this many were `planned`.
+    #[must_use]
+    pub fn conclusion(&self, planned: u64, thresholds: Thresholds) -> Conclusion {
         let ignored = match thresholds.vacuous {
             VacuousRuns::AsUnknown => 0,
             VacuousRuns::Ignored => self.vacuous,
@@ -76,8 +123,12 @@ impl Tally {
             Conclusion::Invalid
         } else if 0 < self.failed {
             Conclusion::HarnessFailed
+        } else if 0 < self.aborted {
+            Conclusion::Aborted
         } else if runs == 0 {
             Conclusion::NothingTested
+        } else if self.runs < planned {
+            Conclusion::Incomplete
         } else if runs * u128::from(thresholds.unknown_percent_max) < unknown * 100 {
             Conclusion::TooManyUnknown
         } else {
@@ -87,6 +138,11 @@ impl Tally {
 }
 
 impl Conclusion {
+    /// The verdict on a whole that has these `parts`.
+    pub fn of_all(parts: impl IntoIterator<Item = Self>) -> Self {
+        parts.into_iter().max().unwrap_or(Self::NothingTested)
+    }
+
     /// The exit code of a command that ends with it.
     #[must_use]
     pub const fn exit_code(self) -> u8 {
@@ -94,14 +150,16 @@ impl Conclusion {
             Self::Valid => VALID,
             Self::Invalid => INVALID,
             Self::HarnessFailed => HARNESS_FAILURE,
-            Self::TooManyUnknown | Self::NothingTested => UNKNOWN,
+            Self::TooManyUnknown | Self::Incomplete | Self::NothingTested | Self::Aborted => UNKNOWN,
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Conclusion::{HarnessFailed, Invalid, NothingTested, TooManyUnknown, Valid};
+    use super::Conclusion::{
+        Aborted, HarnessFailed, Incomplete, Invalid, NothingTested, TooManyUnknown, Valid,
+    };
     use super::*;
 
     /// Checks the conclusions of a series, a campaign and a library test from `valid` runs and these `others`.
@@ -114,7 +172,21 @@ mod tests {
             (0..count).for_each(|_| tally.add(verdict, Some(cause)));
         }
         let thresholds = [Thresholds::SERIES, Thresholds::CAMPAIGN, Thresholds::LIBRARY];
-        assert_eq!(thresholds.map(|thresholds| tally.conclusion(thresholds)), expected);
+        assert_eq!(thresholds.map(|thresholds| tally.conclusion(tally.runs, thresholds)), expected);
+    }
+
+    #[test]
+    fn whatever_was_planned_has_to_be_run_and_read() {
+        for cause in [Cause::Unsupported, Cause::BrokenProgram, Cause::Workload, Cause::Interrupted] {
+            check(999, &[(1, cause)], [Aborted; 3]);
+        }
+        let valid = Tally { runs: 99, ..Tally::default() };
+        assert_eq!(
+            [99, 100].map(|planned| valid.conclusion(planned, Thresholds::CAMPAIGN)),
+            [Valid, Incomplete]
+        );
+        assert_eq!(Conclusion::of_all([]), NothingTested);
+        assert_eq!(Conclusion::of_all([Valid, Invalid, HarnessFailed]), Invalid);
     }
 
     #[test]

@@ -18,6 +18,7 @@ impl FaultRecord {
                     None => format!("partition {}", self.fault),
                 }
             }
+            Some(Family::Pause) if self.is_thread_stall() => format!("a thread of {nodes} stalled"),
             Some(Family::Pause) => format!("{nodes} paused"),
             Some(Family::Kill) if self.is_stop() => format!("{nodes} stopped"),
             Some(Family::Kill) if self.is_final() => format!("{nodes} killed at the end"),
@@ -48,6 +49,9 @@ impl FaultRecord {
             Some(Family::Kill) => format!("{nodes} {were} killed at {begin} and started again at {end}"),
             Some(Family::Power) => {
                 format!("{nodes} lost power at {begin}, and {were} started again at {end}")
+            }
+            Some(Family::Pause) if self.is_thread_stall() => {
+                format!("a thread of {nodes} was stalled from {begin} to {end}")
             }
             Some(Family::Pause) if self.names() == [CLIENTS] => {
                 format!("every second client was paused from {begin} to {end}")

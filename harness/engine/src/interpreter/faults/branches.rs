@@ -5,7 +5,10 @@ use std::io;
 use std::time::Duration;
 
 use nemesis_policy::schedule::{Branch, Continuation, Interruption, Remainder};
-use nemesis_policy::{Agenda, Episode, FaultId, Occurrence, Schedule, Triggers};
+use nemesis_policy::{Agenda, Episode, Family, FaultId, Occurrence, Schedule, Triggers};
+use record::fault::{FaultRecord, THREAD_STALL};
+use record::text::duration::nanos;
+use replication_core::NodeId;
 
 use super::{FaultContext, Faults};
 
@@ -21,6 +24,8 @@ pub(super) struct Branches {
     load_end: LoadEnd,
     /// When the faults end that were active at the last branch.
     ends: BTreeMap<FaultId, Duration>,
+    /// Where and when a branch has stalled a thread.
+    thread_stall: Option<(NodeId, Duration)>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -38,6 +43,7 @@ impl Branches {
             last_look: None,
             load_end: LoadEnd::AtTimeLimit,
             ends: BTreeMap::new(),
+            thread_stall: None,
         }
     }
 
@@ -81,6 +87,30 @@ impl Faults {
         due.into_iter().try_for_each(|(id, _)| self.end(id, context))
     }
 
+    /// Adds the stall of a thread to the records. This comes after the load, when the nemesis has numbered its own faults.
+    pub(super) fn record_thread_stall(&mut self) {
+        let Some((node, begin)) = self.branches.thread_stall.take() else { return };
+        let begin_ns = nanos(begin);
+        let later = self.records.iter().filter(|fault| fault.skipped.is_none() && begin_ns <= fault.begin_ns);
+        let crash =
+            later.filter(|fault| fault.is_kill() && fault.nodes.contains(&node)).map(|fault| fault.begin_ns);
+        let record = FaultRecord {
+            // The faults of a schedule and the final kill are numbered from 1.
+            id: 0,
+            family: Family::Pause.name().to_owned(),
+            fault: THREAD_STALL.to_owned(),
+            target: node.to_string(),
+            nodes: vec![node],
+            begin_ns,
+            end_ns: crash.fold(nanos(begin + Interruption::THREAD_STALL), u64::min),
+            verified: true,
+            resolved: format!("the thread of {node} that was acting"),
+            ..FaultRecord::default()
+        };
+        let position = self.records.iter().position(|fault| begin_ns <= fault.begin_ns);
+        self.records.insert(position.unwrap_or(self.records.len()), record);
+    }
+
     fn take(&mut self, branch: Branch, context: &mut FaultContext<'_>) -> io::Result<()> {
         match branch.continuation {
             Continuation::Interrupt(how) => {
@@ -91,6 +121,7 @@ impl Faults {
                 self.branches.load_end = LoadEnd::WithNemesis;
                 if how == Interruption::StallThread {
                     context.world.stall_thread(node, Interruption::THREAD_STALL);
+                    self.branches.thread_stall = Some((node, context.world.now()));
                 }
             }
             Continuation::WithoutNewFaults(remainder) => self.begin_no_more(&remainder, context),

@@ -1,32 +1,40 @@
 //! Runs the branches of a run. Each continues a copy of the run in a child process, and becomes an ordinary run in a scratch store.
 //!
-//! A snapshot is only an optimisation: a branch for which there is none is run from the start afterwards.
+//! A snapshot is only an optimisation: a branch for which there is none, or whose copy breaks, is run from the start afterwards.
 
 use std::cell::RefCell;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use nemesis::schedule::Branch;
 use record::results::{Cause, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store, layout};
-use rustix::process::Pid;
-use worlds::traced::{Brancher, Forked, TracedWorld};
+use serde::{Deserialize, Serialize};
+use worlds::traced::{Brancher, TracedWorld};
 
-use super::children::{self, exit_after, wait_until_at_most};
+use super::children::{self, Child, Parent, Side};
 use super::output::Outputs;
 use super::progress::SimulationProgress;
 use super::simulator::{Simulated, Simulator};
 use super::{Purpose, conclude, interrupted, keep, run_with, stored_case};
 use crate::search::EarlyStop;
-use crate::{Case, RunOptions, StoredRun};
+use crate::{Case, RunOptions};
 
 /// Chooses the branches of a run.
 pub(super) trait Plan {
-    /// Those that leave `world` now, given what the nemesis offers. `None` ends the run, which is of no further use.
-    fn branches(&mut self, world: &mut TracedWorld, offer: Option<Branch>) -> Option<Vec<Branch>>;
+    /// Those that leave `world` now, given what the nemesis offers and those that have `ended`. `None` ends the run, which is of no
+    /// further use.
+    fn branches(
+        &mut self,
+        world: &mut TracedWorld,
+        offer: Option<Branch>,
+        ended: &[Trial],
+    ) -> Option<Vec<Branch>>;
 }
 
 /// The branches of one run.
@@ -40,14 +48,44 @@ pub(super) struct Branches<P> {
     state: RefCell<State<P>>,
 }
 
+/// A trunk or a branch that has ended.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Trial {
+    pub(super) path: PathBuf,
+    pub(super) results: Results,
+    /// When it has left the trunk.
+    pub(super) branched_at: Duration,
+    /// Whether it began at a snapshot.
+    pub(super) is_copy: bool,
+}
+
+/// What became of all branches that a [`Plan`] has chosen.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Finished {
+    pub(super) trials: Vec<Trial>,
+    /// The number of those that had no snapshot, and were not wanted any more.
+    pub(super) skipped: u64,
+    /// Why a branch had no snapshot, if one had none.
+    pub(super) refusal: Option<String>,
+}
+
 struct State<P> {
     plan: P,
-    begun: Vec<(Branch, RunDirectory)>,
-    children: Vec<Pid>,
+    has_plan_ended_trunk: bool,
+    running: Vec<(Branch, RunDirectory, Child<Results>)>,
+    /// Those that have no snapshot.
+    postponed: Vec<Branch>,
+    /// Those whose copy has failed. They are never skipped.
+    broken: Vec<Branch>,
+    finished: Finished,
     /// In a child: the directory of its branch.
-    own: Option<RunDirectory>,
-    /// Why a copy was last refused.
-    refusal: Option<String>,
+    own: Option<(RunDirectory, Parent<Results>)>,
+}
+
+impl Trial {
+    pub(super) fn directory(&self) -> RunDirectory {
+        RunDirectory::open(&self.path)
+    }
 }
 
 impl<P: Plan + 'static> Branches<P> {
@@ -58,7 +96,15 @@ impl<P: Plan + 'static> Branches<P> {
         jobs: usize,
         plan: P,
     ) -> Rc<Self> {
-        let state = State { plan, begun: Vec::new(), children: Vec::new(), own: None, refusal: None };
+        let state = State {
+            plan,
+            has_plan_ended_trunk: false,
+            running: Vec::new(),
+            postponed: Vec::new(),
+            broken: Vec::new(),
+            finished: Finished::default(),
+            own: None,
+        };
         Rc::new(Self {
             trunk: trunk.clone(),
             scratch: scratch.clone(),
@@ -76,70 +122,65 @@ impl<P: Plan + 'static> Branches<P> {
     ) -> (TracedWorld, io::Result<Simulated>) {
         simulator.world.branch_with(Rc::clone(self) as _);
         let simulated = catch_unwind(AssertUnwindSafe(|| simulator.simulate(&self.trunk)));
-        if let Some(directory) = self.state.borrow_mut().own.take() {
-            exit_after(|| {
+        if let Some((directory, parent)) = self.state.borrow_mut().own.take() {
+            parent.exit_after(|| {
                 let case = stored_case(&directory)?;
-                let simulated =
-                    simulated.unwrap_or_else(|_| Err(io::Error::other("the harness has panicked")));
-                let analyzed = conclude(
-                    &case,
-                    &directory,
-                    simulator.world,
-                    simulated,
-                    Purpose::Trial,
-                    RunOptions::SILENT,
-                );
+                let simulated = simulated.unwrap_or_else(|panic| resume_unwind(panic));
+                let world = simulator.world;
+                let analyzed =
+                    conclude(&case, &directory, world, simulated, Purpose::Trial, RunOptions::SILENT);
                 keep(&case, &directory, analyzed)
             });
         }
         (simulator.world, simulated.unwrap_or_else(|panic| resume_unwind(panic)))
     }
 
-    /// Waits for all branches, and runs those from the start that have no results, while `goes_on`. The trunk's world must be gone.
-    pub(super) fn finish(&self, goes_on: impl Fn() -> bool) -> io::Result<Vec<(Branch, StoredRun)>> {
+    /// Waits for all branches. Runs those without a snapshot from the start, while they `are_wanted` after those that have ended. The
+    /// trunk's world must be gone.
+    pub(super) fn finish(&self, are_wanted: impl Fn(&[Trial]) -> bool) -> io::Result<Finished> {
         let state = &mut *self.state.borrow_mut();
-        wait_until_at_most(0, &mut state.children)?;
-        let mut finished = Vec::new();
-        for (branch, directory) in state.begun.drain(..) {
-            if let Ok(results) = Results::read(&directory.results()) {
-                finished.push((branch, StoredRun { folder: directory, results }));
+        state.wait_until_at_most(0)?;
+        let mut finished = std::mem::take(&mut state.finished);
+        let broken = state.broken.drain(..).map(|branch| (branch, true));
+        for (branch, is_needed) in broken.chain(state.postponed.drain(..).map(|branch| (branch, false))) {
+            if interrupted()?.load(Ordering::Relaxed) || !(is_needed || are_wanted(&finished.trials)) {
+                finished.skipped += 1;
                 continue;
             }
-            layout::list(directory.path())?;
-            remove_run(&directory);
-            if goes_on() && !interrupted()?.load(Ordering::Relaxed) {
-                let directory = self.case_of(&branch).create_in(&self.scratch)?;
-                let case = stored_case(&directory)?;
-                let mut simulator = Simulator::new(&case, SimulationProgress::silent())?;
-                simulator.early_stop = self.early_stop.clone();
-                let results = run_with(simulator, &case, &directory, Purpose::Trial)?;
-                finished.push((branch, StoredRun { folder: directory, results }));
-            }
+            let directory = self.create(&branch)?;
+            let case = stored_case(&directory)?;
+            let mut simulator = Simulator::new(&case, SimulationProgress::silent())?;
+            simulator.early_stop = self.early_stop.clone();
+            let results = run_with(simulator, &case, &directory, Purpose::Trial)?;
+            let path = directory.path().to_owned();
+            finished.trials.push(Trial { path, results, branched_at: branch.at, is_copy: false });
         }
         Ok(finished)
     }
 
-    /// Why a branch had no snapshot, if one had none.
-    pub(super) fn refusal(&self) -> Option<String> {
-        self.state.borrow().refusal.clone()
+    pub(super) fn has_plan_ended_trunk(&self) -> bool {
+        self.state.borrow().has_plan_ended_trunk
     }
 
     pub(super) fn with_plan<T>(&self, read: impl FnOnce(&mut P) -> T) -> T {
         read(&mut self.state.borrow_mut().plan)
     }
 
-    fn case_of(&self, branch: &Branch) -> Case {
-        Case {
-            test: self.trunk.test.clone(),
-            schedule: self.trunk.schedule.clone().with_branch(branch.clone()),
+    /// The name of a run has its seed and the millisecond, in which another branch may have been created.
+    fn create(&self, branch: &Branch) -> io::Result<RunDirectory> {
+        let schedule = self.trunk.schedule.clone().with_branch(branch.clone());
+        let case = Case { test: self.trunk.test.clone(), schedule };
+        loop {
+            match case.create_in(&self.scratch) {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+                created => return created,
+            }
         }
     }
 
-    fn fork(&self, world: &mut TracedWorld) -> io::Result<Forked> {
+    fn fork(&self, world: &mut TracedWorld) -> io::Result<Side<Results>> {
         if self.trunk.test.own.as_ref().is_some_and(|custom| custom.file().program.is_some()) {
-            return Ok(Forked::Refused(
-                "the generator of the workload runs outside the simulation".to_owned(),
-            ));
+            return Ok(Side::Refused("the generator of the workload runs outside the simulation".to_owned()));
         }
         children::fork(world)
     }
@@ -151,39 +192,70 @@ impl<P: Plan + 'static> Brancher for Branches<P> {
         if state.own.is_some() {
             return Ok(None);
         }
-        let branches =
-            state.plan.branches(world, offer).ok_or_else(|| io::Error::other("no branch is left"))?;
+        let Some(branches) = state.plan.branches(world, offer, &state.finished.trials) else {
+            state.has_plan_ended_trunk = true;
+            return Err(io::Error::other("no branch is left"));
+        };
         for branch in branches {
-            let directory = create(&self.case_of(&branch), &self.scratch)?;
-            state.begun.push((branch.clone(), directory.clone()));
+            let directory = self.create(&branch)?;
             match self.fork(world)? {
-                Forked::Parent(child) => state.children.push(child),
-                Forked::Child => {
-                    state.own = Some(directory.clone());
+                Side::Parent(child) => state.running.push((branch, directory, child)),
+                Side::Child(parent) => {
+                    state.own = Some((directory.clone(), parent));
                     self.outputs.move_to(&directory)?;
                     return Ok(Some(branch));
                 }
-                Forked::Refused(reason) => state.refusal = Some(reason),
-                other => return Err(io::Error::other(format!("a fork has ended as {other:?}"))),
+                Side::Refused(reason) => {
+                    discard(&directory)?;
+                    state.finished.refusal = Some(reason);
+                    state.postponed.push(branch);
+                }
             }
             // The trunk needs a CPU too.
-            wait_until_at_most(self.jobs.saturating_sub(1), &mut state.children)?;
+            state.wait_until_at_most(self.jobs.saturating_sub(1))?;
         }
         Ok(None)
     }
 }
 
-/// Whether a branch has run to its end. One that has tested too little still did not fail.
-pub(super) fn has_verdict(results: &Results) -> bool {
-    !matches!(results.cause, Some(Cause::Interrupted | Cause::Harness | Cause::Unsupported))
-}
-
-/// The name of a run has its seed and the millisecond, in which another branch may have been created.
-fn create(case: &Case, scratch: &Store) -> io::Result<RunDirectory> {
-    loop {
-        match case.create_in(scratch) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
-            created => return created,
+impl<P> State<P> {
+    /// Waits until at most `count` branches run.
+    fn wait_until_at_most(&mut self, count: usize) -> io::Result<()> {
+        loop {
+            for (branch, directory, mut child) in std::mem::take(&mut self.running) {
+                let reason = match child.poll() {
+                    None => {
+                        self.running.push((branch, directory, child));
+                        continue;
+                    }
+                    Some(Ok(results)) if results.cause != Some(Cause::Harness) => {
+                        let path = directory.path().to_owned();
+                        self.finished.trials.push(Trial {
+                            path,
+                            results,
+                            branched_at: branch.at,
+                            is_copy: true,
+                        });
+                        continue;
+                    }
+                    Some(Ok(results)) => results.reason.unwrap_or_default(),
+                    Some(Err(error)) => error.to_string(),
+                };
+                discard(&directory)?;
+                self.finished.refusal = Some(reason);
+                self.broken.push(branch);
+            }
+            if self.running.len() <= count {
+                return Ok(());
+            }
+            children::pause();
         }
     }
+}
+
+/// Removes a run that has not ended, and so has not listed its files.
+pub(super) fn discard(directory: &RunDirectory) -> io::Result<()> {
+    layout::list(directory.path())?;
+    remove_run(directory);
+    Ok(())
 }

@@ -15,17 +15,20 @@ use engine::future;
 use nemesis::safe_open;
 use nemesis::schedule::Branch;
 use procsim::HostId;
+use record::Moment;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::causality::{Causality, Excerpt, Jump};
 use record::fault::FaultRecord;
+use record::results::Cause;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
+use record::text::duration::nanos;
 use replication::NodeId;
 use worlds::host::machine_time;
 use worlds::traced::TracedWorld;
 
-use super::branches::{Branches, Plan, has_verdict};
+use super::branches::{Branches, Finished, Plan, Trial};
 use super::progress::SimulationProgress;
 use super::simulator::Simulator;
 use super::{exact_case, interrupted};
@@ -79,8 +82,6 @@ struct Round {
     /// By the machine's clock.
     deadline: Duration,
     lengths: LogLengths,
-    /// Why a future had no snapshot, if one had none.
-    refusal: Option<String>,
 }
 
 /// For each time of a branch, the length of each output of each node.
@@ -114,26 +115,39 @@ impl Question<'_> {
             nodes: case.test.roster().all_nodes(),
             deadline,
             lengths: LogLengths::default(),
-            refusal: None,
         };
         let mut causality = Causality::new(self.failure.to_string(), Vec::new(), None);
+        causality.until = Some(Moment::after_begin(nanos(shown)));
+        let is_over =
+            || Ok::<_, io::Error>(deadline <= machine_time() || interrupted()?.load(Ordering::Relaxed));
         for _ in 0..ROUNDS_MAX {
             round.times = bisection.next_round().into();
-            if round.times.is_empty() || deadline <= machine_time() || interrupted()?.load(Ordering::Relaxed)
-            {
+            let planned = round.times.len();
+            if planned == 0 {
                 break;
             }
-            let futures = self.run_round(&case, &mut round)?;
-            for (branch, StoredRun { folder: future, results }) in futures {
-                if has_verdict(&results) {
-                    let has_failed = self.failure.recurs_in(&symptoms, &results);
-                    bisection.record(branch.at, if has_failed { Ending::Failed } else { Ending::Passed });
+            let Finished { trials, refusal, .. } =
+                if is_over()? { Finished::default() } else { self.run_round(&case, &mut round)? };
+            causality.is_unfinished = is_over()? && trials.len() < planned;
+            for future in &trials {
+                match future.results.cause {
+                    Some(Cause::Interrupted) => causality.is_unfinished = true,
+                    Some(Cause::Harness | Cause::Unsupported | Cause::BrokenProgram) => {
+                        causality.undecided += 1
+                    }
+                    _ if self.failure.recurs_in(&symptoms, &future.results) => {
+                        bisection.record(future.branched_at, Ending::Failed)
+                    }
+                    _ => bisection.record(future.branched_at, Ending::Passed),
                 }
-                remove_run(&future);
+                remove_run(&future.directory());
             }
             causality.points = bisection.points();
             causality.jump = bisection.jump();
-            watch(&causality, round.refusal.as_deref());
+            if causality.is_unfinished {
+                break;
+            }
+            watch(&causality, refusal.as_deref());
         }
         if let Some(jump) = causality.jump {
             causality.logs = round.lengths.excerpts(directory, jump);
@@ -142,18 +156,18 @@ impl Question<'_> {
     }
 
     /// Replays the run up to the last time of the `round`.
-    fn run_round(&self, case: &Case, round: &mut Round) -> Result<Vec<(Branch, StoredRun)>, CausalityError> {
+    fn run_round(&self, case: &Case, round: &mut Round) -> Result<Finished, CausalityError> {
         let mut simulator = Simulator::new(case, SimulationProgress::silent())?;
         simulator.compare_with(&self.run.folder)?;
         let branches = Branches::new(&simulator, case, self.scratch, self.jobs, round.take());
         let (world, simulated) = branches.simulate(simulator);
         drop(world);
-        *round = Round { refusal: branches.refusal(), ..branches.with_plan(Round::take) };
+        *round = branches.with_plan(Round::take);
         let summary = simulated.map(|simulated| simulated.trace.summary);
         // A replay that ends early lacks the next call of the run.
         let divergence = summary.map(|summary| summary.divergence.filter(|it| it.number <= summary.calls));
         let is_exact = matches!(divergence, Ok(None));
-        let futures = branches.finish(|| is_exact && machine_time() < round.deadline)?;
+        let futures = branches.finish(|_| is_exact && machine_time() < round.deadline)?;
         match divergence? {
             Some(divergence) => Err(CausalityError::NotExact(divergence.to_string())),
             None => Ok(futures),
@@ -169,7 +183,6 @@ impl Round {
             faults: self.faults.clone(),
             nodes: self.nodes.clone(),
             lengths: std::mem::take(&mut self.lengths),
-            refusal: None,
             ..*self
         }
     }
@@ -181,7 +194,7 @@ impl Round {
 }
 
 impl Plan for Round {
-    fn branches(&mut self, world: &mut TracedWorld, _: Option<Branch>) -> Option<Vec<Branch>> {
+    fn branches(&mut self, world: &mut TracedWorld, _: Option<Branch>, _: &[Trial]) -> Option<Vec<Branch>> {
         if self.times.is_empty() || self.deadline <= machine_time() {
             return None;
         }

@@ -1,186 +1,256 @@
 //! One seed of a series or a campaign: its run from the snapshot of the started cluster, and the branches that its nemesis offers.
+//!
+//! A failure counts only if its case also fails from the start. So the first run of a seed that shows it is made again, without a snapshot.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::io;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use nemesis::schedule::Branch;
-use record::aggregate::signature::Signature;
+use record::aggregate::identity::IdentitySet;
+use record::aggregate::symptoms::Symptoms;
+use record::aggregate::tally::counts_in_branch;
 use record::results::{Cause, Results, VerdictKind};
-use record::store::files::optional;
-use record::store::tidy::{finished_runs, remove_run, remove_store};
-use record::store::{RunDirectory, Store, layout};
+use record::store::tidy::{remove_run, remove_store};
+use record::store::{RunDirectory, Store, files, layout};
+use serde::{Deserialize, Serialize};
 use worlds::host::machine_time;
 use worlds::traced::TracedWorld;
 
-use super::branches::{Branches, Plan, has_verdict};
-use super::children::{exit_after, wait_until_at_most};
+use super::branches::{Branches, Finished, Plan, Trial, discard};
 use super::simulator::Simulator;
 use super::snapshots::{Resumed, Snapshots};
-use super::{Purpose, Tracer, conclude, keep, stored_case};
+use super::{Purpose, conclude, interrupted, keep, run_again, stored_case};
 use crate::config::fail_fast::FailFast;
+use crate::judge::analyzed_run::rewrite_page;
 use crate::runner::real;
-use crate::search::{EarlyStop, Explored, IsNew};
-use crate::{Case, Executor, RunOptions, StoredRun};
+use crate::search::{EarlyStop, Explored, ExploredRun};
+use crate::{Case, RunOptions, StoredRun};
 
 /// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
 const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
 
-/// In the scratch store: why a branch had no snapshot. The process of the trunk writes it.
-const REFUSAL_FILE: &str = "refusal.txt";
-
 /// The failures that end the search of a seed.
 #[derive(Clone)]
 struct Goal {
-    is_new: IsNew,
     early_stop: EarlyStop,
     /// With `--fail-fast`.
     ends_at_any_failure: bool,
 }
 
 /// Takes every branch that is offered, until the time is up or one has reached the goal.
-#[derive(Clone)]
 struct Offers {
     /// By the machine's clock.
     until: Duration,
     goal: Goal,
-    /// Where the branches are.
-    scratch: Store,
-    /// Whether a branch has run since the last look at them.
-    has_news: bool,
+    /// The number of branches that have ended without reaching the goal.
+    checked: usize,
+    declined: u64,
+}
+
+/// What the process of a trunk returns.
+#[derive(Default, Serialize, Deserialize)]
+struct Trials {
+    /// `None` if a branch has ended it.
+    trunk: Option<Trial>,
+    branches: Finished,
+    is_cut_short: bool,
 }
 
 impl Goal {
     /// A crash or an outage is often an easier symptom of the same windows as a violation, so it does not end the search.
-    fn is_reached_by(&self, results: &Results) -> bool {
-        let is_violation = results.cause == Some(Cause::Violation);
-        results.verdict == VerdictKind::Invalid
-            && (self.is_new)(results)
-            && (is_violation || self.ends_at_any_failure)
-    }
-}
-
-impl Offers {
-    fn has_reached_goal(&self) -> bool {
-        runs_in(&self.scratch)
-            .is_ok_and(|branches| branches.iter().any(|run| self.goal.is_reached_by(&run.results)))
+    fn is_reached_by(&self, Trial { results, .. }: &Trial) -> bool {
+        let is_new_violation = || match &self.early_stop {
+            EarlyStop::Never => false,
+            EarlyStop::AtViolationBeyond(reported) => {
+                results.cause == Some(Cause::Violation)
+                    && Symptoms::of(results)
+                        .iter()
+                        .any(|symptom| !reported.contains(&symptom.identity.signature))
+            }
+        };
+        results.verdict == VerdictKind::Invalid && (self.ends_at_any_failure || is_new_violation())
     }
 }
 
 impl Plan for Offers {
-    fn branches(&mut self, _: &mut TracedWorld, offer: Option<Branch>) -> Option<Vec<Branch>> {
-        if self.has_news && self.has_reached_goal() {
+    fn branches(
+        &mut self,
+        _: &mut TracedWorld,
+        offer: Option<Branch>,
+        ended: &[Trial],
+    ) -> Option<Vec<Branch>> {
+        if ended[self.checked..].iter().any(|branch| self.goal.is_reached_by(branch)) {
             return None;
         }
-        let branches = if machine_time() < self.until { Vec::from_iter(offer) } else { Vec::new() };
-        self.has_news = !branches.is_empty();
-        Some(branches)
+        self.checked = ended.len();
+        if offer.is_some() && self.until <= machine_time() {
+            self.declined += 1;
+            return Some(Vec::new());
+        }
+        Some(Vec::from_iter(offer))
     }
 }
 
-/// Runs `case` and its branches, and keeps in `store` the run that says most.
+/// Runs `case` and its branches. The trunk is kept in `store`, and so is the first run of each failure.
 pub(crate) fn explore(
     snapshots: &mut Snapshots,
     case: &Case,
     store: &Store,
-    is_new: IsNew,
-    early_stop: EarlyStop,
+    known: &IdentitySet,
+    early_stop: &EarlyStop,
 ) -> io::Result<Explored> {
-    let goal = Goal { is_new, early_stop, ends_at_any_failure: case.test.fail_fast == FailFast::Any };
+    let goal =
+        Goal { early_stop: early_stop.clone(), ends_at_any_failure: case.test.fail_fast == FailFast::Any };
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
     let stored = stored_case(&directory)?;
     let scratch = Store::at(directory.path().join(layout::BRANCHES));
     fs_err::create_dir(scratch.root())?;
-    let explored =
-        run_all(snapshots.resume(case, &stored), &stored, &directory, &scratch, &goal).and_then(|()| {
-            let results = Results::read(&directory.results())
-                .map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
-            choose(StoredRun { folder: directory.clone(), results }, &scratch, store, &goal)
-        });
-    let path = scratch.root().join(REFUSAL_FILE);
-    let refusal = optional(fs_err::read_to_string(&path))?;
-    optional(fs_err::remove_file(&path))?;
+    let run = |simulator: Box<Simulator>, is_copy| {
+        run_all(*simulator, is_copy, &stored, &directory, &scratch, &goal)
+    };
+    let trials = match snapshots.resume(case, &stored) {
+        Ok(Resumed::Elsewhere(child)) => child.wait(),
+        Ok(Resumed::InChild(simulator, parent)) => parent.exit_after(|| run(simulator, true)),
+        Ok(Resumed::Here(simulator)) => run(simulator, false),
+        Err(error) => keep(&stored, &directory, Err(error))
+            .map(|results| Trials { trunk: Some(trunk(&directory, results, false)), ..Trials::default() }),
+    };
+    let explored = trials.and_then(|trials| keep_failures(trials, store, known));
     remove_store(&scratch)?;
     let explored = explored?;
-    if explored.is_branch {
-        remove_run(&directory);
+    match explored.trunk.as_ref().and_then(|trunk| trunk.directory.as_ref()) {
+        Some(kept) if kept.path() == directory.path() => real::limit_disk_use(store, kept),
+        Some(_) | None => discard(&directory)?,
     }
-    real::limit_disk_use(store, &explored.run.folder);
-    Ok(Explored { refusal: snapshots.refusal(case).map(str::to_owned).or(refusal), ..explored })
+    Ok(Explored { refusal: snapshots.refusal(case).map(str::to_owned).or(explored.refusal), ..explored })
 }
 
 fn run_all(
-    resumed: io::Result<Resumed>,
+    mut simulator: Simulator,
+    is_copy: bool,
     case: &Case,
     directory: &RunDirectory,
     scratch: &Store,
     goal: &Goal,
-) -> io::Result<()> {
-    let run = |mut simulator: Box<Simulator>| {
-        simulator.early_stop = goal.early_stop.clone();
-        simulator.outputs.move_to(directory)?;
-        let until = machine_time() + BRANCHING_TIME_MAX;
-        let offers = Offers { until, goal: goal.clone(), scratch: scratch.clone(), has_news: false };
-        let branches = Branches::new(&simulator, case, scratch, 1, offers.clone());
-        let (world, simulated) = branches.simulate(*simulator);
-        let purpose = Purpose::Search(&goal.is_new);
-        let analyzed = conclude(case, directory, world, simulated, purpose, RunOptions::SILENT);
-        let is_done = goal.is_reached_by(&keep(case, directory, analyzed)?);
-        branches.finish(|| !is_done && machine_time() < until && !offers.has_reached_goal())?;
-        branches.refusal().map_or(Ok(()), |reason| fs_err::write(scratch.root().join(REFUSAL_FILE), reason))
+) -> io::Result<Trials> {
+    simulator.early_stop = goal.early_stop.clone();
+    simulator.outputs.move_to(directory)?;
+    let until = machine_time() + BRANCHING_TIME_MAX;
+    let offers = Offers { until, goal: goal.clone(), checked: 0, declined: 0 };
+    let branches = Branches::new(&simulator, case, scratch, 1, offers);
+    let (world, simulated) = branches.simulate(simulator);
+    let trunk = if branches.has_plan_ended_trunk() {
+        drop(world);
+        None
+    } else {
+        let analyzed = conclude(case, directory, world, simulated, Purpose::Search, RunOptions::SILENT);
+        Some(trunk(directory, keep(case, directory, analyzed)?, is_copy))
     };
-    match resumed {
-        Ok(Resumed::Elsewhere(child)) => wait_until_at_most(0, &mut vec![child]),
-        Ok(Resumed::InChild(simulator)) => exit_after(|| run(simulator)),
-        Ok(Resumed::Here(simulator)) => run(simulator),
-        Err(error) => keep(case, directory, Err(error)).map(drop),
+    let has_reached_goal =
+        |branches: &[Trial]| trunk.iter().chain(branches).any(|run| goal.is_reached_by(run));
+    let mut finished = branches.finish(|ended| machine_time() < until && !has_reached_goal(ended))?;
+    let has_stopped = trunk.iter().chain(&finished.trials).any(|run| run.results.stopped_early_ns.is_some());
+    let is_cut_short =
+        has_stopped || trunk.is_none() || 0 < finished.skipped && has_reached_goal(&finished.trials);
+    if is_cut_short {
+        finished.skipped = 0;
     }
+    finished.skipped += branches.with_plan(|offers| offers.declined);
+    Ok(Trials { trunk, branches: finished, is_cut_short })
 }
 
-/// The `trunk`, or the branch that replaces it. A branch that has reached the `goal` comes first. Then a new failure comes before a known one, a wrong response before any other,
-/// and a rare one before a frequent one.
-fn choose(trunk: StoredRun, scratch: &Store, store: &Store, goal: &Goal) -> io::Result<Explored> {
-    let is_new = &goal.is_new;
-    let branches = runs_in(scratch)?;
-    let invalid: Vec<&StoredRun> =
-        [&trunk].into_iter().chain(&branches).filter(|run| is_invalid(run)).collect();
-    let mut counts: BTreeMap<_, usize> = BTreeMap::new();
-    for run in &invalid {
-        *counts.entry(Signature::of(&run.results)).or_default() += 1;
+fn trunk(directory: &RunDirectory, results: Results, is_copy: bool) -> Trial {
+    Trial { path: directory.path().to_owned(), results, branched_at: Duration::ZERO, is_copy }
+}
+
+/// Confirms the new failures of the trunk, and moves the first branch that fails in each other way to `store`.
+fn keep_failures(
+    Trials { trunk, branches, is_cut_short }: Trials,
+    store: &Store,
+    known: &IdentitySet,
+) -> io::Result<Explored> {
+    let trunk = trunk.map(|trunk| {
+        let is_new = Symptoms::of(&trunk.results).first_beyond(known).is_some();
+        let run = StoredRun { folder: trunk.directory(), results: trunk.results };
+        if is_new { confirm(run, trunk.is_copy, store) } else { Ok(run) }
+    });
+    let trunk = trunk.transpose()?;
+    let mut shown = IdentitySet::default();
+    shown.identities.extend(trunk.iter().flat_map(|trunk| Symptoms::of(&trunk.results).identities()));
+    let mut causes = BTreeSet::new();
+    let mut explored = Explored {
+        trunk: trunk.map(ExploredRun::from),
+        branches: Vec::new(),
+        skipped_branches: branches.skipped,
+        is_cut_short,
+        refusal: branches.refusal,
+    };
+    for branch in branches.trials {
+        let is_first = match branch.results.verdict {
+            VerdictKind::Valid => false,
+            VerdictKind::Unknown => {
+                counts_in_branch(branch.results.cause) && causes.insert(branch.results.cause)
+            }
+            VerdictKind::Invalid => Symptoms::of(&branch.results).first_beyond(&shown).is_some(),
+        };
+        if !is_first {
+            explored.branches.push(ExploredRun { results: branch.results, directory: None });
+            continue;
+        }
+        let directory = store.take(&branch.directory())?;
+        let run =
+            confirm(StoredRun { folder: directory.clone(), results: branch.results }, branch.is_copy, store)?;
+        if run.folder.path() != directory.path() {
+            remove_run(&directory);
+        }
+        shown.identities.extend(Symptoms::of(&run.results).identities());
+        explored.branches.push(run.into());
     }
-    let rank = |StoredRun { results, .. }: &StoredRun| {
-        let has_wrong_response = results.anomalies.iter().any(|anomaly| !anomaly.ops.is_empty());
-        (!is_new(results), !has_wrong_response, counts[&Signature::of(results)])
-    };
-    // Such a branch has cut its trunk short.
-    let decisive = branches.iter().find(|branch| goal.is_reached_by(&branch.results));
-    let best = decisive.or_else(|| invalid.into_iter().min_by_key(|run| rank(run)));
-    // A failure of a branch that a campaign excuses must not hide that the trunk has tested too little.
-    let replaces_trunk = |run: &&StoredRun| {
-        run.folder.path() != trunk.folder.path()
-            && (is_new(&run.results)
-                || goal.early_stop != EarlyStop::Never
-                || trunk.results.verdict == VerdictKind::Valid)
-    };
-    let failed_branch = best.filter(replaces_trunk);
-    let is_branch = failed_branch.is_some();
-    let run = match failed_branch {
-        Some(branch) => Tracer { options: RunOptions::SILENT }.adopt(&branch.folder, store)?,
-        None => trunk,
-    };
-    let branches = branches.iter().filter(|branch| has_verdict(&branch.results)).count() as u64;
-    Ok(Explored { run, branches, is_branch, refusal: None })
+    Ok(explored)
 }
 
-fn is_invalid(run: &StoredRun) -> bool {
-    run.results.verdict == VerdictKind::Invalid
+/// Runs the case of an invalid `run` from its start, and returns the run that counts. After Ctrl-C, that is the one which has ended.
+fn confirm(run: StoredRun, is_copy: bool, store: &Store) -> io::Result<StoredRun> {
+    if run.results.verdict != VerdictKind::Invalid || interrupted()?.load(Ordering::Relaxed) {
+        return Ok(run);
+    }
+    let StoredRun { folder: directory, mut results } = run;
+    let again = run_again(&directory, store)?;
+    if again.results.verdict == VerdictKind::Invalid {
+        return Ok(again);
+    }
+    remove_run(&again.folder);
+    store.make_latest(&directory.name())?;
+    if again.results.cause == Some(Cause::Interrupted) {
+        return Ok(StoredRun { folder: directory, results });
+    }
+    results.repetition = again.results.repetition;
+    if is_copy {
+        results = blamed_on_snapshot(results);
+    }
+    files::write(&directory.results(), files::json(&results)?)?;
+    layout::list(directory.path())?;
+    rewrite_page(&directory)?;
+    Ok(StoredRun { folder: directory, results })
 }
 
-/// The branches that have ended.
-fn runs_in(scratch: &Store) -> io::Result<Vec<StoredRun>> {
-    let read = |directory: RunDirectory| {
-        Some(StoredRun { results: Results::read(&directory.results()).ok()?, folder: directory })
-    };
-    Ok(finished_runs(scratch.root())?.into_iter().filter_map(read).collect())
+fn blamed_on_snapshot(results: Results) -> Results {
+    let reason = format!(
+        "the run failed after a snapshot, but not from its start, so the snapshot is suspect; TRIBUNAL_SNAPSHOTS=off runs \
+         without any. The failure was: {}",
+        results.reason.as_deref().unwrap_or_default()
+    );
+    Results {
+        verdict: VerdictKind::Unknown,
+        cause: Some(Cause::Unsupported),
+        reason: Some(reason),
+        otherwise_unknown: None,
+        anomalies: Vec::new(),
+        anomaly_details: Vec::new(),
+        story: None,
+        ..results
+    }
 }

@@ -1,12 +1,12 @@
 //! Keeps a cluster that has just started, so that further runs with the same start can begin there.
 
+use std::time::Duration;
 use std::{fmt, io};
 
 use record::store::RunDirectory;
 use rustix::process::Pid;
-use worlds::traced::Forked;
 
-use super::children::{self, exit_after};
+use super::children::{self, Child, Parent, Side};
 use super::progress::SimulationProgress;
 use super::simulator::{Simulator, StartSettings};
 use super::{Purpose, run_with, stored_case};
@@ -21,11 +21,11 @@ pub(crate) struct Snapshots {
 }
 
 /// Where a run goes on.
-pub(super) enum Resumed {
-    /// In the child process with this id.
-    Elsewhere(Pid),
+pub(super) enum Resumed<T> {
+    /// In this child process.
+    Elsewhere(Child<T>),
     /// This process is that child.
-    InChild(Box<Simulator>),
+    InChild(Box<Simulator>, Parent<T>),
     /// There is no snapshot. The simulator may have started its cluster.
     Here(Box<Simulator>),
 }
@@ -38,14 +38,21 @@ impl Snapshots {
         }
         let stored = stored_case(directory)?;
         match self.resume(case, &stored)? {
-            Resumed::Elsewhere(child) => Ok(Some(child)),
-            Resumed::InChild(simulator) => exit_after(|| {
+            Resumed::Elsewhere(child) => Ok(Some(child.pid)),
+            Resumed::InChild(simulator, parent) => parent.exit_after(|| {
                 // Ctrl-C is the parent's to handle.
                 rustix::process::setpgid(None, None)?;
-                run_with(*simulator, &stored, directory, Purpose::Trial)
+                run_with(*simulator, &stored, directory, Purpose::Trial).map(drop)
             }),
             Resumed::Here(_) => Ok(None),
         }
+    }
+
+    /// The CPU time of all programs that this process and its children have simulated, those of the snapshot included.
+    pub(crate) fn cpu_time_of_programs(&mut self) -> Duration {
+        let running =
+            self.start.as_mut().map(|(_, start)| start.world.simulation().cpu_time_of_running_programs());
+        children::cpu_time_of_ended_programs() + running.unwrap_or_default()
     }
 
     /// Why the start of `case` could not be copied, if that was tried.
@@ -55,7 +62,7 @@ impl Snapshots {
     }
 
     /// Copies the started cluster of `case`. It is started from the `stored` case, if that is needed.
-    pub(super) fn resume(&mut self, case: &Case, stored: &Case) -> io::Result<Resumed> {
+    pub(super) fn resume<T>(&mut self, case: &Case, stored: &Case) -> io::Result<Resumed<T>> {
         let new = || Simulator::new(stored, SimulationProgress::silent());
         let settings = StartSettings::of(case);
         let kept = self.start.take().filter(|(kept, _)| *kept == settings);
@@ -70,16 +77,15 @@ impl Snapshots {
             return Ok(Resumed::Here(Box::new(new()?)));
         }
         match children::fork(&mut simulator.world)? {
-            Forked::Parent(child) => {
+            Side::Parent(child) => {
                 self.start = Some((settings, simulator));
                 Ok(Resumed::Elsewhere(child))
             }
-            Forked::Child => Ok(Resumed::InChild(Box::new(simulator))),
-            Forked::Refused(reason) => {
+            Side::Child(parent) => Ok(Resumed::InChild(Box::new(simulator), parent)),
+            Side::Refused(reason) => {
                 self.refused = Some((settings, reason));
                 Ok(Resumed::Here(Box::new(simulator)))
             }
-            other => Err(io::Error::other(format!("a fork has ended as {other:?}"))),
         }
     }
 }

@@ -1,0 +1,162 @@
+//! Compares each part of a campaign's plan with what happened: the cells, the recorded cases, the canaries and the shards.
+
+use record::aggregate::shard::Counts;
+use record::aggregate::tally::{Conclusion, Tally, Thresholds};
+use record::counted;
+use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN};
+use record::results::VerdictKind;
+
+use super::{Check, Status, Summary};
+
+impl Summary {
+    pub(crate) fn judge(&mut self) {
+        let cells = (0..self.total.cells.len()).map(|cell| self.conclusion_of(cell));
+        let mut regressions = Tally::default();
+        self.total.regressions.values().for_each(|outcome| regressions.merge(outcome.tally()));
+        let canaries = Tally {
+            runs: self.total.canaries.len() as u64,
+            failed: self.flaws.iter().filter(|flaw| !flaw.is_caught()).count() as u64,
+            ..Tally::default()
+        };
+        let shards = Tally {
+            runs: self.plan.shards - self.unfinished.len() as u64,
+            aborted: u64::from(self.has_stopped_for_nothing()),
+            ..Tally::default()
+        };
+        let checks = [(regressions, self.plan.regressions.len()), (canaries, self.plan.goals.canaries.len())];
+        let checks = checks.into_iter().filter(|(_, planned)| 0 < *planned);
+        let checks = checks.map(|(tally, planned)| tally.conclusion(planned as u64, Thresholds::SERIES));
+        let tests = Conclusion::of_all(cells.chain(checks));
+        self.exit_code =
+            Conclusion::of_all([tests, shards.conclusion(self.plan.shards, Thresholds::SERIES)]).exit_code();
+        self.verdict = VerdictKind::of_exit_code(self.exit_code);
+        self.unfulfilled = self.what_is_unfulfilled();
+        self.reasons = self.what_is_wrong();
+    }
+
+    fn conclusion_of(&self, cell: usize) -> Conclusion {
+        self.tally(cell).conclusion(self.plan.goals.cells[cell].runs.unwrap_or(1), Thresholds::CAMPAIGN)
+    }
+
+    /// The runs of `cell`. One with only known or old failures counts as it would without them.
+    fn tally(&self, cell: usize) -> Tally {
+        let mut tally = Tally { invalid: 0, failed: 0, ..self.total.cells[cell].tally() };
+        for failure in &self.failures {
+            for group in &failure.groups {
+                let runs = group.runs.get(&cell).copied().unwrap_or(0);
+                match failure.status {
+                    Status::New => tally.invalid += runs,
+                    Status::Harness => tally.failed += runs,
+                    Status::Old | Status::Known { .. } => tally.merge(Tally {
+                        runs: 0,
+                        ..group.otherwise_unknown.get(&cell).copied().unwrap_or_default()
+                    }),
+                    Status::Undecided => {}
+                }
+            }
+        }
+        tally
+    }
+
+    /// Whether `fail-fast` has ended the search at failures that were excused afterwards.
+    fn has_stopped_for_nothing(&self) -> bool {
+        self.total.is_cut_short && self.new_failures().next().is_none()
+    }
+
+    fn what_is_unfulfilled(&self) -> Vec<Check> {
+        let check = |name: String, result: String| Check { name, exit_code: UNKNOWN, result };
+        let cells = self.plan.goals.cells.iter().enumerate();
+        let mut all = Vec::from_iter(
+            cells.filter_map(|(index, cell)| Some(check(cell.name(), self.problem_of(index)?))),
+        );
+        let not_run = self.plan.regressions.iter().filter(|name| !self.total.regressions.contains_key(*name));
+        all.extend(not_run.map(|name| check(name.clone(), "it was not run".to_owned())));
+        if let missing @ 1.. = self.plan.goals.canaries.len().saturating_sub(self.total.canaries.len()) {
+            all.push(check(
+                "canaries".to_owned(),
+                format!("{missing} of {} were not searched for", self.plan.goals.canaries.len()),
+            ));
+        }
+        all.extend(
+            self.shard_problems.iter().map(|(number, why)| check(format!("shard {number}"), why.clone())),
+        );
+        if self.has_stopped_for_nothing() {
+            all.push(check(
+                "fail-fast".to_owned(),
+                "it has ended the search at a failure that is excused".to_owned(),
+            ));
+        }
+        all
+    }
+
+    /// Why the runs of `cell` do not show that it is valid, apart from their failures.
+    pub(crate) fn problem_of(&self, cell: usize) -> Option<String> {
+        let Tally { runs, unknown, aborted, .. } = self.tally(cell);
+        let all = counted(runs, "run");
+        match self.conclusion_of(cell) {
+            Conclusion::Valid | Conclusion::Invalid | Conclusion::HarnessFailed => None,
+            Conclusion::NothingTested => Some("it was never run".to_owned()),
+            Conclusion::Aborted if self.total.cells[cell].never_starts() => {
+                Some(format!("it was given up after {all} that did not start"))
+            }
+            Conclusion::Aborted => {
+                Some(format!("{} of {all} could not be completed or judged", aborted.min(runs)))
+            }
+            Conclusion::TooManyUnknown => Some(format!("{} of {all} are undecided", unknown.min(runs))),
+            Conclusion::Incomplete => {
+                let planned = self.plan.goals.cells[cell].runs.unwrap_or(1);
+                let is_over_budget = self.unfinished.is_empty() && !self.total.is_cut_short;
+                let advice = if is_over_budget { "; raise `budget`, or lower or omit `runs`" } else { "" };
+                Some(format!("only {runs} of {planned} planned runs were made{advice}"))
+            }
+        }
+    }
+
+    fn what_is_wrong(&self) -> Vec<String> {
+        let count =
+            |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
+        let cases = |code| count(&self.regressions, code);
+        let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
+        let cells = |conclusion| {
+            (0..self.total.cells.len()).filter(|cell| self.conclusion_of(*cell) == conclusion).count()
+        };
+        let without_run = self.total.cells.iter().filter(|Counts { runs, .. }| *runs == 0).count();
+        let planned_checks = self.plan.regressions.len() + self.plan.goals.canaries.len();
+        let missing_checks =
+            planned_checks.saturating_sub(self.total.regressions.len() + self.total.canaries.len());
+        let findings = [
+            (with(&Status::New), "new signature", "new signatures"),
+            (cases(INVALID), "regression", "regressions"),
+            (count(&self.canaries, HARNESS_FAILURE), "missed canary", "missed canaries"),
+            (with(&Status::Harness), "failure of the harness", "failures of the harness"),
+            (
+                cases(HARNESS_FAILURE),
+                "recorded case that could not be run",
+                "recorded cases that could not be run",
+            ),
+            (cases(UNKNOWN), "undecided recorded case", "undecided recorded cases"),
+            (self.unfinished.len(), "unfinished shard", "unfinished shards"),
+            (
+                missing_checks,
+                "recorded case or canary without a run",
+                "recorded cases or canaries without a run",
+            ),
+            (without_run, "cell without a run", "cells without a run"),
+            (
+                cells(Conclusion::Incomplete),
+                "cell with fewer runs than planned",
+                "cells with fewer runs than planned",
+            ),
+            (
+                cells(Conclusion::TooManyUnknown) + cells(Conclusion::Aborted),
+                "undecided cell",
+                "undecided cells",
+            ),
+            (usize::from(self.has_stopped_for_nothing()), "search that ended at an excused failure", ""),
+        ];
+        let found = findings.into_iter().filter(|(count, ..)| *count != 0);
+        found
+            .map(|(count, one, several)| format!("{count} {}", if count == 1 { one } else { several }))
+            .collect()
+    }
+}

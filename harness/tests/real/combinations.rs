@@ -1,0 +1,267 @@
+//! Broken systems and their correct twins, combined with every way to run them. A broken one never exits with 0, and a correct one never
+//! with 1. Every new way to run belongs in [`WAYS`].
+//!
+//! The tests take a fixed sample. With `TRIBUNAL_COMBINATIONS=all`, the long one takes all combinations, in both worlds.
+
+use std::fs;
+use std::time::Duration;
+
+use rustix::process::Signal;
+
+use crate::program::{Ended, Workdir};
+use crate::runner::Test;
+use crate::wait::await_that;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_broken_system_does_not_pass_in_a_few_ways_to_run", || check(sample().take(SHORT_SAMPLE))),
+    ("no_way_to_run_passes_a_broken_system_or_fails_a_correct_one", many),
+];
+
+const SHORT_SAMPLE: usize = 2;
+const LONG_SAMPLE: usize = 28;
+
+/// The distance between two combinations of the sample. It is a prime, so the sample goes through all ways and all flaws.
+const STRIDE: usize = 97;
+
+const FLAWS: [Flaw; 4] = [Flaw::Forgets, Flaw::NeverReady, Flaw::FinalCheckFails, Flaw::NeverSyncs];
+const SHAPES: [Shape; 3] = [Shape::Plain, Shape::Roles, Shape::TestCommands];
+
+const WAYS: &[(&str, fn(&Trial) -> Ended)] = &[
+    ("single run", |trial| trial.run("")),
+    ("series", |trial| trial.run("--runs 2 --jobs 2")),
+    ("series with --fail-fast", |trial| trial.run("--runs 2 --fail-fast")),
+    ("series without snapshots", without_snapshots),
+    ("interrupted series", |trial| trial.interrupt(&trial.run_line("--runs 100000"), "store/latest")),
+    ("campaign", |trial| trial.campaign("", "runs = 2", "")),
+    ("campaign with a budget", |trial| trial.campaign("budget = '1s'", "", "")),
+    ("resumed campaign", resumed),
+    ("shards", shards),
+    ("regression", regression),
+    ("known", |trial| trial.with_alarm().campaign("fail-fast = 1", KNOWN, "")),
+    ("base", |trial| trial.with_alarm().campaign("fail-fast = 1", FAIL_FAST, "--base base/kv.toml")),
+    ("base at the merge", base_at_merge),
+];
+
+const FAIL_FAST: &str = "runs = 2\nfail-fast = true";
+const KNOWN: &str = "runs = 2\nfail-fast = true\n[[known]]\nsignature = 'kv/alarm'\nuntil = '2999-01-01'";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Flaw {
+    Forgets,
+    NeverReady,
+    FinalCheckFails,
+    NeverSyncs,
+}
+
+/// What the manifest has besides the server.
+#[derive(Debug, Clone, Copy)]
+enum Shape {
+    Plain,
+    Roles,
+    TestCommands,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Combination {
+    way: &'static str,
+    execute: fn(&Trial) -> Ended,
+    flaw: Flaw,
+    /// Otherwise it is the twin without the flaw.
+    is_broken: bool,
+    shape: Shape,
+    world: &'static str,
+    seed: usize,
+}
+
+/// A combination in its directory.
+struct Trial {
+    combination: Combination,
+    workdir: Workdir,
+}
+
+fn many() {
+    if std::env::var_os("TRIBUNAL_COMBINATIONS").is_some_and(|value| value == "all") {
+        check(all("sim").into_iter().chain(all("real")));
+    } else {
+        check(sample().skip(SHORT_SAMPLE).take(LONG_SAMPLE));
+    }
+}
+
+fn all(world: &'static str) -> Vec<Combination> {
+    let mut all = Vec::new();
+    for shape in SHAPES {
+        for is_broken in [true, false] {
+            for flaw in FLAWS {
+                for &(way, execute) in WAYS {
+                    all.push(Combination { way, execute, flaw, is_broken, shape, world, seed: all.len() });
+                }
+            }
+        }
+    }
+    all
+}
+
+fn sample() -> impl Iterator<Item = Combination> {
+    let all = all("sim");
+    (0..).map(move |number| all[number * STRIDE % all.len()])
+}
+
+fn check(combinations: impl Iterator<Item = Combination>) {
+    let mut wrong = Vec::new();
+    let mut verdicts = Vec::new();
+    for combination in combinations {
+        let Combination { way, execute, flaw, is_broken, shape, world, seed } = combination;
+        let Ended { code, said, .. } = execute(&Trial::new(combination));
+        verdicts.push(code);
+        // A system that does not start would be unknown in every combination.
+        if !matches!((is_broken, code), (true, Some(1 | 2)) | (false, Some(0 | 2)))
+            || said.contains("broken-program")
+        {
+            let system = if is_broken { "the system" } else { "the correct twin of" };
+            wrong.push(format!(
+                "{way}, {world}, seed {seed}: {system} {flaw:?}, {shape:?}, exits with {code:?}\n{said}"
+            ));
+        }
+    }
+    assert!(wrong.is_empty(), "{} combinations are wrong:\n{}", wrong.len(), wrong.join("\n"));
+    let unknown = verdicts.iter().filter(|code| **code == Some(2)).count();
+    assert!(unknown * 2 <= verdicts.len(), "UNKNOWN is the usual answer: {verdicts:?}");
+}
+
+fn without_snapshots(trial: &Trial) -> Ended {
+    let mut command = trial.workdir.command(env!("CARGO_BIN_EXE_tribunal"));
+    command.args(trial.run_line("--runs 2").split_whitespace()).env("TRIBUNAL_SNAPSHOTS", "off");
+    trial.workdir.spawn(&mut command).end()
+}
+
+fn resumed(trial: &Trial) -> Ended {
+    let line = trial.campaign_line("", "runs = 2", "");
+    trial.interrupt(&line, "store/campaigns/latest/shard-0/runs/latest");
+    trial.workdir.call(&line)
+}
+
+/// The first shard is a finished one of another night, on which the system was correct.
+fn shards(trial: &Trial) -> Ended {
+    let workdir = &trial.workdir;
+    let plan = |directory| {
+        workdir.call(&format!("campaign plan ci.toml --shards 2 --directory {directory}")).exits(0)
+    };
+    trial.campaign_line("", "runs = 2", "");
+    let manifest = workdir.read("kv.toml");
+    workdir.write("kv.toml", workdir.read("base/kv.toml"));
+    plan("yesterday");
+    workdir.call("campaign work yesterday --shard 0").exits(0);
+    workdir.write("kv.toml", manifest);
+    plan("today");
+    for number in 0..2 {
+        workdir
+            .write(&format!("today/shard-{number}/shard.json"), workdir.read("yesterday/shard-0/shard.json"));
+    }
+    workdir.call("campaign merge today").exits(2).says(&["of another plan"]);
+    (0..2).for_each(|number| drop(workdir.call(&format!("campaign work today --shard {number}")).exits(0)));
+    workdir.call("campaign merge today")
+}
+
+fn regression(trial: &Trial) -> Ended {
+    trial.run("");
+    fs::create_dir(trial.workdir.path("regressions")).expect("it is ours");
+    fs::rename(trial.workdir.latest(), trial.workdir.path("regressions/case")).expect("it is ours");
+    trial.workdir.write("ci.toml", "regressions = 'regressions'");
+    trial.workdir.call("campaign ci.toml")
+}
+
+fn base_at_merge(trial: &Trial) -> Ended {
+    trial.with_alarm().campaign("fail-fast = 1", FAIL_FAST, "").exits(1);
+    trial.workdir.call("campaign merge store/campaigns/latest --base base/kv.toml")
+}
+
+impl Trial {
+    fn new(combination: Combination) -> Self {
+        let workdir = Workdir::new();
+        for (directory, is_broken) in [(".", combination.is_broken), ("base", false)] {
+            workdir.write(&format!("{directory}/server.py"), include_str!("combinations.py"));
+            workdir
+                .write(&format!("{directory}/kv.toml"), Combination { is_broken, ..combination }.manifest());
+        }
+        Self { combination, workdir }
+    }
+
+    /// Makes both the system and its base raise an alarm at their start.
+    fn with_alarm(&self) -> &Self {
+        for manifest in ["kv.toml", "base/kv.toml"] {
+            self.workdir.write(manifest, self.workdir.read(manifest).replace("never logged", "slow disk"));
+        }
+        self
+    }
+
+    fn run(&self, options: &str) -> Ended {
+        self.workdir.call(&self.run_line(options))
+    }
+
+    fn run_line(&self, options: &str) -> String {
+        let settings = self.combination.settings().map(|(name, value)| format!("--{name} {value}")).join(" ");
+        format!("run {settings} --seed {} {options}", self.combination.seed)
+    }
+
+    /// A campaign with these keys at the `top` of its file and in its `cell`.
+    fn campaign(&self, top: &str, cell: &str, options: &str) -> Ended {
+        self.workdir.call(&self.campaign_line(top, cell, options))
+    }
+
+    fn campaign_line(&self, top: &str, cell: &str, options: &str) -> String {
+        let settings =
+            self.combination.settings().map(|(name, value)| format!("{name} = '{value}'")).join("\n");
+        self.workdir.write("ci.toml", format!("shrink = '1ms'\n{top}\n[[cells]]\n{settings}\n{cell}\n"));
+        format!("campaign ci.toml --jobs 1 --seed {} {options}", self.combination.seed)
+    }
+
+    /// Sends SIGINT to the command of `line` once it has made this `link`.
+    fn interrupt(&self, line: &str, link: &str) -> Ended {
+        let mut running = self.workdir.begin(line);
+        await_that(Duration::from_mins(2), || self.workdir.path(link).is_symlink() || running.is_over());
+        if !running.is_over() {
+            running.signal(Signal::INT);
+        }
+        running.end()
+    }
+}
+
+impl Combination {
+    fn settings(self) -> [(&'static str, &'static str); 8] {
+        [
+            ("system", "kv.toml"),
+            ("world", self.world),
+            ("workload", "append"),
+            ("nemesis", if self.flaw == Flaw::NeverSyncs { "power" } else { "kill" }),
+            ("time-limit", "3s"),
+            ("rate", "20"),
+            ("concurrency", "2"),
+            ("recovery", "3s"),
+        ]
+    }
+
+    fn manifest(self) -> String {
+        let flaw = match (self.is_broken, self.flaw) {
+            (false, _) | (true, Flaw::FinalCheckFails) => "none",
+            (true, Flaw::Forgets) => "forgets",
+            (true, Flaw::NeverReady) => "never-ready",
+            (true, Flaw::NeverSyncs) => "never-syncs",
+        };
+        let mut server = format!(
+            "nodes = 1\nrun = 'exec python3 -S server.py {flaw}'\nready = {{ tcp = '{{ip}}:8000' }}\nalarms = ['never logged']\n"
+        );
+        if self.flaw == Flaw::FinalCheckFails {
+            server += &format!("tests.audit = {{ run = '{}', kind = 'eventually' }}\n", !self.is_broken);
+        }
+        let common = "detects-within = '200ms'\n\
+             client = { protocol = 'http', port = 8000, operations.read = { path = '/{key}' }, \
+             operations.append = { method = 'POST', path = '/{key}/{value|text}' } }\n";
+        match self.shape {
+            Shape::Plain => format!("{common}{server}"),
+            Shape::Roles => format!(
+                "{common}main = 'db'\n[services.db]\n{server}[services.idle]\nnodes = 1\nrun = 'exec sleep 100000'\nfaults = false\n"
+            ),
+            Shape::TestCommands => format!("{common}{server}tests.idle = 'sleep 0.5'\n"),
+        }
+    }
+}
