@@ -84,3 +84,13 @@ fn a_rate_that_was_not_reached_is_a_warning_with_its_reason() {
     let next = out.lines().find(|line| line.trim_start().starts_with("next ")).expect("a next command");
     contains(next, &["--world sim", "--rate 100000", "--keys 100", "--seed 2"]);
 }
+
+#[test]
+fn explain_finds_the_fault_that_exposes_a_flaw_of_a_built_in_system() {
+    let home = Home::new();
+    let line = "run --world sim --system pb --workload register --nemesis primaries --flaw pb-get-local-read";
+    home.run(&format!("{line} --time-limit 4s --rate 30 --seed 1 --runs 20 --fail-fast")).prints(1, &[]);
+    home.run("explain latest").prints(1, &["The failure became ", "Faults then"]).omits(&["--stacks"]);
+    let jump = &home.json("store/latest/causality.json")["jump"];
+    assert!(jump["before"]["failed"].as_u64() < jump["after"]["failed"].as_u64(), "{jump}");
+}

@@ -70,7 +70,7 @@ pub trait World {
         Vec::new()
     }
 
-    /// From now on, the choices of a simulation of processes follow `seed`.
+    /// From now on, the choices of a simulation follow `seed`.
     fn reseed(&mut self, _seed: u64) {}
 
     /// In a simulation of processes, stalls the thread of `node` that has caused the last event.

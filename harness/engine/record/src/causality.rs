@@ -28,6 +28,8 @@ pub struct Causality {
     pub is_unfinished: bool,
     /// The number of futures that could not be simulated to their end.
     pub undecided: u64,
+    /// Whether the nodes were values in tribunal's process. They have no output, stacks or system calls.
+    pub is_in_process: bool,
     /// What each node printed around the jump.
     pub logs: BTreeMap<String, Excerpt>,
 }
@@ -61,7 +63,16 @@ impl Causality {
     /// Without excerpts of logs.
     #[must_use]
     pub const fn new(failure: String, points: Vec<Point>, jump: Option<Jump>) -> Self {
-        Self { failure, points, jump, until: None, is_unfinished: false, undecided: 0, logs: BTreeMap::new() }
+        Self {
+            failure,
+            points,
+            jump,
+            until: None,
+            is_unfinished: false,
+            undecided: 0,
+            is_in_process: false,
+            logs: BTreeMap::new(),
+        }
     }
 
     /// The parts of the run before the first point and after the last one.

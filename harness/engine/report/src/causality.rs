@@ -101,13 +101,15 @@ pub fn logs(causality: &Causality) -> Vec<String> {
 
 /// Commands that look at the jump of the run called `name`, which is quoted for a shell, each with its purpose.
 #[must_use]
-pub fn commands(Jump { before, after }: Jump, name: &str) -> [(&'static str, String); 3] {
+pub fn commands(causality: &Causality, name: &str) -> Vec<(&'static str, String)> {
+    let Some(Jump { before, after }) = causality.jump else { return Vec::new() };
     let [from, to] = [before, after].map(|point| format!("{:.6}s", (point.at.0 / 1_000) as f64 / 1e6));
-    [
-        ("timeline", format!("tribunal inspect {name} --at {from}")),
-        ("stacks", format!("tribunal inspect {name} --at {from} --stacks")),
-        ("calls", format!("tribunal replay {name} --calls {from}..{to}")),
-    ]
+    let mut commands = vec![("timeline", format!("tribunal inspect {name} --at {from}"))];
+    if !causality.is_in_process {
+        commands.push(("stacks", format!("tribunal inspect {name} --at {from} --stacks")));
+        commands.push(("calls", format!("tribunal replay {name} --calls {from}..{to}")));
+    }
+    commands
 }
 
 /// All of it, for a terminal.
@@ -128,7 +130,9 @@ pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
         text += &section("Faults then", faults(jump, results).iter().map(|fault| plain(fault)).collect());
         text += &section("What the nodes printed", logs(causality));
         text += "\n";
-        text.extend(commands(jump, name).map(|(purpose, command)| format!("  {purpose:<10}{command}\n")));
+        text.extend(
+            commands(causality, name).iter().map(|(purpose, command)| format!("  {purpose:<10}{command}\n")),
+        );
     }
     text
 }

@@ -289,6 +289,12 @@ impl<P: BuiltinSystem> World for SimWorld<P> {
         self.elapsed
     }
 
+    fn reseed(&mut self, seed: u64) {
+        let mut chance = stream(seed, Purpose::World);
+        self.rng = ChaCha8Rng::seed_from_u64(chance.next_u64());
+        self.transport.network.reseed(chance.next_u64());
+    }
+
     fn invoke(&mut self, invocation: &Invocation) {
         let process = invocation.process;
         let Some(op) = P::Session::op(invocation) else {

@@ -187,6 +187,8 @@ impl Faults {
         if self.execution == Execution::Traced {
             early = context.world.cluster().occurrences();
             self.branch(&early, context)?;
+        } else if self.execution == Execution::InProcess && self.branches.has_work() {
+            self.branch(&[], context)?;
         }
         self.heal_repaired(context)?;
         while let Some(edge) = self.agenda.take_due(context.world.now()) {

@@ -1,13 +1,29 @@
 //! `tribunal explain`: finds the moment at which the failure of a simulated run became inevitable.
 
+use std::io::{self, Write as _};
 use std::path::PathBuf;
+use std::slice;
 use std::time::Duration;
 
+use campaign::pool::processors;
 use clap::Args;
+use record::causality::Causality;
+use record::counted;
+use record::exit_code::{INVALID, UNKNOWN};
+use record::results::{Results, VerdictKind};
+use record::store::tidy::remove_store;
+use record::store::{RunDirectory, Store, files};
 use record::text::quantity::Count;
-use trials::Registry;
+use record::text::quoting::{path, shell};
+use report::terminal;
+use trials::config::test::Execution;
+use trials::explain::{CausalityError, Question};
+use trials::judge::analyzed_run::rewrite_page;
+use trials::{Case, Registry, RunOptions, StoredRun};
 
-use crate::cli::duration;
+use crate::cli::stored::replay::find;
+use crate::cli::stored::shrink::goal::Goal;
+use crate::cli::{CliError, duration};
 
 const JOBS_MAX: u64 = 64;
 
@@ -15,7 +31,7 @@ const JOBS_MAX: u64 = 64;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal explain latest")]
 pub struct ExplainArgs {
-    /// Directory of a run of simulated processes, its name in the store, or latest
+    /// Directory of a simulated run, its name in the store, or latest
     run: String,
     /// Kind of anomaly to explain, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]
@@ -31,14 +47,73 @@ pub struct ExplainArgs {
     store: PathBuf,
 }
 
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 impl ExplainArgs {
+    /// Prints when the failure became inevitable, and adds that to the page of the run. The exit code is that of an invalid run, or of
+    /// an unknown one if there is no clear jump.
+    ///
     /// # Errors
-    /// Always, because this platform cannot simulate processes.
-    pub fn execute(self, _: &Registry) -> Result<u8, crate::cli::CliError> {
-        Err(std::io::Error::from(worlds::host::Unsupported::TRACING).into())
+    /// When there is no such run, or it is not an invalid simulated run.
+    pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
+        let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
+        let execution = case.test.execution();
+        if execution == Execution::Lab {
+            return Err(CliError::arguments("explain needs a run with --world sim"));
+        }
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        super::environment::restore(&directory)?;
+        let results = Results::read(&directory.results()).map_err(CliError::arguments)?;
+        if results.verdict != VerdictKind::Invalid {
+            return Err(CliError::arguments("the run is not invalid: there is nothing to explain"));
+        }
+        case.test.system.check_installed().map_err(CliError::arguments)?;
+        trials::check(slice::from_ref(&case), RunOptions::SILENT)?;
+        let goal = Goal::of(&results, self.anomaly.as_deref())?;
+        terminal::print(&format!("{goal}\n"))?;
+
+        let run = StoredRun { folder: directory, results };
+        let scratch = Store::at(self.store.join(format!("explain-{}", std::process::id())));
+        fs_err::create_dir_all(&self.store)?;
+        // This fails if it exists, so everything in it is from this command.
+        fs_err::create_dir(scratch.root())?;
+        let jobs = self.jobs.map_or_else(processors, Count::size);
+        let question = Question {
+            run: &run,
+            case: &case,
+            failure: &goal.failure,
+            scratch: &scratch,
+            jobs,
+            budget: self.budget,
+        };
+        let answer = question.answer(show_progress);
+        remove_store(&scratch)?;
+        match answer {
+            Ok(causality) => Ok(conclude(&run, &causality)?),
+            Err(CausalityError::Io(error)) => Err(error.into()),
+            Err(error) => {
+                terminal::print(&format!("{}\n", histories::plain(&error.to_string())))?;
+                Ok(UNKNOWN)
+            }
+        }
     }
 }
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod traced;
+fn show_progress(causality: &Causality, refusal: Option<&str>) {
+    let so_far = causality.jump.map_or_else(
+        || "no clear jump yet".to_owned(),
+        |jump| format!("between {} and {}", jump.before.at, jump.after.at),
+    );
+    let slowly = refusal.map_or_else(String::new, |reason| {
+        format!("; without snapshots, because {}", histories::plain(reason))
+    });
+    // If standard error is closed, the search goes on without progress.
+    drop(writeln!(io::stderr(), "{}: {so_far}{slowly}", counted(causality.trials(), "future")));
+}
+
+fn conclude(StoredRun { folder: directory, results }: &StoredRun, causality: &Causality) -> io::Result<u8> {
+    terminal::print(&format!("\n{}", report::causality::text(causality, results, &shell(directory.path()))))?;
+    files::write(&directory.causality(), files::json(causality)?)?;
+    rewrite_page(directory)?;
+    terminal::print(&format!("  page      {}\n", path(&directory.report())))?;
+    Ok(if causality.jump.is_some() { INVALID } else { UNKNOWN })
+}

@@ -45,6 +45,7 @@ use crate::runner::processes::{self, Ended};
 use crate::runner::{interrupt, real};
 use crate::{Executor, RunOptions, StoredRun};
 
+pub(crate) use causality::FromSnapshots;
 pub use recording::Recorded;
 pub(crate) use search::explore;
 pub(crate) use snapshots::Snapshots;

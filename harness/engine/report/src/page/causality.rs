@@ -34,11 +34,12 @@ pub(super) fn html(causality: &Causality, results: &Results, name: &str) -> Stri
     if let Some(jump) = causality.jump {
         let faults: String =
             faults(jump, results).iter().map(|fault| format!("<li>{}</li>\n", escaped(fault))).collect();
-        let commands: String = commands(jump, name)
+        let commands: String = commands(causality, name)
+            .iter()
             .map(|(purpose, command)| {
-                format!("<dt>{purpose}</dt><dd><code>{}</code></dd>\n", escaped(&command))
+                format!("<dt>{purpose}</dt><dd><code>{}</code></dd>\n", escaped(command))
             })
-            .concat();
+            .collect();
         let logs = Vec::from_iter(logs(causality).iter().map(|line| escaped(line))).join("\n");
         html += &format!("<ul>\n{faults}</ul>\n<pre>{logs}</pre>\n<dl>\n{commands}</dl>\n");
     }

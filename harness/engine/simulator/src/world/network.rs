@@ -312,6 +312,12 @@ impl<C: Payload> Network<C> {
         }
     }
 
+    /// From now on, the fates of messages follow `seed`.
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.seed = seed;
+        self.lines.iter_mut().for_each(|(link, line)| line.reseed(seed, *link));
+    }
+
     fn line(&mut self, link: Link) -> &mut Channel {
         let seed = self.seed;
         self.lines.entry(link).or_insert_with(|| Channel::new(seed, link))

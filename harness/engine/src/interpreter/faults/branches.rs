@@ -47,6 +47,11 @@ impl Branches {
         }
     }
 
+    /// Whether a branch is still to come, or a fault that was active at the last one has not ended.
+    pub(super) fn has_work(&self) -> bool {
+        !self.pending.is_empty() || !self.ends.is_empty()
+    }
+
     pub(super) fn next_due(&self) -> Option<Duration> {
         self.ends.values().min().copied()
     }

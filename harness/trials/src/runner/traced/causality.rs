@@ -1,43 +1,30 @@
-//! Finds when the failure of a simulated run became inevitable, by branching futures from points along it.
-//!
-//! In a future, threads, latencies and random bytes follow another seed. Active faults end when they did in the run, and no other begins.
+//! The futures of simulated processes, for `explain`. The run is replayed, and each future continues a copy of it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io;
 use std::os::unix::fs::FileExt;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use contract::World;
-use engine::bisection::{Bisection, Ending};
-use engine::future;
 use nemesis::safe_open;
 use nemesis::schedule::Branch;
 use procsim::HostId;
-use record::Moment;
-use record::aggregate::failure::Failure;
-use record::aggregate::symptoms::Symptoms;
-use record::causality::{Causality, Excerpt, Jump};
-use record::fault::FaultRecord;
-use record::results::Cause;
+use record::causality::{Excerpt, Jump};
+use record::store::RunDirectory;
 use record::store::tidy::remove_run;
-use record::store::{RunDirectory, Store};
-use record::text::duration::nanos;
 use replication::NodeId;
-use worlds::host::machine_time;
 use worlds::traced::TracedWorld;
 
-use super::branches::{Branches, Finished, Plan, Trial};
+use super::branches::{Branches, Plan, Trial};
+use super::exact_case;
 use super::progress::SimulationProgress;
 use super::simulator::Simulator;
-use super::{exact_case, interrupted};
-use crate::{Case, StoredRun};
+use crate::Case;
+use crate::explain::{FuturePlan, Futures, Round};
 
-/// The load of a future goes on for this long after the time at which the run showed its failure.
-const AFTER_SHOWN: Duration = Duration::from_secs(2);
-
-const ROUNDS_MAX: usize = 12;
+#[doc(hidden)]
+pub use crate::explain::{CausalityError, Question};
 
 /// The files to which a node prints.
 const OUTPUTS: [&str; 2] = ["stdout.log", "stderr.log"];
@@ -47,40 +34,18 @@ const LINES_BEFORE_MAX: usize = 2;
 const LINES_DURING_MAX: usize = 8;
 const EXCERPT_BYTES_MAX: u64 = 16 << 10;
 
-/// What to explain, and with which means.
-#[derive(Debug)]
-pub struct Question<'a> {
-    pub run: &'a StoredRun,
-    pub failure: &'a Failure,
-    /// Where the futures are run. They are removed again.
-    pub scratch: &'a Store,
-    /// How many run at a time.
-    pub jobs: usize,
-    /// No future begins after this time.
-    pub budget: Duration,
+pub(crate) struct FromSnapshots<'a> {
+    question: &'a Question<'a>,
+    /// With the schedule that repeats the run exactly.
+    case: Case,
+    lengths: LogLengths,
 }
 
-/// Why there is no answer.
-#[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
-pub enum CausalityError {
-    #[error(
-        "the run does not replay exactly, so its futures would say nothing about it; the first difference is {0}"
-    )]
-    NotExact(String),
-    #[error(transparent)]
-    Io(#[from] io::Error),
-}
-
-/// The futures of one round.
-struct Round {
+/// Branches at the times of one round.
+struct Points {
     times: VecDeque<Duration>,
-    next_seed: u64,
-    faults: Vec<FaultRecord>,
-    load_end: Duration,
+    plan: FuturePlan,
     nodes: Vec<NodeId>,
-    /// By the machine's clock.
-    deadline: Duration,
     lengths: LogLengths,
 }
 
@@ -88,120 +53,56 @@ struct Round {
 #[derive(Debug, Default)]
 struct LogLengths(BTreeMap<Duration, BTreeMap<(NodeId, &'static str), u64>>);
 
-impl Question<'_> {
-    /// Searches until the jump is found or the budget is spent. `watch` gets the answer so far after each round, and the reason why
-    /// futures had no snapshot, if they had none.
-    ///
-    /// # Errors
-    /// When the run cannot be repeated.
-    pub fn answer(
-        &self,
-        mut watch: impl FnMut(&Causality, Option<&str>),
-    ) -> Result<Causality, CausalityError> {
-        let StoredRun { folder: directory, results } = self.run;
-        let case = exact_case(directory)?;
-        let deadline = machine_time() + self.budget;
-        let load = Duration::from_secs_f64(results.durations_ms.load / 1e3).min(case.test.time_limit);
-        let shown = self.failure.shown_in(results).unwrap_or(load).min(load);
-        let faults: Vec<FaultRecord> = results.injected().cloned().collect();
-        let edges = faults.iter().flat_map(|fault| [fault.begin_ns, fault.end_ns]).map(Duration::from_nanos);
-        let mut bisection = Bisection::new(shown, edges);
-        let symptoms = Symptoms::of(results);
-        let mut round = Round {
-            times: VecDeque::new(),
-            next_seed: 1,
-            faults,
-            load_end: load.min(shown + AFTER_SHOWN),
-            nodes: case.test.roster().all_nodes(),
-            deadline,
-            lengths: LogLengths::default(),
-        };
-        let mut causality = Causality::new(self.failure.to_string(), Vec::new(), None);
-        causality.until = Some(Moment::after_begin(nanos(shown)));
-        let is_over =
-            || Ok::<_, io::Error>(deadline <= machine_time() || interrupted()?.load(Ordering::Relaxed));
-        for _ in 0..ROUNDS_MAX {
-            round.times = bisection.next_round().into();
-            let planned = round.times.len();
-            if planned == 0 {
-                break;
-            }
-            let Finished { trials, refusal, .. } =
-                if is_over()? { Finished::default() } else { self.run_round(&case, &mut round)? };
-            causality.is_unfinished = is_over()? && trials.len() < planned;
-            for future in &trials {
-                match future.results.cause {
-                    Some(Cause::Interrupted) => causality.is_unfinished = true,
-                    Some(Cause::Harness | Cause::Unsupported | Cause::BrokenProgram) => {
-                        causality.undecided += 1
-                    }
-                    _ if self.failure.recurs_in(&symptoms, &future.results) => {
-                        bisection.record(future.branched_at, Ending::Failed)
-                    }
-                    _ => bisection.record(future.branched_at, Ending::Passed),
-                }
-                remove_run(&future.directory());
-            }
-            causality.points = bisection.points();
-            causality.jump = bisection.jump();
-            if causality.is_unfinished {
-                break;
-            }
-            watch(&causality, refusal.as_deref());
-        }
-        if let Some(jump) = causality.jump {
-            causality.logs = round.lengths.excerpts(directory, jump);
-        }
-        Ok(causality)
+impl<'a> FromSnapshots<'a> {
+    pub(crate) fn new(question: &'a Question<'a>) -> io::Result<Self> {
+        Ok(Self { question, case: exact_case(&question.run.folder)?, lengths: LogLengths::default() })
     }
+}
 
-    /// Replays the run up to the last time of the `round`.
-    fn run_round(&self, case: &Case, round: &mut Round) -> Result<Finished, CausalityError> {
-        let mut simulator = Simulator::new(case, SimulationProgress::silent())?;
-        simulator.compare_with(&self.run.folder)?;
-        let branches = Branches::new(&simulator, case, self.scratch, self.jobs, round.take());
+impl Futures for FromSnapshots<'_> {
+    /// Replays the run up to the last of the `times`.
+    fn run(&mut self, times: Vec<Duration>, plan: &mut FuturePlan) -> Result<Round, CausalityError> {
+        let Question { run, scratch, jobs, .. } = *self.question;
+        let mut simulator = Simulator::new(&self.case, SimulationProgress::silent())?;
+        simulator.compare_with(&run.folder)?;
+        let nodes = self.case.test.roster().all_nodes();
+        let points =
+            Points { times: times.into(), plan: plan.clone(), nodes, lengths: LogLengths::default() };
+        let branches = Branches::new(&simulator, &self.case, scratch, jobs, points);
         let (world, simulated) = branches.simulate(simulator);
         drop(world);
-        *round = branches.with_plan(Round::take);
+        branches.with_plan(|points| {
+            plan.clone_from(&points.plan);
+            self.lengths.0.append(&mut points.lengths.0);
+        });
         let summary = simulated.map(|simulated| simulated.trace.summary);
         // A replay that ends early lacks the next call of the run.
         let divergence = summary.map(|summary| summary.divergence.filter(|it| it.number <= summary.calls));
         let is_exact = matches!(divergence, Ok(None));
-        let futures = branches.finish(|_| is_exact && machine_time() < round.deadline)?;
-        match divergence? {
-            Some(divergence) => Err(CausalityError::NotExact(divergence.to_string())),
-            None => Ok(futures),
+        let finished = branches.finish(|_| is_exact && !plan.is_over())?;
+        if let Some(divergence) = divergence? {
+            return Err(CausalityError::NotExact(divergence.to_string()));
         }
+        finished.trials.iter().for_each(|future| _ = remove_run(&future.directory()));
+        let futures =
+            finished.trials.into_iter().map(|future| (future.branched_at, future.results)).collect();
+        Ok(Round { futures, refusal: finished.refusal })
+    }
+
+    fn excerpts(&self, jump: Option<Jump>) -> Option<BTreeMap<String, Excerpt>> {
+        Some(jump.map(|jump| self.lengths.excerpts(&self.question.run.folder, jump)).unwrap_or_default())
     }
 }
 
-impl Round {
-    /// Moves it, and leaves one without times.
-    fn take(&mut self) -> Self {
-        Self {
-            times: std::mem::take(&mut self.times),
-            faults: self.faults.clone(),
-            nodes: self.nodes.clone(),
-            lengths: std::mem::take(&mut self.lengths),
-            ..*self
-        }
-    }
-
-    fn future(&mut self, now: Duration) -> Branch {
-        self.next_seed += 1;
-        future::without_new_faults(&self.faults, now, self.next_seed, self.load_end)
-    }
-}
-
-impl Plan for Round {
+impl Plan for Points {
     fn branches(&mut self, world: &mut TracedWorld, _: Option<Branch>, _: &[Trial]) -> Option<Vec<Branch>> {
-        if self.times.is_empty() || self.deadline <= machine_time() {
+        if self.times.is_empty() || self.plan.is_over() {
             return None;
         }
         let now = world.now();
         let mut branches = Vec::new();
         while self.times.pop_front_if(|at| *at <= now).is_some() {
-            branches.push(self.future(now));
+            branches.push(self.plan.next(now));
         }
         if !branches.is_empty() {
             self.lengths.measure(world, &self.nodes);

@@ -49,6 +49,10 @@ pub(super) enum Order {
 }
 
 impl Channel {
+    pub(super) fn reseed(&mut self, seed: u64, link: Link) {
+        self.rng = Self::new(seed, link).rng;
+    }
+
     pub(super) fn new(seed: u64, link: Link) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(stream_of(link));
