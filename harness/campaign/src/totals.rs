@@ -109,7 +109,10 @@ impl Totals {
             format!("  time        {took_s:.1} s"),
             pace(runs, took_s).map_or_else(String::new, |pace| format!(": {pace}")),
             // A real run takes longer than its load.
-            only(took_s < length_s, format!(", {:.0} simulated seconds per second", length_s / took_s)),
+            only(
+                2.0 * took_s <= length_s,
+                format!(", {:.0} simulated seconds per second", length_s / took_s),
+            ),
             "\n\n".to_owned(),
         ]
         .concat()

@@ -200,13 +200,14 @@ impl<'a> Sweep<'a> {
         !self.kept.contains_key(&failure.failure) || failure.symptoms.first_beyond(&self.reported).is_some()
     }
 
-    /// Notes that `failure` is reported. Returns it with a reason that says what is new.
+    /// Notes that `failure` is reported. For processes, its reason then says what is new.
     fn note_report(&mut self, failure: &FailureInfo) -> FailureInfo {
         let mut reported = failure.clone();
         if let Some(new) = failure.symptoms.first_beyond(&self.reported)
             && failure.symptoms.iter().next() != Some(new)
+            && failure.record.is_some()
         {
-            reported.reason.clone_from(&new.sentence);
+            reported.reason = format!("{}: {}", new.kind.meaning().headline, new.sentence);
         }
         self.reported.identities.extend(failure.symptoms.identities());
         *self.kept.entry(failure.failure.clone()).or_default() += 1;
