@@ -145,7 +145,11 @@ fn base() {
     let workdir = init("");
     workdir.write("forgetful.toml", FORGETFUL);
     workdir.write("ci.toml", ONCE);
-    workdir.call("campaign ci.toml --seed 1 --base forgetful.toml").exits(0).says(&["(old)"]);
+    // The failure does not count, but a system that never returns a write has shown nothing else.
+    workdir
+        .call("campaign ci.toml --seed 1 --base forgetful.toml")
+        .exits(2)
+        .says(&["(old)", "a write that was read back"]);
     let merged = workdir.call("campaign merge store/campaigns/latest --base kv.toml");
     merged.exits(1).says(&["0 of 3 runs failed on the base"]);
 }

@@ -102,7 +102,7 @@ impl Summary {
             Conclusion::Aborted => {
                 Some(format!("{} of {all} could not be completed or judged", aborted.min(runs)))
             }
-            Conclusion::TooManyUnknown => Some(format!("{} of {all} are undecided", unknown.min(runs))),
+            Conclusion::TooManyUnknown => Some(format!("{} of {all} remained undecided", unknown.min(runs))),
             Conclusion::Incomplete => {
                 let planned = self.plan.goals.cells[cell].runs.unwrap_or(1);
                 let is_over_budget = self.unfinished.is_empty() && !self.total.is_cut_short;
