@@ -34,14 +34,12 @@ fn exposed_lines() {
     let compacting = planted("none");
     compacting.write("planted.toml", include_str!("compacting.toml"));
     let cases = [
-        ("rewrite", planted("rewrite"), "--time-limit 4s"),
-        ("hasty", planted("hasty"), "--time-limit 4s"),
-        ("compacts", compacting, "--time-limit 10s --nemesis-interval 4s"),
+        ("rewrite", planted("rewrite"), "--nemesis kill --time-limit 4s"),
+        ("hasty", planted("hasty"), "--nemesis kill,pause --time-limit 4s"),
+        ("compacts", compacting, "--nemesis kill --time-limit 10s --nemesis-interval 4s"),
     ];
     for (bug, workdir, options) in cases {
-        let series = workdir
-            .call(&format!("{LOAD} {options} --nemesis kill --seed 1 --runs 8 --fail-fast --json"))
-            .exits(1);
+        let series = workdir.call(&format!("{LOAD} {options} --seed 1 --runs 8 --fail-fast --json")).exits(1);
         let (run, _) = first_failure(&workdir, &series.printed);
         workdir.call(&format!("explain {run}")).exits(1);
         let (line, jump) = (faulty_line_ns(&workdir, &run), jump_ns(&workdir, &run));

@@ -97,10 +97,12 @@ impl Symptoms {
     }
 }
 
-/// The runs of earlier versions lack the details of most anomalies, and the errors of exits.
+/// The runs of earlier versions lack most details. An exit without a message may be any with its status.
 fn is_same(recorded: Option<&str>, later: Option<&str>) -> bool {
-    let status = later.and_then(|later| later.split(BEFORE_MESSAGE).next());
-    recorded.is_none() || recorded == later || recorded == status
+    let is_status_of = |status: Option<&str>, exit: Option<&str>| {
+        status == exit.and_then(|exit| exit.split(BEFORE_MESSAGE).next())
+    };
+    recorded.is_none() || recorded == later || is_status_of(recorded, later) || is_status_of(later, recorded)
 }
 
 fn details(results: &Results) -> Vec<AnomalyDetail> {
