@@ -55,7 +55,7 @@ pub fn run(wanted: &[&str]) -> bool {
     }
     println!("\n{caught} of {} mutations caught", mutants.len());
     std::fs::remove_dir_all(&copy).expect("the copy is ours");
-    caught == mutants.len()
+    !mutants.is_empty() && caught == mutants.len()
 }
 
 /// A copy of the crate to mutate.

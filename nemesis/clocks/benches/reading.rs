@@ -9,7 +9,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use clocks::{Ahead, Clock, Drift, Shift};
 use nix::poll::{PollFd, PollFlags, poll};
-use nix::sys::wait::waitpid;
+use nix::sys::wait::{WaitStatus, waitpid};
 
 /// Names the setting of the clock for the process that measures.
 const SETTING: &str = "CLOCKS_BENCH";
@@ -24,13 +24,13 @@ fn main() -> ExitCode {
     let settings =
         [("ahead", Shift::Ahead(hour)), ("drift", Shift::Drift(Drift::millionths(100))), ("strobe", strobe)];
     println!("the machine's own clock");
-    measure().status().expect("this program can start itself");
+    assert!(measure().status().expect("this program can start itself").success());
     for (name, shift) in settings {
         println!("{name}");
         let clock = Clock::new().expect("there is memory for a page");
         clock.set(shift);
         let tracer = clocks::spawn(&clock, &mut measure()).expect("this machine allows clocks");
-        waitpid(tracer, None).expect("it is our child");
+        assert_eq!(waitpid(tracer, None), Ok(WaitStatus::Exited(tracer, 0)));
     }
     ExitCode::SUCCESS
 }

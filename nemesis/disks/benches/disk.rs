@@ -36,8 +36,7 @@ static DIRECTORIES: OnceLock<[tempfile::TempDir; 2]> = OnceLock::new();
 
 fn main() {
     if let Err(error) = namespace::enter().and_then(|()| disks::can_mount()) {
-        println!("skipped: no disk can be mounted here: {error}");
-        return;
+        return skipped::because("fuse", format!("no disk can be mounted here: {error}"));
     }
     let directory = || tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).expect("there is room for files");
     let [native, disk] = DIRECTORIES.get_or_init(|| [directory(), directory()]);

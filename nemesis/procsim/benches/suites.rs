@@ -2,7 +2,8 @@
 //!
 //!     cargo bench -p procsim --bench suites [-- FILTER..]
 //!
-//! It needs Debian's `libpython3.11-testsuite` and `golang-go`. It fails if a test that is not in `suites.tsv` differs.
+//! It needs Debian's `libpython3.11-testsuite` and `golang-go`. It fails if a test that is not in `suites.tsv` differs, or if
+//! there is nothing to compare.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
@@ -60,6 +61,9 @@ fn main() -> Result<ExitCode, Box<dyn Error>> {
     for package in GO_PACKAGES.into_iter().filter(|package| is_wanted(&format!("go.{package}"))) {
         suites.push(go_suite(package)?);
     }
+    if suites.is_empty() {
+        return Err(format!("no suite matches {filters:?}").into());
+    }
     let mut is_as_known = true;
     for suite in suites {
         let native = suite.run_natively()?;
@@ -90,12 +94,15 @@ fn go_suite(package: &str) -> Result<Suite, Box<dyn Error>> {
     {
         return Err(format!("the tests of Go's {package} do not compile").into());
     }
-    let source = Command::new("go").args(["list", "-f", "{{.Dir}}", package]).output()?.stdout;
+    let listed = Command::new("go").args(["list", "-f", "{{.Dir}}", package]).output()?;
+    if !listed.status.success() {
+        return Err(format!("the sources of Go's {package} were not found").into());
+    }
     let script = format!("{}/benches/suites.py", env!("CARGO_MANIFEST_DIR"));
     Ok(Suite {
         name: format!("go.{package}"),
         command: vec!["/usr/bin/python3".to_owned(), script, "go".to_owned(), program],
-        directory: Some(String::from_utf8(source)?.trim().into()),
+        directory: Some(String::from_utf8(listed.stdout)?.trim().into()),
     })
 }
 
@@ -106,8 +113,14 @@ impl Suite {
         let isolate = "ip link set lo up && exec unshare --user --map-user=65534 --map-group=65534 \"$@\"";
         let mut command = Command::new("unshare");
         command.args(["--user", "--map-root-user", "--net", "sh", "-c", isolate, "sh"]).args(&self.command);
-        self.set_up(&mut command, scratch.path(), scratch.path())?.status()?;
-        Ok(tests_with("PASS ", &fs::read(scratch.path().join("output"))?).collect())
+        let status = self.set_up(&mut command, scratch.path(), scratch.path())?.status()?;
+        let output = fs::read(scratch.path().join("output"))?;
+        let passed: BTreeSet<String> = tests_with("PASS ", &output).collect();
+        if !status.success() || passed.is_empty() {
+            eprintln!("{}", String::from_utf8_lossy(&output));
+            return Err(format!("{} passed {} tests on Linux ({status})", self.name, passed.len()).into());
+        }
+        Ok(passed)
     }
 
     /// A test that ends the simulation fails. The tests after it run in a new one.

@@ -64,8 +64,10 @@ fn files_mean_the_same_as_their_canonical_form() {
     for path in &own {
         assert_eq!(services(path).unwrap(), services(&path.with_extension("json")).unwrap(), "{path:?}");
     }
-    for path in std::env::var_os("COMPOSE_EXAMPLES").iter().flat_map(|directory| examples(directory.as_ref()))
-    {
+    let Some(directory) = std::env::var_os("COMPOSE_EXAMPLES") else { return };
+    let others = examples(directory.as_ref());
+    assert!(!others.is_empty(), "COMPOSE_EXAMPLES has no Compose file with a canonical form");
+    for path in others {
         match services(&path) {
             Ok(read) => assert_eq!(read, services(&path.with_extension("json")).unwrap(), "{path:?}"),
             Err(refusal) => println!("refused: {refusal}"),

@@ -48,11 +48,13 @@ std::fs::write(&path, mutation.replace(&source, &switched))?;
         return Err("the judge as it is must pass the tests".into());
     }
     println!("| file | mutation | found by |\n|---|---|---|");
+    let mut tried = 0;
     let mut missed = 0;
     for (number, mutation) in all.iter().enumerate() {
         if !wanted.is_empty() && !wanted.iter().any(|word| mutation.description.contains(word)) {
             continue;
         }
+        tried += 1;
         let mut findings = HISTORIES.iter().map(|histories| tested(&copy, &number.to_string(), histories));
         let finding =
             findings.find(|finding| !matches!(finding, Finding::Unnoticed)).unwrap_or(Finding::Unnoticed);
@@ -60,6 +62,9 @@ std::fs::write(&path, mutation.replace(&source, &switched))?;
         println!("| `{}` | {} | {finding} |", mutation.file.display(), mutation.description);
     }
     std::fs::remove_dir_all(&copy)?;
+    if tried == 0 {
+        return Err(format!("no mutation matches {wanted:?}").into());
+    }
     if missed == 0 { Ok(()) } else { Err(format!("{missed} mutations were not found").into()) }
 }
 
