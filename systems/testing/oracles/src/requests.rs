@@ -157,8 +157,11 @@ fn describe(answer: &Answer) -> String {
 
 /// `the append of t7 on key k1 by process 3`.
 fn name(Operation { f, process, key, value, .. }: &Operation<'_>, history: &History) -> String {
+    let is_about_lock = matches!(f, Function::Acquire | Function::Release);
     let argument = match *value {
-        Datum::One(symbol) if symbol != Symbol::NULL => format!(" of {}", history.values().show(symbol)),
+        Datum::One(symbol) if symbol != Symbol::NULL && !is_about_lock => {
+            format!(" of {}", history.values().show(symbol))
+        }
         Datum::One(_) | Datum::Many(_) => String::new(),
     };
     let key = key.map(|key| format!(" on key {}", plain(&key.0))).unwrap_or_default();
