@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use record::aggregate::identity::Identity;
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{Counts, FailingRun, Group, Shard, Shrunk, Symptoms};
+use record::aggregate::shard::{Counts, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID};
@@ -294,7 +294,7 @@ impl Failure {
             reason: group.failure.reason.clone(),
             record: group.failure.record.clone(),
             shrunk: group.shrunk.clone(),
-            command: command(plan, first, group.failure.is_of_branch),
+            command: command(plan, &group.symptom_sets()[0]),
             groups: groups.iter().copied().cloned().collect(),
         }
     }
@@ -319,7 +319,7 @@ impl Failure {
             {
                 self.reason.clone_from(&symptom.sentence);
                 self.seed = symptoms.run.seed;
-                self.command = command(plan, symptoms.run, symptoms.is_of_branch);
+                self.command = command(plan, &symptoms);
                 self.record.clone_from(&symptoms.record);
                 self.shrunk = None;
             }
@@ -406,8 +406,8 @@ impl Detail {
     }
 }
 
-/// The command that makes `run` again. Only a series has branches.
-fn command(plan: &Plan, run: FailingRun, is_of_branch: bool) -> String {
+/// The command that makes a run again. Only a series has branches.
+fn command(plan: &Plan, &Symptoms { run, is_of_branch, .. }: &Symptoms) -> String {
     plan.goals.cells[run.cell].command(run.seed) + if is_of_branch { " --runs 2" } else { "" }
 }
 

@@ -370,7 +370,7 @@ fn a_case_without_results_can_be_shrunk() {
 /// Writes the results of a shard of the campaign in `parts`.
 fn write_shard(home: &Home, number: u64, shard: &Shard) {
     let directory = CampaignDirectory::at(home.path().join("parts"));
-    directory.write_shard(&directory.plan().unwrap(), number, shard).unwrap();
+    directory.write_shard(&directory.plan().expect("it was planned"), number, shard).expect("it is ours");
 }
 
 #[test]

@@ -26,6 +26,7 @@ const STRIDE: usize = 97;
 const FLAWS: [Flaw; 4] = [Flaw::Forgets, Flaw::NeverReady, Flaw::FinalCheckFails, Flaw::NeverSyncs];
 const SHAPES: [Shape; 3] = [Shape::Plain, Shape::Roles, Shape::TestCommands];
 
+#[expect(clippy::type_complexity, reason = "it is a table of names and functions")]
 const WAYS: &[(&str, fn(&Trial) -> Ended)] = &[
     ("single run", |trial| trial.run("")),
     ("series", |trial| trial.run("--runs 2 --jobs 2")),

@@ -4,7 +4,7 @@ use std::fmt;
 
 use record::counted;
 use record::fault::{Family, FaultRecord};
-use record::results::Results;
+use record::results::{Repetition, Results};
 use record::shrink::End;
 use record::store::RunDirectory;
 use record::text::quoting::path;
@@ -70,8 +70,8 @@ pub fn nothing_removed(search: Search, runs: u64, failed: u64) -> String {
 
 /// The same for simulated processes. Their smaller cases have other timings than the run, even with all of its faults.
 #[must_use]
-pub fn nothing_removed_from_simulation(search: Search, is_exact: bool) -> String {
-    let replay = if is_exact {
+pub fn nothing_removed_from_simulation(search: Search, original: Option<&Repetition>) -> String {
+    let replay = if matches!(original, Some(Repetition::Exact { .. })) {
         "The run itself replayed exactly when it was recorded, so its failure may need its exact timing."
     } else {
         "`tribunal replay` shows whether the run itself fails again."

@@ -18,7 +18,7 @@ use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
-use record::results::{Repetition, Results};
+use record::results::Results;
 use record::store::files::optional;
 use record::store::tidy::remove_store;
 use record::store::{RunDirectory, Store};
@@ -177,7 +177,7 @@ impl ShrinkArgs {
             ..Attempts::new(scratch, Some(within - for_repetitions))
         }
         .with_symptoms(Symptoms::of(&results));
-        let is_exact = matches!(results.repetition, Some(Repetition::Exact { .. }));
+        let repetition = results.repetition.clone();
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_REAL))
             .with_exact_schedule(exact_schedule(&original.case, &original.directory)?);
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
@@ -194,7 +194,7 @@ impl ShrinkArgs {
         if tries.failed.is_none() {
             let search = search(&shrunk);
             terminal::print(&if is_traced {
-                nothing_removed_from_simulation(search, is_exact)
+                nothing_removed_from_simulation(search, repetition.as_ref())
             } else {
                 nothing_removed(search, runs, failed)
             })?;

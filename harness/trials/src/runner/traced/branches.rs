@@ -55,8 +55,14 @@ pub(super) struct Trial {
     pub(super) results: Results,
     /// When it has left the trunk.
     pub(super) branched_at: Duration,
-    /// Whether it began at a snapshot.
-    pub(super) is_copy: bool,
+    pub(super) began: Began,
+}
+
+/// Where a run began.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum Began {
+    AtStart,
+    AtSnapshot,
 }
 
 /// What became of all branches that a [`Plan`] has chosen.
@@ -153,7 +159,7 @@ impl<P: Plan + 'static> Branches<P> {
             simulator.early_stop = self.early_stop.clone();
             let results = run_with(simulator, &case, &directory, Purpose::Trial)?;
             let path = directory.path().to_owned();
-            finished.trials.push(Trial { path, results, branched_at: branch.at, is_copy: false });
+            finished.trials.push(Trial { path, results, branched_at: branch.at, began: Began::AtStart });
         }
         Ok(finished)
     }
@@ -234,7 +240,7 @@ impl<P> State<P> {
                             path,
                             results,
                             branched_at: branch.at,
-                            is_copy: true,
+                            began: Began::AtSnapshot,
                         });
                         continue;
                     }

@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use worlds::host::machine_time;
 use worlds::traced::TracedWorld;
 
-use super::branches::{Branches, Finished, Plan, Trial, discard};
+use super::branches::{Began, Branches, Finished, Plan, Trial, discard};
 use super::simulator::Simulator;
 use super::snapshots::{Resumed, Snapshots};
 use super::{Purpose, conclude, interrupted, keep, run_again, stored_case};
@@ -108,15 +108,16 @@ pub(crate) fn explore(
     let stored = stored_case(&directory)?;
     let scratch = Store::at(directory.path().join(layout::BRANCHES));
     fs_err::create_dir(scratch.root())?;
-    let run = |simulator: Box<Simulator>, is_copy| {
-        run_all(*simulator, is_copy, &stored, &directory, &scratch, &goal)
-    };
+    let run =
+        |simulator: Box<Simulator>, began| run_all(*simulator, began, &stored, &directory, &scratch, &goal);
     let trials = match snapshots.resume(case, &stored) {
         Ok(Resumed::Elsewhere(child)) => child.wait(),
-        Ok(Resumed::InChild(simulator, parent)) => parent.exit_after(|| run(simulator, true)),
-        Ok(Resumed::Here(simulator)) => run(simulator, false),
-        Err(error) => keep(&stored, &directory, Err(error))
-            .map(|results| Trials { trunk: Some(trunk(&directory, results, false)), ..Trials::default() }),
+        Ok(Resumed::InChild(simulator, parent)) => parent.exit_after(|| run(simulator, Began::AtSnapshot)),
+        Ok(Resumed::Here(simulator)) => run(simulator, Began::AtStart),
+        Err(error) => keep(&stored, &directory, Err(error)).map(|results| Trials {
+            trunk: Some(trunk(&directory, results, Began::AtStart)),
+            ..Trials::default()
+        }),
     };
     let explored = trials.and_then(|trials| keep_failures(trials, store, known));
     remove_store(&scratch)?;
@@ -130,7 +131,7 @@ pub(crate) fn explore(
 
 fn run_all(
     mut simulator: Simulator,
-    is_copy: bool,
+    began: Began,
     case: &Case,
     directory: &RunDirectory,
     scratch: &Store,
@@ -147,7 +148,7 @@ fn run_all(
         None
     } else {
         let analyzed = conclude(case, directory, world, simulated, Purpose::Search, RunOptions::SILENT);
-        Some(trunk(directory, keep(case, directory, analyzed)?, is_copy))
+        Some(trunk(directory, keep(case, directory, analyzed)?, began))
     };
     let has_reached_goal =
         |branches: &[Trial]| trunk.iter().chain(branches).any(|run| goal.is_reached_by(run));
@@ -162,8 +163,8 @@ fn run_all(
     Ok(Trials { trunk, branches: finished, is_cut_short })
 }
 
-fn trunk(directory: &RunDirectory, results: Results, is_copy: bool) -> Trial {
-    Trial { path: directory.path().to_owned(), results, branched_at: Duration::ZERO, is_copy }
+fn trunk(directory: &RunDirectory, results: Results, began: Began) -> Trial {
+    Trial { path: directory.path().to_owned(), results, branched_at: Duration::ZERO, began }
 }
 
 /// Confirms the new failures of the trunk, and moves the first branch that fails in each other way to `store`.
@@ -175,7 +176,7 @@ fn keep_failures(
     let trunk = trunk.map(|trunk| {
         let is_new = Symptoms::of(&trunk.results).first_beyond(known).is_some();
         let run = StoredRun { folder: trunk.directory(), results: trunk.results };
-        if is_new { confirm(run, trunk.is_copy, store) } else { Ok(run) }
+        if is_new { confirm(run, trunk.began, store) } else { Ok(run) }
     });
     let trunk = trunk.transpose()?;
     let mut shown = IdentitySet::default();
@@ -202,7 +203,7 @@ fn keep_failures(
         }
         let directory = store.take(&branch.directory())?;
         let run =
-            confirm(StoredRun { folder: directory.clone(), results: branch.results }, branch.is_copy, store)?;
+            confirm(StoredRun { folder: directory.clone(), results: branch.results }, branch.began, store)?;
         if run.folder.path() != directory.path() {
             remove_run(&directory);
         }
@@ -213,7 +214,7 @@ fn keep_failures(
 }
 
 /// Runs the case of an invalid `run` from its start, and returns the run that counts. After Ctrl-C, that is the one which has ended.
-fn confirm(run: StoredRun, is_copy: bool, store: &Store) -> io::Result<StoredRun> {
+fn confirm(run: StoredRun, began: Began, store: &Store) -> io::Result<StoredRun> {
     if run.results.verdict != VerdictKind::Invalid || interrupted()?.load(Ordering::Relaxed) {
         return Ok(run);
     }
@@ -228,7 +229,7 @@ fn confirm(run: StoredRun, is_copy: bool, store: &Store) -> io::Result<StoredRun
         return Ok(StoredRun { folder: directory, results });
     }
     results.repetition = again.results.repetition;
-    if is_copy {
+    if began == Began::AtSnapshot {
         results = blamed_on_snapshot(results);
     }
     files::write(&directory.results(), files::json(&results)?)?;
