@@ -1,6 +1,8 @@
 //! Compares the checkers with a search through every order, on the given number of random histories: `cargo run --release --example agree
 //! -- 1000000`. Exits with 1 at the first disagreement or panic.
 
+#[path = "../tests/it/claims.rs"]
+mod claims;
 #[path = "../tests/it/cross_check.rs"]
 mod cross_check;
 #[path = "../tests/it/generate.rs"]

@@ -18,6 +18,8 @@ mod families;
 mod fuzz;
 #[path = "../../tests/it/generate.rs"]
 mod generate;
+#[path = "../../tests/it/claims.rs"]
+mod claims;
 #[path = "../../tests/it/cross_check.rs"]
 mod cross_check;
 mod limits;
