@@ -160,9 +160,10 @@ fn a_base_excuses_only_what_it_shows_itself() {
 
 #[test]
 fn an_excused_failure_does_not_make_an_undecided_run_count() {
-    let undecided = |cause| Results {
-        otherwise_unknown: Some(Undecided { cause, reason: String::new() }),
-        ..showing("cache", &[Alarm])
+    let undecided = |cause| {
+        let mut results = showing("cache", &[Alarm]);
+        results.note_otherwise_unknown(Undecided { cause, reason: String::new() });
+        results
     };
     let stopped = Results { stopped_early_ns: Some(1), ..showing("cache", &[Alarm]) };
     for results in [undecided(Cause::CheckerLimit), undecided(Cause::Vacuous), stopped] {
@@ -177,7 +178,7 @@ fn an_excused_failure_does_not_make_an_undecided_run_count() {
 fn a_known_signature_covers_all_its_alarms_with_a_warning() {
     let run = |words: &str| {
         let mut results = showing("cache", &[Alarm]);
-        results.anomaly_details = vec![AnomalyDetail::of(&results.anomalies[0], words.to_owned())];
+        results.add_details_of_logs(vec![AnomalyDetail::of(&results.anomalies[0], words.to_owned())]);
         Run { system: 0, results }
     };
     let summary = |alarms: [&str; 2]| {

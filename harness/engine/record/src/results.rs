@@ -86,9 +86,6 @@ pub struct Results {
     pub cause: Option<Cause>,
     /// The cause in one sentence.
     pub reason: Option<String>,
-    /// Why an invalid run would be unknown without its anomalies. That matters if a campaign excuses them.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub otherwise_unknown: Option<Undecided>,
     /// What the workload needs to test its promise, and the run did not reach.
     pub not_exercised: Vec<Gap>,
     /// The invariants of the system's manifest and the assertions of its program.
@@ -143,9 +140,6 @@ pub struct Results {
     pub certificates: Vec<Certificate>,
     /// The evidence. What clients saw comes first.
     pub anomalies: Vec<Anomaly>,
-    /// The alarms, assertions, invariants and rules among them.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub anomaly_details: Vec<AnomalyDetail>,
     /// The nodes that took part in the anomalies that event logs show. `None` if the logs show none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub involved_nodes: Option<Vec<InvolvedNodes>>,
@@ -223,6 +217,12 @@ pub struct CheckerResult {
     /// The anomalies that it knows by a more specific name than their [`AnomalyKind`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub named_anomalies: Vec<NamedAnomaly>,
+    /// The alarms, assertions, invariants and rules among its anomalies.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<AnomalyDetail>,
+    /// Only the first checker has it: see [`Results::otherwise_unknown`].
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub otherwise_unknown: Option<Undecided>,
 }
 
 /// The cases of one anomaly of Kafka-style logs.

@@ -49,15 +49,14 @@ pub(super) fn check(
         if certificate {
             results.certificates.append(&mut report.certificates);
         }
-        let named_anomalies = match (&criteria.own, &verdict) {
+        let (named_anomalies, details) = match (&criteria.own, &verdict) {
             (Some(custom), Verdict::Invalid(_)) if report.name == RULES => {
                 // The check has just ended within its time, so repeating it needs no limit.
                 let limits = Limits { may_go_on: &|| true, ..limits };
                 let rules = Rules(custom.clone());
-                results.anomaly_details.extend(rules.broken(history, &limits));
-                rules.named_anomalies(history, &limits)
+                (rules.named_anomalies(history, &limits), rules.broken(history, &limits))
             }
-            _ => Vec::new(),
+            _ => Default::default(),
         };
         results.checkers.push(CheckerResult {
             name: report.name.to_owned(),
@@ -66,6 +65,8 @@ pub(super) fn check(
             checked_keys: report.checked_keys,
             certificate,
             named_anomalies,
+            details,
+            otherwise_unknown: None,
         });
         Check { verdict, cause }
     };
@@ -89,8 +90,7 @@ pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
         verdict: VerdictKind::from(&check.verdict),
         ms: log.oracles_ms,
         checked_keys: events,
-        certificate: false,
-        named_anomalies: Vec::new(),
+        ..CheckerResult::default()
     });
     Some(check)
 }

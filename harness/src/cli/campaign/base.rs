@@ -154,7 +154,9 @@ impl Repeater<'_> {
         command.arg("replay").arg(record).args(["--system", &system.to_string()]);
         // Otherwise a real replay stops at the first alarm or assertion, before the others.
         let recorded = Results::read(&RunDirectory::open(record).results()).ok()?;
-        if world == WorldKind::Real && !(recorded.anomaly_details.is_empty() && recorded.exits.is_empty()) {
+        if world == WorldKind::Real
+            && !(recorded.anomaly_details().next().is_none() && recorded.exits.is_empty())
+        {
             command.arg("--no-fail-fast");
         }
         command.arg("--store").arg(&self.store).output().ok()?;

@@ -138,7 +138,7 @@ impl NodeArtifacts for Artifacts<'_> {
     fn add_measurements(&self, history: &History, results: &mut Results) {
         if let Some(log_checker) = self.log_checker.get() {
             results.notes.extend(log_checker.warnings());
-            results.anomaly_details.extend(log_checker.anomaly_details());
+            results.add_details_of_logs(log_checker.anomaly_details());
             let properties = log_checker.properties();
             results.not_exercised.extend(properties.iter().filter_map(Property::gap));
             results.properties.extend(properties);

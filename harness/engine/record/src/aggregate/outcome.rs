@@ -221,7 +221,7 @@ fn otherwise_unknown(results: &Results) -> Option<Undecided> {
             reason: "`fail-fast` has stopped the run".to_owned(),
         });
     }
-    results.otherwise_unknown.clone()
+    results.otherwise_unknown().cloned()
 }
 
 fn not_exercised(results: &Results) -> BTreeSet<String> {

@@ -248,10 +248,6 @@ fn blamed_on_snapshot(results: Results) -> Results {
         verdict: VerdictKind::Unknown,
         cause: Some(Cause::Unsupported),
         reason: Some(reason),
-        otherwise_unknown: None,
-        anomalies: Vec::new(),
-        anomaly_details: Vec::new(),
-        story: None,
-        ..results
+        ..results.without_anomalies()
     }
 }
