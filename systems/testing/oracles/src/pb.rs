@@ -42,7 +42,7 @@ const PINGS_PER_INTERVAL_MAX: u64 = 2;
 /// Further pings for each view: primary and backup report that they have entered it.
 const PINGS_PER_VIEW_MAX: u64 = 4;
 
-/// Further pings of a server that was started again, until it knows the view.
+/// Further pings of a server after its restart or that of the view service, until each knows the other's incarnation.
 const PINGS_PER_RESTART_MAX: u64 = 8;
 
 /// Further pings, for the start of the cluster.
@@ -63,7 +63,7 @@ pub struct PbOracle {
     operations: BTreeMap<Position, Operation>,
     states: BTreeMap<Instance, Digest>,
     requests: Requests<Position>,
-    /// The incarnations of the servers.
+    /// The incarnations of the servers and of the view service.
     instances: BTreeSet<Instance>,
 }
 
@@ -91,7 +91,11 @@ impl PbOracle {
         let traffic = run_facts.traffic.as_ref()?;
         let pings = traffic.sent.get("Ping").copied().unwrap_or(0);
         let intervals = (traffic.within.as_nanos() / self.ping_interval.as_nanos().max(1)) as u64 + 1;
-        let restarts = (self.instances.len() as u64).saturating_sub(self.servers);
+        let starts = self.instances.len() as u64;
+        let service_starts =
+            self.instances.iter().filter(|instance| instance.node == self.service).count() as u64;
+        // Every server reacts to a restart of the view service.
+        let restarts = (starts - service_starts).saturating_sub(self.servers) + service_starts * self.servers;
         let max = self.servers * intervals * PINGS_PER_INTERVAL_MAX
             + self.succession.view_changes.count() * PINGS_PER_VIEW_MAX
             + restarts * PINGS_PER_RESTART_MAX

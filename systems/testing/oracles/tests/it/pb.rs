@@ -1,6 +1,6 @@
 //! The view service of primary/backup restarts with a view that it has not logged. Node 4 stands for the view service.
 
-use histories::AnomalyKind::{BrokenSuccession, ViewRegressed};
+use histories::AnomalyKind::{BrokenSuccession, Chatter, ViewRegressed};
 use oracles::pb::PbOracle;
 use systems::Incarnation;
 use systems::pb::event::Acknowledgement::Pending;
@@ -70,4 +70,11 @@ fn a_logged_view_that_nobody_was_told_of_may_have_been_replaced() {
 fn all_different_findings_of_a_kind_are_counted() {
     let back = |script: Script, number: u64| script.log(1, entered(view(number, 1, None)));
     assert_eq!((2..=14).rev().fold(first(), back).conclude().len(), 12);
+}
+
+#[test]
+fn every_server_may_ping_after_a_restart_of_the_view_service() {
+    let restarted = || (0..20).fold(first(), |script, _| recovered(script, view(1, 1, None)));
+    restarted().traffic("Ping", 500).holds();
+    restarted().traffic("Ping", 1_000).breaks(Chatter, "the servers sent 1000 pings");
 }
