@@ -116,7 +116,9 @@ impl Suite {
         let status = self.set_up(&mut command, scratch.path(), scratch.path())?.status()?;
         let output = fs::read(scratch.path().join("output"))?;
         let passed: BTreeSet<String> = tests_with("PASS ", &output).collect();
-        if !status.success() || passed.is_empty() {
+        // A suite exits with 1 if one of its tests fails on Linux. That test is not compared.
+        let has_ended = matches!(status.code(), Some(0 | 1));
+        if !has_ended || passed.is_empty() {
             eprintln!("{}", String::from_utf8_lossy(&output));
             return Err(format!("{} passed {} tests on Linux ({status})", self.name, passed.len()).into());
         }
