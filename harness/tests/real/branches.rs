@@ -125,9 +125,11 @@ fn early_stop() {
     let summary: Value = serde_json::from_str(&series.printed).expect("the summary is JSON");
     let results = summary["results"].as_array().expect("it lists the runs that were kept");
     let has_stopped = |run: &Value| run["stopped_early_ns"].is_u64();
-    assert_eq!([results.first(), results.last()].map(|run| run.map(has_stopped)), [Some(true), Some(false)]);
-    let was_repeated = |run: &Value| run["repetition"]["result"] == "exact";
-    assert_eq!([results.first(), results.last()].map(|run| run.map(was_repeated)), [Some(true), Some(false)]);
+    // Any of the first seeds may end first. Its run is reported; the others are replaced by their runs to the end.
+    let (stopped, whole): (Vec<&Value>, Vec<&Value>) = results.iter().partition(|run| has_stopped(run));
+    assert_eq!(Vec::from_iter(stopped.iter().map(|run| &run["repetition"]["result"])), ["exact"]);
+    let last = whole.last().expect("the last run is kept");
+    assert_eq!((&last["seed"], &last["repetition"]), (&runs.into(), &Value::Null));
     let (run, _) = first_failure(&workdir, &series.printed);
     workdir.call(&format!("replay {run}")).exits(1).says(&["exact       1 of 1"]);
 }

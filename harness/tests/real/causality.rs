@@ -72,5 +72,5 @@ fn no_jump() {
 fn refusals() {
     let workdir = planted("none");
     workdir.call("run --world sim --system vr --workload register --time-limit 1s --seed 1").exits(0);
-    workdir.call("explain latest").exits(254).says(&["a system with a manifest"]);
+    workdir.call("explain latest").exits(254).says(&["nothing to explain"]);
 }

@@ -124,7 +124,11 @@ fn repeated_fsync(world: &str) {
     };
     let ended = ended.exits(1);
     if world == "sim" {
-        ended.says(&["failed-sync of n1", "n1 lost power", "marked clean by a failed fsync"]);
+        ended.says(&[
+            "n1 had the disk fault `failed-sync`",
+            "n1 lost power",
+            "marked clean by a failed fsync",
+        ]);
     }
 }
 

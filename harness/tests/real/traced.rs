@@ -273,7 +273,7 @@ fn refusals() {
     run(&workdir, &format!("{TUTORIAL} --swarm on")).exits(254).says(&["--swarm on"]);
     run(&workdir, "--world sim --system vr --workload register --time-limit 1s --seed 1").exits(0);
     workdir.call("replay latest --system register").exits(254).says(&["real processes"]);
-    workdir.call("replay latest --calls 0..1s").exits(254).says(&["a system with a manifest"]);
+    workdir.call("replay latest --calls 0..1s").exits(254).says(&["--system vr-processes"]);
 }
 
 fn idle() {
