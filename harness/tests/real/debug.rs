@@ -72,5 +72,5 @@ fn inspect() {
     workdir.write("store/latest/system/shell.toml", MANIFEST.replace("sleep 1;", "sleep 1; sync;"));
     workdir.call("inspect latest --at 1.5s --stacks").exits(0).says(&["diverged", "changed"]);
     workdir.call("run --world sim --system vr --workload register --time-limit 1s --seed 1").exits(0);
-    inspect("--stacks").exits(254).says(&["is built in"]);
+    inspect("--stacks").exits(254).says(&["needs a run of simulated processes", "--system vr-processes"]);
 }
