@@ -84,19 +84,25 @@ fn duplicated_replies_do_not_multiply_the_requests_of_a_fetch() {
 /// the entries sent since. If it counted as a later heartbeat, each duplicate of an answer would cause more entries, and more answers.
 #[test]
 fn an_answer_to_a_former_incarnation_does_not_prove_that_entries_were_lost() {
-    let (mut world, client) = World::gathered(config(3, None)).with_client();
-    world.lose(is_change);
-    for restart in 0..8 {
+    // Incarnations are random, so some of these restarts lower the numbers of the heartbeats.
+    for earlier_restarts in 0..8 {
+        let (mut world, client) = World::gathered(config(3, None)).with_client();
+        world.lose(is_change);
+        for _ in 0..earlier_restarts {
+            world.restart(n(1));
+            world.wait_in(n(1), 0);
+        }
         world.run(ms(300));
+
         let heartbeats = world.lose(is_beat);
         world.restart(n(1));
         world.wait_in(n(1), 0);
         world.lose_next(1, |packet| is_prepare(packet) && packet.goes(n(1), n(3)));
         let sent = world.count(|packet| is_prepare(packet) && packet.goes(n(1), n(3)));
-        append_all(&mut world, client, 2 * restart..2 * restart + 2);
+        append_all(&mut world, client, 0..2);
         world.run(ms(20));
-        assert_eq!(world.counted(sent), 2, "restart {restart}");
+        assert_eq!(world.counted(sent), 2, "after {earlier_restarts} earlier restarts");
         world.end(heartbeats);
+        world.check();
     }
-    world.check();
 }
