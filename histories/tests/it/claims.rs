@@ -50,6 +50,10 @@ fn is_shown(kind: AnomalyKind, element: &str, reads: &[Shown<'_>], adds: &[Shown
         };
         its_adds().any(has_later)
     };
+    // Each of two reads has an element that the other lacks.
+    let is_incomparable = |read: &Shown<'_>| {
+        lacking().any(|other| other.elements.iter().any(|element| read.count(element) == 0))
+    };
     match kind {
         AnomalyKind::DuplicateAppend | AnomalyKind::DuplicateDelivery => {
             its_adds().count() == 1 && reads.iter().any(|read| 1 < read.count(element))
@@ -66,7 +70,7 @@ fn is_shown(kind: AnomalyKind, element: &str, reads: &[Shown<'_>], adds: &[Shown
                 its_adds().any(|add| add.operation.answer().is_none() && !add.operation.is_indeterminate());
             having().next().is_some() && (was_refused || lacking().any(comes_later))
         }
-        AnomalyKind::Reordered => having().next().is_some() && 1 < adds.len(),
+        AnomalyKind::Reordered => having().any(|read| 1 < adds.len() || is_incomparable(read)),
         // It claims only that no order explains its operations.
         _ => true,
     }
