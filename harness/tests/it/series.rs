@@ -39,7 +39,7 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
     let last = text.rsplit("\n\n").find(|part| part.contains("not valid")).expect("there is a summary");
     for run in failure {
         let seed = run["seed"].to_string();
-        assert!(last.split_whitespace().any(|word| word == seed), "seed {seed} is not in {last}");
+        assert!(last.split([' ', ',', '\n']).any(|word| word == seed), "seed {seed} is not in {last}");
     }
 }
 
