@@ -116,13 +116,11 @@ enum Node {
 
 impl Cli {
     /// Executes the command with the built-in systems. Returns the exit code.
-    #[must_use]
     pub fn execute(self) -> u8 {
         self.execute_with(&crate::registry())
     }
 
     /// Executes the command with the systems of `registry`. Returns the exit code.
-    #[must_use]
     pub fn execute_with(self, registry: &Registry) -> u8 {
         let done = match self.command {
             Command::Run(args) => args.execute(registry),

@@ -17,19 +17,16 @@ use trials::Registry;
 pub use crate::compat::in_root::*;
 
 /// The whole program with the built-in systems. Call it before there is a second thread.
-#[must_use]
 pub fn main() -> ExitCode {
     main_with(&registry())
 }
 
 /// The built-in systems, or none without the feature `builtin`.
-#[must_use]
 pub fn registry() -> Registry {
     Registry::standard()
 }
 
 /// The whole program with the systems of `registry`. Call it before there is a second thread.
-#[must_use]
 pub fn main_with(registry: &Registry) -> ExitCode {
     #[cfg(target_os = "linux")]
     if let Some(code) = crash_test::entry() {

@@ -27,7 +27,6 @@ const MERGED: [(&str, &str); 2] = [("simulate", "simulation"), ("unknown", "verd
 
 impl Page {
     /// The word after `tribunal help`.
-    #[must_use]
     pub fn name(self) -> &'static str {
         let special = NAMES.iter().find(|(path, _)| *path == self.path);
         let file = self.path.rsplit('/').next().unwrap_or(self.path);
@@ -35,7 +34,6 @@ impl Page {
     }
 
     /// The page called `name`, or the one into which it was merged.
-    #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         let merged = MERGED.iter().find(|(former, _)| *former == name);
         let name = merged.map_or(name, |(_, current)| current);
@@ -43,7 +41,6 @@ impl Page {
     }
 
     /// Its text for a terminal: a link to another page becomes the command that prints that page.
-    #[must_use]
     pub fn text(self) -> Cow<'static, str> {
         if self.path.ends_with(".md") { Cow::Owned(with_commands(self.text)) } else { self.text.into() }
     }

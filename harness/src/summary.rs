@@ -12,9 +12,6 @@ use trials::generator::Load;
 
 /// Prints the verdict on a run of `test` and its evidence. `directory` has its files, if they could be written; `next` is the proposed
 /// command.
-///
-/// # Errors
-/// When standard output cannot be written.
 pub fn verdict(
     test: &Test,
     results: &Results,

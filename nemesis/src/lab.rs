@@ -178,7 +178,6 @@ impl Lab {
     }
 
     /// Kills all nodes, removes the network, and returns the packet capture.
-    #[must_use]
     pub fn close(mut self) -> Capture {
         self.kill_all();
         let hosts = std::mem::take(&mut self.hosts);
@@ -186,15 +185,11 @@ impl Lab {
     }
 
     /// The missing feature for which this lab uses a fallback.
-    #[must_use]
     pub fn replaced(&self) -> Option<&MissingFeature> {
         self.network.replaced()
     }
 
     /// A host's address. The clients use the engine's.
-    ///
-    /// # Errors
-    /// When there is no such host.
     pub fn address(&self, host: NodeId) -> Result<Ipv4Addr, LabError> {
         Ok(self.network.address(self.index(host)?))
     }
@@ -218,9 +213,6 @@ impl Lab {
 
     /// These nodes lose power: their processes are killed at once, and what they had not synced is gone. Returns the nodes whose disks have
     /// kept something nevertheless.
-    ///
-    /// # Errors
-    /// When a node is not gone within 5 s, has no disk, or its disk cannot be mounted again.
     pub fn lose_power(&mut self, nodes: &BTreeSet<NodeId>, loss: Loss) -> Result<BTreeSet<NodeId>, LabError> {
         let cuts = self.cut_power(nodes, loss)?;
         Ok(cuts
@@ -231,9 +223,6 @@ impl Lab {
     }
 
     /// As [`Lab::lose_power`], and describes what each disk has lost. The nodes are silent until their next start, and then have new boot ids.
-    ///
-    /// # Errors
-    /// The same.
     pub fn cut_power(
         &mut self,
         nodes: &BTreeSet<NodeId>,
@@ -256,7 +245,6 @@ impl Lab {
     }
 
     /// A cheap copy of the state of the disk of `node`, if it has one.
-    #[must_use]
     pub fn volume(&self, node: NodeId) -> Option<Volume> {
         self.disks.get(&node).map(NodeDisk::volume)
     }
@@ -273,17 +261,11 @@ impl Lab {
     }
 
     /// Replaces the active failures of the disk of `node`. The node must be down when a rollback ends.
-    ///
-    /// # Errors
-    /// When it has no disk, or its disk cannot be mounted again.
     pub fn set_disk_failures(&mut self, node: NodeId, failures: Vec<Failure>) -> Result<(), LabError> {
         self.replace_disk_failures(node, failures).map(drop)
     }
 
     /// As [`Lab::set_disk_failures`]. The evidence is missing if a rollback or a truncation ends without effect.
-    ///
-    /// # Errors
-    /// The same.
     pub fn replace_disk_failures(
         &mut self,
         node: NodeId,
@@ -299,7 +281,6 @@ impl Lab {
     }
 
     /// The file events since the last call.
-    #[must_use]
     pub fn file_events(&self) -> Vec<NodeFileEvent> {
         self.disks.iter().flat_map(|(node, disk)| disk.file_events(*node)).collect()
     }
@@ -310,17 +291,11 @@ impl Lab {
     }
 
     /// Tests whether the disk of `node` fails like this.
-    ///
-    /// # Errors
-    /// When it has no disk.
     pub fn test_disk(&self, node: NodeId, failure: Failure) -> Result<Evidence, LabError> {
         self.disks.get(&node).map(|disk| disk.test(failure)).ok_or(LabError::NoDisk(node))
     }
 
     /// Starts a program on a node, and returns when it has been executed.
-    ///
-    /// # Errors
-    /// When the node runs already, is the clients' host, or the program cannot be executed.
     pub fn start(&mut self, node: NodeId, command: &NodeCommand) -> Result<(), LabError> {
         match self.nodes.get_mut(&node) {
             // A supervisor ends a moment after its program.
@@ -354,9 +329,6 @@ impl Lab {
     }
 
     /// Sets the resource limits of a node. Limits on memory and descriptors end when it is restarted.
-    ///
-    /// # Errors
-    /// When there is no such host, or it does not answer within 2 s.
     pub fn set_limits(&mut self, node: NodeId, limits: Limits) -> Result<(), LabError> {
         self.index(node)?;
         self.limits.insert(node, limits);
@@ -368,9 +340,6 @@ impl Lab {
     }
 
     /// Checks that the processes of a node have this limit. A node that has ended since has all limits.
-    ///
-    /// # Errors
-    /// When they do not, or there is no such host.
     pub fn check_limit(&self, node: NodeId, limit: Limit) -> Result<(), LabError> {
         self.index(node)?;
         let is_met = self.nodes.get(&node).is_none_or(|node| node.has_limit(limit));
@@ -378,34 +347,22 @@ impl Lab {
     }
 
     /// Stops every process of a node (SIGSTOP), and returns when all have stopped.
-    ///
-    /// # Errors
-    /// When the node is down, or does not stop within 2 s.
     pub fn pause(&mut self, node: NodeId) -> Result<(), LabError> {
         self.running(node)?.pause()
     }
 
     /// Continues the processes of a node.
-    ///
-    /// # Errors
-    /// When the node is down, or does not continue within 2 s.
     pub fn resume(&mut self, node: NodeId) -> Result<(), LabError> {
         self.running(node)?.resume()
     }
 
     /// Sends SIGTERM to the processes of a node that the layout names, and does not wait. Their exit is not reported.
-    ///
-    /// # Errors
-    /// When the node is down.
     pub fn terminate(&mut self, node: NodeId) -> Result<(), LabError> {
         let scope = self.layout.stop_scope(node);
         self.running(node).map(|node| node.send_terminate(scope))
     }
 
     /// Kills every process of a node, paused or not, and returns when all are gone.
-    ///
-    /// # Errors
-    /// When the node is down, or is not gone within 5 s.
     pub fn kill(&mut self, node: NodeId) -> Result<(), LabError> {
         self.running(node)?.send_kill();
         self.disks.get(&node).into_iter().for_each(NodeDisk::release);
@@ -414,9 +371,6 @@ impl Lab {
     }
 
     /// Gives every node a separate clock, from its next start on. Until it is set, it shows the true time.
-    ///
-    /// # Errors
-    /// When the machine has no memory for it.
     pub fn separate_clocks(&mut self) -> Result<(), LabError> {
         for host in &self.hosts {
             let clock = Clock::new().map_err(LabError::os("make a clock"))?;
@@ -425,19 +379,12 @@ impl Lab {
         Ok(())
     }
 
-    /// Sets the clock of a node.
-    ///
-    /// # Errors
-    /// When it has no clock of its own.
     pub fn set_clock(&self, node: NodeId, shift: Shift) -> Result<(), LabError> {
         self.clock(node)?.set(shift);
         Ok(())
     }
 
     /// Checks that programs of a node read the time to which its clock was set. Starts such a program.
-    ///
-    /// # Errors
-    /// When they read another time, or the node has no clock of its own.
     pub fn check_clock(&self, node: NodeId) -> Result<(), LabError> {
         clock::check(self.clock(node)?).map_err(|seen| LabError::WrongClock(node, seen))
     }
@@ -448,18 +395,12 @@ impl Lab {
     }
 
     /// The state of a node, read from its processes.
-    ///
-    /// # Errors
-    /// When there is no such host.
     pub fn state(&self, node: NodeId) -> Result<NodeState, LabError> {
         self.index(node)?;
         Ok(self.nodes.get(&node).map_or(NodeState::Down, Node::state))
     }
 
     /// The state of a node, read for up to a second until it is `wanted`: a node that was seen paused may still need a moment to stop.
-    ///
-    /// # Errors
-    /// When there is no such host.
     pub fn settled(&self, node: NodeId, wanted: NodeState) -> Result<NodeState, LabError> {
         self.index(node)?;
         let settled = |node: &Node| node.settled(wanted);
@@ -467,13 +408,11 @@ impl Lab {
     }
 
     /// How long the threads of a node have waited for a CPU; nothing for a node that is down.
-    #[must_use]
     pub fn processor_waits(&self, node: NodeId) -> CpuWaits {
         self.nodes.get(&node).map(Node::processor_waits).unwrap_or_default()
     }
 
     /// Reports nodes that exited although the lab neither killed them nor asked them to end.
-    #[must_use]
     pub fn exits(&self) -> &Receiver<NodeExit> {
         &self.exits.1
     }
@@ -484,9 +423,6 @@ impl Lab {
     }
 
     /// Drops all packets of a link from now on, including those on their way.
-    ///
-    /// # Errors
-    /// When there is no such link.
     pub fn cut(&self, link: Link) -> Result<(), LabError> {
         self.link_state(link)?.cut();
         self.network.note_change();
@@ -494,35 +430,22 @@ impl Lab {
     }
 
     /// Undoes [`Lab::cut`].
-    ///
-    /// # Errors
-    /// When there is no such link.
     pub fn reconnect(&self, link: Link) -> Result<(), LabError> {
         self.link_state(link)?.reconnect();
         self.network.note_change();
         Ok(())
     }
 
-    /// Whether a link is cut.
-    ///
-    /// # Errors
-    /// When there is no such link.
     pub fn is_cut(&self, link: Link) -> Result<bool, LabError> {
         self.link_state(link).map(LinkState::is_cut)
     }
 
     /// What programs have sent on a link.
-    ///
-    /// # Errors
-    /// When there is no such link.
     pub fn sent(&self, link: Link) -> Result<Sent, LabError> {
         self.link_state(link).map(LinkState::sent)
     }
 
     /// Sets what a link does to its packets; [`Impairment::NONE`] removes it. Independent of cutting and healing.
-    ///
-    /// # Errors
-    /// When there is no such link, or the sender's device refuses.
     pub fn set_impairment(&self, link: Link, impairment: &Impairment) -> Result<(), LabError> {
         let state = self.link_state(link)?;
         let sender = self.index(link.from)?;
@@ -539,26 +462,17 @@ impl Lab {
     }
 
     /// What a link does to its packets.
-    ///
-    /// # Errors
-    /// When there is no such link.
     pub fn impairment(&self, link: Link) -> Result<Impairment, LabError> {
         Ok(self.link_state(link)?.impairment().unwrap_or(Impairment::NONE))
     }
 
     /// How many packets a link has forwarded and dropped.
-    ///
-    /// # Errors
-    /// When there is no such link.
     pub fn counters(&self, link: Link) -> Result<Counters, LabError> {
         self.link_state(link).map(LinkState::counters)
     }
 
     /// Sends a datagram over a link and returns what happened to it. Usually immediate; takes a second and the link's delay if all are
     /// lost.
-    ///
-    /// # Errors
-    /// When there is no such link, or the datagram cannot be sent.
     pub fn probe(&mut self, link: Link) -> Result<ProbeResult, LabError> {
         self.probes_sent += 1;
         let from = self.index(link.from)?;

@@ -10,7 +10,6 @@ const PATH_DEFAULT: &str = "/usr/local/bin:/usr/bin:/bin";
 const OF_SERVERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
 
 /// Where nodes and clients find their programs: in the directories of `PATH`, then in those of servers.
-#[must_use]
 pub fn program_directories() -> Vec<PathBuf> {
     let path = env::var_os("PATH").unwrap_or_else(|| PATH_DEFAULT.into());
     let mut directories: Vec<PathBuf> = env::split_paths(&path).collect();
@@ -23,7 +22,6 @@ pub fn program_directories() -> Vec<PathBuf> {
 }
 
 /// Whether nodes and clients find the program called `name`.
-#[must_use]
 pub fn is_installed(name: &str) -> bool {
     program_directories().iter().any(|directory| directory.join(name).is_file())
 }

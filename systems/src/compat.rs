@@ -44,7 +44,6 @@ pub(crate) mod claims {
     /// The claims of the built-in system called `name`.
     #[doc(hidden)]
     #[deprecated(note = "use `System::claims` of the systems in a registry")]
-    #[must_use]
     pub fn find(name: &str) -> Option<&'static Claims> {
         ALL.into_iter().find(|claims| claims.system == name)
     }

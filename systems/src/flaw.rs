@@ -33,8 +33,6 @@ macro_rules! flaws {
             /// All flaws, in the order of the table.
             pub const ALL: [Self; [$($name),*].len()] = [$(Self::$flaw),*];
 
-            /// Its description.
-            #[must_use]
             pub const fn description(self) -> &'static $crate::flaw::Description {
                 match self {
                     $(Self::$flaw => &$crate::flaw::Description {

@@ -128,7 +128,6 @@ pub struct Turn {
 
 impl Config {
     /// The default times and limits, without a bug.
-    #[must_use]
     pub fn new(members: Vec<NodeId>) -> Self {
         Self {
             members,
@@ -147,7 +146,6 @@ impl Config {
     }
 
     /// The number of distinct nodes that decide: more than half, so that any two quorums share a node.
-    #[must_use]
     pub fn quorum(&self) -> usize {
         rules::quorum(self)
     }

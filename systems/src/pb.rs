@@ -107,7 +107,6 @@ pub enum Node {
 
 impl Config {
     /// The default times and limits, without a bug.
-    #[must_use]
     pub fn new(service: NodeId, servers: Vec<NodeId>) -> Self {
         Self {
             service,
@@ -129,7 +128,6 @@ impl Config {
     }
 
     /// How long a server may be silent until it is considered dead.
-    #[must_use]
     pub fn dead_after(&self) -> Duration {
         self.ping_interval * self.dead_after_pings
     }
@@ -141,7 +139,6 @@ impl Config {
 
 impl Node {
     /// The newest view that this node knows.
-    #[must_use]
     pub fn view(&self) -> Option<&View> {
         match self {
             Self::ViewService(service) => service.view(),
@@ -151,7 +148,6 @@ impl Node {
     }
 
     /// The state of this node, if it is a server with the complete state.
-    #[must_use]
     pub fn machine(&self) -> Option<&Machine<KeyValue>> {
         match self {
             Self::Server(server) => server.machine(),

@@ -100,7 +100,6 @@ pub struct Config {
 
 impl Config {
     /// The default times and limits, without a bug.
-    #[must_use]
     pub const fn new(nodes: Vec<NodeId>) -> Self {
         Self {
             nodes,

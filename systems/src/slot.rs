@@ -15,19 +15,16 @@ impl Slot {
     pub const ZERO: Self = Self(0);
 
     /// The slot after this one.
-    #[must_use]
     pub const fn next(self) -> Self {
         self.plus(1)
     }
 
     /// The position `count` slots later.
-    #[must_use]
     pub const fn plus(self, count: usize) -> Self {
         Self(self.0.saturating_add(count as u64))
     }
 
     /// The number of slots from `earlier` to this one; zero if this one is earlier.
-    #[must_use]
     pub const fn since(self, earlier: Self) -> usize {
         self.0.saturating_sub(earlier.0) as usize
     }

@@ -84,38 +84,31 @@ pub enum Arrival {
 
 impl Whole {
     /// A state that consists of `bytes`.
-    #[must_use]
     pub fn new(bytes: Vec<u8>) -> Self {
         let digest = Digest::of(&bytes);
         Self { bytes: bytes.into(), digest }
     }
 
     /// Its length in bytes.
-    #[must_use]
     pub fn len(&self) -> u64 {
         self.bytes.len() as u64
     }
 
     /// Whether it has no bytes.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.bytes.is_empty()
     }
 
-    /// Its digest.
-    #[must_use]
     pub const fn digest(&self) -> Digest {
         self.digest
     }
 
     /// The bytes themselves.
-    #[must_use]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
     /// The piece at `offset`, of at most `bytes_max` bytes. It is empty at or beyond the end, or if `bytes_max` is zero.
-    #[must_use]
     pub fn piece(&self, offset: u64, bytes_max: usize) -> Piece {
         let offset = offset.min(self.len());
         let rest = &self.bytes[offset as usize..];
@@ -129,7 +122,6 @@ impl Whole {
 
     /// The next piece for a node that has `received` this much, of at most `bytes_max` bytes: the first one if the node has pieces of
     /// another state.
-    #[must_use]
     pub fn next_piece(&self, received: Received, bytes_max: usize) -> Piece {
         let offset = if received.digest == self.digest { received.bytes } else { 0 };
         self.piece(offset, bytes_max)
@@ -148,13 +140,11 @@ impl Whole {
 
 impl Incoming {
     /// The number of received bytes, without gaps.
-    #[must_use]
     pub fn bytes(&self) -> u64 {
         self.received.len() as u64
     }
 
     /// How much of which state has arrived.
-    #[must_use]
     pub fn received(&self) -> Received {
         Received { digest: self.of.map_or_else(Digest::default, |label| label.digest), bytes: self.bytes() }
     }

@@ -150,7 +150,6 @@ pub enum Batching {
 
 impl Config {
     /// A group of `members` with the default times and limits, without a bug.
-    #[must_use]
     pub const fn new(members: Vec<NodeId>) -> Self {
         Self {
             members,
@@ -167,7 +166,6 @@ impl Config {
     }
 
     /// How long a primary may be silent before a backup votes for the next view.
-    #[must_use]
     pub fn suspect_after(&self) -> Duration {
         self.beat_interval * self.suspect_after_beats
     }

@@ -38,7 +38,6 @@ pub(crate) mod in_file {
     /// Prefixes `sentence` with `path`, and with the first line of that file that has a value which the sentence quotes.
     #[doc(hidden)]
     #[deprecated(note = "the errors of `CampaignFile::goals` name their line")]
-    #[must_use]
     pub fn located(path: &Path, sentence: &str) -> String {
         let text = trials::toml_error::read(path).unwrap_or_default();
         let quoted = sentence.split([' ', ':', ',', ';']).filter(|word| word.starts_with(['"', '\'', '-']));

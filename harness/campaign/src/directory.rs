@@ -41,15 +41,11 @@ const SYSTEMS: &str = "systems";
 const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl CampaignDirectory {
-    /// The campaign in the directory `path`.
     pub fn at(path: impl Into<PathBuf>) -> Self {
         Self { path: path.into() }
     }
 
     /// A new directory in `parent`.
-    ///
-    /// # Errors
-    /// When it cannot be created.
     pub fn create_in(parent: &Path, now: Timestamp) -> io::Result<Self> {
         let name = now.strftime("%Y%m%dT%H%M%S%.3fZ").to_string();
         fs_err::create_dir_all(parent)?;
@@ -59,9 +55,6 @@ impl CampaignDirectory {
 
     /// Points the link `latest` beside this directory to it.
     ///
-    /// # Errors
-    /// When it cannot be written.
-    ///
     /// # Panics
     /// When the directory has no name.
     pub fn make_latest(&self) -> io::Result<()> {
@@ -70,14 +63,11 @@ impl CampaignDirectory {
     }
 
     /// The latest campaign in `parent`, if there is one.
-    #[must_use]
     pub fn latest_in(parent: &Path) -> Option<Self> {
         let name = std::fs::read_link(parent.join("latest")).ok()?;
         Some(Self::at(parent.join(name)))
     }
 
-    /// The path of the directory.
-    #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -88,9 +78,6 @@ impl CampaignDirectory {
     }
 
     /// Copies the recorded cases in the directory `from`. Returns their names. A case of one of `systems` is for that system as it is now.
-    ///
-    /// # Errors
-    /// When a case cannot be read; the message names the file and the line.
     pub fn copy_regressions(
         &self,
         from: &Path,
@@ -112,9 +99,6 @@ impl CampaignDirectory {
     }
 
     /// Copies the manifests and programs of `systems`, and tests the copies. So other machines need nothing from outside the directory.
-    ///
-    /// # Errors
-    /// When a file cannot be copied.
     pub fn copy_systems(&self, systems: &[SystemUnderTest], cells: &mut [Cell]) -> io::Result<()> {
         for (number, system) in systems.iter().enumerate().filter(|(_, system)| system.manifest().is_some()) {
             let directory = Path::new(SYSTEMS).join(number.to_string());
@@ -152,18 +136,11 @@ impl CampaignDirectory {
         Ok(())
     }
 
-    /// Writes the plan.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn write_plan(&self, plan: &Plan) -> io::Result<()> {
         self.write("plan.json", &files::json(plan)?)
     }
 
     /// Reads the plan.
-    ///
-    /// # Errors
-    /// When there is none, or it cannot be read.
     pub fn plan(&self) -> io::Result<Plan> {
         let mut plan: Plan = files::read_json(&self.path.join("plan.json"))?;
         let here = fs_err::canonicalize(&self.path)?;
@@ -174,25 +151,16 @@ impl CampaignDirectory {
     }
 
     /// Writes a file with results of the campaign.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn write(&self, name: &str, text: &str) -> io::Result<()> {
         files::write(&self.path.join(name), text)
     }
 
     /// The results of a shard so far. `None` before the work on it has begun.
-    ///
-    /// # Errors
-    /// When they cannot be read.
     pub fn shard(&self, number: u64) -> io::Result<Option<Shard>> {
         files::optional(files::read_json(&self.of_shard(number).join("shard.json")))
     }
 
     /// Writes the results of a shard of `plan`, with their origin.
-    ///
-    /// # Errors
-    /// When they cannot be written.
     pub fn write_shard(&self, plan: &Plan, number: u64, shard: &Shard) -> io::Result<()> {
         fs_err::create_dir_all(self.of_shard(number))?;
         let shard = Shard { origin: plan.origin(number), ..shard.clone() };

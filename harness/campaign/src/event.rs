@@ -30,8 +30,5 @@ pub enum Event<'a> {
 /// Shows events.
 pub trait Reporter {
     /// Shows `event`, or ignores it.
-    ///
-    /// # Errors
-    /// When the output cannot be written.
     fn report(&mut self, event: Event<'_>) -> io::Result<()>;
 }

@@ -120,15 +120,11 @@ enum OneOrMany {
 
 impl CampaignFile {
     /// A campaign of these combinations, and nothing else.
-    #[must_use]
     pub fn of(entry: CellEntry) -> Self {
         Self { cells: vec![entry], ..Self::default() }
     }
 
     /// Reads the file at `path`.
-    ///
-    /// # Errors
-    /// When it cannot be read, or has an error; the message names the line.
     pub fn read(path: &Path) -> Result<Self, FileError> {
         let text = toml_error::read(path)
             .map_err(|source| FileError::Unreadable { path: path.to_owned(), source })?;
@@ -160,9 +156,6 @@ impl CampaignFile {
     }
 
     /// What the campaign is to do, with the systems of `registry`. A file that lists nothing to run means all of them.
-    ///
-    /// # Errors
-    /// When a cell names something unknown; the message names the line.
     pub fn goals(&self, registry: &Registry) -> Result<Goals, FileError> {
         let Self { budget, shrink, fail_fast, real_runs, .. } = *self;
         if fail_fast == Some(0) {
@@ -197,9 +190,6 @@ impl CampaignFile {
     }
 
     /// The case of `seed` for each cell. So it shows whether the settings of each are consistent.
-    ///
-    /// # Errors
-    /// When they do not; the message names the line.
     pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, FileError> {
         let mut cases = Vec::new();
         for (number, entry) in self.entries().iter().enumerate() {
@@ -257,9 +247,6 @@ impl Default for CellEntry {
 
 impl CellEntry {
     /// All flaws of the systems, each searched for from this number of seeds.
-    ///
-    /// # Errors
-    /// When a system is unknown.
     pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<Canary>, SettingsError> {
         let canary = |flaw: FlawNote, start: u64| Canary {
             system: flaw.system.to_owned(),
@@ -338,7 +325,6 @@ impl CellEntry {
 
 impl Names {
     /// Names separated by commas.
-    #[must_use]
     pub fn parse(names: &str) -> Self {
         Self(names.split(',').map(|name| name.trim().to_owned()).collect())
     }

@@ -19,8 +19,6 @@ pub enum Format {
 }
 
 impl Format {
-    /// The `summary` in this format.
-    #[must_use]
     pub fn of(self, summary: &Summary) -> String {
         let error = |failure: &Failure| annotation(&failure.signature.to_string(), &failure.reason);
         match self {

@@ -13,9 +13,6 @@ use crate::flaw_stats::FlawStats;
 use crate::summary::Summary;
 
 /// Adds the campaign in `directory` to `history.jsonl` in `parent`, and writes `index.html` anew, with the latest campaign first.
-///
-/// # Errors
-/// When a file cannot be read or written.
 pub fn add(parent: &Path, directory: &CampaignDirectory, summary: &Summary) -> io::Result<()> {
     let Summary { total, flaws: stats, failures, .. } = summary;
     let flaws = FlawStats::count(stats);

@@ -113,7 +113,6 @@ pub struct Program {
 
 impl Goals {
     /// Searches for `canaries`, which are flaws of the systems of `registry`.
-    #[must_use]
     pub fn of_canaries(canaries: Vec<Canary>, registry: &Registry) -> Self {
         let is_searched = |flaw: &str| canaries.iter().any(|expected| expected.flaw == flaw);
         let mut variants = BTreeMap::new();
@@ -205,7 +204,6 @@ impl Cell {
     }
 
     /// `pb append all`, and the world if it is not simulated.
-    #[must_use]
     pub fn name(&self) -> String {
         let world = if self.settings.world == WorldKind::Real { " real" } else { "" };
         format!("{} {} {}{world}", self.system, self.workload, self.settings.nemesis)
@@ -258,10 +256,6 @@ impl TryFrom<StoredCell> for Cell {
 }
 
 impl Program {
-    /// This program.
-    ///
-    /// # Errors
-    /// When its file cannot be read.
     pub fn this() -> io::Result<Self> {
         let digest = format!("{:016x}", XxHash64::oneshot(0, &fs_err::read(worlds::host::this_program()?)?));
         Ok(Self { commit: COMMIT.to_owned(), digest })

@@ -62,7 +62,6 @@ struct Task<P> {
 }
 
 /// Number of CPUs that this process may use.
-#[must_use]
 pub fn processors() -> usize {
     thread::available_parallelism().map_or(1, NonZero::get)
 }

@@ -14,7 +14,6 @@ use crate::table::Table;
 const SIGNATURES_MAX: usize = 8;
 
 /// The line of a series after it `took` this long.
-#[must_use]
 pub fn of_series(totals: &Totals, took: Duration) -> String {
     let Counts { runs, valid, unknown, invalid, .. } = totals.counts;
     let asked = totals.asked;
@@ -23,7 +22,6 @@ pub fn of_series(totals: &Totals, took: Duration) -> String {
 }
 
 /// A shard in one line, for logs.
-#[must_use]
 pub fn line(plan: &Plan, shard: &Shard, rate: f64) -> String {
     let failure =
         |group: &Group| format!("  {} {}", plain(&group.failure.signature.to_string()), group.count());
@@ -31,7 +29,6 @@ pub fn line(plan: &Plan, shard: &Shard, rate: f64) -> String {
 }
 
 /// A shard as a table, for terminals.
-#[must_use]
 pub fn table(plan: &Plan, shard: &Shard, rate: f64) -> String {
     let runs = if plan.goals.cells.is_empty() { String::new() } else { Table::of_runs(plan, shard).text() };
     format!("{}\n\n{runs}\n{}", pace(plan, shard, rate), failures(shard))

@@ -37,9 +37,6 @@ pub struct Series {
 
 impl Series {
     /// Executes all runs, unless the user interrupts them.
-    ///
-    /// # Errors
-    /// When no case can be made, the machine cannot run real clusters, or the reporter fails.
     pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Totals> {
         let mut totals = Totals::new(self.template.test.seed, self.count);
         let execution = self.template.test.execution();

@@ -140,9 +140,6 @@ pub struct Check {
 
 impl Summary {
     /// Merges the shards of the campaign in `directory`.
-    ///
-    /// # Errors
-    /// When the plan cannot be read.
     pub fn of(directory: &CampaignDirectory) -> std::io::Result<Self> {
         let plan = directory.plan()?;
         let mut total = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
@@ -222,7 +219,6 @@ impl Summary {
     }
 
     /// The run that `latest` stands for: that of the first new failure, or else of any failure.
-    #[must_use]
     pub fn first_run(&self) -> Option<&Path> {
         self.new_failures().chain(&self.failures).find_map(Failure::run)
     }
@@ -300,7 +296,6 @@ impl Failure {
     }
 
     /// The run to look at, which is the smallest one. `None` if none was kept.
-    #[must_use]
     pub fn run(&self) -> Option<&Path> {
         self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
     }

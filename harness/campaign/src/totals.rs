@@ -56,7 +56,6 @@ struct NotValid {
 
 impl Totals {
     /// The exit code for all runs together.
-    #[must_use]
     pub fn exit_code(&self) -> u8 {
         let mut tally = self.counts.tally();
         tally.merge(Tally {
@@ -73,7 +72,6 @@ impl Totals {
     }
 
     /// The summary of a series that `took` this long.
-    #[must_use]
     pub fn text(&self, took: Duration) -> String {
         let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
         let Self { asked, first_seed, not_judged, redrawn, .. } = self;
@@ -119,9 +117,6 @@ impl Totals {
     }
 
     /// The output of `tribunal run --json` for several runs.
-    ///
-    /// # Errors
-    /// When the results of a kept run cannot be read.
     pub fn json(&self) -> io::Result<Value> {
         let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
         let results = self

@@ -56,9 +56,6 @@ struct Work<'a> {
 
 /// Works on the shard with this `number` and this many worker processes until it is finished or interrupted, and returns whether it is
 /// finished. Continues where an earlier process stopped.
-///
-/// # Errors
-/// When another process is working on it, its files cannot be written, or no worker can be started.
 pub fn execute(
     directory: &CampaignDirectory,
     plan: &Plan,

@@ -59,9 +59,6 @@ struct Cell {
 }
 
 /// Answers all jobs, with the systems of `registry`.
-///
-/// # Errors
-/// When a line is malformed or cannot be read or written, or the settings of a cell cannot be used here.
 pub fn serve(registry: &Registry) -> io::Result<()> {
     // A campaign that is killed leaves no process behind.
     worlds::host::end_with_parent()?;

@@ -78,7 +78,6 @@ impl Patterns {
     }
 }
 
-/// The patterns for `operations`.
 pub(crate) fn patterns(operations: &[Operation], seed: u64) -> Patterns {
     let count = operations.len();
     let mut rng = ChaCha8Rng::seed_from_u64(seed);

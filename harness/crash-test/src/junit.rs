@@ -8,7 +8,6 @@ use record::text::quoting::xml;
 use report::crash_test::{facts, failure_text};
 
 /// The JUnit report of a crash test with these `results`.
-#[must_use]
 pub fn junit(results: &Results) -> String {
     let mut suite = TestSuite::new("crash");
     for (number, failure) in (1..).zip(results.crash_test.iter().flat_map(|test| &test.failures)) {

@@ -36,9 +36,6 @@ pub struct Finished {
 }
 
 /// Runs a crash test, and keeps it in `store`. The caller must have one thread, and its `main` must call [`entry`] and `lab::entry`.
-///
-/// # Errors
-/// When the machine lacks a feature, or the files of the run cannot be written.
 pub fn run(settings: &Settings, store: &Store, progress: ProgressMode) -> io::Result<Finished> {
     lab::check_disks().map_err(io::Error::other)?;
     lab::can_isolate().map_err(io::Error::other)?;
@@ -61,7 +58,6 @@ pub fn run(settings: &Settings, store: &Store, progress: ProgressMode) -> io::Re
 }
 
 /// Runs the process of a crash test that the first argument names, if it names one. Call it first in `main`.
-#[must_use]
 pub fn entry() -> Option<ExitCode> {
     let args: Vec<OsString> = std::env::args_os().skip(1).collect();
     let done = match args.as_slice() {

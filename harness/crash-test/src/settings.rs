@@ -63,9 +63,6 @@ pub enum SettingsError {
 
 impl Settings {
     /// Checks what can be checked before anything runs.
-    ///
-    /// # Errors
-    /// When a command does not use the directory under test, or the initial directory is missing.
     pub fn validate(&self) -> Result<(), SettingsError> {
         for (option, command) in [("workload", &self.workload), ("check", &self.check)] {
             if !mentions(command, DATA) {

@@ -54,7 +54,6 @@ struct Split {
 
 impl Bisection {
     /// A search between the start of the load and `end`. A fault that begins or ends at one of the `edges` is tried on both sides.
-    #[must_use]
     pub fn new(end: Duration, edges: impl IntoIterator<Item = Duration>) -> Self {
         let mut hints: Vec<Duration> =
             edges.into_iter().flat_map(|edge| [edge, edge + Duration::from_nanos(1)]).collect();
@@ -72,7 +71,6 @@ impl Bisection {
     }
 
     /// The time of each future to try next, the earliest first. There is none when the search is over.
-    #[must_use]
     pub fn next_round(&self) -> Vec<Duration> {
         let repeated = |at: Duration, count: u32| std::iter::repeat_n(at, count as usize);
         if self.points.is_empty() {
@@ -92,13 +90,11 @@ impl Bisection {
     }
 
     /// All points so far, the earliest first.
-    #[must_use]
     pub fn points(&self) -> Vec<Point> {
         self.points.values().copied().collect()
     }
 
     /// Where the share of failing futures jumps, if it clearly does.
-    #[must_use]
     pub fn jump(&self) -> Option<Jump> {
         let Split { jump, evidence } = self.split()?;
         (EVIDENCE_MIN <= evidence && RISE_MIN <= jump.after.share() - jump.before.share()).then_some(jump)

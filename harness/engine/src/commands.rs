@@ -77,9 +77,6 @@ pub(crate) enum FirstFault {
 impl TestCommands {
     /// Chooses a template, runs its `first` command, and lets the load of `world` begin after that. `None` if the system cannot have test
     /// commands.
-    ///
-    /// # Errors
-    /// When the system has no template that can run, or its `first` command does not end in time.
     pub fn set_up(test: &Test, world: &mut dyn World) -> io::Result<Option<Self>> {
         let Some(system) = test.system.as_processes() else { return Ok(None) };
         let Some(settings) = system.test_commands() else { return Ok(None) };
@@ -110,9 +107,6 @@ impl TestCommands {
     }
 
     /// Runs the other commands of the template one after another, each for at most the time `limit`. Returns all runs.
-    ///
-    /// # Errors
-    /// When an order cannot be sent, or the user interrupts it.
     pub fn run_each_once(mut self, world: &mut dyn World, limit: Duration) -> io::Result<Vec<CommandRun>> {
         let mut commands = Vec::from_iter(self.log.commands.iter().cloned());
         commands.retain(|command| command.kind != CommandKind::First && self.is_prepared());
@@ -129,7 +123,6 @@ impl TestCommands {
     }
 
     /// The names of the templates that were not chosen.
-    #[must_use]
     pub fn other_templates(&self) -> BTreeSet<String> {
         let commands = self.listed.values().flatten().map(|placed| &placed.command);
         commands.filter(|it| !self.log.commands.contains(it)).filter_map(|it| it.template.clone()).collect()

@@ -45,9 +45,6 @@ fn registered() -> Option<&'static DefaultSystems> {
 
 impl Case {
     /// [`Case::load`] for the built-in systems.
-    ///
-    /// # Errors
-    /// When a file cannot be read, or has an error.
     #[deprecated(note = "use `Case::load` with the registry of the program")]
     pub fn read(directory: &RunDirectory) -> io::Result<Self> {
         Self::load(directory, &Registered)
@@ -56,9 +53,6 @@ impl Case {
 
 impl CaseTemplate {
     /// The seed whose run has the most faults for its rate of operations, or `fallback` if there are no `others`.
-    ///
-    /// # Errors
-    /// When no case can be made.
     #[doc(hidden)]
     #[deprecated(note = "every seed is worth running")]
     pub fn most_promising(
@@ -84,15 +78,11 @@ impl CaseTemplate {
 
 impl SystemUnderTest {
     /// Every built-in system.
-    #[must_use]
     pub fn all() -> Vec<Self> {
         registered().map(|systems| (systems.builtin)()).unwrap_or_default()
     }
 
     /// The system that the manifest at `path` describes. This executes no command, and the system need not be installed.
-    ///
-    /// # Errors
-    /// When the manifest cannot be read, or has an error.
     ///
     /// # Panics
     /// In a program without the crate `trials`, which reads manifests.
@@ -123,7 +113,6 @@ impl crate::config::test::WorldKind {
     /// The former name of [`Self::visibility`].
     #[doc(hidden)]
     #[deprecated(note = "use `visibility`")]
-    #[must_use]
     pub const fn sight(self) -> nemesis_policy::Visibility {
         self.visibility()
     }

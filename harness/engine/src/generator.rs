@@ -81,7 +81,6 @@ pub(crate) struct Pacing {
 
 impl Op {
     /// The operation as an invocation by `process`.
-    #[must_use]
     pub fn by(self, process: Process) -> Invocation {
         Invocation { process, f: self.f, key: self.key, value: self.value }
     }

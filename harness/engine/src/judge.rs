@@ -76,7 +76,6 @@ pub struct Finished<'a> {
 
 impl<'a> Checking<'a> {
     /// Every checker runs within the budget of its world, until `interrupted` is set.
-    #[must_use]
     pub const fn after_run(interrupted: &'a AtomicBool) -> Self {
         Self { interrupted, limits: None, finished: None }
     }
@@ -117,7 +116,6 @@ struct Facts<'a> {
 }
 
 /// Judges the run that has `history`. This neither needs its system nor reads a file, except for the programs of a custom workload.
-#[must_use]
 pub fn analyze(recorded: Recorded<'_>, history: &History, checking: &Checking<'_>) -> Results {
     match recorded {
         Recorded::Run { test, log } => {
@@ -227,7 +225,6 @@ fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
 }
 
 /// The reason of a verdict whose certificate was refused by the verifier.
-#[must_use]
 pub fn doubtful(doubt: &VerifyError) -> String {
     Inconclusive::RejectedCertificate(doubt).to_string()
 }

@@ -56,9 +56,6 @@ impl From<Aborted> for io::Error {
 /// 4. At the time limit, or when the watch for `anomalies` has seen one, heal what is left.
 /// 5. Read every object, kill the primary, and read every object again.
 /// 6. Stop the nodes, and [`finish`]: judge the history and the nodes' logs, and explain a failure.
-///
-/// # Errors
-/// When the harness fails, for example if a fault cannot be injected or the journal cannot be written.
 pub fn execute<'a>(
     case: &'a Case,
     load: &mut dyn Generator,
@@ -70,9 +67,6 @@ pub fn execute<'a>(
 }
 
 /// The same with test `commands`, which run beside the clients or instead of them, and end between steps 4 and 5.
-///
-/// # Errors
-/// The same.
 pub fn execute_with_commands<'a>(
     case: &'a Case,
     load: &mut dyn Generator,

@@ -35,16 +35,10 @@ const LAST_FAULTS_SEEDS: u64 = 60;
 /// Runs cases to see whether they fail.
 pub trait Reproducer {
     /// Runs `case`, if necessary several times. Returns the first run that failed in the same way as `failure`.
-    ///
-    /// # Errors
-    /// When the case cannot be run.
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>>;
 
     /// Tries `cases` in their order until one fails like `failure`, or [`Self::stop`] says so. If cases run side by side, the result may also
     /// be one from an earlier call that has fewer faults than all results since.
-    ///
-    /// # Errors
-    /// When a case cannot be run.
     fn first_failing(
         &mut self,
         cases: &mut dyn Iterator<Item = Case>,
@@ -92,24 +86,17 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
     }
 
     /// The same for a simulated run of processes that only this `schedule` repeats exactly, because its faults were drawn meanwhile.
-    #[must_use]
     pub fn with_exact_schedule(self, schedule: Schedule) -> Self {
         Self { exact_schedule: Some(schedule), ..self }
     }
 
     /// Shrinks `case`. Returns `None` if it does not fail. `watch` is called with every new smallest case.
-    ///
-    /// # Errors
-    /// When a case cannot be run.
     pub fn shrink(mut self, case: &Case, watch: impl FnMut(&Case, u64)) -> io::Result<Option<Shrunk>> {
         let failing = self.reproduce(case)?;
         failing.map(|(case, results)| self.shrink_failing(case, results, watch)).transpose()
     }
 
     /// Shrinks `case`, whose run failed with these `results`. It is not run again.
-    ///
-    /// # Errors
-    /// When a case cannot be run.
     pub fn shrink_failing(
         mut self,
         case: Case,
@@ -190,9 +177,6 @@ fn as_run(case: &Case, results: &Results) -> Case {
 }
 
 /// What [`Reproducer::first_failing`] does unless cases run side by side.
-///
-/// # Errors
-/// When a case cannot be run.
 pub fn one_by_one(
     reproducer: &mut (impl Reproducer + ?Sized),
     cases: &mut dyn Iterator<Item = Case>,

@@ -91,9 +91,6 @@ impl Files {
 }
 
 /// The text of the manifest that `tribunal init` writes beside the Compose file at `path`.
-///
-/// # Errors
-/// When the Compose file cannot be used.
 pub fn starter(path: &Path) -> Result<String, ManifestError> {
     let draft = Files { compose: path.to_owned(), beside: None }.draft(&environment())?;
     Ok(starter::text(&path.file_name().unwrap_or_default().to_string_lossy(), &draft))

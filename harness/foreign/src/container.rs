@@ -24,7 +24,6 @@ pub(crate) struct Container {
 }
 
 impl Container {
-    /// `image` is that of `service`.
     pub(crate) fn new(service: &Service, image: &Image) -> Result<Self, ImageError> {
         let refuse = |problem| ImageError::new(service.image.as_deref().unwrap_or_default(), problem);
         let user = service.user.as_ref().unwrap_or(&image.config.user);

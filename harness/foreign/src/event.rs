@@ -104,9 +104,6 @@ pub struct EventLog {
 
 impl EventLog {
     /// Opens the log at `path` for a new incarnation of `node`.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn open(path: &Path, node: NodeId) -> io::Result<Self> {
         Self::resume(path, node, Incarnation(machine_ns()))
     }
@@ -170,10 +167,6 @@ impl EventLog {
         Event::Warning(format!("its values were skipped after {REPORTS_MAX} reports since a start"))
     }
 
-    /// Writes `event`.
-    ///
-    /// # Errors
-    /// When the log cannot be written.
     pub fn write(&mut self, event: Event) -> io::Result<()> {
         self.write_at(machine_ns(), vec![event])
     }

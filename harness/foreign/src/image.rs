@@ -80,13 +80,11 @@ impl Images {
     }
 
     /// Whether the manifest names no image.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.references.is_empty()
     }
 
     /// The id of each image by its reference, as far as the images are found.
-    #[must_use]
     pub fn ids(&self) -> BTreeMap<&str, String> {
         self.pins()
             .into_iter()
@@ -96,9 +94,6 @@ impl Images {
     }
 
     /// Puts the images into the package that was saved to `directory`, so that it needs no other file.
-    ///
-    /// # Errors
-    /// When the archive of an image is gone, or a file cannot be written.
     pub fn embed(&self, directory: &Path) -> io::Result<()> {
         let mut pins = self.pins().map_err(io::Error::other)?.clone();
         for (reference, pin) in &mut pins {

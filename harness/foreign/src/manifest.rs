@@ -161,9 +161,6 @@ pub struct Time(pub Duration);
 
 impl Manifest {
     /// Reads the manifest `text` of the file called `file`.
-    ///
-    /// # Errors
-    /// When it is not valid TOML, has an unknown key, lacks a required one, or a value is not allowed.
     pub fn parse(file: &str, text: &str) -> Result<Self, ManifestError> {
         let document = Document::read(file, text)?;
         let manifest = &document.manifest;
@@ -220,7 +217,6 @@ impl Manifest {
     }
 
     /// The names of all values that nodes report.
-    #[must_use]
     pub fn value_names(&self) -> BTreeSet<&str> {
         self.services.iter().flat_map(|service| &service.values).flat_map(ValueSource::names).collect()
     }

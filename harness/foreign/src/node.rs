@@ -65,9 +65,6 @@ const PROTOCOL_ERROR: u8 = 76;
 
 /// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data directory is its home, with its
 /// logs.
-///
-/// # Errors
-/// When the manifest or a file cannot be read, or the command cannot be started.
 pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8> {
     let package = Package::load(manifest).map_err(io::Error::other)?;
     let manifest = &package.manifest;

@@ -60,7 +60,6 @@ pub struct ExternalObserver {
 
 impl ExternalObserver {
     /// An observer of the nodes of `roster`.
-    #[must_use]
     pub fn new(roster: &Roster, leadership: Leadership, durability: Durability) -> Self {
         Self {
             nodes: roster.all_nodes().into_iter().collect(),

@@ -54,9 +54,6 @@ pub struct Shipped {
 
 impl Package {
     /// Reads the manifest or the Compose file at `path`, and finds the files that it names.
-    ///
-    /// # Errors
-    /// When the manifest cannot be read or used, or a file in `include` does not exist.
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
         let file = path.display().to_string();
         let refuse = |message: String| ManifestError { file: file.clone(), line: None, message };
@@ -94,7 +91,6 @@ impl Package {
     ///
     /// # Panics
     /// When its manifest is invalid. A test reads all of them.
-    #[must_use]
     pub fn shipped(shipped: &Shipped) -> Self {
         let manifest = Manifest::parse(shipped.name, shipped.manifest).expect("shipped manifests are tested");
         let file = |(name, text): &(&str, &'static str)| (PathBuf::from(name), Content::Program(text));
@@ -116,7 +112,6 @@ impl Package {
     }
 
     /// Identifies the manifest, its files and the programs that its commands name as they are now.
-    #[must_use]
     pub fn digest(&self) -> String {
         let mut hasher = DefaultHasher::new();
         self.text.hash(&mut hasher);
@@ -153,9 +148,6 @@ impl Package {
     }
 
     /// Writes the manifest and its files to `directory`. Returns the path of the manifest.
-    ///
-    /// # Errors
-    /// When a file cannot be read or written.
     pub fn save(&self, directory: &Path) -> io::Result<PathBuf> {
         fs::create_dir_all(directory)?;
         for (name, content) in &self.files {

@@ -42,7 +42,6 @@ impl Language {
     pub const ALL: [Self; 5] = [Self::Python, Self::Node, Self::Shell, Self::Go, Self::Rust];
 
     /// Its name on the command line.
-    #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Python => "python",
@@ -54,7 +53,6 @@ impl Language {
     }
 
     /// The client's file and its text.
-    #[must_use]
     pub const fn client(self) -> (&'static str, &'static str) {
         match self {
             Self::Python => ("client.py", include_str!("../shipped/clients/client.py")),
@@ -66,7 +64,6 @@ impl Language {
     }
 
     /// The command that runs the client.
-    #[must_use]
     pub const fn command(self) -> &'static str {
         match self {
             Self::Python => "exec python3 client.py {name}",
@@ -83,7 +80,6 @@ impl Language {
 }
 
 /// The files for the system that `answers` describe.
-#[must_use]
 pub fn files(answers: &Answers) -> Files {
     let (client, text) = answers.language.client();
     let mut files =

@@ -53,7 +53,6 @@ pub struct ExternalSystem {
 
 impl ExternalSystem {
     /// The system that `package` describes.
-    #[must_use]
     pub fn new(package: Package) -> Self {
         let manifest = &package.manifest;
         let claims = Claims {

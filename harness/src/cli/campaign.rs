@@ -137,9 +137,6 @@ impl CampaignArgs {
     }
 
     /// Runs the campaign, or a part of it.
-    ///
-    /// # Errors
-    /// When the arguments contradict each other, or files cannot be read or written.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         match self.step {
             None => self.whole(registry),

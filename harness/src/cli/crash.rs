@@ -93,9 +93,6 @@ pub struct CrashArgs {
 
 impl CrashArgs {
     /// Runs the crash test, and returns the exit code of its verdict.
-    ///
-    /// # Errors
-    /// When the arguments are wrong, or the machine cannot mount disks.
     pub fn execute(self) -> Result<u8, CliError> {
         let settings = self.settings();
         settings.validate().map_err(CliError::arguments)?;

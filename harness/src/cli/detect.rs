@@ -25,9 +25,6 @@ pub struct DetectArgs {
 
 impl DetectArgs {
     /// Runs the campaign.
-    ///
-    /// # Errors
-    /// When there is no such system or flaw.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         CampaignArgs::for_flaws(&self.system, self.flaw, self.repetitions).execute(registry)
     }

@@ -36,7 +36,6 @@ impl CliError {
     }
 
     /// The error for an option's value, such as `--rate 0: 0 is not a rate above 0`. `None` for other errors of the command line.
-    #[must_use]
     pub fn of_value(error: &clap::Error) -> Option<Self> {
         let word = |kind| error.get(kind).map(ToString::to_string);
         let option = word(ContextKind::InvalidArg)?;
@@ -56,13 +55,11 @@ impl CliError {
     }
 
     /// The exit code.
-    #[must_use]
     pub const fn code(&self) -> u8 {
         self.code
     }
 
     /// Prints the sentence on standard error, and returns the exit code.
-    #[must_use]
     pub fn report(&self) -> u8 {
         trials::runner::entry::refuse(self.code, &self.sentence)
     }

@@ -68,9 +68,6 @@ enum Pressure {
 
 impl InstanceArgs {
     /// Runs the node until its time is over.
-    ///
-    /// # Errors
-    /// If it cannot start, or its disk fails.
     pub(super) fn run(&self) -> Result<u8, CliError> {
         trials::runner::node_command::log_to_stderr();
         let rank = self.rank;

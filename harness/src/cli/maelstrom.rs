@@ -209,9 +209,6 @@ fn parse_share(text: &str) -> Result<f64, &'static str> {
 
 impl MaelstromArgs {
     /// Runs the program. Returns the exit code of the run.
-    ///
-    /// # Errors
-    /// When there is no such program, the store cannot be written, or the arguments contradict each other.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let Command::Test(test) = self.command;
         test.jepsen.refuse()?;

@@ -13,9 +13,6 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 pub struct InvalidAmount;
 
 /// Reads an amount of memory, in bytes.
-///
-/// # Errors
-/// When it is not an amount above 0.
 pub fn parse(text: &str) -> Result<u64, InvalidAmount> {
     let bytes = text.parse::<ByteSize>().map(|size| size.as_u64()).ok();
     bytes.filter(|bytes| 0 < *bytes).ok_or(InvalidAmount)

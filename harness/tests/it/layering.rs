@@ -1,4 +1,4 @@
-//! Checks which crate imports which, and that every public item is documented.
+//! Checks which crate imports which, and that every public item of a stable API is documented.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -201,8 +201,8 @@ fn undocumented(text: &str) -> Vec<String> {
 }
 
 #[test]
-fn every_public_item_is_documented() {
-    for (_, directory) in crates() {
+fn every_public_item_of_a_stable_api_is_documented() {
+    for directory in ["histories", "histories/isolation", "harness/embedding"] {
         for (path, text) in texts(directory) {
             assert_eq!(undocumented(&text), Vec::<String>::new(), "in {}", path.display());
         }

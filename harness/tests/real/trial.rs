@@ -79,7 +79,6 @@ impl Trial {
             .unwrap_or_else(|error| panic!("{node} is not started: {error}"));
     }
 
-    /// Kills a node.
     pub(crate) fn kill(&mut self, node: NodeId) {
         self.lab.kill(node).unwrap_or_else(|error| panic!("{node} is not killed: {error}"));
         self.observer().note_death(node);

@@ -92,9 +92,6 @@ struct FromTheStart<'a>(&'a Question<'a>);
 impl Question<'_> {
     /// Searches until the jump is found or the budget is spent. `watch` gets the answer so far after each round, and the reason why
     /// futures had no snapshot, if they had none.
-    ///
-    /// # Errors
-    /// When the run cannot be repeated.
     pub fn answer(
         &self,
         mut watch: impl FnMut(&Causality, Option<&str>),

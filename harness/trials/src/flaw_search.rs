@@ -18,7 +18,6 @@ use crate::workload::Workload;
 
 /// What the cases of searches for `flaw` in `system` are made from: one template for each workload whose clients notice it soon. They send
 /// operations for `time_limit`.
-#[must_use]
 pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> Vec<CaseTemplate> {
     let flaws = system.flaws();
     let flaw = flaws.iter().find(|known| known.name == flaw);
@@ -55,9 +54,6 @@ pub enum DetectedBy {
 impl FlawSearch<'_> {
     /// Tries seeds from `start` on, until clients could see the flaw or the limit is reached. It counts as found only if the same run is
     /// valid without the flaw.
-    ///
-    /// # Errors
-    /// When no case can be made.
     pub fn from(&self, start: u64) -> Result<Finding, TemplateError> {
         let mut first = None;
         for number in 0..self.seeds_max {
@@ -97,7 +93,6 @@ fn noticed_with(case: &Case, flaw: Option<&str>) -> Option<DetectedBy> {
 }
 
 /// Who noticed that the run is invalid, if it is.
-#[must_use]
 pub fn noticed_by(results: &Results) -> Option<DetectedBy> {
     let invalid = || results.checkers.iter().filter(|checker| checker.verdict == VerdictKind::Invalid);
     // An oracle may have found a violation in the same run, which is then the cause.

@@ -69,9 +69,6 @@ pub struct Search {
 
 impl Search {
     /// Like [`run`](crate::run). A simulated trunk is made a second time unless all its failures are `known`.
-    ///
-    /// # Errors
-    /// When the run cannot be written, or the world cannot be set up.
     #[cfg_attr(
         not(all(target_os = "linux", target_arch = "x86_64")),
         expect(unused_variables, reason = "only simulated processes branch")

@@ -19,9 +19,6 @@ pub(crate) use jobs::run_directory;
 pub use crate::compat::in_shrink::*;
 
 /// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.
-///
-/// # Errors
-/// When the files of the run cannot be read.
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub fn exact_schedule(case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {
     let mut exact = case.clone();
@@ -32,9 +29,6 @@ pub fn exact_schedule(case: &Case, directory: &RunDirectory) -> io::Result<Sched
 }
 
 /// The schedule of `case`, because this platform simulates no processes.
-///
-/// # Errors
-/// Never.
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub fn exact_schedule(case: &Case, _: &RunDirectory) -> io::Result<Schedule> {
     Ok(case.schedule.clone())

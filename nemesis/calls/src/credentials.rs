@@ -45,12 +45,8 @@ pub struct Credentials {
 
 /// The memory of the calling process. Errors are values of `errno`.
 pub trait Memory {
-    /// # Errors
-    /// When not all bytes can be read.
     fn read(&self, address: u64, length: usize) -> Result<Vec<u8>, i32>;
 
-    /// # Errors
-    /// When not all bytes can be written.
     fn write(&self, address: u64, bytes: &[u8]) -> Result<(), i32>;
 }
 
@@ -63,21 +59,16 @@ struct Ids {
 
 impl Credentials {
     /// The effective user, to whom every file seems to belong.
-    #[must_use]
     pub const fn user(&self) -> u32 {
         self.user.effective
     }
 
     /// The effective group.
-    #[must_use]
     pub const fn group(&self) -> u32 {
         self.group.effective
     }
 
     /// Makes one of [`GETTERS`] or [`SETTERS`], and returns its result.
-    ///
-    /// # Errors
-    /// The `errno` with which it fails.
     pub fn call(&mut self, number: c_long, args: [u64; 6], memory: &dyn Memory) -> Result<i64, i32> {
         let [first, second, third, ..] = args.map(|argument| argument as u32);
         match number {

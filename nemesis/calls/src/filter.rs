@@ -25,9 +25,6 @@ pub const NATIVE_ARCH: u32 = if cfg!(target_arch = "aarch64") { 0xC000_00B7 } el
 /// Installs `filter` for the calling thread and its descendants, and returns the notification descriptor.
 ///
 /// Without `CAP_SYS_ADMIN` the kernel requires `no_new_privs`, so setuid programs no longer gain privileges.
-///
-/// # Errors
-/// When the kernel refuses the filter, for example because the thread has one with a listener.
 pub fn install(mut filter: Vec<sock_filter>) -> io::Result<OwnedFd> {
     // Signals interrupt a call only until the listener has received it. This flag needs Linux 5.19.
     let flags = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
@@ -61,19 +58,16 @@ fn try_install(filter: &mut [sock_filter], flags: libc::c_ulong) -> io::Result<O
 }
 
 /// The number of a system call, as a value to compare.
-#[must_use]
 pub fn call(number: libc::c_long) -> [u32; 1] {
     [u32::try_from(number).expect("numbers of system calls are small")]
 }
 
 /// Runs `then` if this argument has one of these values, and lets all other calls pass.
-#[must_use]
 pub fn argument(index: u32, values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
     [vec![load(ARGUMENTS + 8 * index)], only_if(values, then), pass()].concat()
 }
 
 /// Runs `then` if the loaded value is one of these.
-#[must_use]
 pub fn only_if(values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
     let jump = |index: usize, value: &u32| {
         let over = u8::try_from(values.len() - index).expect("there are few values");
@@ -85,31 +79,26 @@ pub fn only_if(values: &[u32], then: Vec<sock_filter>) -> Vec<sock_filter> {
 }
 
 /// Loads the value at this offset of `struct seccomp_data`.
-#[must_use]
 pub fn load(offset: u32) -> sock_filter {
     statement(BPF_LD | BPF_W | BPF_ABS, offset)
 }
 
 /// Masks the loaded value with these bits.
-#[must_use]
 pub fn and(mask: u32) -> sock_filter {
     statement(BPF_ALU | BPF_AND | BPF_K, mask)
 }
 
 /// Allows the call.
-#[must_use]
 pub fn pass() -> Vec<sock_filter> {
     vec![statement(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)]
 }
 
 /// Blocks the call and notifies the listener.
-#[must_use]
 pub fn hold() -> Vec<sock_filter> {
     vec![statement(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF)]
 }
 
 /// Fails the call with an errno.
-#[must_use]
 pub fn refuse(errno: i32) -> Vec<sock_filter> {
     vec![statement(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | errno.cast_unsigned())]
 }

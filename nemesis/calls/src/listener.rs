@@ -32,7 +32,6 @@ impl Listener {
     }
 
     /// The next call. `None` when its thread was interrupted or killed meanwhile.
-    #[must_use]
     pub fn next(&self) -> Option<Call> {
         // SAFETY: the kernel requires a zeroed struct, and all zeros are a valid value.
         let mut held: seccomp_notif = unsafe { std::mem::zeroed() };
@@ -93,9 +92,6 @@ impl Listener {
 
 impl Call {
     /// Duplicates the descriptor in this argument of the call.
-    ///
-    /// # Errors
-    /// When the kernel does not let this process trace the calling one.
     pub fn descriptor(&self, argument: usize) -> io::Result<OwnedFd> {
         let status = fs::read_to_string(format!("/proc/{}/status", self.thread))?;
         let process = status.lines().find_map(|line| line.strip_prefix("Tgid:")?.trim().parse::<i32>().ok());

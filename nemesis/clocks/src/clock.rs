@@ -75,9 +75,6 @@ unsafe impl Sync for Clock {}
 
 impl Clock {
     /// A new clock that shows the real time.
-    ///
-    /// # Errors
-    /// When the machine has no memory for it.
     pub fn new() -> io::Result<Self> {
         let file = File::from(memfd_create(c"clock", MFdFlags::MFD_CLOEXEC)?);
         file.set_len(PAGE_BYTES as u64)?;
@@ -87,9 +84,6 @@ impl Clock {
     }
 
     /// The clock that the parent of this process has passed with [`Clock::pass_to`]. Call it only once.
-    ///
-    /// # Errors
-    /// When this descriptor is not a clock.
     pub fn inherited(number: RawFd) -> io::Result<Self> {
         // SAFETY: changes the flags of a descriptor, if there is one, so that no child inherits it again.
         if unsafe { libc::fcntl(number, libc::F_SETFD, libc::FD_CLOEXEC) } < 0 {
@@ -100,9 +94,6 @@ impl Clock {
     }
 
     /// Lets a program inherit the clock. Returns the number that it passes to [`Clock::inherited`].
-    ///
-    /// # Errors
-    /// When this process has too many open files.
     pub fn pass_to(&self, program: &mut Command) -> io::Result<RawFd> {
         let copy = self.file.try_clone()?;
         let number = copy.as_raw_fd();
@@ -146,38 +137,32 @@ impl Clock {
     }
 
     /// The time of day that it shows.
-    #[must_use]
     pub fn time_of_day(&self) -> SystemTime {
         let nanos = self.snapshot().read(NodeClockId::REALTIME);
         SystemTime::UNIX_EPOCH + Duration::from_nanos(u64::try_from(nanos).unwrap_or(0))
     }
 
     /// The current offset of its wall clock in nanoseconds.
-    #[must_use]
     pub fn nanos_ahead(&self) -> i64 {
         self.nanos_ahead_at(monotonic_nanos())
     }
 
     /// The offset of its wall clock in nanoseconds, when the machine's monotonic clock shows this time.
-    #[must_use]
     pub fn nanos_ahead_at(&self, monotonic_nanos: i64) -> i64 {
         self.snapshot().setting.ahead(NodeClockId::REALTIME, monotonic_nanos)
     }
 
     /// The same for its monotonic clock: what all drifts so far have added up to.
-    #[must_use]
     pub fn monotonic_nanos_ahead_at(&self, monotonic_nanos: i64) -> i64 {
         self.snapshot().setting.ahead(NodeClockId::MONOTONIC, monotonic_nanos)
     }
 
     /// How many programs were started with this clock.
-    #[must_use]
     pub fn started(&self) -> u64 {
         self.page().started.load(Ordering::Relaxed)
     }
 
     /// How many programs were started but read the real time, because they are 32-bit programs or another program traces them.
-    #[must_use]
     pub fn missed(&self) -> u64 {
         self.page().missed.load(Ordering::Relaxed)
     }

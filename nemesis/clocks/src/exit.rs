@@ -7,7 +7,6 @@ use nix::sys::resource::{Resource, setrlimit};
 use nix::sys::signal::{SigHandler, SigSet, Signal, raise, signal};
 
 /// Returns the program's exit code or, if a signal killed the program, kills the calling process with the same signal.
-#[must_use]
 pub fn exit_like(program: ExitStatus) -> u8 {
     if let Some(number) = program.signal() {
         // The program has written its core dump already.

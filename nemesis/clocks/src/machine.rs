@@ -11,7 +11,6 @@ pub const MACHINE_CLOCK: i32 = 0x7472_6962;
 const COMPARISONS: usize = 5;
 
 /// The machine's monotonic clock in nanoseconds, also in a program that has a separate clock.
-#[must_use]
 pub fn machine_nanos() -> i64 {
     read(MACHINE_CLOCK).unwrap_or_else(monotonic_nanos)
 }

@@ -12,9 +12,6 @@ use crate::clock::Clock;
 ///
 /// The returned process is the program's tracer, which exits when and as the program does. It ignores all signals but SIGKILL and SIGSTOP,
 /// and is the subreaper of the program's processes. The calling process must be single-threaded.
-///
-/// # Errors
-/// When the program cannot be executed, or the machine does not support separate clocks.
 pub fn spawn(clock: &Clock, program: &mut Command) -> io::Result<Pid> {
     spawn_with(clock, program, None)
 }

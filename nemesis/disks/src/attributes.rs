@@ -34,7 +34,6 @@ pub struct Times {
 
 impl Attributes {
     /// The metadata of a file created at `now`.
-    #[must_use]
     pub fn new(permissions: u16, owner: Owner, now: SystemTime) -> Self {
         let times = Times { read: now, written: now, changed: now };
         Self { permissions, owner, times, extended: BTreeMap::new() }
@@ -43,7 +42,6 @@ impl Attributes {
 
 impl Owner {
     /// The user and the group of this process.
-    #[must_use]
     pub fn of_this_process() -> Self {
         Self { user: geteuid().as_raw(), group: getegid().as_raw() }
     }
@@ -51,7 +49,6 @@ impl Owner {
 
 impl Owner {
     /// The owner of a new file in `directory`. A setgid directory passes on its group.
-    #[must_use]
     pub fn in_directory(self, directory: &Attributes) -> Self {
         let hands_down = directory.permissions & 0o2000 != 0;
         Self { group: if hands_down { directory.owner.group } else { self.group }, ..self }

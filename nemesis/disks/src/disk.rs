@@ -93,9 +93,6 @@ struct Covered {
 
 impl Disk {
     /// Mounts one disk of `bytes_max` over `directories`, and copies their files to it. Needs a private mount namespace.
-    ///
-    /// # Errors
-    /// When the files cannot be read, or the machine refuses to mount.
     pub fn mount(directories: &[PathBuf], bytes_max: u64) -> io::Result<Self> {
         // Programs cannot observe this, because they cannot see the root directory.
         let attributes = Attributes::new(0o755, Owner::of_this_process(), SystemTime::UNIX_EPOCH);
@@ -113,17 +110,11 @@ impl Disk {
     }
 
     /// Simulates a power loss: unsynced data is lost, and the disk is mounted again. No program may still be using the disk.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount it again.
     pub fn lose_power(&mut self, loss: Loss) -> io::Result<Evidence> {
         Ok(self.cut_power(loss)?.evidence)
     }
 
     /// As [`Disk::lose_power`], and describes the loss. Paths are relative to the first directory, or absolute in the others.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount it again.
     pub fn cut_power(&mut self, loss: Loss) -> io::Result<PowerCut> {
         self.create_hidden(UNSYNCED_FILE)?;
         self.detach();
@@ -166,7 +157,6 @@ impl Disk {
     }
 
     /// The file events since the last call.
-    #[must_use]
     pub fn file_events(&self) -> Vec<FileEvent> {
         self.shared.lock().file_events.take()
     }
@@ -222,21 +212,16 @@ impl Disk {
     }
 
     /// The current state of the disk. The copy is cheap.
-    #[must_use]
     pub fn volume(&self) -> Volume {
         self.shared.lock().volume.clone()
     }
 
     /// Copies the first directory to `to`, and the others to `to/.outside/1` and so on.
-    ///
-    /// # Errors
-    /// When the files cannot be written.
     pub fn export(&self, to: &Path) -> io::Result<()> {
         self.volume().export_shown(to)
     }
 
     /// The state of the disk as it would be after a power loss now.
-    #[must_use]
     pub fn durable_state(&self) -> Volume {
         let mut volume = self.volume();
         volume.lose_power(None);
@@ -244,9 +229,6 @@ impl Disk {
     }
 
     /// Replaces everything on the disk by an earlier state. No program may use the disk any more.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount it again.
     pub fn restore(&mut self, earlier: Volume) -> io::Result<()> {
         self.detach();
         self.shared.restart(|volume| *volume = earlier);
@@ -254,17 +236,11 @@ impl Disk {
     }
 
     /// Removes this many bytes from the end of the most recently written file. No program may still be using the disk.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount it again.
     pub fn truncate(&mut self, bytes: u64) -> io::Result<()> {
         self.truncate_last(bytes).map(drop)
     }
 
     /// As [`Disk::restore`], and verifies that a hidden file that was synced later is gone.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount it again.
     pub fn roll_back(&mut self, earlier: Volume) -> io::Result<Evidence> {
         let later = self.create_hidden(LATER_FILE)?;
         self.shared.lock().volume.sync(later, crate::Sync::Everything)?;
@@ -273,9 +249,6 @@ impl Disk {
     }
 
     /// As [`Disk::truncate`], and verifies that the file has become shorter. There is no evidence if no file has any bytes.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount it again.
     pub fn truncate_last(&mut self, bytes: u64) -> io::Result<Evidence> {
         let mut volume = self.durable_state();
         let Some(file) = volume.last_written() else {
@@ -296,7 +269,6 @@ impl Disk {
         Ok(volume.find(entry).or_else(|_| volume.make(entry, NewFile::File, attributes))?)
     }
 
-    /// A path to a file for tests of the disk.
     fn test_file(&self, name: &str) -> PathBuf {
         let root = self.root.as_ref().map_or(-1, AsRawFd::as_raw_fd);
         Path::new("/proc/self/fd").join(root.to_string()).join(name)
@@ -353,9 +325,6 @@ fn flips_bits(path: &Path) -> bool {
 }
 
 /// Mounts a disk and writes to it. Needs a mount namespace of one's own.
-///
-/// # Errors
-/// When the machine refuses.
 pub fn can_mount() -> io::Result<()> {
     let directory = std::env::temp_dir();
     // Only the mounted directories are used, and nothing is copied.

@@ -32,9 +32,6 @@ pub struct CallForwarder {
 
 impl CallForwarder {
     /// A forwarder to the disk that is mounted at `directory`, until that loses power.
-    ///
-    /// # Errors
-    /// When the directory cannot be opened.
     pub fn open(directory: &Path) -> io::Result<Self> {
         let directory = File::open(directory)?;
         Ok(Self { device: directory.metadata()?.dev(), directory: Arc::new(directory) })

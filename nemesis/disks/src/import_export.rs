@@ -141,9 +141,6 @@ fn extended_attributes(path: &Path) -> io::Result<BTreeMap<OsString, Vec<u8>>> {
 impl Volume {
     /// A disk with a capacity of `bytes_max`, and with a durable copy of the contents of `directory`. As with `cp -a`, the files keep their
     /// owners only if root copies them.
-    ///
-    /// # Errors
-    /// When the files cannot be read, or do not fit.
     pub fn import(directory: Option<&Path>, bytes_max: u64) -> io::Result<Self> {
         let owner = Owner::of_this_process();
         let mut volume = Self::new(Attributes::new(0o755, owner, SystemTime::UNIX_EPOCH), bytes_max);
@@ -164,18 +161,12 @@ impl Volume {
     }
 
     /// Copies a directory to `path`, which is created if necessary. Anything that is there is replaced.
-    ///
-    /// # Errors
-    /// When the files cannot be written.
     pub fn export(&self, directory: FileId, path: &Path) -> io::Result<()> {
         fs::create_dir_all(path)?;
         save(self, directory, path)
     }
 
     /// Copies the first directory that is [shown](Volume::show_as) to `to`, and the others to `to/.outside/1` and so on.
-    ///
-    /// # Errors
-    /// When the files cannot be written.
     pub fn export_shown(&self, to: &Path) -> io::Result<()> {
         let mut shown = self.shown_as.keys().copied();
         self.export(shown.next().unwrap_or(ROOT), to)?;

@@ -20,9 +20,6 @@ pub struct Mounted {
 
 impl Mounted {
     /// Mounts `volume` at `path`. Needs a private mount namespace.
-    ///
-    /// # Errors
-    /// When the machine refuses to mount.
     pub fn new(volume: Volume, path: &Path) -> io::Result<Self> {
         let shared = Shared::new(volume);
         let cache = serve(FuseAdapter::new(&shared), path)?;
@@ -36,13 +33,11 @@ impl Mounted {
     }
 
     /// Whether calls are recorded.
-    #[must_use]
     pub fn is_recording(&self) -> bool {
         self.shared.lock().recorder.is_some()
     }
 
     /// Whether a program has looked up a name or listed a directory.
-    #[must_use]
     pub fn was_used(&self) -> bool {
         self.shared.lock().was_used
     }
@@ -55,9 +50,6 @@ impl Mounted {
     }
 
     /// Unmounts it. Returns the volume as programs have left it, and the recording if there is one.
-    ///
-    /// # Errors
-    /// When the output of the program could not be measured.
     pub fn unmount(self) -> io::Result<(Volume, Option<Recording>)> {
         let mut state = self.shared.lock();
         let recording = state.recorder.take().map(|recorder| recorder.finish(state.volume.clone()));

@@ -57,20 +57,17 @@ pub enum Fate {
 
 impl Operation {
     /// One bit for each sector of the page whose bytes it changes. It can be torn if there are at least two.
-    #[must_use]
     pub fn sectors(&self) -> u8 {
         self.sectors
     }
 
     /// Whether it stands for several pages.
-    #[must_use]
     pub fn is_group(&self) -> bool {
         matches!(&self.kind, OperationKind::Write { range } | OperationKind::Append { range }
             if range.start / PAGE + 1 < range.end.div_ceil(PAGE))
     }
 
     /// Whether a journaling file system writes it to its journal at once. Data, and the length of appended data, come later.
-    #[must_use]
     pub fn is_metadata(&self) -> bool {
         match self.kind {
             OperationKind::Name(_)

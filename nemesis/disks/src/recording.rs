@@ -121,13 +121,11 @@ pub(crate) struct Recorder {
 
 impl CallKind {
     /// Whether it makes something durable.
-    #[must_use]
     pub const fn is_sync(&self) -> bool {
         matches!(self, Self::Fsync | Self::Fdatasync | Self::SyncRange { .. } | Self::SyncAll)
     }
 
     /// The name of the system call.
-    #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Create => "create",

@@ -411,7 +411,6 @@ impl State {
     }
 }
 
-/// The permissions in a mode.
 pub(crate) fn permissions(mode: u32) -> u16 {
     u16::try_from(mode & 0o7777).expect("twelve bits fit")
 }

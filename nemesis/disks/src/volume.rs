@@ -146,7 +146,6 @@ pub enum RenameMode {
 
 impl Volume {
     /// An empty disk with a capacity of `bytes_max`.
-    #[must_use]
     pub fn new(root: Attributes, bytes_max: u64) -> Self {
         let root = File { names: 1, references: 1, ..File::new(Body::Directory(Directory::default()), root) };
         let mut files = SharedMap::default();
@@ -167,7 +166,6 @@ impl Volume {
     }
 
     /// How many calls have changed the names, contents or attributes of files.
-    #[must_use]
     pub fn op_count(&self) -> u64 {
         self.op_count
     }
@@ -179,7 +177,6 @@ impl Volume {
     }
 
     /// A path of a file, or the last one that it had. `None` if it is hidden or never had one.
-    #[must_use]
     pub fn path(&self, file: FileId) -> Option<String> {
         let path = self.path_buf(file)?;
         Some(if path.as_os_str().is_empty() { ".".to_owned() } else { path.to_string_lossy().into_owned() })
@@ -214,9 +211,6 @@ impl Volume {
     }
 
     /// The file that an entry names.
-    ///
-    /// # Errors
-    /// `ENOENT`, `ENOTDIR`, `ENAMETOOLONG`.
     pub fn find(&self, entry: DirEntry<'_>) -> Result<FileId, Errno> {
         if NAME_BYTES_MAX < entry.name.len() {
             return Err(Errno::ENAMETOOLONG);
@@ -225,9 +219,6 @@ impl Volume {
     }
 
     /// The names in a directory, with their files.
-    ///
-    /// # Errors
-    /// `ENOTDIR`.
     pub fn entries(&self, directory: FileId) -> Result<Vec<(OsString, FileId)>, Errno> {
         let entries = self.directory(directory)?.entries();
         Ok(entries.into_iter().map(|(name, file)| (name.clone(), file)).collect())
@@ -342,9 +333,6 @@ impl Volume {
     }
 
     /// The attributes of a file, to be changed.
-    ///
-    /// # Errors
-    /// `ENOENT`.
     pub fn attributes_to_change(&mut self, file: FileId) -> Result<&mut Attributes, Errno> {
         let op_number = self.begin_change(file)?;
         let file = self.file_mut(file)?;
@@ -354,26 +342,16 @@ impl Volume {
         Ok(&mut file.attributes)
     }
 
-    /// The attributes of a file.
-    ///
-    /// # Errors
-    /// `ENOENT`.
     pub fn attributes(&self, file: FileId) -> Result<&Attributes, Errno> {
         self.file(file).map(|file| &file.attributes)
     }
 
     /// The times of a file, to be changed. They survive a power loss, because no program relies on them.
-    ///
-    /// # Errors
-    /// `ENOENT`.
     pub fn times(&mut self, file: FileId) -> Result<&mut Times, Errno> {
         self.file_mut(file).map(|file| &mut file.attributes.times)
     }
 
     /// The type of a file, as in the bits `S_IFMT` of a mode.
-    ///
-    /// # Errors
-    /// `ENOENT`.
     pub fn file_type(&self, file: FileId) -> Result<u32, Errno> {
         Ok(match self.file(file)?.body {
             Body::File(_) => libc::S_IFREG,
@@ -384,9 +362,6 @@ impl Volume {
     }
 
     /// The target of a symbolic link.
-    ///
-    /// # Errors
-    /// `EINVAL` if it is not a symbolic link.
     pub fn target(&self, file: FileId) -> Result<&OsStr, Errno> {
         match &self.file(file)?.body {
             Body::Link(target) => Ok(target),
@@ -395,17 +370,10 @@ impl Volume {
     }
 
     /// The length of a file in bytes.
-    ///
-    /// # Errors
-    /// `EISDIR` or `EINVAL` if it is not a regular file.
     pub fn length(&self, file: FileId) -> Result<u64, Errno> {
         self.contents(file).map(Contents::length)
     }
 
-    /// Reads from a file.
-    ///
-    /// # Errors
-    /// `EISDIR` or `EINVAL` if it is not a regular file.
     pub fn read(&self, file: FileId, offset: u64, length: usize) -> Result<Vec<u8>, Errno> {
         self.contents(file).map(|contents| contents.read(offset, length))
     }
@@ -497,7 +465,6 @@ impl Volume {
     }
 
     /// The file that [`Volume::truncate`] would shorten.
-    #[must_use]
     pub fn last_written(&self) -> Option<FileId> {
         let below = self.files.iter().filter(|(_, file)| file.parent != Some(ROOT));
         let filled = below.filter(|(id, _)| self.length(FileId(*id)).is_ok_and(|length| 0 < length));
@@ -522,13 +489,11 @@ impl Volume {
     }
 
     /// How many bytes the pages of all files take.
-    #[must_use]
     pub fn used_bytes(&self) -> u64 {
         self.pages * PAGE_BYTES as u64
     }
 
     /// Free and total number of pages.
-    #[must_use]
     pub fn room(&self) -> (u64, u64) {
         (self.pages_max.saturating_sub(self.pages), self.pages_max)
     }

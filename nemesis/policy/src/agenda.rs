@@ -25,8 +25,6 @@ pub struct Agenda {
 }
 
 impl Agenda {
-    /// All of `schedule`.
-    #[must_use]
     pub fn new(schedule: &Schedule) -> Self {
         let edges_of = |episode: &Episode| {
             [(episode.from, Phase::Begin), (episode.until, Phase::End)].map(|(due, phase)| Edge {
@@ -47,7 +45,6 @@ impl Agenda {
     }
 
     /// When the next edge is due, since the start of the load.
-    #[must_use]
     pub fn next_due(&self) -> Option<Duration> {
         self.edges.front().map(|edge| edge.due)
     }

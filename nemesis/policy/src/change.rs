@@ -22,20 +22,17 @@ const _: () = assert!(0 < minority(MEMBERS_MIN));
 
 impl Change {
     /// All nodes that join or leave.
-    #[must_use]
     pub fn nodes(&self) -> BTreeSet<NodeId> {
         self.joins.union(&self.leaves).copied().collect()
     }
 
     /// Whether a group of `members` has made this change.
-    #[must_use]
     pub fn holds_in(&self, members: &BTreeSet<NodeId>) -> bool {
         self.joins.is_subset(members) && self.leaves.is_disjoint(members)
     }
 
     /// The members while all `changes` are in effect: the replicas and the joining nodes, without the leaving nodes. If fewer than
     /// [`MEMBERS_MIN`] would be left, the first replicas stay.
-    #[must_use]
     pub fn together<'a>(changes: impl IntoIterator<Item = &'a Self>, roster: &Roster) -> BTreeSet<NodeId> {
         let replicas: BTreeSet<NodeId> = roster.replicas.iter().copied().collect();
         let mut members = replicas.clone();

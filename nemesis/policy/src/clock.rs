@@ -15,19 +15,16 @@ pub struct Ahead(i64);
 
 impl Ahead {
     /// Ahead by this much, or by [`AHEAD_MAX`] if it is more.
-    #[must_use]
     pub fn by(time: Duration) -> Self {
         Self(i64::try_from(time.min(AHEAD_MAX).as_nanos()).expect("40 years fit into 63 bits"))
     }
 
     /// Behind by this much, or by [`AHEAD_MAX`] if it is more.
-    #[must_use]
     pub fn behind(time: Duration) -> Self {
         Self(-Self::by(time).0)
     }
 
     /// The same in nanoseconds.
-    #[must_use]
     pub fn as_nanos(self) -> i64 {
         self.0
     }
@@ -57,13 +54,11 @@ impl Drift {
     const MILLIONTHS: std::ops::RangeInclusive<i32> = -999_000..=1_000_000;
 
     /// A drift of this many parts per million, clamped to the possible range.
-    #[must_use]
     pub fn millionths(number: i32) -> Self {
         Self(number.clamp(*Self::MILLIONTHS.start(), *Self::MILLIONTHS.end()))
     }
 
     /// Nanoseconds gained in 2^32 nanoseconds.
-    #[must_use]
     pub fn gained(self) -> i64 {
         (i64::from(self.0) << 32) / 1_000_000
     }
@@ -98,7 +93,6 @@ pub enum Shift {
 
 impl Shift {
     /// By how much the clock is ahead, `elapsed` after it was set.
-    #[must_use]
     pub fn ahead(self, elapsed: Duration) -> Ahead {
         let is_away = |half: Duration| {
             elapsed.as_nanos().checked_div(half.as_nanos()).is_some_and(|halves| halves % 2 == 1)
@@ -116,7 +110,6 @@ impl Shift {
 }
 
 impl fmt::Display for Ahead {
-    /// `1.5 s ahead`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let seconds = self.0.unsigned_abs() as f64 / 1e9;
         let side = if self.0 < 0 { "behind" } else { "ahead" };
@@ -126,7 +119,6 @@ impl fmt::Display for Ahead {
 
 impl Shift {
     /// `the clock was 1.5 s ahead`.
-    #[must_use]
     pub fn in_the_past(self) -> String {
         self.sentence("was", "went")
     }

@@ -29,9 +29,6 @@ pub trait Cluster {
     fn cluster_state(&mut self) -> ClusterState;
 
     /// Does `action`, as fault `id`.
-    ///
-    /// # Errors
-    /// When it fails, which is a failure of the harness and not of the system.
     fn inject(&mut self, id: FaultId, action: &Action) -> io::Result<()>;
 
     /// Checks whether fault `id` is really in effect.
@@ -64,18 +61,12 @@ pub trait Cluster {
     }
 
     /// Makes those disks work again. Their nodes still lose power when the fault is healed.
-    ///
-    /// # Errors
-    /// When it fails, which is a failure of the harness and not of the system.
     fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
         let _ = (id, action);
         Ok(())
     }
 
     /// Undoes fault `id`.
-    ///
-    /// # Errors
-    /// When it fails, which is a failure of the harness and not of the system.
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()>;
 
     #[doc(hidden)]

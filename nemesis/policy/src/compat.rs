@@ -79,7 +79,6 @@ impl crate::Profile {
     /// The same profile with another overlap.
     #[doc(hidden)]
     #[deprecated(note = "it has no effect")]
-    #[must_use]
     pub fn with_overlap(mut self, overlap: Overlap) -> Self {
         self.overlap = overlap;
         self
@@ -88,7 +87,6 @@ impl crate::Profile {
     /// The overlap that was set.
     #[doc(hidden)]
     #[deprecated(note = "it has no effect")]
-    #[must_use]
     pub fn overlap(&self) -> Overlap {
         self.overlap
     }
@@ -98,7 +96,6 @@ impl crate::Episode {
     /// The former name of [`Self::visibility`].
     #[doc(hidden)]
     #[deprecated(note = "use `visibility`")]
-    #[must_use]
     pub fn sight(&self) -> crate::Visibility {
         self.visibility()
     }
@@ -108,7 +105,6 @@ impl crate::Fault {
     /// The former name of [`Self::visibility`].
     #[doc(hidden)]
     #[deprecated(note = "use `visibility`")]
-    #[must_use]
     pub fn sight(self) -> crate::Visibility {
         self.visibility()
     }
@@ -118,7 +114,6 @@ impl crate::Profile {
     /// The former name of [`Self::visibility`].
     #[doc(hidden)]
     #[deprecated(note = "use `visibility`")]
-    #[must_use]
     pub fn sight(&self) -> crate::Visibility {
         self.visibility()
     }
@@ -128,7 +123,6 @@ impl crate::Event {
     /// The former name of [`Self::visibility`].
     #[doc(hidden)]
     #[deprecated(note = "use `visibility`")]
-    #[must_use]
     pub const fn sight(self) -> crate::Visibility {
         self.visibility()
     }

@@ -51,7 +51,6 @@ pub enum Release {
 
 impl Disturbance {
     /// Whether a message of this `kind` on `link` is affected.
-    #[must_use]
     pub fn concerns(&self, link: Link, kind: &str) -> bool {
         self.links.contains(&link) && (self.kinds.is_empty() || self.kinds.contains(kind))
     }

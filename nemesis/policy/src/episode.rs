@@ -47,7 +47,6 @@ impl Episode {
     pub const COUNT_MAX: usize = 10_000;
 
     /// What a world must see of the system to do this.
-    #[must_use]
     pub fn visibility(&self) -> Visibility {
         let Triggers { on, off, .. } = &self.triggers;
         let events = [on, off].into_iter().flatten().map(|trigger| trigger.event.visibility());
@@ -57,9 +56,6 @@ impl Episode {
 
 impl Episode {
     /// Whether a world with this `visibility` can do it.
-    ///
-    /// # Errors
-    /// The reason why not.
     pub fn exists_at(&self, visibility: Visibility) -> Result<(), Unsupported> {
         let Triggers { on, off, .. } = &self.triggers;
         let needs_real_run = [on, off].into_iter().flatten().any(|trigger| trigger.event.is_real());
@@ -70,7 +66,6 @@ impl Episode {
     }
 
     /// Whether it begins or ends when something happens to a file.
-    #[must_use]
     pub fn waits_for_file(&self) -> bool {
         let Triggers { on, off, .. } = &self.triggers;
         [on, off].into_iter().flatten().any(|trigger| trigger.event.is_of_file())

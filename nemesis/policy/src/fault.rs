@@ -117,13 +117,11 @@ impl Family {
     pub const ALL: &'static [Self] = Self::VARIANTS;
 
     /// `partition`.
-    #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
     }
 
     /// Whether `all` means this family, too. Later families do not belong to it, so that old seeds draw the same faults.
-    #[must_use]
     pub const fn is_in_all(self) -> bool {
         match self {
             Self::Partition | Self::Pause | Self::Kill | Self::Packet | Self::Membership => true,
@@ -132,7 +130,6 @@ impl Family {
     }
 
     /// The name of this event in the journal.
-    #[must_use]
     pub const fn event(self, phase: Phase) -> &'static str {
         match (self, phase) {
             (Self::Partition, Phase::Begin) => "start-partition",
@@ -159,7 +156,6 @@ impl Family {
 
 impl Fault {
     /// Every fault.
-    #[must_use]
     pub fn all() -> Vec<Self> {
         let partitions = Shape::VARIANTS.iter().copied().map(Self::Partition);
         let packets = PacketFault::VARIANTS.iter().copied().map(Self::Packet);
@@ -183,7 +179,6 @@ impl Fault {
     }
 
     /// The family it belongs to.
-    #[must_use]
     pub const fn family(self) -> Family {
         match self {
             Self::Partition(_) => Family::Partition,
@@ -204,7 +199,6 @@ impl Fault {
     }
 
     /// Its name within the family; [`fmt::Display`] says both.
-    #[must_use]
     pub fn name(self) -> &'static str {
         match self {
             Self::Partition(shape) => shape.into(),
@@ -277,9 +271,6 @@ impl Fault {
     }
 
     /// What to do to `target` now.
-    ///
-    /// # Errors
-    /// The reason why nothing is done.
     pub(crate) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
         match self {
             Self::Partition(shape) => shape.plan(target, now),
@@ -301,9 +292,6 @@ impl Fault {
     }
 
     /// Whether the fault can be done to `target` in a system of these nodes.
-    ///
-    /// # Errors
-    /// The reason why not, for a person.
     pub fn fits(self, target: &Target, roster: &Roster) -> Result<(), UnfitTarget> {
         self.spec().fits(target, roster).map_err(|requirement| UnfitTarget { fault: self, requirement })
     }
@@ -318,16 +306,12 @@ impl Fault {
     }
 
     /// What a world must see of the system to inject it.
-    #[must_use]
     pub fn visibility(self) -> Visibility {
         let is_inside = matches!(self, Self::Packet(PacketFault::HoldKind));
         if is_inside { Visibility::WhiteBox } else { Visibility::BlackBox }
     }
 
     /// Whether a world with this `visibility` can inject it.
-    ///
-    /// # Errors
-    /// The reason why not.
     pub fn exists_at(self, visibility: Visibility) -> Result<(), Unsupported> {
         if visibility < self.visibility() { Err(Unsupported::Fault(self)) } else { Ok(()) }
     }
@@ -337,7 +321,6 @@ impl Fault {
     }
 
     /// The target when the schedule names none.
-    #[must_use]
     pub fn target_default(self) -> Target {
         self.spec().targets[0].clone()
     }

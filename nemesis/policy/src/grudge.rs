@@ -14,7 +14,6 @@ pub struct Grudge(BTreeMap<NodeId, BTreeSet<NodeId>>);
 
 impl Grudge {
     /// `left` and `right` are cut off from each other.
-    #[must_use]
     pub fn between(left: &[NodeId], right: &[NodeId]) -> Self {
         let mut grudge = Self::deaf(left, right);
         grudge.extend(Self::deaf(right, left));
@@ -22,7 +21,6 @@ impl Grudge {
     }
 
     /// Each node of `alone` is cut off from all other `members`.
-    #[must_use]
     pub fn isolate(alone: &[NodeId], members: &[NodeId]) -> Self {
         let mut grudge = Self::default();
         for node in alone {
@@ -32,7 +30,6 @@ impl Grudge {
     }
 
     /// The `destinations` receive nothing from the `sources`.
-    #[must_use]
     pub fn deaf(destinations: &[NodeId], sources: &[NodeId]) -> Self {
         let mut grudge = Self::default();
         for destination in destinations {
@@ -44,13 +41,11 @@ impl Grudge {
     }
 
     /// Messages from `from` to `to` are lost.
-    #[must_use]
     pub fn link(from: NodeId, to: NodeId) -> Self {
         Self::deaf(&[to], &[from])
     }
 
     /// The members except `bridge` form two halves, in their order, that are cut off from each other. `bridge` reaches all members.
-    #[must_use]
     pub fn bridge(bridge: NodeId, members: &[NodeId]) -> Self {
         let [left, right] = sides(bridge, members);
         Self::between(&left, &right)
@@ -60,7 +55,6 @@ impl Grudge {
     ///
     /// After Jepsen's `majorities-ring`: the windows of `majority(n)` nodes around the circle are all different, and the
     /// node in the middle of each hears that window.
-    #[must_use]
     pub fn ring(circle: &[NodeId]) -> Self {
         let count = circle.len();
         let heard = majority(circle.len());
@@ -75,19 +69,15 @@ impl Grudge {
     }
 
     /// Whether every node hears all others.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Whether `destination` hears `source`.
-    #[must_use]
     pub fn hears(&self, destination: NodeId, source: NodeId) -> bool {
         !self.0.get(&destination).is_some_and(|sources| sources.contains(&source))
     }
 
     /// The links that must drop all packets.
-    #[must_use]
     pub fn links(&self) -> BTreeSet<Link> {
         let of = |(to, sources): (&NodeId, &BTreeSet<NodeId>)| {
             let to = *to;

@@ -10,9 +10,6 @@ use std::{fs, io};
 const LINKS_MAX: usize = 40;
 
 /// The path below `root` to which `path` leads. It has no links, and its end need not exist.
-///
-/// # Errors
-/// When links form a loop, or a directory cannot be read.
 pub fn resolve(root: &Path, path: &Path) -> io::Result<PathBuf> {
     let mut resolved = root.to_owned();
     let mut pending = reversed_names(path);

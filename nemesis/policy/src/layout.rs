@@ -49,25 +49,21 @@ pub enum StopScope {
 
 impl Layout {
     /// Whether all nodes are alike.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
     }
 
     /// What the host of `node` calls itself.
-    #[must_use]
     pub fn hostname(&self, node: NodeId) -> String {
         self.hosts.get(&node).and_then(|host| host.hostname.clone()).unwrap_or_else(|| node.to_string())
     }
 
     /// The processes of `node` that are signalled when it is asked to stop.
-    #[must_use]
     pub fn stop_scope(&self, node: NodeId) -> StopScope {
         self.hosts.get(&node).map(|host| host.stop_scope).unwrap_or_default()
     }
 
     /// The names of `node` for `/etc/hosts`. Its host name comes first, because a reverse lookup returns that one.
-    #[must_use]
     pub fn names(&self, node: NodeId) -> Vec<String> {
         let mut names = vec![self.hostname(node)];
         let aliases = self.hosts.get(&node).into_iter().flat_map(|host| host.aliases.iter().cloned());
@@ -86,7 +82,6 @@ impl Layout {
     ///
     /// # Panics
     /// When fixed addresses leave too few others.
-    #[must_use]
     pub fn addresses(&self, hosts: &[NodeId]) -> Vec<Ipv4Addr> {
         let fixed = |node: &NodeId| self.hosts.get(node).and_then(|host| host.address);
         let taken: Vec<Ipv4Addr> = hosts.iter().filter_map(fixed).collect();

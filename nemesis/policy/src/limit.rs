@@ -26,7 +26,6 @@ pub struct Limits {
 
 impl Limit {
     /// Whether programs must be restarted afterwards: one that has run out of memory may hang forever while it exits.
-    #[must_use]
     pub fn needs_new_start(self) -> bool {
         matches!(self, Self::Memory { .. })
     }
@@ -34,7 +33,6 @@ impl Limit {
 
 impl Limits {
     /// Whether programs may end because of them.
-    #[must_use]
     pub fn end_programs(self) -> bool {
         self.memory_more_bytes.is_some() || self.descriptors_more.is_some()
     }

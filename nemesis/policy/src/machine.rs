@@ -110,7 +110,6 @@ pub trait Membership {
 
 /// Limits the CPU, the memory and the file descriptors of nodes.
 pub trait Resources {
-    /// Sets the resource limits of a node.
     fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()>;
     /// Checks whether the processes of a node have this limit.
     fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String>;

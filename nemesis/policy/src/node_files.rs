@@ -81,7 +81,6 @@ pub enum Access {
 
 impl Files {
     /// The directories that the node is given. `None` if it has the engine's view.
-    #[must_use]
     pub fn directories(&self) -> Option<&[Directory]> {
         match self {
             Self::Shared => None,
@@ -90,7 +89,6 @@ impl Files {
     }
 
     /// Its root directory, if it runs an image.
-    #[must_use]
     pub const fn root(&self) -> Option<&Root> {
         match self {
             Self::Shared | Self::Isolated(_) => None,

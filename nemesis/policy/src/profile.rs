@@ -54,9 +54,6 @@ impl Profile {
 
     /// Each of `nemeses` begins a fault every `interval` on average, for `time_limit`. The system considers a node dead after a silence of
     /// `detector`.
-    ///
-    /// # Errors
-    /// When a time is outside its bounds, unless there are no nemeses.
     pub fn new(
         nemeses: Selection,
         interval: Duration,
@@ -73,32 +70,26 @@ impl Profile {
         Ok(Self { nemeses, interval, time_limit, detector, visibility, overlap: Overlap::Usual })
     }
 
-    /// The nemeses.
-    #[must_use]
     pub fn nemeses(&self) -> &Selection {
         &self.nemeses
     }
 
     /// The mean time between the beginnings of two faults of one nemesis; shorter in runs that are too short for two.
-    #[must_use]
     pub fn interval(&self) -> Duration {
         self.interval
     }
 
     /// The length of the load.
-    #[must_use]
     pub fn time_limit(&self) -> Duration {
         self.time_limit
     }
 
     /// How much of the system the world can see.
-    #[must_use]
     pub fn visibility(&self) -> Visibility {
         self.visibility
     }
 
     /// How long a node must be silent before the system considers it dead.
-    #[must_use]
     pub fn detector(&self) -> Duration {
         self.detector
     }

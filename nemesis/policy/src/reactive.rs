@@ -108,9 +108,6 @@ pub struct Reactive {
 
 impl Reactive {
     /// A nemesis before the start of the load.
-    ///
-    /// # Errors
-    /// When one of the nemeses cannot affect such a system.
     pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
         let script = Script::new(config);
         let scheduler = scheduler::Scheduler::new(script.clone())?;
@@ -124,7 +121,6 @@ impl Reactive {
     }
 
     /// The same nemesis for a run from which branches may leave. Its nodes need disks that report what happens to files.
-    #[must_use]
     pub fn with_focus(self, focus: Focus) -> Self {
         self.script.set_focus(focus);
         self
@@ -184,13 +180,11 @@ impl Reactive {
     }
 
     /// The nemeses whose faults it draws.
-    #[must_use]
     pub fn nemeses(&self) -> &Selection {
         &self.script.config().nemeses
     }
 
     /// The events that [`Reactive::note`] has to get from now on.
-    #[must_use]
     pub fn triggers(&self) -> Vec<Trigger> {
         self.script.triggers()
     }
@@ -206,7 +200,6 @@ impl Reactive {
     }
 
     /// When [`Reactive::step`] has to be called next.
-    #[must_use]
     pub fn next_due(&self) -> Option<Duration> {
         self.scenarios.as_ref().map(|_| self.script.wakes_at())
     }
@@ -227,7 +220,6 @@ impl Reactive {
     }
 
     /// A schedule that repeats the faults so far. Active ones end at `now`.
-    #[must_use]
     pub fn schedule(&self, now: Duration) -> Schedule {
         self.script.schedule(now)
     }

@@ -24,9 +24,6 @@ pub enum ResolveError {
 }
 
 /// What to do for `episode` now. `that_node` is the node of the event at which it begins.
-///
-/// # Errors
-/// The reason why nothing is done.
 pub fn resolve(
     episode: &Episode,
     roster: &Roster,

@@ -24,13 +24,11 @@ pub struct Roster {
 
 impl Roster {
     /// The replicas, then the services.
-    #[must_use]
     pub fn members(&self) -> Vec<NodeId> {
         self.replicas.iter().chain(&self.services).copied().collect()
     }
 
     /// All nodes that run: replicas, reserve, services, and those without faults.
-    #[must_use]
     pub fn all_nodes(&self) -> Vec<NodeId> {
         let nodes = self.replicas.iter().chain(&self.reserve).chain(&self.services);
         nodes.chain(&self.layout.excluded).copied().collect()

@@ -7,9 +7,6 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 /// Opens the file at `path` with these `options`.
-///
-/// # Errors
-/// When that fails, or something else is there.
 pub fn open_with(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
     let file = options.custom_flags(libc::O_NOFOLLOW | libc::O_NONBLOCK).open(path)?;
     if file.metadata()?.is_file() {
@@ -19,9 +16,6 @@ pub fn open_with(path: &Path, options: &mut OpenOptions) -> io::Result<File> {
 }
 
 /// The first bytes of the file at `path`, at most `bytes_max`.
-///
-/// # Errors
-/// When it cannot be read.
 pub fn read_begin(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut begin = Vec::new();
     open_with(path, OpenOptions::new().read(true))?.take(bytes_max).read_to_end(&mut begin)?;
@@ -29,9 +23,6 @@ pub fn read_begin(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
 }
 
 /// The last bytes of the file at `path`, at most `bytes_max`.
-///
-/// # Errors
-/// When it cannot be read.
 pub fn read_end(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut file = open_with(path, OpenOptions::new().read(true))?;
     file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(bytes_max)))?;

@@ -65,9 +65,6 @@ pub enum Problem {
 
 impl Schedule {
     /// A schedule of `episodes` for a system of these nodes.
-    ///
-    /// # Errors
-    /// The first episode that cannot be part of it.
     pub fn new(mut episodes: Vec<Episode>, roster: &Roster) -> Result<Self, EpisodeError> {
         let mut ids = BTreeSet::new();
         for (index, episode) in episodes.iter().enumerate() {
@@ -86,9 +83,6 @@ impl Schedule {
     }
 
     /// A schedule whose faults `nemeses` draw during a real run. `None` if one of them has a fixed cadence, and draws before the run.
-    ///
-    /// # Errors
-    /// When one of them cannot affect a system of these nodes.
     pub fn reactive(nemeses: &Selection, roster: &Roster) -> Result<Option<Self>, DrawError> {
         for nemesis in nemeses.nemeses() {
             nemesis
@@ -100,13 +94,11 @@ impl Schedule {
     }
 
     /// The nemeses that draw its faults during the run, if it is reactive.
-    #[must_use]
     pub fn reactive_nemeses(&self) -> Option<&Selection> {
         Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
     }
 
     /// The same up to `branch`, which replaces the branches that are not earlier.
-    #[must_use]
     pub fn with_branch(mut self, branch: Branch) -> Self {
         self.branches.retain(|earlier| earlier.at < branch.at);
         self.branches.push(branch);
@@ -114,26 +106,22 @@ impl Schedule {
     }
 
     /// Where a simulated run of processes leaves its faults, the earliest first.
-    #[must_use]
     pub fn branches(&self) -> &[Branch] {
         &self.branches
     }
 
     /// The families of its faults, or of those that will be drawn.
-    #[must_use]
     pub fn families(&self) -> BTreeSet<Family> {
         let drawn = self.reactive.nemeses().iter().map(|nemesis| nemesis.family);
         self.episodes.iter().map(|episode| episode.fault.family()).chain(drawn).collect()
     }
 
     /// The episodes, in the order in which they begin.
-    #[must_use]
     pub fn episodes(&self) -> &[Episode] {
         &self.episodes
     }
 
     /// Whether a real run needs disks that lose power and fail.
-    #[must_use]
     pub fn needs_disks(&self) -> bool {
         let has_disk_faults =
             self.families().iter().any(|family| matches!(family, Family::Power | Family::Disk));
@@ -141,13 +129,11 @@ impl Schedule {
     }
 
     /// Whether the nodes of a real run need separate clocks.
-    #[must_use]
     pub fn needs_clocks(&self) -> bool {
         self.families().contains(&Family::Clock)
     }
 
     /// When the last fault is over, since the start of the load; zero without faults.
-    #[must_use]
     pub fn ends(&self) -> Duration {
         self.episodes.iter().map(|episode| episode.until).max().unwrap_or_default()
     }

@@ -47,26 +47,22 @@ pub enum Target {
 }
 
 /// The most nodes of `count` that can fail while more than half remain.
-#[must_use]
 pub const fn minority(count: usize) -> usize {
     count.div_ceil(2).saturating_sub(1)
 }
 
 /// The fewest nodes of `count` that are more than half.
-#[must_use]
 pub const fn majority(count: usize) -> usize {
     count / 2 + 1
 }
 
 /// The most nodes of `count` that are fewer than a third.
-#[must_use]
 pub const fn minority_third(count: usize) -> usize {
     count.saturating_sub(1) / 3
 }
 
 impl Target {
     /// Its nodes, if it names them.
-    #[must_use]
     pub fn nodes(&self) -> Option<&[NodeId]> {
         match self {
             Self::Named(nodes) | Self::Relative { nodes, .. } => Some(nodes),
@@ -75,9 +71,6 @@ impl Target {
     }
 
     /// Reads a target's word, or the name of a single node or of a role of `roster`.
-    ///
-    /// # Errors
-    /// When it is neither.
     pub fn parse(text: &str, roster: &Roster) -> Result<Self, UnknownName> {
         let node = || roster.all_nodes().into_iter().find(|node| node.as_str() == text);
         let role =
@@ -91,9 +84,6 @@ impl Target {
     }
 
     /// Reads a list of nodes of `roster`.
-    ///
-    /// # Errors
-    /// When there is no node of one of these names.
     pub fn parse_nodes(names: &[String], roster: &Roster) -> Result<Self, UnknownName> {
         let nodes = roster.all_nodes();
         let find = |name: &String| {

@@ -26,9 +26,6 @@ const KINDS: [(&str, &str); 9] = [
 ];
 
 /// Reads the text of the file at `path`.
-///
-/// # Errors
-/// When it cannot be read, or has another encoding than UTF-8.
 pub fn read(path: &Path) -> io::Result<String> {
     let text = fs::read(path)?;
     String::from_utf8(text).map_err(|_| {
@@ -38,7 +35,6 @@ pub fn read(path: &Path) -> io::Result<String> {
 
 impl TomlError {
     /// The error because of which the parser refused `text`.
-    #[must_use]
     pub fn of(text: &str, error: &toml::de::Error) -> Self {
         let before = error.span().and_then(|span| text.get(..span.start));
         let line = before.map(|before| before.matches('\n').count());

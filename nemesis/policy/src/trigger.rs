@@ -117,13 +117,11 @@ pub const WRITE: &str = "write";
 
 impl Trigger {
     /// The next acknowledgement of a write.
-    #[must_use]
     pub fn next_write() -> Self {
         Self { detail: WRITE.to_owned(), ..Self::next(Event::Acknowledgement) }
     }
 
     /// The same trigger with the kind of message chosen by `seed`, if it is random.
-    #[must_use]
     pub fn decided(self, kinds: &[&'static str], seed: u64) -> Self {
         let is_message = matches!(self.event, Event::BeforeSend | Event::AfterSend);
         let drawn = usize::try_from(seed).ok().and_then(|seed| kinds.get(seed.checked_rem(kinds.len())?));
@@ -134,13 +132,11 @@ impl Trigger {
     }
 
     /// The next `event`, whatever its detail.
-    #[must_use]
     pub const fn next(event: Event) -> Self {
         Self { count: 1, event, detail: String::new(), spot: Spot::Anywhere }
     }
 
     /// Its event at `node` as a clause, for a fault that began at it: `n2 had just become primary`.
-    #[must_use]
     pub fn in_words(&self, node: Option<NodeId>) -> String {
         let node = node.as_ref().map_or("a node", NodeId::as_str);
         let detail = &self.detail;
@@ -167,7 +163,6 @@ impl Trigger {
     }
 
     /// Whether an event at `node` counts for a fault that has hit the nodes `hit`.
-    #[must_use]
     pub fn counts_at(&self, node: Option<NodeId>, hit: &[NodeId]) -> bool {
         match self.spot {
             Spot::Anywhere => true,
@@ -177,7 +172,6 @@ impl Trigger {
     }
 
     /// Whether it counts an `event` with this `detail`.
-    #[must_use]
     pub fn concerns(&self, event: Event, detail: &str) -> bool {
         self.event == event
             && match event {
@@ -190,7 +184,6 @@ impl Trigger {
 
 impl Event {
     /// How much a world must see to notice this event.
-    #[must_use]
     pub const fn visibility(self) -> Visibility {
         match self {
             Self::NewPrimary
@@ -208,7 +201,6 @@ impl Event {
     }
 
     /// Whether it happens to a file. Only disks that can fail report that, and simulated disks have no files.
-    #[must_use]
     pub const fn is_of_file(self) -> bool {
         matches!(self, Self::FileWrite | Self::FileSync | Self::FileRename)
     }

@@ -23,7 +23,6 @@ impl UnknownName {
     }
 
     /// The known name that is most similar, if any is similar enough.
-    #[must_use]
     pub fn nearest(&self) -> Option<&str> {
         self.nearest.as_deref()
     }

@@ -10,7 +10,6 @@ use nix::unistd::Pid;
 static ENDED_NS: AtomicU64 = AtomicU64::new(0);
 
 /// The CPU time of the programs that have ended in all simulations of this process. Nothing in a run may depend on it.
-#[must_use]
 pub fn cpu_time_of_ended_programs() -> Duration {
     Duration::from_nanos(ENDED_NS.load(Ordering::Relaxed))
 }

@@ -109,7 +109,6 @@ struct Answer {
 
 impl MaskedCpu {
     /// `None` if the CPU or the kernel cannot trap `cpuid`.
-    #[must_use]
     pub fn of_machine() -> Option<&'static Self> {
         static CPU: LazyLock<Option<MaskedCpu>> = LazyLock::new(|| {
             let features = FEATURES.into_iter().filter(|(_, word, bit)| word.of_machine() >> bit & 1 == 1);
@@ -125,7 +124,6 @@ impl MaskedCpu {
     }
 
     /// The size of the real registers. It cannot be hidden, because the stack of a signal handler begins below them.
-    #[must_use]
     pub const fn register_bytes(&self) -> u32 {
         self.xsave_bytes
     }

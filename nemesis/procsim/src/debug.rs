@@ -41,28 +41,16 @@ pub struct ProcessInfo {
 /// The standard streams of a guest: a program that is started on a host that runs already.
 pub trait Console {
     /// The guest waits for input. Virtual time stands still until this returns. No bytes mean the end of the input.
-    ///
-    /// # Errors
-    /// An error ends the guest's run.
     fn read(&mut self) -> io::Result<Vec<u8>>;
 
     /// The guest has written to its standard output.
-    ///
-    /// # Errors
-    /// An error ends the guest's run.
     fn write_output(&mut self, bytes: &[u8]) -> io::Result<()>;
 
     /// The guest has written to its standard error.
-    ///
-    /// # Errors
-    /// An error ends the guest's run.
     fn write_error(&mut self, bytes: &[u8]) -> io::Result<()>;
 }
 
 /// From now on, Ctrl-C does not reach the calling thread. It still reaches a debugger that the thread starts.
-///
-/// # Errors
-/// When the signal mask cannot be set.
 pub fn block_interrupts() -> io::Result<()> {
     Ok(SigSet::from(Signal::SIGINT).thread_block()?)
 }

@@ -28,7 +28,6 @@ pub(crate) struct Inputs(BTreeSet<Vec<u8>>);
 
 impl Input {
     /// The file at `path` as it is now.
-    #[must_use]
     pub fn at(path: &Path) -> Self {
         let version = match path.metadata() {
             Ok(file) => format!("{} bytes, modified {}.{:09}", file.len(), file.mtime(), file.mtime_nsec()),

@@ -79,9 +79,6 @@ struct Launch<'a> {
 }
 
 /// Tries whether this machine can run simulations.
-///
-/// # Errors
-/// What failed.
 pub fn check() -> io::Result<()> {
     let namespaces = Namespaces::create("check", Ipv4Addr::new(10, 0, 0, 1), Software::Machine)?;
     let mut command = Command::new("sh");

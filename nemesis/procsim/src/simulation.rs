@@ -66,9 +66,6 @@ pub struct Simulation {
 
 impl Simulation {
     /// Creates the hosts, on which nothing runs yet.
-    ///
-    /// # Errors
-    /// When the machine refuses user namespaces, or lacks resources.
     pub fn new(config: &Config) -> io::Result<Self> {
         // The simulation has a copy of most descriptors that its programs have.
         let (_, descriptors_max) = getrlimit(Resource::RLIMIT_NOFILE)?;
@@ -99,15 +96,11 @@ impl Simulation {
     }
 
     /// The virtual time since the start.
-    #[must_use]
     pub const fn now(&self) -> Duration {
         self.now.since_start()
     }
 
     /// Runs the programs until the time `until`, or until something happens. Returns what has happened.
-    ///
-    /// # Errors
-    /// When the simulation cannot go on.
     pub fn run_until(&mut self, until: Duration) -> Result<Vec<Event>, Error> {
         self.pin()?;
         self.watchdog.set_period(WATCHDOG_PERIOD)?;
@@ -123,15 +116,11 @@ impl Simulation {
     }
 
     /// A path of a host's storage, for this process. The storage outlives the host's programs.
-    #[must_use]
     pub fn storage(&self, host: HostId) -> PathBuf {
         self.host(host).namespaces.storage()
     }
 
     /// Starts the first program of a host that does not run. The host ends with this program.
-    ///
-    /// # Errors
-    /// When the program cannot be started or traced.
     pub fn start(&mut self, host: HostId, program: Program<'_>) -> Result<(), Error> {
         self.pin()?;
         self.check_all_connections();
@@ -141,21 +130,16 @@ impl Simulation {
     }
 
     /// Whether the first program of a host has been started and has not ended.
-    #[must_use]
     pub fn is_running(&self, host: HostId) -> bool {
         self.host(host).is_running()
     }
 
     /// Whether a host runs and is paused.
-    #[must_use]
     pub fn is_paused(&self, host: HostId) -> bool {
         self.host(host).is_paused
     }
 
     /// Kills all programs of a host. Their connections are closed.
-    ///
-    /// # Errors
-    /// When its sockets cannot be read.
     pub fn kill(&mut self, host: HostId) -> io::Result<()> {
         let killed = self.host_at_present(host);
         killed.kill();
@@ -165,9 +149,6 @@ impl Simulation {
     }
 
     /// Sends SIGTERM to all programs of a host, or to the first.
-    ///
-    /// # Errors
-    /// When a signal cannot be sent.
     pub fn terminate(&mut self, host: HostId, recipients: Recipients) -> io::Result<()> {
         self.host_at_present(host).terminate(recipients)
     }
@@ -183,19 +164,16 @@ impl Simulation {
         self.host_at_present(host).is_paused = false;
     }
 
-    /// Sets the clock of a host.
     pub fn set_clock(&mut self, host: HostId, shift: Shift) {
         self.host_at_present(host).set_clock(shift);
     }
 
     /// How the clock of a host was set last.
-    #[must_use]
     pub fn clock(&self, host: HostId) -> Shift {
         self.host(host).clock.shift()
     }
 
     /// The time of day that the programs of a host will read `later`, unless its clock is set before.
-    #[must_use]
     pub fn read_clock(&self, host: HostId, later: Duration) -> Duration {
         self.host(host).clock.time_of_day(self.now + later)
     }
@@ -213,13 +191,11 @@ impl Simulation {
     }
 
     /// Whether a host has power. Without it, it neither sends nor receives.
-    #[must_use]
     pub fn has_power(&self, host: HostId) -> bool {
         self.network.has_power(host)
     }
 
     /// Whether one direction of a link is cut.
-    #[must_use]
     pub fn is_cut(&self, from: HostId, to: HostId) -> bool {
         self.network.is_cut(from, to)
     }
@@ -231,36 +207,27 @@ impl Simulation {
     }
 
     /// How one direction of a link treats packets.
-    #[must_use]
     pub fn conditions(&self, from: HostId, to: HostId) -> LinkConditions {
         self.network.conditions(from, to)
     }
 
     /// Tests what one direction of a link does to datagrams. That does not change the run.
-    #[must_use]
     pub fn probe_link(&self, from: HostId, to: HostId) -> LinkProbe {
         self.network.probe(self.now, from, to)
     }
 
     /// What has been sent in one direction of a link.
-    #[must_use]
     pub fn traffic(&self, from: HostId, to: HostId) -> Traffic {
         self.network.traffic(from, to)
     }
 
     /// Puts these directories of a host's storage on a disk that can lose power and fail.
-    ///
-    /// # Errors
-    /// When they cannot be read or watched.
     pub fn add_disk(&mut self, host: HostId, directories: Vec<PathBuf>) -> io::Result<()> {
         self.host_at_present(host).disk = Some(Disk::new(directories)?);
         Ok(())
     }
 
     /// Makes everything on all disks durable.
-    ///
-    /// # Errors
-    /// When a file cannot be read.
     pub fn sync_disks(&mut self) -> io::Result<()> {
         self.hosts
             .iter_mut()
@@ -291,9 +258,6 @@ impl Simulation {
     }
 
     /// Replaces everything that the disk of a host does wrong. The evidence is missing if a rollback or a truncation ends without effect.
-    ///
-    /// # Errors
-    /// When it has no disk, or its files cannot be written.
     pub fn set_disk_failures(&mut self, host: HostId, failures: Vec<Failure>) -> io::Result<Evidence> {
         let now = self.now;
         // Reads may have to be corrupted.
@@ -302,27 +266,21 @@ impl Simulation {
     }
 
     /// Tests whether the disk of a host fails like this.
-    #[must_use]
     pub fn test_disk(&self, host: HostId, failure: Failure) -> Evidence {
         self.host(host).disk.as_ref().map_or(Evidence::Missing, |disk| disk.test(failure))
     }
 
     /// A cheap copy of the state of a host's disk.
-    #[must_use]
     pub fn disk_volume(&self, host: HostId) -> Option<Volume> {
         self.host(host).disk.as_ref().map(Disk::volume)
     }
 
     /// What the disk of a host does wrong.
-    #[must_use]
     pub fn disk_failures(&self, host: HostId) -> &[Failure] {
         self.host(host).disk.as_ref().map_or(&[], Disk::failures)
     }
 
     /// From now on, a write of the host's programs to this file or pipe causes [`Event::Wrote`].
-    ///
-    /// # Errors
-    /// When `file` is not open.
     pub fn watch_writes(&mut self, host: HostId, file: impl AsFd) -> io::Result<()> {
         self.hosts[usize::from(host.0)].watched.insert(Inode::of(&rustix::fs::fstat(file)?));
         Ok(())
@@ -345,9 +303,6 @@ impl Simulation {
     }
 
     /// Tells a host that this process has read from or written to a pipe of its programs.
-    ///
-    /// # Errors
-    /// When the descriptors cannot be polled.
     pub fn notify(&mut self, host: HostId) -> io::Result<()> {
         let scheduler = &mut self.host_at_present(host).scheduler;
         scheduler.note_descriptors_changed();
@@ -370,27 +325,21 @@ impl Simulation {
     }
 
     /// The files of the machine that programs have opened or tried to open.
-    #[must_use]
     pub fn inputs(&self) -> Vec<Input> {
         self.shared.inputs.list()
     }
 
     /// What the programs have cost so far.
-    #[must_use]
     pub fn profile(&self) -> Profile {
         self.shared.profiler.profile()
     }
 
     /// The CPU time of the programs that have not ended. See also [`cpu_time_of_ended_programs`](crate::cpu_time_of_ended_programs).
-    #[must_use]
     pub fn cpu_time_of_running_programs(&self) -> Duration {
         self.hosts.iter().map(Host::cpu_time).sum()
     }
 
     /// Kills all programs, and completes the trace. The storage can still be read.
-    ///
-    /// # Errors
-    /// When the checksums or the log cannot be written.
     pub fn finish(&mut self) -> io::Result<Summary> {
         self.hosts.iter_mut().for_each(Host::kill);
         self.shared.trace.finish()

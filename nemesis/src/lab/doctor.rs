@@ -40,9 +40,6 @@ pub struct Probe {
 }
 
 /// Probes all features in a child process. The caller may have threads.
-///
-/// # Errors
-/// When no child can be started to try anything.
 pub fn probe_all() -> Result<Vec<Probe>, LabError> {
     let entered = run_child(Attempt::Enter)?;
     let probe = |part: Feature| {

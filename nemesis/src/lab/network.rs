@@ -41,9 +41,6 @@ use super::error::LabError;
 use super::sandbox::isolation::Isolation;
 
 /// Makes the names in `file`, which has the form of `/etc/hosts`, known to all programs of the lab. The machine's own file stays as it is.
-///
-/// # Errors
-/// When the file cannot take its place.
 pub fn name_hosts(file: &Path) -> io::Result<()> {
     if let Some(Isolation::Shared(_)) = Isolation::of_engine() {
         return relay::name_hosts(file.to_owned());
@@ -104,7 +101,6 @@ impl Network {
         }
     }
 
-    /// The network namespace of a host that has one.
     pub(super) fn namespace(&self, host: HostIndex) -> Option<Arc<File>> {
         match self {
             Self::Switched(_, hosts) => Some(Arc::clone(&hosts[host.0].network)),

@@ -83,7 +83,6 @@ pub fn confine(engine: &EngineCommand) -> Result<u8, LabError> {
 
 /// Whether this process got SIGINT, SIGTERM or SIGHUP while it waited for a lab. [`confine`] takes these signals, and an engine that is just
 /// starting or ending does not report them. So a caller that enters one lab after another has to ask.
-#[must_use]
 pub fn termination_requested() -> bool {
     TERMINATION_REQUESTED.load(Ordering::Relaxed)
 }

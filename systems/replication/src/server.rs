@@ -104,9 +104,6 @@ pub enum ServerError {
 ///
 /// `data` is the directory of its write-ahead file and belongs to it alone; `events` is the file its event log is appended to, one
 /// [`EventLine`] per line.
-///
-/// # Errors
-/// When it cannot start, or the disk fails: a node that cannot keep its promises must stop.
 pub fn serve<R: Replica + 'static>(
     config: &R::Config,
     boot: BootArgs,
@@ -171,9 +168,6 @@ pub struct Server<R: Replica> {
 
 impl<R: Replica + 'static> Server<R> {
     /// Starts to listen, locks the data directory, and restores the node from its records.
-    ///
-    /// # Errors
-    /// When the address or a file cannot be used, or the log is damaged.
     pub async fn open(
         config: &R::Config,
         args: BootArgs,
@@ -206,18 +200,12 @@ impl<R: Replica + 'static> Server<R> {
     }
 
     /// The address it listens on.
-    ///
-    /// # Errors
-    /// When the operating system refuses.
     pub fn address(&self) -> io::Result<SocketAddr> {
         self.listener.local_addr()
     }
 
     /// Runs the node until `stop` is ready. Must be called in a [`LocalSet`]. Dropping the future also stops the node: its work in progress
     /// is lost as in a crash, and all connections are closed.
-    ///
-    /// # Errors
-    /// When the disk fails.
     pub async fn run(self, stop: impl Future<Output = ()>) -> Result<(), ServerError> {
         let Self { boot, listener, peers, replica, log, events, event_format } = self;
         let (nodes, from_nodes) = mpsc::channel(ARRIVALS_MAX);

@@ -49,20 +49,17 @@ impl<V> Default for Acceptor<V> {
 
 impl<V: Proposable> Acceptor<V> {
     /// The highest ballot it has promised.
-    #[must_use]
     pub const fn promised(&self) -> Option<Ballot> {
         self.promised
     }
 
     /// Whether it has promised a later ballot, and so has to refuse this one.
-    #[must_use]
     pub fn refuses(&self, ballot: Ballot) -> bool {
         self.promised.is_some_and(|promised| ballot < promised)
     }
 
     /// Promises to accept nothing below `ballot`. Returns whether the promise is new. A new promise must be durable before any other node
     /// hears of it.
-    #[must_use]
     pub fn promise(&mut self, ballot: Ballot) -> bool {
         assert!(!self.refuses(ballot), "a promise is never taken back");
         self.promised.replace(ballot) != Some(ballot)
@@ -117,13 +114,10 @@ impl<V: Proposable> Acceptor<V> {
     }
 
     /// Entries through this slot have been dropped.
-    #[must_use]
     pub const fn forgotten(&self) -> Slot {
         self.forgotten
     }
 
-    /// The entry in `slot`.
-    #[must_use]
     pub fn entry(&self, slot: Slot) -> Option<&Entry<V>> {
         self.entries.get(&slot)
     }
@@ -152,7 +146,6 @@ impl<V: Proposable> Acceptor<V> {
     }
 
     /// The number of entries, and their approximate size in bytes.
-    #[must_use]
     pub fn size(&self) -> (usize, usize) {
         (self.entries.len(), self.bytes)
     }

@@ -22,8 +22,6 @@ impl Round {
     /// The time before the first round.
     pub const ZERO: Self = Self(0);
 
-    /// The next round.
-    #[must_use]
     pub fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
@@ -38,7 +36,6 @@ impl Round {
     ///
     /// # Panics
     /// When there are no members; no cluster is that small.
-    #[must_use]
     pub fn leader(self, members: &[NodeId]) -> NodeId {
         let count = members.len() as u64;
         let index = usize::try_from(self.0 % count).expect("less than the number of members");

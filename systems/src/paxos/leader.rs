@@ -350,7 +350,6 @@ impl Leader {
         }
     }
 
-    /// Whether its turn has ended.
     pub(super) fn has_turn_ended(&self, now: Time, config: &Config) -> bool {
         config.turn.is_some_and(|turn| turn.lasts <= now.since(self.began))
     }

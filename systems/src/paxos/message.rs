@@ -174,21 +174,17 @@ pub enum Timer {
 
 impl Beat {
     /// Number of heartbeats from `earlier` to this one; zero if this one is earlier.
-    #[must_use]
     pub const fn since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0)
     }
 
     /// The next heartbeat.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
 }
 
 impl Question {
-    /// The next question.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
@@ -196,7 +192,6 @@ impl Question {
 
 impl Value {
     /// The client's command; `None` for a no-op.
-    #[must_use]
     pub const fn command(&self) -> Option<&Command<Op>> {
         match self {
             Self::Noop => None,
@@ -205,7 +200,6 @@ impl Value {
     }
 
     /// The digest that identifies it in event logs.
-    #[must_use]
     pub fn digest(&self) -> Digest {
         Digest::of(&codec::payload(self))
     }

@@ -357,7 +357,6 @@ impl Node {
     // For observers.
 
     /// The ballot at which it leads, if a quorum has promised.
-    #[must_use]
     pub fn leading(&self) -> Option<Ballot> {
         match &self.status {
             Status::Leader(leader) if leader.is_leading() => Some(leader.ballot()),
@@ -366,19 +365,16 @@ impl Node {
     }
 
     /// Every slot through this one is decided and applied.
-    #[must_use]
     pub const fn committed(&self) -> Slot {
         self.log.committed()
     }
 
     /// The state after all decided slots.
-    #[must_use]
     pub const fn machine(&self) -> &Machine<KeyValue> {
         self.log.machine()
     }
 
     /// The value in `slot`, if it is still kept: the decided one, or else the last accepted one.
-    #[must_use]
     pub fn value(&self, slot: Slot) -> Option<&Value> {
         self.log.acceptor().entry(slot).map(|entry| &entry.value)
     }
@@ -389,7 +385,6 @@ impl Node {
     }
 
     /// Number of slots in memory, and their approximate size in bytes.
-    #[must_use]
     pub fn kept(&self) -> (usize, usize) {
         self.log.acceptor().size()
     }

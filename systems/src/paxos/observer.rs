@@ -48,13 +48,11 @@ impl Observer {
     }
 
     /// The last slot that each node has applied, in its latest incarnation.
-    #[must_use]
     pub const fn applied(&self) -> &BTreeMap<NodeId, Slot> {
         &self.applied
     }
 
     /// Every node that leads according to its own events, and its ballot. A dead node remains until it is restarted.
-    #[must_use]
     pub const fn leaders(&self) -> &BTreeMap<NodeId, Ballot> {
         &self.leaders
     }

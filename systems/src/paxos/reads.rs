@@ -19,7 +19,6 @@ impl Reads {
     pub const ALL: [Self; 2] = [Self::ThroughLog, Self::Confirmed];
 
     /// Its name, and what it relies on.
-    #[must_use]
     pub const fn path(self) -> ReadPath {
         match self {
             Self::ThroughLog => ReadPath {

@@ -23,7 +23,6 @@ pub struct Observer {
 
 impl Observer {
     /// An observer of the cluster with the view service `service`. It has received no events yet.
-    #[must_use]
     pub fn new(service: NodeId) -> Self {
         Self { service, is_running: BTreeMap::new(), primaries: BTreeMap::new(), newest: None }
     }
@@ -62,19 +61,16 @@ impl Observer {
     }
 
     /// Every server that believes it is primary, with the number of the view.
-    #[must_use]
     pub fn primaries(&self) -> &BTreeMap<NodeId, ViewNumber> {
         &self.primaries
     }
 
     /// The newest view that was announced.
-    #[must_use]
     pub fn newest(&self) -> Option<&View> {
         self.newest.as_ref().map(|(view, _)| view)
     }
 
     /// Whether the newest view has a backup with the complete state.
-    #[must_use]
     pub fn formed(&self) -> bool {
         self.newest.as_ref().is_some_and(|(view, acknowledgement)| {
             view.backup.is_some() && *acknowledgement == Acknowledgement::Given
@@ -87,13 +83,11 @@ impl Observer {
     ///
     /// The caller should not count a paused or isolated node as running: it cannot take over, and may be removed from the view at any
     /// moment.
-    #[must_use]
     pub fn expendable(&self, running: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
         running.iter().copied().filter(|&node| self.is_expendable(node, running)).collect()
     }
 
     /// The nodes of `running` that have the complete state. If all of them die, the data is lost.
-    #[must_use]
     pub fn copies(&self, running: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
         let Some((view, acknowledgement)) = &self.newest else {
             return BTreeSet::new();
@@ -111,7 +105,6 @@ impl Observer {
 
     /// Why the cluster will never answer again if only the nodes `running` are left: all members of the newest view that could act are
     /// dead, and a restarted server has no data. `None` if it may answer again.
-    #[must_use]
     pub fn lost(&self, running: &BTreeSet<NodeId>) -> Option<String> {
         let (view, acknowledgement) = self.newest.as_ref()?;
         let is_running = |member: Member| self.is_running(member, running);

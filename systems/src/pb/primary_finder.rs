@@ -31,7 +31,6 @@ pub struct PrimaryFinder {
 
 impl PrimaryFinder {
     /// A finder that asks the view service `service`.
-    #[must_use]
     pub const fn new(service: NodeId) -> Self {
         Self { service, primary: None, asked_at: None, waiting_for: None }
     }

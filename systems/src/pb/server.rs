@@ -231,13 +231,11 @@ impl Server {
     }
 
     /// The newest view that it knows.
-    #[must_use]
     pub fn view(&self) -> Option<&View> {
         self.view.as_ref()
     }
 
     /// Its state, if it is complete.
-    #[must_use]
     pub fn machine(&self) -> Option<&Machine<KeyValue>> {
         match &self.status {
             Status::Primary(primary) => Some(&primary.machine),

@@ -49,16 +49,12 @@ impl ViewNumber {
     /// The only view whose primary may start with an empty store.
     pub const FIRST: Self = Self(1);
 
-    /// The next number.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0 + 1)
     }
 }
 
 impl View {
-    /// The role of `member` in this view.
-    #[must_use]
     pub fn role_of(&self, member: Member) -> Role {
         if self.primary == member {
             Role::Primary

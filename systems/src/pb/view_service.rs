@@ -231,13 +231,11 @@ impl ViewService {
     }
 
     /// The newest view.
-    #[must_use]
     pub fn view(&self) -> Option<&View> {
         self.decided.as_ref().map(|decided| &decided.view)
     }
 
     /// Whether the newest view was acknowledged.
-    #[must_use]
     pub fn acknowledgement(&self) -> Option<Acknowledgement> {
         self.decided.as_ref().map(|decided| decided.acknowledgement)
     }

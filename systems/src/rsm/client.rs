@@ -27,7 +27,6 @@ impl<S: Service> Client<S> {
     ///
     /// # Panics
     /// When there are no nodes.
-    #[must_use]
     pub fn new(nodes: Vec<NodeId>, timeouts: ClientTimeouts, flaw: Option<Flaw>) -> Self {
         let session = Retry::new(LeaderFinder::new(nodes), timeouts);
         Self { session, flaw, unreachable: BTreeSet::new() }

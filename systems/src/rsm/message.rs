@@ -105,7 +105,6 @@ pub enum Timer {
 
 impl<O> Message<O> {
     /// The view of its sender.
-    #[must_use]
     pub const fn view(&self) -> ViewNumber {
         match self {
             Self::Prepare { view, .. }

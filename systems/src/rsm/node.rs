@@ -226,13 +226,10 @@ impl<S: Service> Node<S> {
     // For observers.
 
     /// Whether it is a primary that serves clients.
-    #[must_use]
     pub const fn is_serving(&self) -> bool {
         matches!(&self.status, Status::Primary(primary) if primary.is_serving())
     }
 
-    /// Its state.
-    #[must_use]
     pub fn state(&self) -> StateId {
         self.state.id()
     }

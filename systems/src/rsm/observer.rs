@@ -54,19 +54,16 @@ impl Observer {
     }
 
     /// The latest view that any node has installed.
-    #[must_use]
     pub const fn view(&self) -> Option<&View> {
         self.view.as_ref()
     }
 
     /// Every node that serves clients according to its own events, with its view. A dead node remains until it is restarted.
-    #[must_use]
     pub const fn serving(&self) -> &BTreeMap<NodeId, ViewNumber> {
         &self.serving
     }
 
     /// Number of commands that each node has executed.
-    #[must_use]
     pub const fn executed(&self) -> &BTreeMap<NodeId, u64> {
         &self.executed
     }

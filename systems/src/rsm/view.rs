@@ -32,14 +32,11 @@ pub struct Viewstamp {
 }
 
 impl ViewNumber {
-    /// The next view.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }
 
     /// The slot in which Paxos decides this view.
-    #[must_use]
     pub const fn slot(self) -> Slot {
         Slot(self.0)
     }
@@ -47,13 +44,11 @@ impl ViewNumber {
 
 impl View {
     /// The first view, in which `founder` is alone.
-    #[must_use]
     pub fn first(founder: NodeId) -> Self {
         Self { number: ViewNumber(1), members: vec![founder], primary: founder }
     }
 
     /// Whether `node` is a member.
-    #[must_use]
     pub fn has(&self, node: NodeId) -> bool {
         self.members.contains(&node)
     }
@@ -64,19 +59,16 @@ impl View {
     }
 
     /// Number of members that decide on the next view: more than half.
-    #[must_use]
     pub fn majority(&self) -> usize {
         quorum::majority(self.members.len())
     }
 
     /// Its members without `node`.
-    #[must_use]
     pub fn without(&self, node: NodeId) -> Vec<NodeId> {
         self.others(node).collect()
     }
 
     /// Its members and `node`.
-    #[must_use]
     pub fn with(&self, node: NodeId) -> Vec<NodeId> {
         let mut members = self.without(node);
         members.push(node);
@@ -85,7 +77,6 @@ impl View {
     }
 
     /// The position before its first request.
-    #[must_use]
     pub const fn beginning(&self) -> Viewstamp {
         Viewstamp { view: self.number, number: Slot::ZERO }
     }

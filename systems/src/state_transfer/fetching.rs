@@ -51,7 +51,6 @@ impl Wanted {
 
 impl Fetching {
     /// A transfer that begins at this pace.
-    #[must_use]
     pub fn new(pace: Pace) -> Self {
         Self { pace, asked_at: Time::ZERO, wait: pace.wait, bytes: pace.bytes, incoming: Incoming::default() }
     }

@@ -38,31 +38,26 @@ struct Kept<E> {
 
 impl<E: Clone> Tail<E> {
     /// A log without entries after `base`.
-    #[must_use]
     pub const fn new(base: Base) -> Self {
         Self { base, kept: VecDeque::new(), bytes: 0 }
     }
 
     /// The last slot that has an entry, or the base.
-    #[must_use]
     pub fn op(&self) -> Slot {
         self.base.op.plus(self.kept.len())
     }
 
     /// The point after which it begins.
-    #[must_use]
     pub const fn base(&self) -> Base {
         self.base
     }
 
     /// The entry at `op`, if it is kept.
-    #[must_use]
     pub fn get(&self, op: Slot) -> Option<&E> {
         self.at(op).map(|kept| &kept.entry)
     }
 
     /// The digest of the log up to `op`, if that slot is the base or kept.
-    #[must_use]
     pub fn prefix(&self, op: Slot) -> Option<Digest> {
         if op == self.base.op {
             return Some(self.base.prefix);
@@ -71,19 +66,16 @@ impl<E: Clone> Tail<E> {
     }
 
     /// The encoded size of the entry in `op`, in bytes; zero if it is not kept.
-    #[must_use]
     pub fn bytes_at(&self, op: Slot) -> usize {
         self.at(op).map_or(0, |kept| kept.bytes)
     }
 
     /// The encoded size of the entries after `op`, in bytes.
-    #[must_use]
     pub fn bytes_after(&self, op: Slot) -> usize {
         self.kept.range(self.index_after(op)..).map(|kept| kept.bytes).sum()
     }
 
     /// The encoded size of all entries, in bytes.
-    #[must_use]
     pub const fn bytes(&self) -> usize {
         self.bytes
     }
@@ -116,7 +108,6 @@ impl<E: Clone> Tail<E> {
     }
 
     /// The entries after `op`: at most `bytes_max` bytes, unless the first entry alone is larger. `None` if the log begins later.
-    #[must_use]
     pub fn after(&self, op: Slot, bytes_max: usize) -> Option<Vec<E>> {
         if op < self.base.op {
             return None;

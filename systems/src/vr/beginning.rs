@@ -23,7 +23,6 @@ pub struct Beginning {
 
 impl Beginning {
     /// The beginning of the first epoch of a group of `members`.
-    #[must_use]
     pub fn first(members: Members) -> Self {
         Self {
             epoch: Epoch::FIRST,
@@ -35,19 +34,16 @@ impl Beginning {
     }
 
     /// The beginning of the next epoch.
-    #[must_use]
     pub fn next(&self, members: Members, op: Slot, prefix: Digest) -> Self {
         Self { epoch: self.epoch.next(), members, former: self.members.clone(), op, prefix }
     }
 
     /// The first view of the epoch.
-    #[must_use]
     pub const fn view(&self) -> View {
         View::first_of(self.epoch)
     }
 
     /// The configuration, as clients learn it.
-    #[must_use]
     pub fn configuration(&self) -> Configuration {
         Configuration { epoch: self.epoch, members: self.members.iter().collect() }
     }

@@ -47,7 +47,6 @@ impl<S: Service> Fetched<S> {
         Self::of(op, Vec::new())
     }
 
-    /// `entries`, after `after`.
     pub(super) const fn of(after: Slot, entries: Vec<Entry<S::Op>>) -> Self {
         Self { snapshot: None, after, entries }
     }

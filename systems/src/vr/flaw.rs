@@ -120,7 +120,6 @@ flaws! {
 
 impl Flaw {
     /// Whether a replica with this bug restarts with an empty disk.
-    #[must_use]
     pub const fn is_diskless(self) -> bool {
         matches!(
             self,

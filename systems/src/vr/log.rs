@@ -30,7 +30,6 @@ pub struct Log<O>(Tail<Entry<O>>);
 
 impl<O: Clone + Serialize> Log<O> {
     /// A log without entries after `base`.
-    #[must_use]
     pub const fn new(base: Base) -> Self {
         Self(Tail::new(base))
     }

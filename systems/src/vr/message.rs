@@ -177,7 +177,6 @@ pub enum Record<O> {
 
 impl<O> Message<O> {
     /// The view that it belongs to, and so the epoch.
-    #[must_use]
     pub const fn view(&self) -> View {
         match self {
             Self::Prepare { view, .. }
@@ -204,13 +203,10 @@ impl Beat {
     pub const ZERO: Self = Self(0);
 
     /// The first number of an incarnation.
-    #[must_use]
     pub const fn first_of(life: Incarnation) -> Self {
         Self((life.0 & 0xffff_ffff) << 24 | 1)
     }
 
-    /// The next one.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }

@@ -318,37 +318,30 @@ impl<S: Service> Node<S> {
     }
 
     /// v: the view it is in, or is changing to.
-    #[must_use]
     pub const fn view(&self) -> View {
         self.store.view()
     }
 
     /// v': the last view in which it was normal.
-    #[must_use]
     pub const fn log_view(&self) -> View {
         self.store.log_view()
     }
 
-    /// Its log.
-    #[must_use]
     pub const fn log(&self) -> &Log<S::Op> {
         self.store.log()
     }
 
     /// k: everything through this slot is committed and executed.
-    #[must_use]
     pub const fn commit(&self) -> Slot {
         self.store.commit()
     }
 
     /// The state after executing everything up to `commit`.
-    #[must_use]
     pub const fn machine(&self) -> &Machine<S> {
         self.store.machine()
     }
 
     /// Its role in its view, if its status is normal.
-    #[must_use]
     pub const fn normal(&self) -> Option<Role> {
         match self.status {
             Status::Primary(_) => Some(Role::Primary),
@@ -363,13 +356,11 @@ impl<S: Service> Node<S> {
     }
 
     /// Whether it is a member in its epoch.
-    #[must_use]
     pub fn is_member(&self) -> bool {
         self.store.is_member()
     }
 
     /// The beginning of its epoch, with the members.
-    #[must_use]
     pub const fn beginning(&self) -> &Beginning {
         self.store.beginning()
     }

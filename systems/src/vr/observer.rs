@@ -33,7 +33,6 @@ impl Observer {
     ///
     /// # Panics
     /// When there are none.
-    #[must_use]
     pub fn new(members: impl IntoIterator<Item = NodeId>) -> Self {
         Self {
             epoch: Epoch::FIRST,
@@ -92,13 +91,11 @@ impl Observer {
     }
 
     /// The members of the newest epoch that any replica has entered.
-    #[must_use]
     pub const fn members(&self) -> &Members {
         &self.members
     }
 
     /// Whether more than half of the members have entered that epoch.
-    #[must_use]
     pub fn has_begun(&self) -> bool {
         self.epoch == Epoch::FIRST || self.can_continue_with(&self.entered)
     }
@@ -109,14 +106,12 @@ impl Observer {
     }
 
     /// Every replica that believes it is primary, with the view.
-    #[must_use]
     pub fn primaries(&self) -> BTreeMap<NodeId, View> {
         let primaries = self.normal.iter().filter(|(_, position)| position.role == Role::Primary);
         primaries.map(|(&node, position)| (node, position.view)).collect()
     }
 
     /// Whether a primary has enough backups to continue, in the newest view in which any replica is normal.
-    #[must_use]
     pub fn formed(&self) -> bool {
         let Some(newest) = self.normal.values().map(|position| position.view).max() else {
             return false;
@@ -128,7 +123,6 @@ impl Observer {
     }
 
     /// Whether the group can continue with only the replicas `running`.
-    #[must_use]
     pub fn can_continue_with(&self, running: &BTreeSet<NodeId>) -> bool {
         let left = running.iter().filter(|&&node| self.members.contains(node));
         self.members.majority() <= left.count()

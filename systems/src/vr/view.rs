@@ -27,21 +27,17 @@ impl View {
     /// The first view of every group.
     pub const FIRST: Self = Self::first_of(Epoch::FIRST);
 
-    /// The first view of `epoch`.
-    #[must_use]
     pub const fn first_of(epoch: Epoch) -> Self {
         Self { epoch, number: 0 }
     }
 
     /// View `number` of a group whose members have never changed.
-    #[must_use]
     pub const fn in_first_epoch(number: u64) -> Self {
         let epoch = Epoch::FIRST;
         Self { epoch, number }
     }
 
     /// The next view in the same epoch.
-    #[must_use]
     pub const fn next(self) -> Self {
         let number = self.number.saturating_add(1);
         Self { number, ..self }

@@ -14,7 +14,6 @@ impl BrokenProgram {
     }
 
     /// Whether [`BrokenProgram::error`] made `error`.
-    #[must_use]
     pub fn caused(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|inner| inner.is::<Self>())
     }

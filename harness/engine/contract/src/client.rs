@@ -38,7 +38,6 @@ pub struct ClientsConfig {
 
 impl ClientsConfig {
     /// How long the clients live. Only the client that has a lock can release it.
-    #[must_use]
     pub const fn lifetime(&self) -> Lifetime {
         match self.locks {
             Locks::Returned => Lifetime::Process,
@@ -60,7 +59,6 @@ pub enum Locks {
 
 impl Locks {
     /// Whether it is the default.
-    #[must_use]
     pub const fn is_usual(&self) -> bool {
         matches!(self, Self::Returned)
     }
@@ -77,7 +75,6 @@ pub enum Lifetime {
 
 impl Lifetime {
     /// The client of `process`, named after the first process that it serves.
-    #[must_use]
     pub const fn client_of(self, process: Process) -> Process {
         match self {
             Self::Process => process,
@@ -109,7 +106,6 @@ pub enum Object {
 
 impl Object {
     /// Its name in requests to client programs.
-    #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
     }
@@ -125,7 +121,6 @@ pub enum Pause {
 
 impl Pause {
     /// Whether the client of `process` is stopped.
-    #[must_use]
     pub const fn includes(self, process: Process) -> bool {
         match self {
             Self::Nobody => false,
@@ -197,20 +192,17 @@ pub trait Client {
 }
 
 /// Whether a client that failed with `error` sends its next operation to another node.
-#[must_use]
 pub fn is_node_failure(error: &str) -> bool {
     error == REFUSED || error.starts_with(NODE_UNAVAILABLE)
 }
 
 /// Whether `f` takes effect only if a condition holds. Client libraries report such a refusal as `false`.
-#[must_use]
 pub const fn is_conditional(f: Function) -> bool {
     matches!(f, Function::Cas | Function::Acquire | Function::Release)
 }
 
 /// The node that `process` of an external system talks to. Every node gets clients that write. After an operation with an unknown outcome, the process that
 /// takes over tries the next node, as a real client would.
-#[must_use]
 pub fn node_of(nodes: &[NodeId], concurrency: u64, process: Process) -> NodeId {
     let count = nodes.len() as u64;
     let thread = process.0 % concurrency;

@@ -139,7 +139,6 @@ impl crate::observations::AppliedIndexes {
     /// The former name of [`Self::converged`].
     #[doc(hidden)]
     #[deprecated(note = "use `converged`")]
-    #[must_use]
     pub fn is_even(&self) -> bool {
         self.converged()
     }
@@ -149,7 +148,6 @@ impl crate::Conditions {
     /// The former name of [`Self::client_timeout`].
     #[doc(hidden)]
     #[deprecated(note = "use `client_timeout`")]
-    #[must_use]
     pub fn patience(&self, span: std::time::Duration) -> std::time::Duration {
         self.client_timeout(span)
     }

@@ -105,7 +105,6 @@ impl Conditions {
 
     /// The same conditions, but with messages large enough to fetch a state of `bytes` bytes in about two seconds. With small messages on a
     /// slow network a node might never catch up, which would be not the system's fault.
-    #[must_use]
     pub fn for_states_of(self, bytes: u64) -> Self {
         let pieces = (FETCH_MAX.as_micros() as u64 / self.piece_us().max(1)).max(1);
         let needed = u32::try_from(bytes.div_ceil(pieces)).unwrap_or(u32::MAX);
@@ -114,20 +113,17 @@ impl Conditions {
     }
 
     /// A node's timeout whose default is `span`.
-    #[must_use]
     pub fn timeout(&self, span: Duration) -> Duration {
         span * self.timeouts_percent / 100
     }
 
     /// Longest outage that a system may need to recover, if it needs `span` under default conditions.
-    #[must_use]
     pub fn answers_within(&self, span: Duration) -> Duration {
         let percent = self.timeouts_percent.max(self.patience_percent).max(100);
         span * percent / 100 + self.fetching() + self.stall()
     }
 
     /// The longest time that a stalled message delays everything after it on its connection. Without that connection there may be no majority.
-    #[must_use]
     pub const fn stall(&self) -> Duration {
         Duration::from_micros(if self.stalls_ppm == 0 { 0 } else { self.stall_us_max })
     }
@@ -145,7 +141,6 @@ impl Conditions {
     }
 
     /// A client's timeout whose default is `span`.
-    #[must_use]
     pub fn client_timeout(&self, span: Duration) -> Duration {
         span * self.patience_percent / 100
     }

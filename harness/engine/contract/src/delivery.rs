@@ -25,7 +25,6 @@ pub enum Delivery {
 
 impl Delivery {
     /// The kind of queue that a history is compared with.
-    #[must_use]
     pub const fn model(self) -> ModelName {
         match self {
             Self::InOrder | Self::AtLeastOnceInOrder => ModelName::FifoQueue,
@@ -34,7 +33,6 @@ impl Delivery {
     }
 
     /// Whether it is the default, which files omit.
-    #[must_use]
     pub fn is_usual(&self) -> bool {
         *self == Self::default()
     }

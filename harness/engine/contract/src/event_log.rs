@@ -45,49 +45,38 @@ impl Default for Batch {
 
 impl EventLog {
     /// Opens the file at `path` as soon as it exists.
-    #[must_use]
     pub const fn new(path: PathBuf) -> Self {
         Self { path, file: None, position: 0, line_bytes_max: LINE_BYTES_MAX, partial: Vec::new() }
     }
 
     /// Begins at the current end of the file at `path`. An incomplete line counts as complete when it is longer than `line_bytes_max`.
-    #[must_use]
     pub fn at_end(path: PathBuf, line_bytes_max: usize) -> Self {
         let start = fs::metadata(&path).map_or(0, |file| file.len());
         Self::at(path, start, line_bytes_max)
     }
 
     /// The same, but begins at the offset `start`.
-    #[must_use]
     pub fn at(path: PathBuf, start: u64, line_bytes_max: usize) -> Self {
         Self { position: start, line_bytes_max, ..Self::new(path) }
     }
 
     /// The offset of the first byte that has not been returned.
-    #[must_use]
     pub fn offset(&self) -> u64 {
         self.position().saturating_sub(self.partial.len() as u64)
     }
 
     /// The offset of the first byte that has not been read.
-    #[must_use]
     pub const fn position(&self) -> u64 {
         self.position
     }
 
     /// Passes the lines up to the current end of the file to `consume`, also a last one that has no newline.
-    ///
-    /// # Errors
-    /// When the file exists and cannot be read, or `consume` fails.
     pub fn drain(&mut self, mut consume: impl FnMut(Vec<String>) -> io::Result<()>) -> io::Result<()> {
         self.drain_complete(&mut consume)?;
         self.take_rest().map_or(Ok(()), |rest| consume(vec![rest]))
     }
 
     /// The same without a last line that has no newline.
-    ///
-    /// # Errors
-    /// The same.
     pub fn drain_complete(
         &mut self,
         mut consume: impl FnMut(Vec<String>) -> io::Result<()>,
@@ -110,17 +99,11 @@ impl EventLog {
     }
 
     /// The complete lines written since the last call.
-    ///
-    /// # Errors
-    /// When the file exists and cannot be read.
     pub fn fresh_lines(&mut self) -> io::Result<Vec<String>> {
         Ok(self.read(READ_BYTES_MAX)?.lines)
     }
 
     /// The first of them, for a file that may have millions.
-    ///
-    /// # Errors
-    /// The same.
     pub fn next_batch(&mut self) -> io::Result<Batch> {
         self.read(BATCH_BYTES_MAX)
     }

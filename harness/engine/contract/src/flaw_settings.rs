@@ -19,7 +19,6 @@ pub struct FlawSettings {
 
 impl FlawSettings {
     /// These settings as options of `tribunal run`. Each distinct string is allocated once, and never freed.
-    #[must_use]
     pub fn options(self) -> &'static str {
         static INTERNED: Mutex<BTreeSet<&'static str>> = Mutex::new(BTreeSet::new());
         let options = self.to_string();
@@ -33,25 +32,21 @@ impl FlawSettings {
     }
 
     /// `workload` without faults.
-    #[must_use]
     pub const fn of(workload: &'static str) -> Self {
         Self { workload, nemesis: None, nemesis_interval_s: None, time_limit_s: None, locks: Locks::Returned }
     }
 
     /// The same under these `nemeses`.
-    #[must_use]
     pub const fn under(self, nemeses: &'static str) -> Self {
         Self { nemesis: Some(nemeses), ..self }
     }
 
     /// The same with this mean time between two faults.
-    #[must_use]
     pub const fn every_s(self, seconds: u64) -> Self {
         Self { nemesis_interval_s: Some(seconds), ..self }
     }
 
     /// The same with this time limit.
-    #[must_use]
     pub const fn for_s(self, seconds: u64) -> Self {
         Self { time_limit_s: Some(seconds), ..self }
     }

@@ -25,9 +25,6 @@ struct Decimal {
 /// * A number with an integral value that fits an `i64` or a `u64` becomes that integer, also if it is written `1.0` or `1e2`.
 /// * Another number stays a float if an `f64` prints the same value again, such as `0.1`.
 /// * Any other number becomes a string of its digits, such as `"1180591620717411303425"` or `"1e400"`.
-///
-/// # Errors
-/// When `text` is not JSON.
 pub fn parse(text: &[u8]) -> serde_json::Result<Value> {
     let mut rewritten = Vec::new();
     let mut copied = 0;
@@ -57,7 +54,6 @@ pub fn parse(text: &[u8]) -> serde_json::Result<Value> {
 }
 
 /// The position after the string that begins at `start`.
-#[must_use]
 pub fn end_of_string(text: &[u8], start: usize) -> usize {
     let mut position = start + 1;
     while let Some(byte) = text.get(position) {

@@ -88,9 +88,6 @@ pub enum JudgeError {
 
 impl LineProtocol {
     /// Starts `command` in a shell.
-    ///
-    /// # Errors
-    /// When there is no shell.
     pub fn start(command: &str, directory: &Path) -> io::Result<Self> {
         let mut child = shell(command, directory).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
         let requests = child.stdin.take().expect("its standard input is a pipe");
@@ -108,17 +105,11 @@ impl LineProtocol {
     }
 
     /// The answer to `request`, one line.
-    ///
-    /// # Errors
-    /// When the program has exited, or prints nothing.
     pub fn ask(&mut self, request: &Value) -> Result<String, GeneratorError> {
         self.ask_while(request, &|| true)
     }
 
     /// The same, but it stops waiting when `should_continue` returns false.
-    ///
-    /// # Errors
-    /// The same.
     pub fn ask_while(
         &mut self,
         request: &Value,
@@ -181,17 +172,11 @@ impl Drop for LineProtocol {
 }
 
 /// What `command` prints when it gets `input`.
-///
-/// # Errors
-/// When it fails, takes too long, or prints too much.
 pub fn stdout_of(command: &str, directory: &Path, input: &[u8]) -> Result<String, JudgeError> {
     stdout_of_while(command, directory, input, &|| true)
 }
 
 /// The same, but the program is ended when `should_continue` returns false.
-///
-/// # Errors
-/// The same.
 pub fn stdout_of_while(
     command: &str,
     directory: &Path,

@@ -39,7 +39,6 @@ pub struct NodeOptions {
 
 impl NodeConfig {
     /// The arguments with which this program runs `node` here. `kind` are the words after `tribunal node`.
-    #[must_use]
     pub fn arguments(&self, kind: Vec<OsString>, node: NodeId) -> Vec<OsString> {
         let mut words = [vec!["node".into()], kind].concat();
         let mut put = |option: &str, value: OsString| words.extend([option.into(), value]);

@@ -9,7 +9,6 @@ pub struct NotSimulated(pub String);
 
 impl NotSimulated {
     /// Whether `error` is of this type.
-    #[must_use]
     pub fn caused(error: &io::Error) -> bool {
         error.get_ref().is_some_and(|inner| inner.is::<Self>())
     }

@@ -136,7 +136,6 @@ pub struct AppliedIndexes {
 
 impl AppliedIndexes {
     /// Whether all nodes applied the same number of positions.
-    #[must_use]
     pub fn converged(&self) -> bool {
         let mut counts = self.applied.values();
         let first = counts.next();
@@ -187,7 +186,6 @@ pub struct Observations {
 
 impl Observations {
     /// Whether the run ended at once and left operations open, because of the user or of an anomaly.
-    #[must_use]
     pub const fn was_cut_short(&self) -> bool {
         self.interrupted || self.stopped_early.is_some()
     }

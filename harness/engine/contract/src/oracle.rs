@@ -97,13 +97,11 @@ impl<R: Replica, O: Oracle<R>> LogChecker for LogFileChecker<R, O> {
 
 impl Findings {
     /// The time of the current event, by the clock of the event logs.
-    #[must_use]
     pub const fn now(&self) -> u64 {
         self.now
     }
 
     /// Whether nothing has been found.
-    #[must_use]
     pub const fn is_empty(&self) -> bool {
         self.violations.is_empty()
     }
@@ -162,7 +160,6 @@ impl Findings {
     }
 
     /// The nodes that took part in each violation, with the times of the history.
-    #[must_use]
     pub fn involved_nodes(&self, run_facts: &RunFacts<'_>) -> Vec<InvolvedNodes> {
         let involved = |Violation { t, kind, nodes, .. }: &Violation| InvolvedNodes {
             kind: *kind,
@@ -173,7 +170,6 @@ impl Findings {
     }
 
     /// The violations, with the times of the history.
-    #[must_use]
     pub fn anomalies(&self, run_facts: &RunFacts<'_>) -> Vec<Anomaly> {
         let named: BTreeSet<CommandId> = self.violations.iter().filter_map(|found| found.request).collect();
         let operations: BTreeMap<CommandId, Operation<'_>> =
@@ -205,20 +201,17 @@ pub fn requests<'a>(run_facts: &'a RunFacts<'_>) -> impl Iterator<Item = (Comman
 }
 
 /// An anomaly in the handling of an `operation` of a client.
-#[must_use]
 pub fn anomaly_about(operation: &Operation<'_>, kind: AnomalyKind, sentence: String) -> Anomaly {
     let key = operation.key.map(ToString::to_string);
     Anomaly { key, ops: vec![operation.index], ..anomaly(kind, sentence) }
 }
 
 /// An anomaly without operations of clients as evidence.
-#[must_use]
 pub const fn anomaly(kind: AnomalyKind, sentence: String) -> Anomaly {
     Anomaly { kind, key: None, ops: Vec::new(), sentence, at_ns: None }
 }
 
 /// Time `t` of the event logs in seconds since the start of the history, like the times of operations.
-#[must_use]
 pub fn time(t: u64, run_facts: &RunFacts<'_>) -> String {
     format!("{:.3} s", (t as f64 - run_facts.began_ns as f64) / 1e9)
 }

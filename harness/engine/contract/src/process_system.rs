@@ -27,9 +27,6 @@ pub trait ProcessSystem: System {
     }
 
     /// Prepares the lab before the first node of a real cluster is started. `directory` is that of the run.
-    ///
-    /// # Errors
-    /// When the lab cannot be prepared.
     fn prepare(&self, _roster: &Roster, _addresses: &Addresses, _directory: &Path) -> io::Result<()> {
         Ok(())
     }
@@ -63,17 +60,11 @@ pub trait ProcessSystem: System {
     }
 
     /// Puts its images into the copy of the system that was saved to `directory`.
-    ///
-    /// # Errors
-    /// When an image is not found, or a file cannot be written.
     fn embed_images(&self, _directory: &Path) -> io::Result<()> {
         Ok(())
     }
 
     /// The program that runs `node`.
-    ///
-    /// # Errors
-    /// When the program cannot be found.
     fn node_program(&self, node: NodeId, config: &NodeConfig) -> io::Result<NodeProgram>;
 
     /// The clients of a real cluster.
@@ -109,9 +100,6 @@ pub trait ProcessSystem: System {
     }
 
     /// Completes the event logs of the real run in `directory`, just before its nodes are killed.
-    ///
-    /// # Errors
-    /// When a log cannot be read or written.
     fn flush_logs(&self, _roster: &Roster, _directory: &Path) -> io::Result<()> {
         Ok(())
     }

@@ -9,9 +9,6 @@ use std::path::{Component, Path, PathBuf};
 pub const SEPARATORS: &[char] = &[' ', '\t', '\n', '"', '\'', '=', ';', '&', '|', '(', ')', '<', '>', '`'];
 
 /// The path of the file `name` in `directory`. Creates its parent directories.
-///
-/// # Errors
-/// When they cannot be created.
 pub fn create_parent(directory: &Path, name: impl AsRef<Path>) -> io::Result<PathBuf> {
     let path = directory.join(name);
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -19,9 +16,6 @@ pub fn create_parent(directory: &Path, name: impl AsRef<Path>) -> io::Result<Pat
 }
 
 /// Lets everybody execute the copy of a program. Archives and stores for artifacts lose the mode of files.
-///
-/// # Errors
-/// When the file cannot be read or written.
 pub fn copy_file(source: &Path, path: &Path) -> io::Result<()> {
     fs::copy(source, path)?;
     let mut begin = Vec::new();
@@ -34,9 +28,6 @@ pub fn copy_file(source: &Path, path: &Path) -> io::Result<()> {
 }
 
 /// Copies `files` from the directory `from` to the directory `to`.
-///
-/// # Errors
-/// When a file cannot be read or written.
 pub fn copy(files: &[PathBuf], from: &Path, to: &Path) -> io::Result<()> {
     files.iter().try_for_each(|name| copy_file(&from.join(name), &create_parent(to, name)?))
 }
@@ -50,9 +41,6 @@ pub struct IncludeError {
 }
 
 /// The files in `directory` that `commands` name, and the `included` ones.
-///
-/// # Errors
-/// When one of `included` cannot be read.
 pub fn needed_files<'a>(
     commands: impl Iterator<Item = &'a str>,
     included: &[PathBuf],
@@ -69,7 +57,6 @@ pub fn needed_files<'a>(
 }
 
 /// `path` without `./`, if it stays inside its directory.
-#[must_use]
 pub fn inside(path: &Path) -> Option<PathBuf> {
     let parts = path.components().filter(|part| *part != Component::CurDir);
     let parts: Option<PathBuf> =

@@ -30,13 +30,11 @@ impl ReplicaStates {
     }
 
     /// Whether every replica could be read, and all hold the same values.
-    #[must_use]
     pub fn agree(&self) -> bool {
         self.unread.is_empty() && self.differing().next().is_none()
     }
 
     /// Only the keys for which two replicas hold different values. They are all that a verdict needs.
-    #[must_use]
     pub fn only_differing(&self) -> Self {
         let keys: BTreeSet<&Key> = self.differing().map(|(key, _)| key).collect();
         let values = self.values.iter().filter(|(key, _)| keys.contains(key));
@@ -45,7 +43,6 @@ impl ReplicaStates {
     }
 
     /// The first replica that could not be read, and why.
-    #[must_use]
     pub fn first_unread(&self) -> Option<&str> {
         self.unread.first().map(String::as_str)
     }

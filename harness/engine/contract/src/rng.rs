@@ -24,8 +24,6 @@ pub enum Purpose {
     Commands = 8,
 }
 
-/// The stream of `seed` for `purpose`.
-#[must_use]
 pub fn stream(seed: u64, purpose: Purpose) -> ChaCha12Rng {
     let mut rng = ChaCha12Rng::seed_from_u64(seed);
     rng.set_stream(purpose as u64);

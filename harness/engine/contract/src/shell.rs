@@ -7,7 +7,6 @@ use std::process::{Child, Command};
 use crate::os::kill_group;
 
 /// A shell that runs `command` in `directory`.
-#[must_use]
 pub fn shell(command: &str, directory: &Path) -> Command {
     let mut shell = Command::new("sh");
     shell.arg("-c").arg(command).current_dir(directory).process_group(0);

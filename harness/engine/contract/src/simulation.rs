@@ -15,9 +15,6 @@ use crate::{ClusterConfig, Conditions, Message, System, World};
 /// A system whose nodes can be values in one thread.
 pub trait SimulatedSystem: System {
     /// A cluster that is simulated in this thread.
-    ///
-    /// # Errors
-    /// When the system cannot be simulated with this setting.
     fn simulate(&self, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Box<dyn Simulation>>;
 }
 
@@ -27,9 +24,6 @@ pub trait Simulation: World {
     fn began_ns(&self) -> u64;
 
     /// The event logs of the nodes, as JSON lines; empty if they were not recorded.
-    ///
-    /// # Errors
-    /// When an event cannot be written as JSON.
     fn event_logs(&self) -> io::Result<BTreeMap<NodeId, Vec<u8>>>;
 
     /// The messages that were sent, in chronological order; empty if they were not recorded.

@@ -156,9 +156,6 @@ pub trait System: fmt::Debug + Send + Sync {
 
     /// Writes to `directory` everything needed to test this system again, if that is not part of this program. Returns the path of its
     /// manifest.
-    ///
-    /// # Errors
-    /// When a file cannot be read or written.
     fn save(&self, _directory: &Path) -> io::Result<Option<PathBuf>> {
         Ok(None)
     }
@@ -175,7 +172,6 @@ pub trait System: fmt::Debug + Send + Sync {
 }
 
 /// Whether the key-value service of the built-in systems can do `f`.
-#[must_use]
 pub const fn is_key_value_function(f: Function) -> bool {
     matches!(
         f,
@@ -198,9 +194,6 @@ pub const fn is_key_value_function(f: Function) -> bool {
 /// A system whose nodes this program runs.
 pub trait BuiltinNode: System {
     /// Runs `node` in this thread until SIGTERM.
-    ///
-    /// # Errors
-    /// If an option is wrong, or the node cannot start, or its disk fails.
     fn serve(&self, node: NodeId, config: &NodeConfig) -> io::Result<()>;
 }
 
@@ -221,7 +214,6 @@ pub struct Addresses(pub BTreeMap<NodeId, SocketAddr>);
 
 impl Addresses {
     /// The contents of `/etc/hosts` for the nodes and their clients.
-    #[must_use]
     pub fn hosts_file(&self, layout: &Layout) -> String {
         let line = |(node, address): (&NodeId, &SocketAddr)| {
             format!("{} {}\n", address.ip(), layout.names(*node).join(" "))

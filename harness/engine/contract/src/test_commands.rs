@@ -148,9 +148,6 @@ pub struct CommandSettings<'a> {
 /// Connects the interpreter with the nodes that run test commands.
 pub trait CommandChannel {
     /// Passes `order` to `node`. A node that ends first never executes it.
-    ///
-    /// # Errors
-    /// When the file of its orders cannot be written.
     fn send(&mut self, node: NodeId, order: &Order) -> io::Result<()>;
 
     /// What the nodes have reported since the last call.
@@ -162,19 +159,16 @@ pub trait CommandChannel {
 
 impl CommandKind {
     /// The kind of the file with this `name` in a template.
-    #[must_use]
     pub fn of_file(name: &str) -> Option<Self> {
         Self::VARIANTS.iter().copied().find(|kind| name.starts_with(kind.prefix()))
     }
 
     /// Whether it is one of the three kinds of drivers.
-    #[must_use]
     pub const fn is_driver(self) -> bool {
         matches!(self, Self::ParallelDriver | Self::SerialDriver | Self::SingletonDriver)
     }
 
     /// Whether it runs while faults are injected.
-    #[must_use]
     pub const fn is_load(self) -> bool {
         self.is_driver() || matches!(self, Self::Anytime)
     }
@@ -204,7 +198,6 @@ impl fmt::Display for TestCommand {
 
 impl CommandSettings<'_> {
     /// Whether runs may choose the template of `command`.
-    #[must_use]
     pub fn allows(&self, command: &TestCommand) -> bool {
         command.template.as_ref().zip(self.only_templates).is_none_or(|(name, only)| only.contains(name))
     }

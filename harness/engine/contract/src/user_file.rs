@@ -25,20 +25,16 @@ impl fmt::Display for ManifestError {
 impl std::error::Error for ManifestError {}
 
 /// Whether `path` is that of a manifest or a workload file.
-#[must_use]
 pub fn is_manifest(path: impl AsRef<Path>) -> bool {
     path.as_ref().extension().is_some_and(|ending| ending.eq_ignore_ascii_case("toml"))
 }
 
-/// Whether `path` is that of a Compose file.
-#[must_use]
 pub fn is_compose_file(path: impl AsRef<Path>) -> bool {
     let ending = path.as_ref().extension().unwrap_or_default();
     ending.eq_ignore_ascii_case("yaml") || ending.eq_ignore_ascii_case("yml")
 }
 
 /// Whether `path` is that of a file that describes a system. Otherwise it is the name of a system.
-#[must_use]
 pub fn describes_system(path: impl AsRef<Path>) -> bool {
     is_manifest(&path) || is_compose_file(&path)
 }

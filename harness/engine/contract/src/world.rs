@@ -45,9 +45,6 @@ pub trait World {
     }
 
     /// Lets the load begin now instead of earlier, because test commands have been setting the system up.
-    ///
-    /// # Errors
-    /// When the disks cannot be synced.
     fn begin_load(&mut self) -> io::Result<()> {
         Ok(())
     }
@@ -77,9 +74,6 @@ pub trait World {
     fn stall_thread(&mut self, _node: NodeId, _duration: Duration) {}
 
     /// Lets a world with snapshots copy the run now. The copy gets the branch that it has to take. `offer` is what the nemesis suggests.
-    ///
-    /// # Errors
-    /// When the run is not to go on.
     fn branch(&mut self, _offer: Option<Branch>) -> io::Result<Option<Branch>> {
         Ok(None)
     }

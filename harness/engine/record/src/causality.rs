@@ -61,7 +61,6 @@ pub struct Excerpt {
 
 impl Causality {
     /// Without excerpts of logs.
-    #[must_use]
     pub const fn new(failure: String, points: Vec<Point>, jump: Option<Jump>) -> Self {
         Self {
             failure,
@@ -76,7 +75,6 @@ impl Causality {
     }
 
     /// The parts of the run before the first point and after the last one.
-    #[must_use]
     pub fn untried(&self) -> Vec<Range<Moment>> {
         let start = Moment::default();
         let first = self.points.first().map_or(start, |point| point.at);
@@ -86,7 +84,6 @@ impl Causality {
     }
 
     /// The number of all futures.
-    #[must_use]
     pub fn trials(&self) -> u64 {
         self.points.iter().map(|point| u64::from(point.trials)).sum()
     }
@@ -94,7 +91,6 @@ impl Causality {
 
 impl Point {
     /// The share of its futures that failed.
-    #[must_use]
     pub fn share(self) -> f64 {
         f64::from(self.failed) / f64::from(self.trials.max(1))
     }

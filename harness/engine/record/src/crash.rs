@@ -26,7 +26,6 @@ const TRACE_PREFIXES: [&str; 7] =
     ["note: ", "stack backtrace:", "goroutine ", "Caused by: ", "Node.js v", "[signal ", "exit status "];
 
 /// The last fatal error in `output`, in one line that is safe to print. `None` if it has none in a known form.
-#[must_use]
 pub fn error_line(output: &str) -> Option<String> {
     let lines: Vec<&str> = output.lines().collect();
     let (index, error) =
@@ -37,7 +36,6 @@ pub fn error_line(output: &str) -> Option<String> {
 }
 
 /// Whether `line` looks like a part of a backtrace.
-#[must_use]
 pub fn is_of_backtrace(line: &str) -> bool {
     line.trim().is_empty()
         || line.starts_with(char::is_whitespace)

@@ -200,13 +200,11 @@ pub enum Mark {
 
 impl Coverage {
     /// Whether all power losses were tested.
-    #[must_use]
     pub const fn is_complete(&self) -> bool {
         self.power_losses <= self.power_losses_tested
     }
 
     /// The share of the power losses that were tested, from 0 to 1.
-    #[must_use]
     pub fn share(&self) -> f64 {
         if self.power_losses == 0 { 0.0 } else { self.power_losses_tested as f64 / self.power_losses as f64 }
     }
@@ -214,7 +212,6 @@ impl Coverage {
 
 impl Failure {
     /// What happened, in a few words.
-    #[must_use]
     pub fn headline(&self) -> &'static str {
         match (self.needs_no_crash(), self.kind) {
             (false, kind) => kind.headline(),
@@ -226,13 +223,11 @@ impl Failure {
     }
 
     /// Whether it shows after the workload has ended, with nothing lost.
-    #[must_use]
     pub fn needs_no_crash(&self) -> bool {
         matches!(self.crashes.as_slice(), [only] if only.in_flight.is_none() && only.lost_operations == 0 && only.loss.files.iter().all(|file| file.length_before == file.length_after))
     }
 
     /// Whether ext4 with its default options cannot produce the power losses of this example.
-    #[must_use]
     pub fn is_posix_only(&self) -> bool {
         self.crashes.iter().any(|crash| crash.loss.ext4 != Ext4::Possible)
     }
@@ -240,7 +235,6 @@ impl Failure {
 
 impl Crash {
     /// The rule of ext4 that excludes this exact loss, if there is one.
-    #[must_use]
     pub fn ext4_rule(&self) -> Option<&str> {
         match &self.loss.ext4 {
             Ext4::Possible => None,
@@ -249,7 +243,6 @@ impl Crash {
     }
 
     /// The part of the loss that the failure needs.
-    #[must_use]
     pub fn essential_loss(&self) -> &PowerLoss {
         self.essential.as_ref().unwrap_or(&self.loss)
     }
@@ -257,7 +250,6 @@ impl Crash {
 
 impl TraceEntry {
     /// Whether the failure needs the loss of this operation.
-    #[must_use]
     pub const fn causes_failure(&self) -> bool {
         matches!(self.mark, Some(Mark::Lost | Mark::PartlyLost))
     }
@@ -265,7 +257,6 @@ impl TraceEntry {
 
 impl FailureKind {
     /// What happened, in a few words.
-    #[must_use]
     pub const fn headline(self) -> &'static str {
         match self {
             Self::CheckFailed => "The check fails after a power loss",

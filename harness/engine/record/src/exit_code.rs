@@ -12,7 +12,6 @@ pub const BAD_ARGUMENTS: u8 = 254;
 pub const HARNESS_FAILURE: u8 = 255;
 
 /// The exit code for two results together: 1 before 255, before 254, before 2, before 0.
-#[must_use]
 pub fn worse(one: u8, other: u8) -> u8 {
     let rank = |code: u8| match code {
         INVALID => 4,

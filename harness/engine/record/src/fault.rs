@@ -63,61 +63,51 @@ pub struct FaultRecord {
 
 impl FaultRecord {
     /// Its family. `None` if a later version recorded one that this version does not know.
-    #[must_use]
     pub fn family(&self) -> Option<Family> {
         Family::ALL.iter().copied().find(|family| family.name() == self.family)
     }
 
     /// Whether it belongs to `family`.
-    #[must_use]
     pub fn is_of(&self, family: Family) -> bool {
         self.family() == Some(family)
     }
 
     /// When it began.
-    #[must_use]
     pub fn begin(&self) -> Moment {
         Moment::after_begin(self.begin_ns)
     }
 
     /// When it was healed.
-    #[must_use]
     pub fn end(&self) -> Moment {
         Moment::after_begin(self.end_ns)
     }
 
     /// Whether it was active at `moment`.
-    #[must_use]
     pub fn is_on(&self, moment: Moment) -> bool {
         self.begin() <= moment && moment < self.end()
     }
 
     /// Whether it affected the node called `name`.
-    #[must_use]
     pub fn hits(&self, name: &str) -> bool {
         self.nodes.iter().any(|node| node.as_str() == name)
     }
 
     /// Whether its nodes are down.
-    #[must_use]
     pub fn is_kill(&self) -> bool {
         matches!(self.family(), Some(Family::Kill | Family::Power))
     }
 
     /// Whether it is a disk fault at whose end the nodes lose power.
-    #[must_use]
     pub fn ends_with_power_loss(&self) -> bool {
         self.is_of(Family::Disk) && self.fault != Fault::Disk(DiskFault::SlowSync).name()
     }
 
     /// Whether a branch has paused only one thread of its node.
-    #[must_use]
     pub fn is_thread_stall(&self) -> bool {
         self.fault == THREAD_STALL
     }
 
     /// Whether it is the kill at the end of every run.
-    #[must_use]
     pub fn is_final(&self) -> bool {
         self.fault == FINAL_KILL
     }

@@ -11,19 +11,16 @@ pub struct Moment(pub i64);
 
 impl Moment {
     /// The moment this many nanoseconds after the load began.
-    #[must_use]
     pub fn after_begin(ns: u64) -> Self {
         Self(i64::try_from(ns).unwrap_or(i64::MAX))
     }
 
     /// The moment this many nanoseconds later.
-    #[must_use]
     pub const fn plus(self, ns: i64) -> Self {
         Self(self.0.saturating_add(ns))
     }
 
     /// The moment this many nanoseconds earlier.
-    #[must_use]
     pub const fn minus(self, ns: i64) -> Self {
         Self(self.0.saturating_sub(ns))
     }

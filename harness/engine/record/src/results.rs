@@ -185,7 +185,6 @@ pub struct NodeExit {
 
 impl NodeExit {
     /// The anomaly that reports this exit.
-    #[must_use]
     pub fn anomaly(&self) -> Anomaly {
         let Self { node, at_ns, status, .. } = self;
         let at_s = Duration::from_nanos(*at_ns).as_secs_f64();
@@ -241,7 +240,6 @@ pub struct NamedAnomaly {
 
 impl NamedAnomaly {
     /// `2 duplicate, 7 lost-write`. `None` if there are none.
-    #[must_use]
     pub fn list(anomalies: &[Self]) -> Option<String> {
         let counts: Vec<String> = anomalies.iter().map(|it| format!("{} {}", it.count, it.name)).collect();
         (!counts.is_empty()).then(|| counts.join(", "))
@@ -283,19 +281,16 @@ impl Results {
     }
 
     /// The gaps that are worth showing. What an invalid run did not reach is beside the point.
-    #[must_use]
     pub fn gaps(&self) -> &[Gap] {
         if self.verdict == VerdictKind::Invalid { &[] } else { &self.not_exercised }
     }
 
     /// Length of the run, without setup and judging.
-    #[must_use]
     pub fn duration(&self) -> Duration {
         Duration::from_secs_f64((self.durations_ms.load + self.durations_ms.recover) / 1_000.0)
     }
 
     /// The verdict with its evidence or its reason.
-    #[must_use]
     pub fn to_verdict(&self) -> Verdict {
         match self.verdict {
             VerdictKind::Valid => Verdict::Valid,
@@ -305,23 +300,16 @@ impl Results {
     }
 
     /// The exit code of the run.
-    #[must_use]
     pub fn exit_code(&self) -> u8 {
         self.verdict.exit_code_with(self.cause)
     }
 
     /// Reads the results in the file at `path`.
-    ///
-    /// # Errors
-    /// When they cannot be read.
     pub fn read(path: &Path) -> io::Result<Self> {
         Self::parse(&fs_err::read(path)?).map_err(|error| files::malformed(path, &error))
     }
 
     /// Reads the text of `results.json`.
-    ///
-    /// # Errors
-    /// When it is malformed, or a newer version wrote it.
     pub fn parse(text: &[u8]) -> io::Result<Self> {
         #[derive(Deserialize)]
         struct Version {

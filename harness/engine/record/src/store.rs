@@ -50,24 +50,17 @@ impl Store {
     }
 
     /// Its directory.
-    #[must_use]
     pub fn root(&self) -> &Path {
         &self.root
     }
 
     /// Creates the directory of a run of this `kind` that started at `started`, and points `latest` to it.
-    ///
-    /// # Errors
-    /// When the directory cannot be created.
     pub fn create(&self, kind: &str, seed: u64, started: Timestamp) -> io::Result<RunDirectory> {
         let name = format!("{}-{seed}", started.strftime(NAME_TIME));
         self.add(&Path::new(kind).join(name), |path| fs_err::create_dir(path))
     }
 
     /// Takes over a run of another store, and points `latest` to it.
-    ///
-    /// # Errors
-    /// When its directory cannot be moved.
     pub fn take(&self, run: &RunDirectory) -> io::Result<RunDirectory> {
         self.add(&run.name(), |path| fs_err::rename(&run.path, path))
     }
@@ -82,9 +75,6 @@ impl Store {
     }
 
     /// Points `latest` to the run with this [name](RunDirectory::name).
-    ///
-    /// # Errors
-    /// When a link cannot be written.
     pub fn make_latest(&self, name: &Path) -> io::Result<()> {
         // Relative links survive moving the store.
         point(
@@ -95,18 +85,12 @@ impl Store {
     }
 
     /// Points all `latest` links to the newest runs that are left, and removes those for which there is none.
-    ///
-    /// # Errors
-    /// When a directory cannot be read, or a link cannot be changed.
     pub fn repair_latest(&self) -> io::Result<()> {
         tidy::remove_links(self)?;
         tidy::finished_runs(&self.root)?.iter().try_for_each(|run| self.make_latest(&run.name()))
     }
 
     /// Points `latest` to a `run` that is further down in this directory, such as one of a campaign.
-    ///
-    /// # Errors
-    /// When the link cannot be written.
     pub fn point_latest_to(&self, run: &Path) -> io::Result<()> {
         let root = fs_err::canonicalize(&self.root)?;
         // A campaign may have been moved, or merged without the runs of its shards.
@@ -118,7 +102,6 @@ impl Store {
     }
 
     /// Finds a run of `tribunal crash` like [`Store::find`], and reads its results.
-    #[must_use]
     pub fn find_crash_test(&self, name: &str) -> Option<(RunDirectory, Results)> {
         let directories = [PathBuf::from(name), self.root.join(name)].map(RunDirectory::open);
         let directory = directories
@@ -129,7 +112,6 @@ impl Store {
     }
 
     /// Finds a run by its directory, its name within the store, or `latest`. The directory of a campaign stands for its first new failure.
-    #[must_use]
     pub fn find(&self, name: &str) -> Option<RunDirectory> {
         [PathBuf::from(name), self.root.join(name)]
             .into_iter()
@@ -139,7 +121,6 @@ impl Store {
     }
 
     /// The journal of the run that [`Store::find`] finds for `path`. A file, or any other path, stands for itself.
-    #[must_use]
     pub fn journal_of(&self, path: &Path) -> PathBuf {
         if path.is_file() {
             return path.to_owned();
@@ -155,14 +136,11 @@ impl RunDirectory {
         Self { path: path.into() }
     }
 
-    /// The path of the directory.
-    #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
     /// Its name within the store, by which [`Store::find`] finds it.
-    #[must_use]
     pub fn name(&self) -> PathBuf {
         let names: Vec<_> = self.path.components().rev().take(2).collect();
         names.into_iter().rev().collect()
@@ -170,9 +148,6 @@ impl RunDirectory {
 
     /// Links this run to `smaller`, the run of the smallest case that fails in the same way, and back. Relative links survive moving the
     /// store, so runs of different stores are not linked.
-    ///
-    /// # Errors
-    /// When a link cannot be made.
     pub fn link_shrunk(&self, smaller: &Self) -> io::Result<()> {
         let store = |directory: &Self| fs_err::canonicalize(directory.path.join("../.."));
         if store(self)? != store(smaller)? {
@@ -184,131 +159,108 @@ impl RunDirectory {
     }
 
     /// `test.toml`: the settings.
-    #[must_use]
     pub fn test(&self) -> PathBuf {
         self.path.join("test.toml")
     }
 
     /// `system/`: the manifest and programs of an external system.
-    #[must_use]
     pub fn system(&self) -> PathBuf {
         self.path.join("system")
     }
 
     /// `workload/`: the file and programs of a custom workload.
-    #[must_use]
     pub fn workload(&self) -> PathBuf {
         self.path.join("workload")
     }
 
     /// `schedule.toml`: the faults.
-    #[must_use]
     pub fn schedule(&self) -> PathBuf {
         self.path.join("schedule.toml")
     }
 
     /// `journal.jsonl`: the record.
-    #[must_use]
     pub fn journal(&self) -> PathBuf {
         self.path.join("journal.jsonl")
     }
 
     /// `run-log.json`: what the verdict depends on besides the journal.
-    #[must_use]
     pub fn run_log(&self) -> PathBuf {
         self.path.join("run-log.json")
     }
 
     /// `results.json`: the judgement.
-    #[must_use]
     pub fn results(&self) -> PathBuf {
         self.path.join("results.json")
     }
 
     /// `packets.pcapng`: all packets of a real run, for Wireshark.
-    #[must_use]
     pub fn packets(&self) -> PathBuf {
         self.path.join("packets.pcapng")
     }
 
     /// `simulation.json`: what the programs of a simulated run did and read.
-    #[must_use]
     pub fn simulation(&self) -> PathBuf {
         self.path.join("simulation.json")
     }
 
     /// `calls.bin`: a checksum of each of their system calls.
-    #[must_use]
     pub fn call_checksums(&self) -> PathBuf {
         self.path.join("calls.bin")
     }
 
     /// `calls.log`: the system calls that a replay was asked to list.
-    #[must_use]
     pub fn call_log(&self) -> PathBuf {
         self.path.join("calls.log")
     }
 
     /// `causality.json`: when its failure became inevitable.
-    #[must_use]
     pub fn causality(&self) -> PathBuf {
         self.path.join("causality.json")
     }
 
     /// `messages.jsonl`: the messages around the first thing that went wrong.
-    #[must_use]
     pub fn messages(&self) -> PathBuf {
         self.path.join("messages.jsonl")
     }
 
     /// `certificate.jsonl`: the proof that the history is linearizable.
-    #[must_use]
     pub fn certificate(&self) -> PathBuf {
         self.path.join("certificate.jsonl")
     }
 
     /// `report.html`: the judgement as a page.
-    #[must_use]
     pub fn report(&self) -> PathBuf {
         self.path.join("report.html")
     }
 
     /// `history.edn`: the history in Jepsen's format.
-    #[must_use]
     pub fn edn(&self) -> PathBuf {
         self.path.join("history.edn")
     }
 
     /// The directory of a node: its output, its event log, its data.
-    #[must_use]
     pub fn node(&self, node: NodeId) -> PathBuf {
         self.path.join(node.as_str())
     }
 
     /// The event log of a node.
-    #[must_use]
     pub fn events(&self, node: NodeId) -> PathBuf {
         self.node(node).join("events.jsonl")
     }
 
     /// Creates the file for the journal. From then on the run counts as going on.
-    ///
-    /// # Errors
-    /// When it exists already.
     pub fn create_journal(&self) -> io::Result<BufWriter<File>> {
         Ok(BufWriter::new(File::create_new(self.journal())?))
     }
 }
 
 /// [`Store::journal_of`] in the default store.
-#[must_use]
 pub fn journal_of(path: &Path) -> PathBuf {
     Store::at("store").journal_of(path)
 }
 
 /// The certificate of the history at `path`: in the directory of its run, or next to the file. For a file in an archive it is next to the
 /// archive.
-#[must_use]
 pub fn certificate_of(path: &Path) -> PathBuf {
     let directory = RunDirectory::open(path.parent().unwrap_or(Path::new("")));
     if directory.test().is_file() {

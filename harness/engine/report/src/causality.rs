@@ -14,7 +14,6 @@ const BAR_CHARS: f64 = 20.0;
 const LINE_CHARS_MAX: usize = 200;
 
 /// The answer in one line.
-#[must_use]
 pub fn headline(causality: &Causality) -> String {
     let all = |is_so: fn(&Point) -> bool| causality.points.iter().all(is_so);
     match causality.jump {
@@ -38,7 +37,6 @@ pub fn headline(causality: &Causality) -> String {
 }
 
 /// The evidence for the headline.
-#[must_use]
 pub fn evidence(causality: &Causality) -> String {
     let mut all = format!(
         "{} branched from {} of the run, each with another seed and without further faults.",
@@ -64,7 +62,6 @@ pub fn evidence(causality: &Causality) -> String {
 }
 
 /// The faults that began or ended during the jump, and those that were active throughout.
-#[must_use]
 pub fn faults(Jump { before, after }: Jump, results: &Results) -> Vec<String> {
     let is_within = |at: Moment| before.at <= at && at < after.at;
     let describe = |fault: &FaultRecord| {
@@ -81,7 +78,6 @@ pub fn faults(Jump { before, after }: Jump, results: &Results) -> Vec<String> {
 }
 
 /// What each node printed. The lines of the jump are marked with `>`.
-#[must_use]
 pub fn logs(causality: &Causality) -> Vec<String> {
     let mut lines = Vec::new();
     for (node, excerpt) in &causality.logs {
@@ -100,7 +96,6 @@ pub fn logs(causality: &Causality) -> Vec<String> {
 }
 
 /// Commands that look at the jump of the run called `name`, which is quoted for a shell, each with its purpose.
-#[must_use]
 pub fn commands(causality: &Causality, name: &str) -> Vec<(&'static str, String)> {
     let Some(Jump { before, after }) = causality.jump else { return Vec::new() };
     let [from, to] = [before, after].map(|point| format!("{:.6}s", (point.at.0 / 1_000) as f64 / 1e6));
@@ -113,7 +108,6 @@ pub fn commands(causality: &Causality, name: &str) -> Vec<(&'static str, String)
 }
 
 /// All of it, for a terminal.
-#[must_use]
 pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
     let section = |heading: &str, lines: Vec<String>| {
         let lines: String = lines.iter().map(|line| format!("  {line}\n")).collect();

@@ -39,7 +39,6 @@ pub(crate) enum TraceRow<'a> {
 }
 
 /// The verdict, the failures and the summary of the crash test in `directory`, for a terminal.
-#[must_use]
 pub fn summary(results: &Results, directory: &Path) -> String {
     let failures = results.crash_test.as_ref().map_or(&[][..], |test| &test.failures);
     let banner = banner(results.verdict);
@@ -65,7 +64,6 @@ pub fn summary(results: &Results, directory: &Path) -> String {
 }
 
 /// A failure as plain text. Lines that are not indented are headings.
-#[must_use]
 pub fn failure_text(failure: &Failure) -> String {
     let mut text = format!("{}\n  {}\n", failure.headline(), finding(failure));
     for (index, crash) in failure.crashes.iter().enumerate() {
@@ -81,7 +79,6 @@ pub fn failure_text(failure: &Failure) -> String {
 }
 
 /// What was tested.
-#[must_use]
 pub fn facts(results: &Results) -> Vec<Fact> {
     let Some(test) = &results.crash_test else { return Vec::new() };
     let mut facts = Vec::new();

@@ -8,7 +8,6 @@ use std::{fs, io};
 const ACTIVITY_WINDOW: Duration = Duration::from_secs(15);
 
 /// Whether whatever writes to `file` is still running.
-#[must_use]
 pub fn is_recent(file: &Path, now: SystemTime) -> bool {
     let written = fs::metadata(file).and_then(|file| file.modified());
     written.is_ok_and(|at| now.duration_since(at).unwrap_or_default() < ACTIVITY_WINDOW)

@@ -14,7 +14,6 @@ const SIGNAL_CODE_MIN: u8 = 128;
 
 impl Run {
     /// The error of a crash, or else the last line of a program that has chosen to exit. After a signal, the last line is arbitrary.
-    #[must_use]
     pub fn exit_message(&self, exit: &NodeExit) -> Option<String> {
         let name = exit.node.as_str();
         let log = self.logs.iter().find(|log| log.name == name)?;

@@ -48,15 +48,11 @@ struct All<'a> {
 
 impl Index {
     /// The index of `store`, which is read with [`Index::read`].
-    #[must_use]
     pub fn of(store: &Path) -> Self {
         Self { store: store.to_owned(), ..Self::default() }
     }
 
     /// All runs and campaigns, the latest first. `now` is the time.
-    ///
-    /// # Errors
-    /// When the store cannot be read.
     pub fn read(&mut self, now: SystemTime) -> io::Result<&Listing> {
         let campaigns = Campaign::all_in(&self.store.join(CAMPAIGNS), now)?;
         let directories = self.directories(&campaigns)?;

@@ -50,7 +50,6 @@ const CHARTS: &str = include_str!("../page/vendor/uPlot.iife.min.js");
 const SECTIONS: &str = include_str!("../page/sections.html");
 
 /// The page about the run in `directory`, beside the smallest case if there is one.
-#[must_use]
 pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> String {
     let mut page = page(run, story, again);
     let run_directory = RunDirectory::open(directory);
@@ -75,7 +74,6 @@ pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> Strin
 }
 
 /// The page about `run`. `again` is the command that runs it once more.
-#[must_use]
 pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let results = &run.results;
     let verdict = if run.is_in_progress { "running" } else { results.verdict.name() };
@@ -108,7 +106,6 @@ fn head(verdict: &str, title: &str) -> String {
 }
 
 /// A sentence as HTML, with what it has between backticks as code.
-#[must_use]
 pub fn with_code(sentence: &str) -> String {
     // A name may contain a backtick itself.
     if sentence.matches('`').count() % 2 == 1 {

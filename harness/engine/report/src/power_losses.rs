@@ -12,7 +12,6 @@ use record::story::LossStory;
 const PATHS_MAX: usize = 4;
 
 /// All power losses of a run in one line: ``6 power losses, of which 4 lost data and 1 tore a write: `log`, `meta` ``. `None` if there were none.
-#[must_use]
 pub fn summary(results: &Results) -> Option<String> {
     let losses: Vec<_> =
         results.faults.iter().flat_map(|fault| &fault.losses).map(|of_node| &of_node.loss).collect();

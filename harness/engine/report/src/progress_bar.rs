@@ -33,21 +33,17 @@ pub enum ProgressDisplay {
 
 impl ProgressMode {
     /// For simulated seconds, which pass quickly: plain lines only if they were asked for.
-    #[must_use]
     pub fn on_terminals(self) -> Self {
         if self == Self::Auto && !io::stderr().is_terminal() { Self::None } else { self }
     }
 }
 
 impl ProgressDisplay {
-    /// A display in `mode`.
-    #[must_use]
     pub fn new(mode: ProgressMode) -> Self {
         Self::with_lines(mode, LINE_INTERVAL, LINE_INTERVAL)
     }
 
     /// The same with other times for plain lines.
-    #[must_use]
     pub fn with_lines(mode: ProgressMode, first: Duration, every: Duration) -> Self {
         match mode {
             ProgressMode::None => Self::None,

@@ -42,9 +42,6 @@ pub struct Run {
 
 impl Run {
     /// The run in `directory`. A run that ended before it was judged has the verdict unknown.
-    ///
-    /// # Errors
-    /// When the journal or the results cannot be read; the message names the file.
     pub fn read(directory: &Path) -> io::Result<Self> {
         let directory = RunDirectory::open(directory);
         let results = optional(fs_err::read(directory.results()))?;
@@ -55,9 +52,6 @@ impl Run {
     }
 
     /// The run with these files.
-    ///
-    /// # Errors
-    /// When the journal or the results are malformed.
     pub fn parse(results: Option<&[u8]>, journal: &[u8], traces: NodeOutput) -> io::Result<Self> {
         let (history, header) = if journal.is_empty() {
             (History::builder().finish(), Header::default())
@@ -73,7 +67,6 @@ impl Run {
     }
 
     /// A run whose journal has been parsed already. `concurrency` is the number of clients, 0 if it is unknown.
-    #[must_use]
     pub fn new(results: Results, history: History, concurrency: u64, traces: NodeOutput) -> Self {
         let NodeOutput { logs, stderr, messages } = traces;
         let is_real = results.world == "real";
@@ -98,7 +91,6 @@ impl Run {
     }
 
     /// A recorded history that has been judged, from wherever it is.
-    #[must_use]
     pub fn of_history(title: &str, verdict: &Verdict, history: History) -> Self {
         let mut results = Results { verdict: verdict.into(), ..Results::default() };
         match verdict {
@@ -111,7 +103,6 @@ impl Run {
     }
 
     /// The same run, whose page omits what would need a search once `interrupted` is set.
-    #[must_use]
     pub fn interrupted_by(self, interrupted: Arc<AtomicBool>) -> Self {
         Self { interrupted, ..self }
     }
@@ -121,7 +112,6 @@ impl Run {
     }
 
     /// The same run, marked as still running. Its files do not show that.
-    #[must_use]
     pub fn in_progress(mut self) -> Self {
         self.is_in_progress = true;
         let reason = match self.results.ops.invoked {
@@ -133,13 +123,11 @@ impl Run {
     }
 
     /// The line of `journal.jsonl` that has the event `index`. The first line is the header, and the events are numbered from 0.
-    #[must_use]
     pub const fn journal_line(index: Index) -> u64 {
         index.0 + 2
     }
 
     /// The operation that the event `index` called.
-    #[must_use]
     pub fn operation(&self, index: Index) -> Option<Operation<'_>> {
         // Operations are in the order of their invocations.
         let operations = self.history.operations();

@@ -60,7 +60,6 @@ pub enum Confidence {
 }
 
 /// Says that no smaller case failed, and how often the original one did in `runs` repetitions.
-#[must_use]
 pub fn nothing_removed(search: Search, runs: u64, failed: u64) -> String {
     let repetitions = counted(runs, "repetition");
     format!(
@@ -69,7 +68,6 @@ pub fn nothing_removed(search: Search, runs: u64, failed: u64) -> String {
 }
 
 /// The same for simulated processes. Their smaller cases have other timings than the run, even with all of its faults.
-#[must_use]
 pub fn nothing_removed_from_simulation(search: Search, original: Option<&Repetition>) -> String {
     let replay = if matches!(original, Some(Repetition::Exact { .. })) {
         "The run itself replayed exactly when it was recorded, so its failure may need its exact timing."

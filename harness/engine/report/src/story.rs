@@ -52,8 +52,6 @@ const FAILED_COMMAND: [&str; 3] = [
 ];
 
 impl Run {
-    /// Its story.
-    #[must_use]
     pub fn story(&self) -> Story {
         let findings = findings::of(self);
         let mut stories =
@@ -71,7 +69,6 @@ impl Run {
     }
 
     /// The times whose messages help to explain what went wrong.
-    #[must_use]
     pub fn times_to_explain(&self, story: &Story) -> Vec<RangeInclusive<i64>> {
         let around = |from: Moment, to: Moment, margin: &RangeInclusive<i64>| {
             from.plus(*margin.start()).0..=to.plus(*margin.end()).0

@@ -69,7 +69,6 @@ pub enum Clock {
 }
 
 /// The verdict on a run of `test`, and its evidence. `directory` has its files, if they could be written; `next` is the proposed command.
-#[must_use]
 pub fn text(
     test: &TestFacts,
     results: &Results,

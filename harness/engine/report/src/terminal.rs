@@ -39,9 +39,6 @@ pub fn print_exactly(text: &str) -> io::Result<()> {
 }
 
 /// Prints `value` as a JSON document.
-///
-/// # Errors
-/// When standard output cannot be written.
 pub fn print_json(value: &impl Serialize) -> io::Result<()> {
     print_exactly(&files::json(value)?)
 }
@@ -54,13 +51,10 @@ fn put_out(out: &mut impl io::Write, text: &str) -> io::Result<()> {
 }
 
 /// `VALID`, `INVALID` or `UNKNOWN` in its colour.
-#[must_use]
 pub fn banner(verdict: VerdictKind) -> String {
     coloured(verdict, &verdict.name().to_uppercase())
 }
 
-/// `word` in the colour of a verdict.
-#[must_use]
 pub fn coloured(verdict: VerdictKind, word: &str) -> String {
     let colour = match verdict {
         VerdictKind::Valid => AnsiColor::Green,
@@ -72,13 +66,11 @@ pub fn coloured(verdict: VerdictKind, word: &str) -> String {
 }
 
 /// The story of a run with its verdict. Headings are bold.
-#[must_use]
 pub fn story(verdict: VerdictKind, story: &Story) -> String {
     story.with_others().map(|story| one_story(verdict, story)).collect::<Vec<_>>().join("\n")
 }
 
 /// The same in at most `lines_max` lines. If anything is left out, the last line says so.
-#[must_use]
 pub fn story_within(verdict: VerdictKind, whole: &Story, lines_max: usize) -> String {
     match abridged::story(whole, lines_max.saturating_sub(1)) {
         Some(abridged) => {
@@ -104,7 +96,6 @@ pub(crate) fn with_bold_headings(text: &str) -> String {
 }
 
 /// Describes an anomaly, and draws its `scene`.
-#[must_use]
 pub fn evidence(anomaly: &Anomaly, scene: Option<&Scene>) -> String {
     let mut text = format!("  {anomaly}\n");
     if !anomaly.ops.is_empty() {

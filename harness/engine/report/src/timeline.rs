@@ -65,7 +65,6 @@ impl Selection {
 
 impl Timeline {
     /// What `selection` asks for.
-    #[must_use]
     pub fn of(run: &Run, selection: &Selection) -> Self {
         let around = selection.around.or_else(|| found(run, selection)).unwrap_or_else(|| run.end());
         let mut lines = faults(run);

@@ -92,9 +92,6 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     fn config(roster: &Roster) -> Config<Self>;
 
     /// Sets the options that the user has chosen.
-    ///
-    /// # Errors
-    /// If there is no such flaw or no such way to answer reads.
     fn configure(config: &mut Config<Self>, options: &NodeOptions) -> io::Result<()>;
 
     /// Adapts the configuration to the conditions of a simulation. Options that the user has not chosen may depend on the seed.
@@ -181,7 +178,6 @@ impl<R: Replica> Session for NoAdministrator<R> {
 }
 
 /// Whether an administrator that has asked for `goal` can stop asking.
-#[must_use]
 pub fn is_settled(goal: &Members, conclusion: &Conclusion<Configuration>) -> bool {
     match conclusion {
         Conclusion::Answered(now) => goal.iter().eq(now.members.iter().copied()),

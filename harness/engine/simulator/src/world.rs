@@ -136,9 +136,6 @@ impl<R: Replica, A: Session> Queue<Due<R, A>> {
 impl<P: BuiltinSystem> SimWorld<P> {
     /// Starts the nodes of `roster` and waits until they serve requests. If they do not within [`STARTUP_TIMEOUT`], although there was no
     /// fault, the load begins anyway and shows whether the cluster answers.
-    ///
-    /// # Errors
-    /// When an option of `cluster_config` is wrong.
     pub fn open(roster: Roster, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Self> {
         Ok(Self::new(roster, cluster_config, config)?.started())
     }

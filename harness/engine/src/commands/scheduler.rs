@@ -92,7 +92,6 @@ impl Scheduler {
         self.commands().any(|command| command.kind == kind)
     }
 
-    /// One of the commands of this `kind` on a `ready` node.
     pub(super) fn choose(&mut self, kind: CommandKind, ready: &BTreeSet<NodeId>) -> Option<Placed> {
         self.choose_where(ready, |command| command.kind == kind)
     }

@@ -70,19 +70,16 @@ pub enum ConsistencyError {
 
 impl Consistency {
     /// The checker for objects that behave like `model`. Their initial values are those that the history states, or else empty.
-    #[must_use]
     pub fn checker(self, model: ModelName) -> Box<dyn Checker> {
         checkers::for_consistency(self, model)
     }
 
     /// The isolation level, if it is one.
-    #[must_use]
     pub fn level(self) -> Option<Level> {
         promise::Consistency::from(self).level()
     }
 
     /// The setting for a `promised` consistency, if runs support it.
-    #[must_use]
     pub fn of(promised: promise::Consistency) -> Option<Self> {
         promised.try_into().ok()
     }

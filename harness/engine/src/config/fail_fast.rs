@@ -21,7 +21,6 @@ pub enum FailFast {
 
 impl FailFast {
     /// Whether a run stops once these kinds have been `found`.
-    #[must_use]
     pub fn stops_at(&self, found: &BTreeSet<AnomalyKind>) -> bool {
         match self {
             Self::Never => false,
@@ -32,7 +31,6 @@ impl FailFast {
     }
 
     /// Whether runs go to their end. Files leave this setting out.
-    #[must_use]
     pub fn is_never(&self) -> bool {
         *self == Self::Never
     }

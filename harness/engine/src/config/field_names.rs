@@ -5,7 +5,6 @@ use serde::de::{self, DeserializeOwned, Deserializer, Visitor};
 use serde::forward_to_deserialize_any;
 
 /// The names of the fields of `T`, as serde spells them.
-#[must_use]
 pub fn of<T: DeserializeOwned>() -> &'static [&'static str] {
     let mut names: &[&str] = &[];
     // It always fails after it has captured the names.

@@ -18,16 +18,12 @@ pub(crate) struct KilledNodes(BTreeMap<FaultId, Vec<NodeId>>);
 
 impl KilledNodes {
     /// What the record in `directory` says. A case without a record has none.
-    ///
-    /// # Errors
-    /// When the record cannot be read.
     pub(crate) fn read(directory: &RunDirectory) -> io::Result<Self> {
         let Results { faults, .. } = optional(Results::read(&directory.results()))?.unwrap_or_default();
         Ok(Self(faults.into_iter().map(|fault| (FaultId(fault.id), fault.nodes)).collect()))
     }
 
     /// `schedule` with the nodes that its kills hit, as far as they are known.
-    #[must_use]
     pub(crate) fn in_schedule(&self, schedule: Schedule, roster: &Roster) -> Schedule {
         let episodes = schedule.episodes().iter().filter_map(|episode| self.in_episode(episode)).collect();
         // Nodes that are recorded but do not exist here cannot be hit: then the schedule stays as it is.

@@ -121,7 +121,6 @@ struct Intensity {
 
 /// Returns `test` with its `randomized` settings drawn from its seed, and the nemeses drawn from `allowed`. `redrawn` is the number of
 /// settings that were drawn from this seed before.
-#[must_use]
 pub fn draw(test: &Test, randomized: Randomized, allowed: &Selection, redrawn: u32) -> (Test, Selection) {
     let mut rng = stream(test.seed, Purpose::Mix);
     rng.set_word_pos(u128::from(redrawn) * WORDS_PER_DRAW);
@@ -151,7 +150,6 @@ pub fn draw(test: &Test, randomized: Randomized, allowed: &Selection, redrawn: u
 }
 
 /// Number of nodes in reserve that `selection` needs.
-#[must_use]
 pub fn reserve(selection: &Selection) -> usize {
     let changes = |nemesis: &&'static Nemesis| nemesis.family == Family::Membership;
     if selection.nemeses().iter().any(changes) { RESERVE } else { 0 }

@@ -17,15 +17,11 @@ pub struct SystemName(String);
 /// Finds the systems that files name.
 pub trait SystemLookup {
     /// The system that `name` stands for. This executes no command, and the system need not be installed.
-    ///
-    /// # Errors
-    /// When there is no such system, or its manifest has an error.
     fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError>;
 }
 
 impl SystemName {
     /// The name of `system`, which is valid in any working directory.
-    #[must_use]
     pub fn of(system: &dyn System) -> Self {
         match system.manifest() {
             Some(path) => Self::from(path.as_path()),
@@ -34,13 +30,11 @@ impl SystemName {
     }
 
     /// The name as it was written.
-    #[must_use]
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
     /// The path of the manifest, if it is one.
-    #[must_use]
     pub fn manifest(&self) -> Option<&Path> {
         describes_system(&self.0).then(|| Path::new(&self.0))
     }

@@ -47,9 +47,6 @@ pub enum TemplateError {
 
 impl CaseTemplate {
     /// The case of `seed`, after `redrawn` other settings of that seed.
-    ///
-    /// # Errors
-    /// When the times contradict each other, or a nemesis cannot affect the system.
     pub fn case(&self, seed: u64, redrawn: u32) -> Result<Case, TemplateError> {
         let test = Test { seed, ..self.test.clone() };
         let (test, nemeses) = match self.free {
@@ -62,9 +59,6 @@ impl CaseTemplate {
 
     /// Runs the case of `seed` in a simulation. If nothing succeeded under the faults, the run shows nothing and the seed draws other
     /// settings.
-    ///
-    /// # Errors
-    /// When no case can be made.
     pub fn run(
         &self,
         seed: u64,

@@ -24,14 +24,11 @@ pub enum Load {
 }
 
 impl Load {
-    /// Whether it is [`Load::Steady`].
-    #[must_use]
     pub fn is_steady(&self) -> bool {
         *self == Self::Steady
     }
 
     /// The highest rate, in multiples of the usual one.
-    #[must_use]
     pub fn factor_max(self) -> f64 {
         match self {
             Self::Idle => 0.0,

@@ -67,10 +67,6 @@ impl Default for RunRecord {
 }
 
 impl RunRecord {
-    /// What is in `journal`.
-    ///
-    /// # Errors
-    /// When it is not a journal.
     pub fn read(journal: Vec<u8>) -> io::Result<Self> {
         if journal.is_empty() {
             return Ok(Self::default());
@@ -186,9 +182,6 @@ impl AnalyzedRun {
 
     /// Writes the run log and everything that is derived from the journal to `directory`: results, page, messages, certificates, and the history in Jepsen's
     /// form.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
     pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         // First the verdict, so that it is not lost if writing another file fails.
         files::write(&directory.results(), files::json(&self.results)?)?;
@@ -244,9 +237,6 @@ fn write_page(directory: &RunDirectory, run: &Run, story: &Story) -> io::Result<
 }
 
 /// Writes the page of the run in `directory` anew, because something beside the run has changed.
-///
-/// # Errors
-/// When a file cannot be read or written.
 pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
     let run = Run::read(directory.path())?;
     write_page(directory, &run, &run.story())?;

@@ -28,7 +28,6 @@ pub(super) fn check(verdict: Verdict) -> Check {
 }
 
 /// The verdict on the copies that the journal of a run records.
-#[must_use]
 pub fn of_recorded_copies(history: &History) -> Verdict {
     let recorded = history.nemesis().filter(|(_, _, event)| event.f == REPLICA_STATES_EVENT);
     let copies =

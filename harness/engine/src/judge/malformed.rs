@@ -9,7 +9,6 @@ use record::story::FINDINGS_PER_KIND_MAX;
 use report::wording::Violation;
 
 /// One anomaly for each malformed reply in `history`.
-#[must_use]
 pub fn replies(history: &History) -> Vec<Anomaly> {
     history
         .operations()

@@ -5,8 +5,6 @@ use histories::history::{Ending, Operation, Time};
 use record::OperationNaming;
 use serde_json::{Value, json};
 
-/// An operation of `history`.
-#[must_use]
 pub fn operation_json(history: &History, operation: &Operation<'_>, naming: OperationNaming) -> Value {
     let values = history.values();
     let (kind, answer, error) = match &operation.ending {

@@ -91,9 +91,6 @@ impl RunLog {
     }
 
     /// Reads the text of the file.
-    ///
-    /// # Errors
-    /// When it is malformed, or has another format.
     pub fn parse(text: &str) -> io::Result<Self> {
         let log: Self = serde_json::from_str(text)?;
         if log.format != FORMAT {
@@ -112,7 +109,6 @@ impl RunLog {
     }
 
     /// Whether it is the log of the run with `seed` that recorded `history`.
-    #[must_use]
     pub fn belongs_to(&self, seed: u64, history: &History) -> bool {
         self.seed == seed && self.operations == history.operations().len()
     }

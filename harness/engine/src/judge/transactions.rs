@@ -48,9 +48,6 @@ impl Checker for Transactions {
 pub struct WrongCertificate(#[source] VerifyError);
 
 /// The certificate of a valid history, after it was verified. `None` if that would take too much memory.
-///
-/// # Errors
-/// When it does not hold.
 pub fn certificate(
     history: &transactions::History,
     judgement: &Judgement,
@@ -65,7 +62,6 @@ pub fn certificate(
 }
 
 /// The certificate of the transactions of a valid run.
-#[must_use]
 pub fn certificate_of(history: &History, level: Level) -> Option<Certificate> {
     certificate_while(history, level, &|| true)
 }
@@ -85,7 +81,6 @@ pub(crate) fn certificate_while(
 }
 
 /// What a judgement says about one level.
-#[must_use]
 pub fn decided(history: &transactions::History, judgement: &Judgement, level: Level) -> Verdict {
     judgement.verdict(history, level)
 }
@@ -94,7 +89,6 @@ pub fn decided(history: &transactions::History, judgement: &Judgement, level: Le
 const DRAWN_MAX: usize = 3;
 
 /// The cycles that prove that the transactions of a run break `level`.
-#[must_use]
 pub fn cycles_in(history: &History, level: Level) -> Vec<Cycle> {
     cycles_while(history, level, &|| true)
 }
@@ -112,13 +106,11 @@ pub(crate) fn cycles_while(
 }
 
 /// The findings that break `level`; if none does, those that break a stronger one.
-#[must_use]
 pub fn notable(judgement: &Judgement, level: Level) -> Vec<&Finding> {
     judgement.notable(level)
 }
 
 /// The cycles of the first [`notable`] findings.
-#[must_use]
 pub fn cycles(history: &transactions::History, judgement: &Judgement, level: Level) -> Vec<Cycle> {
     let drawn = |finding: &Finding| {
         let meaning = Explanation::of(history, finding).headline;
@@ -142,9 +134,6 @@ fn cycle(headline: &str, Drawing { given, parties }: Drawing) -> Cycle {
 }
 
 /// The transactions of a history. A read, a write and an append are transactions of one access.
-///
-/// # Errors
-/// When it has other operations.
 pub fn of_history(history: &History, start: Start) -> Result<transactions::History, Mismatch> {
     let transactions = transactions::History::of(history)?;
     Ok(transactions.starting(start))

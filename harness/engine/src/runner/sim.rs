@@ -137,9 +137,6 @@ impl SimRun {
     }
 
     /// Writes the run to a new directory in `store`.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
     pub fn keep(&self, store: &Store) -> io::Result<RunDirectory> {
         let directory = self.judgement.case.create_in(store)?;
         self.write(&directory)?;
@@ -148,9 +145,6 @@ impl SimRun {
     }
 
     /// Writes the record, the results and the event logs to `directory`, which has the case already.
-    ///
-    /// # Errors
-    /// When a file cannot be written.
     pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         fs_err::write(directory.journal(), &self.judgement.record.journal)?;
         for (node, events) in &self.events {
@@ -161,9 +155,6 @@ impl SimRun {
     }
 
     /// The first file of `directory` that differs from what this run would write.
-    ///
-    /// # Errors
-    /// When the results cannot be serialized.
     pub fn first_difference(&self, directory: &RunDirectory) -> io::Result<Option<PathBuf>> {
         let results = files::json(&self.judgement.results)?.into_bytes();
         let events = self.events.iter().map(|(node, events)| (directory.events(*node), events));
@@ -177,7 +168,6 @@ impl SimRun {
 
 impl SimRunOptions {
     /// Records what `recording` says. Nothing interrupts the run.
-    #[must_use]
     pub fn recording(recording: Recording) -> Self {
         Self { recording, interrupted: Arc::default() }
     }

@@ -60,9 +60,6 @@ pub enum AnswerError {
 }
 
 /// The outcome of `invocation`, which was the request `id`, that `line` reports.
-///
-/// # Errors
-/// When the line is not an answer to this request.
 pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, AnswerError> {
     let no_answer =
         || AnswerError::Malformed(String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect());

@@ -55,13 +55,11 @@ pub(super) trait Warming: Client + 'static {
 }
 
 /// An error of a client, without the prefix that is meant for tribunal.
-#[must_use]
 pub fn reason(error: &str) -> &str {
     error.strip_prefix(NODE_UNAVAILABLE).unwrap_or(error)
 }
 
 /// Whether an error shows a bug in the client, so that waiting does not help.
-#[must_use]
 pub fn is_client_bug(error: &str) -> bool {
     let has = |parts: &[&str]| parts.iter().any(|part| error.contains(part));
     // JavaScript reports a response that is not JSON, such as the error page of a starting server, as a SyntaxError.

@@ -42,7 +42,6 @@ pub(super) struct Entry {
 }
 
 /// Where the environment says that the cache is.
-#[must_use]
 pub fn cache_directory() -> Option<PathBuf> {
     let variable = |name| env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let of_user = variable("XDG_CACHE_HOME").or_else(|| Some(variable("HOME")?.join(".cache")));

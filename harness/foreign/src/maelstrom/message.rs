@@ -133,7 +133,6 @@ pub(super) fn receive(stream: &mut impl Read) -> io::Result<Message> {
 }
 
 /// The message that some bytes of a connection begin with. The end of a long message may be missing.
-#[must_use]
 pub fn framed(bytes: &[u8]) -> Option<Framed> {
     let (length, text) = frame(bytes)?;
     let after = text.strip_prefix(b"{\"kind\":")?;

@@ -27,9 +27,6 @@ pub(super) fn is_client(name: &str) -> bool {
 }
 
 /// Checks that nodes can have these `names`.
-///
-/// # Errors
-/// For the first name that is not possible.
 pub fn check_names(names: &[impl AsRef<str>]) -> Result<(), NameError> {
     let mut seen = Vec::new();
     for name in names.iter().map(AsRef::as_ref) {

@@ -143,7 +143,6 @@ mod tests {
 
     use super::*;
 
-    /// Asks `service` as `program`.
     fn ask(services: &mut Services, service: &str, program: &str, request: Value) -> Value {
         let reply = services.answer(&Message::new(program, service, &request));
         reply.map_or(Value::Null, |reply| serde_json::from_str(reply.body.get()).unwrap())

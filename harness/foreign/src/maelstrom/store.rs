@@ -51,9 +51,6 @@ pub(super) fn execute(request: &Fields<'_>, now: Option<&RawValue>) -> (Option<B
 }
 
 /// The key that a `request` is about.
-///
-/// # Errors
-/// When it has none: the reply.
 pub(super) fn key(request: &Fields<'_>) -> Result<String, Reply> {
     request.get("key").map(canonical).ok_or_else(|| error(MALFORMED, "the request has no key"))
 }

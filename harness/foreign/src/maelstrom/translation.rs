@@ -28,7 +28,6 @@ const ANSWERS: [(&str, &str); 7] = [
 const OTHER_KEYS: u64 = 1_000_000;
 
 /// The request for an operation.
-#[must_use]
 pub fn request(object: Object, invocation: &Invocation) -> Map<String, Value> {
     let Invocation { f, key, value, .. } = invocation;
     match (object, f) {
@@ -65,7 +64,6 @@ fn own(name: &str, value: &Value) -> Body {
 }
 
 /// What an `answer` says about an operation.
-#[must_use]
 pub fn outcome(config: ClientsConfig, invocation: &Invocation, answer: &Map<String, Value>) -> Outcome {
     let request = request(config.object, invocation);
     let asked = text(&request["type"]);

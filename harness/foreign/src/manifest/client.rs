@@ -118,13 +118,11 @@ struct EitherForm;
 
 impl Manifest {
     /// The operations that the client offers, if the manifest or a built-in client names them.
-    #[must_use]
     pub fn offered(&self) -> Option<Vec<Function>> {
         self.offers.clone().or_else(|| self.builtin_client().map(Builtin::functions))
     }
 
     /// Whether clients can read one replica by itself.
-    #[must_use]
     pub fn has_replicas(&self) -> bool {
         // Behind a proxy, the replicas may listen on another port.
         let is_reachable = |builtin: &Builtin| self.via.is_none() || matches!(builtin, Builtin::Redis(_));
@@ -133,7 +131,6 @@ impl Manifest {
     }
 
     /// The shell command of the client program, if there is one.
-    #[must_use]
     pub const fn client_command(&self) -> Option<&String> {
         match &self.client {
             Some(Client::Command(command)) => Some(command),
@@ -163,7 +160,6 @@ impl Manifest {
 
 impl Builtin {
     /// The value of `protocol`.
-    #[must_use]
     pub const fn protocol(&self) -> &'static str {
         match self {
             Self::Etcd(_) => "etcd",
@@ -174,7 +170,6 @@ impl Builtin {
     }
 
     /// The port on which the servers accept clients.
-    #[must_use]
     pub const fn port(&self) -> u16 {
         match self {
             Self::Etcd(EtcdSettings { port, .. })

@@ -16,7 +16,6 @@ pub enum CommandLine {
 
 impl CommandLine {
     /// The strings that the manifest has.
-    #[must_use]
     pub fn texts(&self) -> &[String] {
         match self {
             Self::Shell(text) => std::slice::from_ref(text),
@@ -25,7 +24,6 @@ impl CommandLine {
     }
 
     /// Whether it names no program.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.texts().first().is_none_or(|first| first.trim().is_empty())
     }

@@ -22,7 +22,6 @@ pub(super) struct RoleError<'a> {
 
 impl Service {
     /// The name of its role. Empty if the manifest has no `services`.
-    #[must_use]
     pub fn role(&self) -> &str {
         self.role.as_deref().or(self.name.as_deref()).unwrap_or_default()
     }
@@ -50,14 +49,12 @@ impl Manifest {
     ///
     /// # Panics
     /// When the system has no such node.
-    #[must_use]
     pub fn service_of(&self, node: NodeId) -> &Service {
         let owns = |service: &&Service| service.name.is_none() || service.naming.includes(node);
         self.services.iter().find(owns).expect("the node is from the roster")
     }
 
     /// Whether it has the table `services`.
-    #[must_use]
     pub fn has_roles(&self) -> bool {
         self.services.iter().any(|service| service.name.is_some())
     }
@@ -68,13 +65,11 @@ impl Manifest {
     }
 
     /// The number of replicas, unless the command line says otherwise.
-    #[must_use]
     pub fn replica_count(&self) -> usize {
         self.main_services().map(Service::count).sum()
     }
 
     /// Whether the command line can choose the number of replicas.
-    #[must_use]
     pub fn can_scale(&self) -> bool {
         matches!(
             Vec::from_iter(self.main_services())[..],
@@ -83,7 +78,6 @@ impl Manifest {
     }
 
     /// The nodes of a cluster with this many `replicas`.
-    #[must_use]
     pub fn roster(&self, replicas: usize) -> Roster {
         let replicas: Vec<NodeId> = match self.protocol {
             Some(Protocol::Maelstrom) => self.maelstrom.names_of(replicas),
@@ -130,7 +124,6 @@ impl Manifest {
     }
 
     /// The nodes that clients talk to.
-    #[must_use]
     pub fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
         let role = self.via.as_deref().unwrap_or(self.main_role());
         roster.all_nodes().into_iter().filter(|node| self.service_of(*node).role() == role).collect()

@@ -154,7 +154,6 @@ pub enum Restart {
 
 impl Service {
     /// Whether the nemesis may touch its nodes.
-    #[must_use]
     pub fn gets_faults(&self) -> bool {
         self.faults.unwrap_or(self.lifetime != Lifetime::Job)
     }

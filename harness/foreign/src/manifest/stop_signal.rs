@@ -25,7 +25,6 @@ pub struct StopSignal(i32);
 
 impl StopSignal {
     /// Its number on Linux.
-    #[must_use]
     pub const fn number(self) -> i32 {
         self.0
     }

@@ -8,13 +8,11 @@ use super::{Manifest, Service};
 
 impl Manifest {
     /// Whether operations can be sent to the system.
-    #[must_use]
     pub fn has_client(&self) -> bool {
         self.protocol.is_some() || self.client.is_some()
     }
 
     /// Whether its nodes can run test commands, and offer their programs what Antithesis does.
-    #[must_use]
     pub fn may_have_tests(&self) -> bool {
         self.setup_complete.is_some() || self.services.iter().any(Service::may_have_tests)
     }

@@ -34,7 +34,6 @@ pub struct ValueProbe {
 }
 
 impl ValueSource {
-    /// The names of its values.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         let (Self::Log(pattern) | Self::Probe(ValueProbe { pattern, .. })) = self;
         pattern.0.capture_names().flatten()

@@ -40,9 +40,6 @@ pub(super) struct Repeater<'a> {
 
 impl Bases {
     /// Assigns each of `paths` to its systems among those of `goals`.
-    ///
-    /// # Errors
-    /// When a base cannot be started, or it is not clear which system it is a build of.
     pub(super) fn of(paths: &[PathBuf], goals: &Goals, registry: &Registry) -> Result<Self, CliError> {
         let is_built_in = |cell: &&Cell| {
             cell.settings.system.manifest().is_none()
@@ -138,7 +135,6 @@ impl Repeater<'_> {
         ))
     }
 
-    /// The results of the run with these `settings` by `program`.
     fn run(&self, program: &Path, settings: &Settings, seed: u64) -> Option<Results> {
         let mut command = Command::new(program);
         command.arg("run").args(settings.arguments()).args(["--seed", &seed.to_string()]);

@@ -128,9 +128,6 @@ fn parse_start(text: &str) -> Result<(String, Value), String> {
 
 impl CheckArgs {
     /// Checks every file, and returns the exit code for the worst verdict.
-    ///
-    /// # Errors
-    /// When the arguments contradict each other, or the output cannot be written.
     pub fn execute(mut self) -> Result<u8, CliError> {
         self.interrupted = interrupt::flag()?;
         if self.certificate.as_ref().is_some_and(|file| *file != *NO_CERTIFICATE) && self.histories.len() != 1

@@ -33,9 +33,6 @@ pub struct ConvertArgs {
 
 impl ConvertArgs {
     /// Writes the history.
-    ///
-    /// # Errors
-    /// When the history cannot be read, or cannot be expressed in that format.
     pub fn execute(self) -> Result<u8, CliError> {
         // No handler is installed, so Ctrl-C ends the program at once.
         let found =

@@ -41,9 +41,6 @@ pub(crate) struct SourceRun {
 
 /// Reads the history at `path`: a file, a pipe, an archive or a directory. That takes place in threads of its own, so that
 /// Ctrl-C does not have to wait for the end of a large file. They then end with the program.
-///
-/// # Errors
-/// When there is no history or it cannot be read, or after an interruption.
 pub(crate) fn read(
     path: PathBuf,
     settings: ReadSettings,
@@ -85,9 +82,6 @@ fn refusal(error: &HistoryError) -> CliError {
 
 impl HistorySource {
     /// The criteria of the run that recorded the history, if it was one of ours.
-    ///
-    /// # Errors
-    /// When they are unavailable.
     pub(crate) fn criteria(&self) -> Result<Option<Criteria>, CliError> {
         if self.recording.history().is_none() {
             return Ok(None);
@@ -98,9 +92,6 @@ impl HistorySource {
 
     /// The settings and the log of the run that recorded the history under `criteria`. `None` if no run log is beside the history, or only
     /// that of another history.
-    ///
-    /// # Errors
-    /// When the run log is damaged.
     pub(crate) fn stored_run(&self, criteria: &Criteria) -> Result<Option<SourceRun>, CliError> {
         let Some(header) = self.header() else { return Ok(None) };
         let path = self.run().run_log();
@@ -152,9 +143,6 @@ impl HistorySource {
     }
 
     /// The operations of the history.
-    ///
-    /// # Errors
-    /// When its format has no calls and completions.
     pub(crate) fn history(&self) -> Result<&History, CliError> {
         self.recording
             .history()

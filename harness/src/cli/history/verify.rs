@@ -45,9 +45,6 @@ pub struct VerifyArgs {
 
 impl VerifyArgs {
     /// Verifies the certificate and prints the result.
-    ///
-    /// # Errors
-    /// If the history or the certificate cannot be read.
     pub fn execute(self) -> Result<u8, CliError> {
         let interrupted = interrupt::flag()?;
         let found = source::read(self.read.locate(&self.history), self.read.settings(), &interrupted)?;

@@ -22,7 +22,6 @@ pub(super) enum Model {
     Unchecked { name: &'static str, weaker: Level, stronger: Level },
 }
 
-/// The models with these `names`.
 pub(super) fn parse(names: &[String]) -> Result<Vec<Model>, String> {
     let unchecked =
         UNCHECKED.map(|(name, weaker, stronger)| (name, Model::Unchecked { name, weaker, stronger }));

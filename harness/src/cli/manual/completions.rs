@@ -18,9 +18,6 @@ pub struct CompletionsArgs {
 
 impl CompletionsArgs {
     /// Prints the completions.
-    ///
-    /// # Errors
-    /// If standard output cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         let mut script = Vec::new();
         generate(self.shell, &mut Cli::command(), "tribunal", &mut script);

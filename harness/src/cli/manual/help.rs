@@ -23,9 +23,6 @@ pub struct HelpArgs {
 
 impl HelpArgs {
     /// Prints the help of the command, or the page.
-    ///
-    /// # Errors
-    /// If neither is known, or standard output cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         let name = self.topic.first().map_or("", String::as_str);
         if name == SCHEMA_NAME {

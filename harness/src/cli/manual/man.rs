@@ -19,9 +19,6 @@ pub struct ManArgs {
 
 impl ManArgs {
     /// Writes a page for each command.
-    ///
-    /// # Errors
-    /// If the directory cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         let write = || {
             std::fs::create_dir_all(&self.directory)?;

@@ -16,9 +16,6 @@ pub struct DoctorArgs {}
 
 impl DoctorArgs {
     /// Probes every feature and prints the results. Returns 0 if real runs are possible.
-    ///
-    /// # Errors
-    /// If standard output cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         let probes = probe_all().map_err(CliError::harness)?;
         let missing = check().is_err();

@@ -49,9 +49,6 @@ pub struct InitArgs {
 
 impl InitArgs {
     /// Writes the files.
-    ///
-    /// # Errors
-    /// When one of them exists already or cannot be written.
     pub fn execute(self) -> Result<u8, CliError> {
         if let Some(path) = &self.compose_file {
             return beside_compose_file(path);

@@ -39,9 +39,6 @@ struct Row {
 
 impl ListArgs {
     /// Prints the list.
-    ///
-    /// # Errors
-    /// When standard output cannot be written.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let rows = match self.what {
             Topic::Systems => systems(registry),

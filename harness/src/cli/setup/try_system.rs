@@ -65,9 +65,6 @@ pub struct TryInsideArgs {
 
 impl TryArgs {
     /// Starts the system in the lab.
-    ///
-    /// # Errors
-    /// When the system cannot be used or started.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let system = registry.installed(&self.system).map_err(CliError::arguments)?;
         lab::check().map_err(CliError::harness)?;
@@ -91,9 +88,6 @@ impl TryArgs {
 
 impl TryInsideArgs {
     /// Starts the system, tries it and prints the results.
-    ///
-    /// # Errors
-    /// When it does not start, or a client fails.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let system = &registry.installed(&self.system).map_err(CliError::arguments)?;
         let load = |file: &Path| match file.to_str().and_then(CustomWorkload::shipped) {

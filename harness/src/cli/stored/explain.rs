@@ -50,9 +50,6 @@ pub struct ExplainArgs {
 impl ExplainArgs {
     /// Prints when the failure became inevitable, and adds that to the page of the run. The exit code is that of an invalid run, or of
     /// an unknown one if there is no clear jump.
-    ///
-    /// # Errors
-    /// When there is no such run, or it is not an invalid simulated run.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;

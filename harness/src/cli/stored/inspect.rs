@@ -81,9 +81,6 @@ struct InsideArgs {
 
 impl InspectArgs {
     /// Prints the story of the run, or the part of its timeline that was asked for.
-    ///
-    /// # Errors
-    /// When there is no such run, or its files cannot be read.
     pub fn execute(self) -> Result<u8, CliError> {
         self.inside.check()?;
         if self.inside.options().next().is_some() {

@@ -38,9 +38,6 @@ pub struct PackArgs {
 
 impl PackArgs {
     /// Writes the directory, and says how to replay it.
-    ///
-    /// # Errors
-    /// When there is no such run, the directory exists, or an image is gone.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let run = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&run, registry).map_err(CliError::arguments)?;

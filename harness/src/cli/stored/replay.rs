@@ -74,9 +74,6 @@ pub struct ReplayArgs {
 
 impl ReplayArgs {
     /// Replays the run. Returns the worst exit code of the repetitions.
-    ///
-    /// # Errors
-    /// When there is no such run, or it cannot be replayed on this machine.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let directory = find(&self.store, &self.run)?;
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
@@ -223,9 +220,6 @@ fn change(directory: &RunDirectory, case: &Case, registry: &Registry) -> Option<
 }
 
 /// Finds the run called `name`.
-///
-/// # Errors
-/// When there is none.
 pub(crate) fn find(store: &Path, name: &str) -> Result<RunDirectory, CliError> {
     Store::at(store).find(name).ok_or_else(|| {
         let crash_test = Store::at(store).find_crash_test(name).and_then(|(_, results)| results.crash_test);
@@ -251,7 +245,6 @@ fn unstable(file: &Path) -> Result<u8, CliError> {
     Ok(HARNESS_FAILURE)
 }
 
-/// Parses `4s..4.5s`.
 fn parse_period(text: &str) -> Result<Range<Duration>, String> {
     let (from, to) = text.split_once("..").ok_or("expected two times, such as 4s..4.5s")?;
     let time = |text: &str| match text {

@@ -59,9 +59,6 @@ struct Response {
 
 impl ServeArgs {
     /// Serves until it is interrupted.
-    ///
-    /// # Errors
-    /// When there is no such store, or nothing can listen at the address.
     pub fn execute(self) -> Result<u8, CliError> {
         if !self.listen.ip().is_loopback() {
             let sentence =

@@ -87,9 +87,6 @@ pub struct ShrinkArgs {
 
 impl ShrinkArgs {
     /// Shrinks the run, and keeps the smallest case as a new run.
-    ///
-    /// # Errors
-    /// When there is no such run, or it did not fail.
     pub fn execute(self, registry: &trials::Registry) -> Result<u8, CliError> {
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);

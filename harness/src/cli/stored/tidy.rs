@@ -30,9 +30,6 @@ pub struct TidyArgs {
 
 impl TidyArgs {
     /// Removes old files, and says how many.
-    ///
-    /// # Errors
-    /// When there is no such store, or it cannot be read.
     pub fn execute(self) -> Result<u8, CliError> {
         if !self.store.is_dir() {
             return Err(CliError::arguments(format!("there is no store {}", quoting::path(&self.store))));

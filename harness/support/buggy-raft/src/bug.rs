@@ -42,7 +42,6 @@ impl Bug {
     pub const ALL: &'static [Self] = Self::VARIANTS;
 
     /// The smallest cluster in which it can do harm.
-    #[must_use]
     pub const fn nodes(self) -> usize {
         if matches!(self, Self::StaleAck | Self::DuplicateVote) { 5 } else { 3 }
     }

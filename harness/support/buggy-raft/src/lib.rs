@@ -28,7 +28,6 @@ const CLIENT: &str = "raft-client";
 const CORRECT: &str = "correct";
 
 /// Runs the server or the client, if the arguments of this process ask for one.
-#[must_use]
 pub fn entry() -> Option<ExitCode> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
@@ -47,7 +46,6 @@ pub fn entry() -> Option<ExitCode> {
 }
 
 /// The manifest of a cluster with `bug`. The `main` of `program` begins with [`entry`].
-#[must_use]
 pub fn manifest(program: &Path, bug: Option<Bug>) -> String {
     // Nodes have these directories to themselves, so they would not find a program that was built there.
     let is_hidden = ["/tmp", "/var/tmp", "/run"].iter().any(|private| program.starts_with(private));

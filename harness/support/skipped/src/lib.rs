@@ -31,7 +31,6 @@ pub fn because(need: &str, reason: impl Display) {
 
 /// Whether tests that have this `need` are skipped. If so, reports it like [`because`].
 #[track_caller]
-#[must_use]
 #[expect(clippy::fn_params_excessive_bools, reason = "it takes a condition, like `assert!`")]
 pub fn unless(is_there: bool, need: &str, reason: impl Display) -> bool {
     if !is_there {

@@ -10,7 +10,6 @@ use std::ops::Range;
 const SEED_DIVISOR: u64 = 20;
 
 /// Whether this process runs the full suite.
-#[must_use]
 pub fn is_full_suite() -> bool {
     env::args_os().any(|argument| argument == "--include-ignored" || argument == "--ignored")
 }
@@ -21,7 +20,6 @@ pub fn by_size<T>(small: T, full: T) -> T {
 }
 
 /// `all` in the full suite, and otherwise its first twentieth, rounded up.
-#[must_use]
 pub fn seeds(all: Range<u64>) -> Range<u64> {
     let count = (all.end - all.start).div_ceil(SEED_DIVISOR);
     by_size(all.start..all.start + count, all)

@@ -36,9 +36,6 @@ pub(crate) struct Engine {
 
 impl Engine {
     /// Executes the run, judges it, and writes the results, also when the harness fails.
-    ///
-    /// # Errors
-    /// When the directory has no case, or the results cannot be written.
     pub(crate) fn run(self, registry: &Registry) -> io::Result<u8> {
         let directory = RunDirectory::open(&self.directory);
         let case = Case::load(&directory, registry)?;

@@ -8,9 +8,6 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::flag::{register, register_conditional_shutdown};
 
 /// A flag that is set by SIGINT, SIGTERM and SIGHUP.
-///
-/// # Errors
-/// When the signals cannot be handled.
 pub fn flag() -> io::Result<Arc<AtomicBool>> {
     let interrupted = Arc::new(AtomicBool::new(false));
     // Registered before the flag, so that the first Ctrl-C finds the flag unset. The other signals may arrive twice.
@@ -22,7 +19,6 @@ pub fn flag() -> io::Result<Arc<AtomicBool>> {
 }
 
 /// Whether one of these signals arrived during a real run of this process. The lab takes them, so no flag is set then.
-#[must_use]
 pub fn came_during_a_real_run() -> bool {
     #[cfg(target_os = "linux")]
     return nemesis::lab::termination_requested();

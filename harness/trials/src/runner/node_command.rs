@@ -31,9 +31,6 @@ pub enum NodeCommand {
 
 impl NodeCommand {
     /// Runs the node until it receives a signal to stop. Returns the exit code.
-    ///
-    /// # Errors
-    /// If it cannot start, or its disk fails.
     pub fn run(self, registry: &Registry) -> Result<u8, NodeError> {
         match self {
             Self::Vr(config) => Self::Own { system: "vr".to_owned(), config }.run(registry),

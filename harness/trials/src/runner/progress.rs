@@ -36,7 +36,6 @@ struct Rate {
 
 impl ProgressLine {
     /// A line in `mode` for a load of `time_limit`.
-    #[must_use]
     pub fn new(mode: ProgressMode, time_limit: Duration) -> Self {
         Self { display: ProgressDisplay::new(mode), status: Status::new(time_limit) }
     }

@@ -53,7 +53,6 @@ pub struct Repeated {
 impl Attempts {
     /// Tries for at most this time, and accepts any failure of the same kind. A real case is tried once: in the same time, another case more
     /// often shows the failure.
-    #[must_use]
     pub fn new(store: Store, within: Option<Duration>) -> Self {
         let until = within.map(|within| machine_time() + within);
         let interrupted = Arc::default();
@@ -70,7 +69,6 @@ impl Attempts {
     }
 
     /// Accepts a run of processes only if it shows the same alarm, exit, invariant or assertion as the original one.
-    #[must_use]
     pub fn with_symptoms(mut self, symptoms: Symptoms) -> Self {
         self.jobs.symptoms = Some(symptoms);
         self

@@ -48,7 +48,6 @@ struct Job {
 
 impl Jobs {
     /// Makes at most this many runs at a time.
-    #[must_use]
     pub const fn new(count_max: usize) -> Self {
         Self { symptoms: None, count_max, running: Vec::new(), cancelled: Vec::new() }
     }

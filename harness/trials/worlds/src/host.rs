@@ -19,7 +19,6 @@ pub enum Unsupported {
 }
 
 /// The monotonic clock, which all processes of this machine share.
-#[must_use]
 pub fn machine_time() -> Duration {
     let now = clock_gettime(ClockId::Monotonic);
     let nanos = u32::try_from(now.tv_nsec).unwrap_or(0);
@@ -27,17 +26,11 @@ pub fn machine_time() -> Duration {
 }
 
 /// The path with which this program starts itself again. On Linux that works even if its file was replaced meanwhile.
-///
-/// # Errors
-/// When the operating system does not tell.
 pub fn this_program() -> io::Result<PathBuf> {
     if cfg!(target_os = "linux") { Ok("/proc/self/exe".into()) } else { std::env::current_exe() }
 }
 
 /// Lets the kernel kill this process when its parent ends. Only Linux can.
-///
-/// # Errors
-/// When the kernel refuses.
 pub fn end_with_parent() -> io::Result<()> {
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;
@@ -45,9 +38,6 @@ pub fn end_with_parent() -> io::Result<()> {
 }
 
 /// Checks whether unmodified programs can be simulated here.
-///
-/// # Errors
-/// When they cannot: the message says why, and what to do.
 pub fn check_tracing() -> io::Result<()> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     return crate::traced::check();

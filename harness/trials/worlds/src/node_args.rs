@@ -59,9 +59,6 @@ pub fn log_to_stderr() {
 
 impl NodeConfigArgs {
     /// The configuration that these arguments describe.
-    ///
-    /// # Errors
-    /// If the node itself has no address.
     pub fn checked(self) -> Result<NodeConfig, NodeError> {
         let Self { name, peers, data, events, seed, reserve, options } = self;
         let addresses = Addresses(peers.iter().map(|peer| (peer.name, peer.address)).collect());

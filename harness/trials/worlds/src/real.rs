@@ -114,9 +114,6 @@ impl RealWorld {
     }
 
     /// The same, but the clients have not tried their operations.
-    ///
-    /// # Errors
-    /// The same.
     pub fn open_without_warm_up(system: &dyn ProcessSystem, config: &RealConfig) -> io::Result<Self> {
         let interrupted = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP] {
@@ -144,19 +141,16 @@ impl RealWorld {
     }
 
     /// When faults denied nodes their disk, memory or file descriptors.
-    #[must_use]
     pub fn shortages(&self) -> Vec<Shortage> {
         self.cluster.shortages()
     }
 
     /// The disks as nodes found them after power losses, as far as memory allows.
-    #[must_use]
     pub fn disk_states(&self) -> Vec<DiskState> {
         self.cluster.disk_states.all()
     }
 
     /// Ends the clients, the nodes and the network. Returns what went over the network.
-    #[must_use]
     pub fn close(self) -> NetworkLog {
         let Self { start, clients, cluster, .. } = self;
         drop(clients);
@@ -165,7 +159,6 @@ impl RealWorld {
     }
 
     /// Addresses of all nodes.
-    #[must_use]
     pub const fn addresses(&self) -> &Addresses {
         &self.cluster.addresses
     }

@@ -113,9 +113,6 @@ pub struct Trace {
 
 impl TracedWorld {
     /// Creates the hosts, on which nothing runs yet.
-    ///
-    /// # Errors
-    /// When the machine cannot run simulations, or a file cannot be written.
     pub fn new(system: &dyn ProcessSystem, config: &TracedConfig<'_>) -> io::Result<Self> {
         let mut cluster = TracedCluster::new(system, config)?;
         Ok(Self {
@@ -144,21 +141,16 @@ impl TracedWorld {
     }
 
     /// Starts the nodes and the clients. Returns when the cluster serves requests, and the clients have tried their operations.
-    ///
-    /// # Errors
-    /// When a node exits, the cluster does not serve in time, a client fails, or a program cannot be simulated.
     pub fn start(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
         self.start_cluster(system).map_err(|error| self.note_abort(error))
     }
 
     /// What the clock of the event logs showed when the load began.
-    #[must_use]
     pub fn began(&self) -> Duration {
         MONOTONIC_AT_START + self.start
     }
 
     /// Where this process can read the event log of each node, also after a fork.
-    #[must_use]
     pub fn event_logs(&self) -> BTreeMap<String, PathBuf> {
         let TracedCluster { simulation, hosts, .. } = &self.cluster;
         hosts
@@ -173,9 +165,6 @@ impl TracedWorld {
     }
 
     /// Kills all programs.
-    ///
-    /// # Errors
-    /// When the trace cannot be written, or a log cannot be read.
     pub fn finish(&mut self) -> io::Result<Trace> {
         let TracedCluster { simulation, hosts, .. } = &mut self.cluster;
         let summary = simulation.finish()?;
@@ -184,24 +173,17 @@ impl TracedWorld {
     }
 
     /// Copies the logs of the nodes and the clients to the directory of the run. No program may run any more.
-    ///
-    /// # Errors
-    /// When a file cannot be copied.
     pub fn export_logs(&self, run: &Path) -> io::Result<()> {
         self.cluster.hosts.nodes().try_for_each(|(_, node)| self.cluster.write_lifetime(node))?;
         export::logs(&self.cluster.simulation, &self.cluster.hosts, run)
     }
 
     /// The same for the data of the nodes.
-    ///
-    /// # Errors
-    /// When a file cannot be copied, or the run is `interrupted`.
     pub fn export_data(&self, run: &Path, interrupted: &AtomicBool) -> io::Result<()> {
         export::data(&self.cluster.simulation, &self.cluster.hosts, run, interrupted)
     }
 
     /// The disks as nodes found them after power losses, as far as memory allows.
-    #[must_use]
     pub fn disk_states(&self) -> Vec<DiskState> {
         self.cluster.disk_states.all()
     }
@@ -424,9 +406,6 @@ impl World for TracedWorld {
 }
 
 /// Checks that this machine can simulate external systems.
-///
-/// # Errors
-/// What it lacks.
 pub fn check() -> io::Result<()> {
     procsim::check().map_err(|error| {
         io::Error::other(format!("to simulate a system with a manifest, this machine must allow user namespaces and ptrace: {error}"))

@@ -25,9 +25,6 @@ enum Restart {
 
 impl Tracee {
     /// Attaches to a running thread. It stops after its next successful `execve`.
-    ///
-    /// # Errors
-    /// When another process traces it, or the machine forbids `ptrace`.
     pub(crate) fn seize(thread: i32) -> io::Result<Self> {
         let tracee = Self(thread);
         ptrace::seize(tracee.pid(), Options::PTRACE_O_TRACEEXEC)?;

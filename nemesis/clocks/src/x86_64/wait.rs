@@ -91,9 +91,6 @@ impl Wait {
     }
 
     /// Makes the stopped thread start or restart the call with a translated timeout. Does nothing if it is no longer in this call.
-    ///
-    /// # Errors
-    /// When the thread was killed.
     pub(crate) fn begin(&self, thread: Tracee, occasion: Occasion, clocks: &Snapshot) -> io::Result<()> {
         let stopped = thread.registers()?;
         let registers = if is_translated(stopped.rip) { before(thread, stopped)? } else { stopped };

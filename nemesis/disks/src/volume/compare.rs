@@ -31,13 +31,11 @@ pub enum DifferenceKind {
 impl Volume {
     /// A hash of all names, inode numbers, attributes and bytes, but not of times. The first call reads all data. Later calls, also on
     /// clones, read only what has changed.
-    #[must_use]
     pub fn content_hash(&self) -> u64 {
         self.files.content_hash()
     }
 
     /// The paths at which `other` differs from this volume. Times and inode numbers are ignored.
-    #[must_use]
     pub fn differences(&self, other: &Self) -> Vec<Difference> {
         let mut differences = Vec::new();
         let mut open = vec![(PathBuf::new(), ROOT, ROOT)];

@@ -56,9 +56,6 @@ impl Volume {
     }
 
     /// Makes a file, or the entries of a directory, durable.
-    ///
-    /// # Errors
-    /// `ENOENT`.
     pub fn sync(&mut self, id: FileId, sync: Sync) -> Result<(), Errno> {
         let file = self.file(id)?;
         let is_inode_changed = match &file.body {

@@ -31,7 +31,6 @@ pub struct Choice(Vec<Fate>);
 
 impl Choice {
     /// The fates, in the order of [`Unsynced::operations`].
-    #[must_use]
     pub fn fates(&self) -> &[Fate] {
         &self.0
     }
@@ -39,14 +38,12 @@ impl Choice {
 
 impl Volume {
     /// The operations that a power loss could lose now. The cost does not depend on the amount of synced data.
-    #[must_use]
     pub fn unsynced(&self) -> Unsynced {
         self.list_unsynced(Granularity::Pages)
     }
 
     /// Like [`Volume::unsynced`], but if a file has more than 1,024 dirty pages, most of its operations stand for a group of pages. The
     /// cost of a [state](Unsynced::state) then does not depend on the size of a write.
-    #[must_use]
     pub fn unsynced_in_groups(&self) -> Unsynced {
         self.list_unsynced(Granularity::Groups)
     }
@@ -97,25 +94,21 @@ impl Volume {
 
 impl Unsynced {
     /// The operations, oldest first.
-    #[must_use]
     pub fn operations(&self) -> &[Operation] {
         &self.operations
     }
 
     /// Whether listing the operations has taken time in proportion to the size of a large write.
-    #[must_use]
     pub fn has_large_write(&self) -> bool {
         !self.durable.is_empty()
     }
 
     /// The choice in which only what was synced survives.
-    #[must_use]
     pub fn all_lost(&self) -> Choice {
         Choice(vec![Fate::Lost; self.operations.len()])
     }
 
     /// The choice in which every operation reaches the disk.
-    #[must_use]
     pub fn all_kept(&self) -> Choice {
         Choice(vec![Fate::Kept; self.operations.len()])
     }
@@ -143,7 +136,6 @@ impl Unsynced {
     }
 
     /// The volume after this power loss. All of it is durable, and no file is open. It shares all untouched data with the original.
-    #[must_use]
     pub fn state(&self, choice: &Choice) -> Volume {
         let mut volume = self.volume.clone();
         let mut names = BTreeSet::new();

@@ -41,13 +41,11 @@ fn mixed(number: u64) -> u64 {
 
 impl Failure {
     /// Whether programs exit because of it, or must be restarted to drop their in-memory state.
-    #[must_use]
     pub fn ends_programs(self) -> bool {
         !matches!(self, Self::SlowSync { .. })
     }
 
     /// How much longer a sync takes.
-    #[must_use]
     pub fn delay(self) -> Duration {
         match self {
             Self::SlowSync { ms } => Duration::from_millis(ms),

@@ -30,7 +30,6 @@ pub enum NameChange {
 
 impl NameChange {
     /// ``the rename of `a` to `b` ``.
-    #[must_use]
     pub fn describe(&self, path: &str) -> String {
         match self {
             Self::Create => format!("the creation of `{path}`"),

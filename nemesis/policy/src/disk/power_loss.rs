@@ -98,7 +98,6 @@ pub enum Ext4 {
 impl PowerLoss {
     /// Whether nothing was lost: everything that programs had done reached the disk, and no unsynced truncation took old data away before
     /// new data was written.
-    #[must_use]
     pub fn is_empty(&self) -> bool {
         self.omitted == 0
             && self.names.iter().all(|name| name.is_kept)
@@ -106,7 +105,6 @@ impl PowerLoss {
     }
 
     /// The description as plain text, with paths in backticks.
-    #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         let mut sentences: Vec<String> =
             self.in_flight.iter().map(|call| format!("The power failed during {call}.")).collect();
@@ -126,7 +124,6 @@ impl PowerLoss {
 
 impl FileLoss {
     /// Whether the file is as programs last saw it.
-    #[must_use]
     pub fn is_intact(&self) -> bool {
         self.lost.is_empty()
             && self.length_before == self.length_after
@@ -243,7 +240,6 @@ pub struct ByteRanges<'a>(&'a [Range<u64>]);
 
 impl<'a> ByteRanges<'a> {
     /// A single range.
-    #[must_use]
     pub fn one(range: &'a Range<u64>) -> Self {
         Self(std::slice::from_ref(range))
     }

@@ -60,7 +60,6 @@ impl ActiveFaults {
         !recently && !is_affected && !is_failing && is_right && self.node_state(node) == NodeState::Running
     }
 
-    /// The active failures of the disk of `node`.
     pub fn disk_failures(&self, node: NodeId) -> Vec<Failure> {
         let failure = |(id, action): (&FaultId, &Action)| match action {
             Action::FailDisk { nodes, failure } if nodes.contains(&node) && !self.repaired.contains(id) => {

@@ -21,7 +21,6 @@ impl TriggerWatch {
     }
 
     /// The triggers that faults wait for.
-    #[must_use]
     pub fn triggers(&self) -> &[Trigger] {
         &self.triggers
     }

@@ -87,7 +87,6 @@ pub(crate) const RESTARTS_PER_INTERVAL: u64 = 5;
 const ANY_ONE: &[Target] = &[Target::One, Target::Primaries, Target::Backups];
 
 /// Every nemesis: first the families, then single faults.
-#[must_use]
 pub fn catalogue() -> &'static [Nemesis] {
     static CATALOGUE: LazyLock<Vec<Nemesis>> = LazyLock::new(|| {
         let of = |family: Family| Fault::all().into_iter().filter(move |fault| fault.family() == family);
@@ -135,7 +134,6 @@ impl Nemesis {
     }
 
     /// Whether the name stands for a whole family.
-    #[must_use]
     pub fn is_family(&self) -> bool {
         self.name == self.family.name()
     }
@@ -154,34 +152,27 @@ impl Nemesis {
     }
 
     /// Whether any of its faults may have this target.
-    #[must_use]
     pub fn aims_at(&self, target: &Target) -> bool {
         self.attacks.iter().any(|attack| attack.targets.contains(target))
     }
 
     /// Whether it leaves at least one copy of the data. Other nemeses are used only when the user names them.
-    #[must_use]
     pub fn is_survivable(&self) -> bool {
         self.attacks.iter().all(|attack| attack.fault.is_survivable())
     }
 
     /// Whether a simulated run may have its faults although the user named only their family.
-    #[must_use]
     pub fn is_usual(&self) -> bool {
         self.is_survivable()
             && self.attacks.iter().all(|attack| attack.fault.is_usual_at(Visibility::WhiteBox))
     }
 
     /// Whether any of its faults can be done to a simulated system of these nodes.
-    #[must_use]
     pub fn can_strike(&self, roster: &Roster) -> bool {
         self.attacks_on(roster, Visibility::WhiteBox).is_ok()
     }
 
     /// Its faults that a world with this visibility can do to a system of these nodes, each with the targets that exist there.
-    ///
-    /// # Errors
-    /// The reason why there is none.
     pub(crate) fn attacks_on(
         &self,
         roster: &Roster,
@@ -213,7 +204,6 @@ fn attacks(fault: Fault) -> impl Iterator<Item = Attack> {
     fault.spec().drawn.iter().map(move |targets| Attack { fault, targets })
 }
 
-/// A nemesis with one fault.
 fn single(name: &'static str, about: &'static str, fault: Fault, targets: &'static [Target]) -> Nemesis {
     let attacks = vec![Attack { fault, targets }];
     Nemesis { name, family: fault.family(), about, attacks, cadence: Cadence::Apart }

@@ -28,9 +28,6 @@ impl Selection {
     pub const ALL: &'static str = "all";
 
     /// Like [`FromStr`], for a system to which only these `families` can be done.
-    ///
-    /// # Errors
-    /// When a name is unknown or of another family, or `none` is combined with others.
     pub fn within(text: &str, families: &[Family]) -> Result<Self, SelectionError> {
         let names: Vec<&str> = text.split(',').map(str::trim).collect();
         let mut selection = Self::default();
@@ -47,21 +44,17 @@ impl Selection {
     }
 
     /// These nemeses, each once.
-    #[must_use]
     pub fn of(nemeses: impl IntoIterator<Item = &'static Nemesis>) -> Self {
         let mut selection = Self::default();
         nemeses.into_iter().for_each(|nemesis| selection.add(nemesis));
         selection
     }
 
-    /// The nemeses.
-    #[must_use]
     pub fn nemeses(&self) -> &[&'static Nemesis] {
         &self.0
     }
 
     /// Their names; none for `none`, and each family for `all`.
-    #[must_use]
     pub fn names(&self) -> Vec<&'static str> {
         self.0.iter().map(|nemesis| nemesis.name).collect()
     }

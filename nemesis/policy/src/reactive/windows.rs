@@ -104,7 +104,6 @@ impl Moment {
 
 impl Focus {
     /// That of the run with this seed. Every second run has none, and no branches.
-    #[must_use]
     pub const fn of(seed: u64) -> Option<Self> {
         match seed % FOCUS_PERIOD {
             1 => Some(Self::BareQuorum),

@@ -57,13 +57,11 @@ pub struct Remainder {
 
 impl Branch {
     /// A branch that interrupts a node.
-    #[must_use]
     pub const fn interrupting(at: Duration, interruption: Interruption) -> Self {
         Self { at, continuation: Continuation::Interrupt(interruption) }
     }
 
     /// A branch after which no fault begins. See [`Remainder`].
-    #[must_use]
     pub const fn without_new_faults(
         at: Duration,
         seed: u64,

@@ -62,9 +62,6 @@ pub struct DrawError {
 
 impl Schedule {
     /// The schedule of `seed`, for a system of these nodes.
-    ///
-    /// # Errors
-    /// When one of the profile's nemeses cannot affect such a system.
     pub fn draw(profile: &Profile, seed: u64, roster: &Roster) -> Result<Self, DrawError> {
         let nemeses = profile.nemeses().nemeses();
         if nemeses.is_empty() {

@@ -102,9 +102,6 @@ impl Schedule {
     /// Reads the `text` of `file` as a schedule for the system of `roster`.
     ///
     /// The defaults are: for `id` the fault's position in the file, for `target` the fault's first, for `seed` the id.
-    ///
-    /// # Errors
-    /// The first error, with file, line and fault.
     pub fn parse(file: &str, text: &str, roster: &Roster) -> Result<Self, ScheduleError> {
         let at = SourcePosition { file, text };
         if BYTES_MAX < text.len() {
@@ -208,7 +205,6 @@ fn quoted(target: &Target) -> String {
 }
 
 /// Whether `kill` in the schedule file `text` means [`Fault::KillExpendable`], as in the first version of the format.
-#[must_use]
 pub fn kills_expendable(text: &str) -> bool {
     #[derive(Deserialize)]
     struct Version {

@@ -25,9 +25,6 @@ pub(super) struct Repetition {
 
 impl Repetition {
     /// By default a fault lasts half of the time until the next.
-    ///
-    /// # Errors
-    /// When a fault would last longer than that time, or there is none.
     pub(super) fn new(every: Duration, lasts: Option<Duration>) -> Result<Self, Problem> {
         let lasts = lasts.unwrap_or(every / 2);
         if lasts.is_zero() {
@@ -42,9 +39,6 @@ impl Repetition {
     }
 
     /// Every repetition of `episode`, from its beginning to its end. The first has its id, the others get `ids`.
-    ///
-    /// # Errors
-    /// When there is only one, or there are more than a schedule can have.
     pub(super) fn of(
         self,
         episode: &Episode,

@@ -39,9 +39,6 @@ pub(crate) struct ChoiceContext<'a> {
 
 impl Target {
     /// The nodes this target means now.
-    ///
-    /// # Errors
-    /// The reason why it means none.
     pub(crate) fn choose(&self, pool: Pool, now: &mut ChoiceContext<'_>) -> Result<Choice, String> {
         let all = match pool {
             Pool::Replicas => now.replicas(),

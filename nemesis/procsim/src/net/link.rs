@@ -81,7 +81,6 @@ pub struct LinkProbe {
 
 impl LinkProbe {
     /// Whether each datagram has arrived once, and in time.
-    #[must_use]
     pub const fn is_healthy(self) -> bool {
         self.arrived == self.sent && self.late == 0
     }

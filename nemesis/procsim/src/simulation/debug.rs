@@ -30,9 +30,6 @@ impl Simulation {
     }
 
     /// The same as [`Self::run_until`], but `None` if it has reached the breakpoint. Calls are then no longer compared.
-    ///
-    /// # Errors
-    /// When the simulation cannot go on.
     pub fn run_to_breakpoint(&mut self, until: Duration) -> Result<Option<Vec<Event>>, Error> {
         let at = match self.watch().breakpoint {
             Breakpoint::Time { at, .. } => at,
@@ -58,19 +55,16 @@ impl Simulation {
     }
 
     /// The first call so far that differs from the earlier run.
-    #[must_use]
     pub const fn divergence(&self) -> Option<&Divergence> {
         self.shared.trace.divergence()
     }
 
     /// The process whose end has caused the last [`Event::Exited`] of a host since the breakpoint was set.
-    #[must_use]
     pub fn cause_of_exit(&self, host: HostId) -> Option<Ending> {
         self.shared.trace.watch.as_ref()?.cause_of_exit(host)
     }
 
     /// The processes of a host, by their ids.
-    #[must_use]
     pub fn processes(&self, host: HostId) -> Vec<ProcessInfo> {
         let info = |(id, process): (&ProcessId, &Process)| ProcessInfo {
             id: id.0,
@@ -84,9 +78,6 @@ impl Simulation {
     }
 
     /// The stacks of all threads of a process.
-    ///
-    /// # Errors
-    /// When its mappings cannot be read.
     pub fn stacks(&mut self, host: HostId, process: i32) -> io::Result<Vec<Stack>> {
         let mut modules: Modules = std::mem::take(&mut self.shared.trace.describer.modules);
         let stacks = Stack::of_all(&self.threads(host, process), &mut modules);
@@ -95,9 +86,6 @@ impl Simulation {
     }
 
     /// Writes a core file of a process to `directory`, which exists.
-    ///
-    /// # Errors
-    /// When there is no such process, or the file exists or cannot be written.
     pub fn write_core(&self, host: HostId, process: i32, directory: &Path) -> io::Result<CoreFile> {
         let found = self.process(host, process)?;
         let ending = if found.is_stopped { self.last_ending(host, process) } else { None };
@@ -108,9 +96,6 @@ impl Simulation {
     /// Stops tracing a process, so that a debugger can attach to it. Returns its id on the machine.
     ///
     /// The process stays stopped. If it is resumed, its system calls fail. The simulation must not run any more.
-    ///
-    /// # Errors
-    /// When there is no such process, or a thread is blocked in the kernel.
     pub fn detach(&mut self, host: HostId, process: i32) -> io::Result<i32> {
         let pid = self.process(host, process)?.pid;
         self.threads(host, process).iter().try_for_each(|thread| threads::detach(pid, &thread.tracee))?;
@@ -120,9 +105,6 @@ impl Simulation {
     /// Runs `command` on a host that runs, and all hosts with it, until it ends. Returns the exit code that a shell would report.
     ///
     /// The first program of the host cannot exit meanwhile. Events are dropped.
-    ///
-    /// # Errors
-    /// When the command cannot be started or takes too long, `console` fails, or the simulation cannot go on.
     pub fn run_guest(
         &mut self,
         host: HostId,

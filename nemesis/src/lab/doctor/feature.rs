@@ -55,7 +55,6 @@ impl Feature {
     }
 
     /// Its name in the output of `tribunal doctor`.
-    #[must_use]
     pub fn name(self) -> &'static str {
         match self {
             Self::Users => "user namespaces",
@@ -69,8 +68,6 @@ impl Feature {
         }
     }
 
-    /// What needs it.
-    #[must_use]
     pub fn needed_for(self) -> FeatureUse {
         match self {
             Self::Users | Self::Namespaces | Self::Mounts => FeatureUse::Replaceable(SHARED),

@@ -126,7 +126,6 @@ impl Recorder {
 
 impl Capture {
     /// All hosts, that of the clients last.
-    #[must_use]
     pub fn hosts(&self) -> &[NodeId] {
         &self.hosts
     }

@@ -109,9 +109,6 @@ fn write_sysctl(name: &str, value: &str) -> io::Result<()> {
 }
 
 /// Brings up the loopback interface of the calling thread's network namespace.
-///
-/// # Errors
-/// When the thread may not change that namespace.
 pub fn bring_up_loopback() -> io::Result<()> {
     Interface::named("lo", &UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?).bring_up()
 }

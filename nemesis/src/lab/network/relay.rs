@@ -70,9 +70,6 @@ enum RelayCommand {
 
 impl Relay {
     /// Carries the connections between `hosts` from now on. Every program that the calling thread starts afterwards is one of them.
-    ///
-    /// # Errors
-    /// When the machine has no seccomp user notifications, or no free loopback addresses.
     pub(crate) fn open(hosts: Vec<NodeId>, links: Arc<Links>, seed: u64) -> io::Result<Self> {
         let orders = thread()?;
         let (changes, changed) = watch::channel(());

@@ -15,9 +15,6 @@ pub fn draw_boot_id(rng: &mut impl Rng) -> String {
 /// Gives the calling process and its descendants this boot id. It needs mount and UTS namespaces of its own.
 ///
 /// Some programs trust the file only if it is on procfs. So the id becomes the NIS domain name, whose file is mounted over it.
-///
-/// # Errors
-/// When the process may not change these namespaces.
 pub fn set_boot_id(id: &str) -> io::Result<()> {
     // SAFETY: the pointer is valid for this length.
     Errno::result(unsafe { libc::setdomainname(id.as_ptr().cast(), id.len()) })?;

@@ -21,9 +21,6 @@ const TOLERANCE: Duration = Duration::from_millis(10);
 const LOOKS_MAX: usize = 10;
 
 /// Checks that the programs of a node that was started with this clock read its time.
-///
-/// # Errors
-/// What was seen instead.
 pub(crate) fn check(clock: &Clock) -> Result<(), String> {
     match clock.missed() {
         0 => {}

@@ -20,7 +20,6 @@ struct ThreadId {
 
 impl CpuWaits {
     /// The threads of this process.
-    #[must_use]
     pub fn of_this_process() -> Self {
         Self(threads(0, Path::new("/proc/self")).collect())
     }
@@ -36,7 +35,6 @@ impl CpuWaits {
     }
 
     /// The longest time that a thread has waited since `earlier`.
-    #[must_use]
     pub fn longest_since(&self, earlier: &Self) -> Duration {
         let since = |(thread, wait): (&ThreadId, &Duration)| {
             wait.saturating_sub(earlier.0.get(thread).copied().unwrap_or_default())

@@ -29,7 +29,6 @@ pub struct FileTriggers(Vec<Trigger>);
 
 impl FileTriggers {
     /// Those among `triggers`. `None` if there are none.
-    #[must_use]
     pub fn of(triggers: &[Trigger]) -> Option<Self> {
         let of_files: Vec<Trigger> =
             triggers.iter().filter(|trigger| trigger.event.is_of_file()).cloned().collect();
@@ -37,7 +36,6 @@ impl FileTriggers {
     }
 
     /// The event of an operation on a file.
-    #[must_use]
     pub const fn event(op: FileOp) -> Event {
         match op {
             FileOp::Write => Event::FileWrite,

@@ -36,7 +36,6 @@ impl Logs {
 }
 
 /// Truncates a `log` that is open for appending, if it is longer than `bytes_max`. Returns whether it did.
-#[must_use]
 pub fn shorten_log(mut log: &File, bytes_max: u64) -> bool {
     let is_long = log.metadata().is_ok_and(|log| bytes_max < log.len());
     if !is_long {

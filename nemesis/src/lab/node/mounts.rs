@@ -53,9 +53,6 @@ pub trait FileView: Sized {
 
     /// Gives this view to the calling process, which must have its own mount namespace, and starts `program` next. The programs it starts
     /// cannot change the view.
-    ///
-    /// # Errors
-    /// When a directory cannot be opened or mounted.
     fn apply(&self, program: &mut Command) -> io::Result<()>;
 }
 
@@ -248,9 +245,6 @@ pub struct KernelTooOld {
 }
 
 /// Checks that this machine can isolate the files of a node. Linux can since version 5.12.
-///
-/// # Errors
-/// If the running kernel is older.
 pub fn can_isolate() -> Result<(), KernelTooOld> {
     // SAFETY: with a size of 0 the kernel reads nothing. It refuses the call, unless it does not know it at all.
     unsafe {

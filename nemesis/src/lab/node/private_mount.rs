@@ -39,9 +39,6 @@ pub(crate) fn pass_mount_fd(directory: &Path, variable: &str, program: &mut Comm
 }
 
 /// The path of the private mount that this program has inherited, if any. Only this program can use it.
-///
-/// # Errors
-/// When the descriptor is not open.
 pub fn private_mount() -> io::Result<Option<PathBuf>> {
     Ok(inherited_mount(DESCRIPTOR)?
         .map(|mount| PathBuf::from(format!("/proc/self/fd/{}", mount.as_raw_fd()))))

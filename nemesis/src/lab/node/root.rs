@@ -32,9 +32,6 @@ pub(super) struct OpenRoot<'a> {
 
 /// Mounts the tmpfs that holds the writable layer of `root` until the calling process ends. The file system of a run's directory may
 /// lack what overlayfs needs.
-///
-/// # Errors
-/// When the process has no mount namespace of its own.
 pub fn mount_layer(root: &Root) -> io::Result<()> {
     let options = format!("size={LAYER_BYTES_MAX},mode=0755");
     fs::create_dir_all(&root.layer)?;

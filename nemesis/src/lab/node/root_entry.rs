@@ -73,7 +73,6 @@ struct UserNamespace {
 
 impl Identity {
     /// What the lab must do for it. Only root can become another user, and a namespace with one group has no supplementary ones.
-    #[must_use]
     pub fn users(&self) -> Users {
         let has_one_group = self.groups.iter().all(|group| *group == self.group);
         if self.user != 0 && has_one_group { Users::Fixed } else { Users::Emulated }
@@ -82,9 +81,6 @@ impl Identity {
 
 impl RootEntry {
     /// Programs start in `directory` of the root. Call it before any other program is started.
-    ///
-    /// # Errors
-    /// When an inherited descriptor is not open, or the path has a zero byte.
     pub fn new(directory: &Path, identity: Identity, open_files: Option<OpenFiles>) -> io::Result<Self> {
         let namespace = inherited_mount(PROC_DESCRIPTOR)?.map(|proc| UserNamespace {
             proc,

@@ -12,13 +12,11 @@ use super::processes;
 /// Marks the calls with which the lab itself opens files. It means nothing for a file that is not a terminal.
 pub(crate) const OWN_OPEN: i32 = libc::O_NOCTTY;
 
-/// The state of the node with this supervisor.
 pub(crate) fn node_state(supervisor: u32) -> NodeState {
     summarise(processes::of(supervisor).into_iter().filter_map(|(_, process)| process_activity(&process)))
 }
 
 /// The state of the process group `group` on this machine.
-#[must_use]
 pub fn group_state(group: u32) -> NodeState {
     let is_member = |process: &PathBuf| {
         read_process(process.join("stat")).is_ok_and(|stat| parse_group(&stat) == Some(group))

@@ -17,7 +17,6 @@ const NOT_BY_HAND: u8 = 255;
 /// Runs the lab's role that the first argument names, if it names one.
 ///
 /// Call it first in `main`, before there is any thread: `if let Some(code) = lab::entry() { return code; }`.
-#[must_use]
 pub fn entry() -> Option<ExitCode> {
     let mut args = std::env::args_os().skip(1);
     let name = args.next()?;

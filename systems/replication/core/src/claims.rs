@@ -117,7 +117,6 @@ const LOCKS: [&str; 2] = [
 
 impl Spares {
     /// How many of `servers` may fail.
-    #[must_use]
     pub const fn of(self, servers: usize) -> usize {
         match self {
             Self::AllButOne => servers.saturating_sub(1),
@@ -129,14 +128,12 @@ impl Spares {
 
 impl Claims {
     /// Whether it survives `fault` to some extent.
-    #[must_use]
     pub fn survives(&self, fault: FaultKind) -> bool {
         self.survives.iter().any(|survival| survival.fault == fault)
     }
 
     /// The number of servers that suffice for an answer if they run, are not paused, and reach each other and the clients. `None` if no
     /// number suffices.
-    #[must_use]
     pub const fn enough(&self, servers: usize) -> Option<usize> {
         match self.spares {
             Spares::AllButOne | Spares::MinorityOfTheRest => None,

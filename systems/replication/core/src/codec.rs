@@ -101,7 +101,6 @@ pub enum Initiator {
 }
 
 /// The encoded form of `value`, without a frame. `value` must be plain data, which can always be encoded.
-#[must_use]
 pub fn payload<T: Serialize>(value: &T) -> Vec<u8> {
     let room = Vec::with_capacity(USUAL_PAYLOAD);
     postcard::to_extend(value, room).expect("plain data can be encoded")
@@ -179,9 +178,6 @@ pub fn parse(bytes: &[u8], position: Position, payload_max: usize) -> Result<Par
 ///
 /// `T` must not contain collections of elements without content, such as `Vec<()>`: decoding them takes time in proportion to the claimed
 /// length.
-///
-/// # Errors
-/// When the payload is not a `T`.
 pub fn decode<T: DeserializeOwned>(payload: &[u8]) -> Result<T, CodecError> {
     match postcard::take_from_bytes(payload) {
         Ok((value, [])) => Ok(value),
@@ -192,7 +188,6 @@ pub fn decode<T: DeserializeOwned>(payload: &[u8]) -> Result<T, CodecError> {
 
 impl Hello {
     /// The frame of this hello.
-    #[must_use]
     pub fn encode(self) -> Vec<u8> {
         let mut payload = HELLO_MAGIC.to_vec();
         payload.extend_from_slice(&WIRE_VERSION.to_le_bytes());
@@ -202,9 +197,6 @@ impl Hello {
     }
 
     /// Decodes a hello. Magic and version come first in every version of the protocol.
-    ///
-    /// # Errors
-    /// When the payload is not a hello, or one of another version.
     pub fn decode(payload: &[u8]) -> Result<Self, CodecError> {
         let rest = payload.strip_prefix(&HELLO_MAGIC).ok_or(CodecError::NoHello)?;
         let (version, rest) = rest.split_first_chunk::<2>().ok_or(CodecError::NoHello)?;

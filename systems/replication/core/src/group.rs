@@ -90,8 +90,6 @@ pub trait Member: Replica<Response = Response<<<Self as Member>::Service as Serv
 }
 
 impl<O> Request<O> {
-    /// This request as a command of `client`.
-    #[must_use]
     pub fn of(self, client: ClientId) -> Command<O> {
         let Self { number, op } = self;
         Command { client, number, op: Arc::new(op) }
@@ -100,7 +98,6 @@ impl<O> Request<O> {
 
 impl<O> Command<O> {
     /// Its identity.
-    #[must_use]
     pub const fn id(&self) -> CommandId {
         CommandId { client: self.client, number: self.number }
     }
@@ -124,7 +121,6 @@ impl<O> Command<O> {
 
 impl<A> Response<A> {
     /// The number of the request that this answers.
-    #[must_use]
     pub const fn number(&self) -> RequestNumber {
         match self {
             Self::Answered { number, .. }
@@ -134,7 +130,6 @@ impl<A> Response<A> {
     }
 
     /// The members of the group, if the response contains them.
-    #[must_use]
     pub const fn configuration(&self) -> Option<&Configuration> {
         match self {
             Self::Reconfigured { configuration, .. }

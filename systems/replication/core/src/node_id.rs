@@ -25,13 +25,11 @@ impl NodeId {
     ///
     /// # Panics
     /// When `number` has more than seven digits; no cluster is that large.
-    #[must_use]
     pub fn replica(number: usize) -> Self {
         format!("n{number}").parse().expect("a cluster has fewer than ten million nodes")
     }
 
     /// The name as text.
-    #[must_use]
     pub fn as_str(&self) -> &str {
         let zeros = (self.number().leading_zeros() / u8::BITS) as usize;
         std::str::from_utf8(&self.0[zeros..]).expect("a name is ASCII by construction")

@@ -1,13 +1,11 @@
 //! The sizes of quorums.
 
 /// How many of `members` may fail while the others continue: f of 2f + 1.
-#[must_use]
 pub const fn missing_max(members: usize) -> usize {
     members.saturating_sub(1) / 2
 }
 
 /// The smallest number of `members` of which any two sets have a member in common.
-#[must_use]
 pub const fn majority(members: usize) -> usize {
     members / 2 + 1
 }

@@ -24,9 +24,6 @@ pub struct UnknownReads {
 }
 
 /// The way in `all` whose `path` has this `name`.
-///
-/// # Errors
-/// When there is none.
 pub fn find<R: Copy>(all: &[R], path: impl Fn(R) -> ReadPath, name: &str) -> Result<R, UnknownReads> {
     let found = all.iter().copied().find(|&way| path(way).name == name);
     found.ok_or_else(|| UnknownReads::new(name, all.iter().map(|&way| path(way))))

@@ -103,12 +103,10 @@ impl<R: Replica> Default for Outbox<R> {
 
 impl<R: Replica> Outbox<R> {
     /// An empty outbox.
-    #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Send `message` to `to`.
     pub fn send(&mut self, to: NodeId, message: R::Message) {
         self.effects.push(Effect::Send { to, message });
     }
@@ -123,7 +121,6 @@ impl<R: Replica> Outbox<R> {
         self.effects.push(Effect::Arm { timer, after });
     }
 
-    /// Disarm `timer`.
     pub fn disarm(&mut self, timer: R::Timer) {
         self.effects.push(Effect::Disarm(timer));
     }

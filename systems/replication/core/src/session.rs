@@ -56,7 +56,6 @@ pub enum SessionInput<S: Session> {
 
 impl<S: Session> SessionInput<S> {
     /// The node that answered, if this is an answer.
-    #[must_use]
     pub const fn responder(&self) -> Option<NodeId> {
         match self {
             Self::Response { from, .. } => Some(*from),
@@ -92,12 +91,10 @@ impl<S: Session> Default for SessionOutbox<S> {
 
 impl<S: Session> SessionOutbox<S> {
     /// An empty outbox.
-    #[must_use]
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Send `request` to `to`.
     pub fn send(&mut self, to: NodeId, request: <S::Replica as Replica>::Request) {
         self.effects.push(SessionEffect::Send { to, request });
     }
@@ -107,7 +104,6 @@ impl<S: Session> SessionOutbox<S> {
         self.effects.push(SessionEffect::Arm { timer, after });
     }
 
-    /// Disarm `timer`.
     pub fn disarm(&mut self, timer: S::Timer) {
         self.effects.push(SessionEffect::Disarm(timer));
     }

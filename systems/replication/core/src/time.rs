@@ -12,19 +12,16 @@ impl Time {
     pub const ZERO: Self = Self(0);
 
     /// The time `ns` nanoseconds after the origin.
-    #[must_use]
     pub const fn from_nanos(ns: u64) -> Self {
         Self(ns)
     }
 
     /// Nanoseconds since the origin.
-    #[must_use]
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
 
     /// The time since `earlier`; zero if that is in the future.
-    #[must_use]
     pub const fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }

@@ -51,7 +51,6 @@ enum Operation<A> {
 
 impl<S: Session> Client<S> {
     /// A client that knows the addresses of these nodes, and has not connected yet.
-    #[must_use]
     pub fn new(session: S, id: ClientId, peers: BTreeMap<NodeId, SocketAddr>) -> Self {
         let links = BTreeMap::new();
         let failed = BTreeMap::new();
@@ -64,13 +63,11 @@ impl<S: Session> Client<S> {
     }
 
     /// The node whose response concluded the last operation; none if a time limit or a broken connection did.
-    #[must_use]
     pub const fn answered_by(&self) -> Option<NodeId> {
         self.answered_by
     }
 
     /// The session in its current state.
-    #[must_use]
     pub fn session(&self) -> &S {
         &self.session
     }

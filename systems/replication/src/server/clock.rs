@@ -9,7 +9,6 @@ use rustix::time::{ClockId, clock_gettime};
 pub const MACHINE_CLOCK: libc::clockid_t = 0x7472_6962;
 
 /// The machine's monotonic clock. All processes of one machine share it, so their events can be ordered.
-#[must_use]
 pub fn machine_time() -> Time {
     // SAFETY: all zeros are a valid `timespec`.
     let mut time: libc::timespec = unsafe { std::mem::zeroed() };

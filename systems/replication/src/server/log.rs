@@ -68,9 +68,6 @@ pub(super) struct Log {
 
 impl Log {
     /// Opens the log in `directory`, which is created if it does not exist, and reads all records.
-    ///
-    /// # Errors
-    /// When another process has opened it, it belongs to another node than `node`, it is damaged, or the operating system refuses.
     pub(super) fn open(directory: &Path, node: NodeId) -> Result<(Self, Vec<Entry>), LogError> {
         fs::create_dir_all(directory).map_err(io_error("create", directory))?;
         let lock = lock(directory)?;
@@ -102,9 +99,6 @@ impl Log {
     }
 
     /// Adds `record` to the next commit. If it does not fit into the same frame, first commits the records that were staged before.
-    ///
-    /// # Errors
-    /// When the record is too long, or that commit fails.
     pub(super) fn stage(&mut self, record: &impl Serialize) -> Result<(), LogError> {
         self.tail.stage(record)
     }

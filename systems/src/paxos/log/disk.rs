@@ -20,9 +20,6 @@ pub(in crate::paxos) struct Unreadable;
 
 impl Log {
     /// The log that results from `records`.
-    ///
-    /// # Errors
-    /// When a snapshot in it is damaged.
     pub(in crate::paxos) fn recover(config: &Config, records: Vec<Record>) -> Result<Self, Unreadable> {
         let mut recovered = Self::empty();
         let mut incoming = Incoming::default();

@@ -33,9 +33,6 @@ pub mod command {
 
     impl NodeCommand {
         /// Runs the node until it receives a signal to stop. Returns the exit code.
-        ///
-        /// # Errors
-        /// If it cannot start, or its disk fails.
         pub fn run(self) -> Result<u8, NodeError> {
             match self {
                 Self::Vr(place) => Self::Own { system: "vr".to_owned(), place }.run(),

@@ -36,7 +36,6 @@ pub fn add(system: fn() -> Box<dyn BuiltinNode>) {
 
 /// Whether the system called `name` is one that the program has added.
 #[deprecated(note = "use `Registry::is_added`")]
-#[must_use]
 pub fn is_added(name: &str) -> bool {
     added().iter().any(|Added(system)| system().name() == name)
 }
@@ -46,7 +45,6 @@ fn added() -> MutexGuard<'static, Vec<Added>> {
 }
 
 /// The built-in systems.
-#[must_use]
 pub fn builtin_systems() -> Vec<Box<dyn BuiltinNode>> {
     let ours: [Box<dyn BuiltinNode>; 4] = [
         Box::new(Builtin(pb::Pb)),
@@ -58,28 +56,22 @@ pub fn builtin_systems() -> Vec<Box<dyn BuiltinNode>> {
 }
 
 /// The same, as systems under test.
-#[must_use]
 pub fn systems() -> Vec<Box<dyn System>> {
     builtin_systems().into_iter().map(|system| -> Box<dyn System> { system }).collect()
 }
 
 /// Third-party systems for which tribunal ships manifests.
-#[must_use]
 pub fn shipped() -> Vec<Box<dyn System>> {
     let system = |shipped| -> Box<dyn System> { Box::new(ExternalSystem::new(Package::shipped(shipped))) };
     foreign::shipped::ALL.iter().map(system).collect()
 }
 
 /// The system called `name`, if there is one.
-#[must_use]
 pub fn system(name: &str) -> Option<Box<dyn System>> {
     systems().into_iter().chain(shipped()).find(|system| system.name() == name)
 }
 
 /// The system that the manifest at `path` describes.
-///
-/// # Errors
-/// When the manifest cannot be read or used.
 pub fn described(path: &Path) -> Result<Box<dyn System>, ManifestError> {
     Package::load(path).map(|package| -> Box<dyn System> { Box::new(ExternalSystem::new(package)) })
 }

@@ -37,7 +37,6 @@ impl Pb {
     ///
     /// # Panics
     /// Never: it is a valid name.
-    #[must_use]
     pub fn service() -> NodeId {
         "vs".parse().expect("this is a valid name")
     }

@@ -35,9 +35,6 @@ struct Stage {
 
 /// Searches the system `S` with `flaw` until it is found. Each search examines at most `states` states. The result is that of the last
 /// search, with the number of states in all of them.
-///
-/// # Errors
-/// If the system has no such flaw.
 pub fn detect<S: Explored>(flaw: &str, states: usize) -> Result<Option<Found>, UnknownFlaw> {
     let flaw = Some(flaw);
     let mut examined = 0;

@@ -56,7 +56,6 @@ pub trait Explored: Replica + 'static {
         Vec::new()
     }
 
-    /// A client's session.
     fn session(config: &Self::Config, timeout: ClientTimeouts) -> Self::Session;
 
     /// Whether clients get answers from this node, which is called `node`.

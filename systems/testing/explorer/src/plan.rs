@@ -48,9 +48,6 @@ pub struct Plan<'a> {
 
 impl Plan<'_> {
     /// Searches all states of the system `S` within the bounds.
-    ///
-    /// # Errors
-    /// If the system has no such flaw.
     pub fn search<S: Explored>(&self) -> Result<Found, UnknownFlaw> {
         let replicas: Vec<NodeId> = (1..=self.nodes).map(NodeId::replica).collect();
         let config = S::config(replicas.clone(), self.flaw.map(str::parse).transpose()?);

@@ -66,7 +66,6 @@ pub struct PaxosOracle {
 
 impl PaxosOracle {
     /// An oracle for the cluster of `config`.
-    #[must_use]
     pub fn new(config: &Config) -> Self {
         let voters = Members::new(config.members.iter().copied());
         Self {

@@ -69,7 +69,6 @@ pub struct PbOracle {
 
 impl PbOracle {
     /// An oracle for the cluster of `config`.
-    #[must_use]
     pub fn new(config: &Config) -> Self {
         Self {
             service: config.service,

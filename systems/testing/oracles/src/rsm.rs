@@ -67,7 +67,6 @@ pub struct RsmOracle {
 
 impl RsmOracle {
     /// An oracle for the cluster of `config`.
-    #[must_use]
     pub fn new(config: &Config) -> Self {
         let first = config.nodes.first().map(|&founder| View::first(founder));
         Self {

@@ -79,7 +79,6 @@ pub struct VrOracle {
 
 impl VrOracle {
     /// An oracle for the group of `config`.
-    #[must_use]
     pub fn new(config: &Config) -> Self {
         let members = Members::new(config.members.iter().copied());
         Self {

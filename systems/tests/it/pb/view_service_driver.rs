@@ -148,7 +148,6 @@ pub(super) fn boot(node: NodeId, life: u64) -> Boot {
     Boot { node, incarnation: Incarnation(life), seed: 0 }
 }
 
-/// The effects of one step of `node`.
 pub(super) fn step(node: &mut Node, now: Time, input: Input<Node>) -> Vec<Effect<Node>> {
     let mut out = Outbox::new();
     node.step(now, input, &mut out);

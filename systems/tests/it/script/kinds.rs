@@ -30,7 +30,6 @@ pub(super) fn content<R: Replica>(packet: &Packet<R>) -> Value {
     content.expect("a message can be written down")
 }
 
-/// The kind of a packet.
 pub(super) fn packet_kind<R: Replica>(packet: &Packet<R>) -> String {
     kind(&content(packet))
 }

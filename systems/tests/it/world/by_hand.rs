@@ -33,7 +33,6 @@ impl<S: System> World<S> {
         self.by_hand = Some(ByHand { sent: Vec::new(), clocks: BTreeMap::new(), begin: self.now });
     }
 
-    /// The clock of `endpoint`.
     pub(super) fn clock(&self, endpoint: Endpoint) -> Time {
         let own = |by_hand: &ByHand<S>| by_hand.clocks.get(&endpoint).copied().unwrap_or(by_hand.begin);
         self.by_hand.as_ref().map_or(self.now, own)

@@ -11,7 +11,6 @@ pub(crate) trait System: Sized + 'static {
     /// Follows the events of all nodes.
     type Observer;
 
-    /// All nodes.
     fn nodes(config: &<Self::Replica as Replica>::Config) -> Vec<NodeId>;
 
     /// An observer that has received no events.

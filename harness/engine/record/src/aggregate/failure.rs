@@ -20,7 +20,6 @@ pub struct Failure {
 
 impl Failure {
     /// How the run with these `results` failed. `None` if it is valid.
-    #[must_use]
     pub fn of(results: &Results) -> Option<Self> {
         let all = kinds(results);
         let seen: BTreeSet<AnomalyKind> = all.iter().copied().filter(|kind| !kind.is_inside()).collect();
@@ -30,7 +29,6 @@ impl Failure {
 
     /// Whether the run with these `results` failed in the same way: for the same cause, with an anomaly of the same kind. It may show others,
     /// too.
-    #[must_use]
     pub fn is_that_of(&self, results: &Results) -> bool {
         let shown = kinds(results);
         let is_bare = self.kinds.is_empty() && shown.is_empty();
@@ -38,7 +36,6 @@ impl Failure {
     }
 
     /// Whether the run with these `results` has one of its anomalies, with the same details as the `original` run.
-    #[must_use]
     pub fn recurs_in(&self, original: &Symptoms, results: &Results) -> bool {
         if self.kinds.is_empty() {
             return self.is_that_of(results);
@@ -48,7 +45,6 @@ impl Failure {
     }
 
     /// When it first showed in the run with these `results`. Only a story has the times of anomalies that operations prove.
-    #[must_use]
     pub fn shown_in(&self, results: &Results) -> Option<Duration> {
         let anomalies =
             results.anomalies.iter().map(|anomaly| (anomaly.kind, anomaly.at_ns.map(Moment::after_begin)));

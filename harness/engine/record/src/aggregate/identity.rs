@@ -26,7 +26,6 @@ pub struct IdentitySet {
 
 impl IdentitySet {
     /// Whether it has this failure.
-    #[must_use]
     pub fn contains(&self, identity: &Identity) -> bool {
         self.signatures.contains(&identity.signature) || self.identities.contains(identity)
     }
@@ -40,7 +39,6 @@ impl From<Signature> for Identity {
 
 impl Identity {
     /// Without the system: `alarm "slow disk"`.
-    #[must_use]
     pub fn failure(&self) -> String {
         let kind = self.signature.failure();
         self.detail.as_ref().map_or_else(|| kind.to_owned(), |detail| format!("{kind} {detail:?}"))

@@ -85,7 +85,6 @@ pub struct FailureInfo {
 
 impl Outcome {
     /// The outcome of the run with these `results`. `history` is needed if the run can be repeated exactly.
-    #[must_use]
     pub fn of(results: &Results, history: Option<&History>) -> Self {
         let failed =
             Failure::of(results).zip(Signature::of(results)).map(|(failure, signature)| FailureInfo {
@@ -126,7 +125,6 @@ impl Outcome {
     }
 
     /// The outcome of a run that could not be judged because of `reason`.
-    #[must_use]
     pub fn failed(system: &str, seed: u64, reason: String) -> Self {
         let failure = FailureInfo {
             signature: Signature::new(system, Cause::Harness.into()),
@@ -180,19 +178,16 @@ impl Outcome {
     }
 
     /// Why the run itself is not valid.
-    #[must_use]
     pub fn cause(&self) -> Option<Cause> {
         self.failure.as_ref().map(|failure| failure.cause)
     }
 
     /// The worst verdict of the run and its branches.
-    #[must_use]
     pub fn worst_verdict(&self) -> VerdictKind {
         self.runs().map(|run| run.verdict).fold(self.verdict, Ord::max)
     }
 
     /// The run and its branches, counted as one.
-    #[must_use]
     pub fn tally(&self) -> Tally {
         let mut tally = Tally::default();
         self.runs().for_each(|run| tally.add(run.verdict, run.cause()));
@@ -200,14 +195,12 @@ impl Outcome {
     }
 
     /// Whether the system or the harness has failed before the first operation.
-    #[must_use]
     pub fn has_not_started(&self) -> bool {
         self.operations == 0
             && matches!(self.cause(), Some(Cause::BrokenProgram | Cause::Unsupported | Cause::Harness))
     }
 
     /// The exit code that says how the run ended.
-    #[must_use]
     pub fn exit_code(&self) -> u8 {
         self.verdict.exit_code_with(self.cause())
     }
@@ -241,7 +234,6 @@ fn situation(property: &Property, results: &Results) -> String {
 }
 
 /// A digest of all operations and their times. Two runs that differ anywhere soon differ in these.
-#[must_use]
 pub fn digest_of(history: &History) -> u64 {
     let mut hasher = XxHash64::with_seed(0);
     for Operation { index, process, call, completed, .. } in history.operations().iter() {

@@ -173,7 +173,6 @@ pub struct Shrunk {
 
 impl Shard {
     /// A shard of a plan with this number of cells, before the first run.
-    #[must_use]
     pub fn new(cells: usize) -> Self {
         Self { cells: vec![Counts::default(); cells], ..Self::default() }
     }
@@ -204,13 +203,11 @@ impl Shard {
     }
 
     /// Number of runs of all cells.
-    #[must_use]
     pub fn runs(&self) -> u64 {
         self.cells.iter().map(|counts| counts.runs).sum()
     }
 
     /// The counts of all cells together.
-    #[must_use]
     pub fn sum(&self) -> Counts {
         let mut sum = Counts::default();
         self.cells.iter().for_each(|counts| sum.merge(counts));
@@ -258,7 +255,6 @@ impl Counts {
     }
 
     /// Whether further runs would be a waste of time, because several have failed before their first operation and none got further.
-    #[must_use]
     pub const fn never_starts(&self) -> bool {
         FAILED_STARTS_MAX <= self.runs && self.not_started == self.runs
     }
@@ -269,7 +265,6 @@ impl Counts {
     }
 
     /// ``a successful `cas` in 3 of 200 runs``, for each situation that some runs did not reach, the most frequent first.
-    #[must_use]
     pub fn gaps(&self) -> Option<String> {
         let mut gaps: Vec<(&String, &u64)> = self.not_exercised.iter().collect();
         gaps.sort_by_key(|(_, runs)| Reverse(**runs));
@@ -280,7 +275,6 @@ impl Counts {
     }
 
     /// How the runs ended. The files of earlier versions have only the number of unknown ones.
-    #[must_use]
     pub fn tally(&self) -> Tally {
         Tally { runs: self.runs, unknown: self.unknown.max(self.endings.unknown), ..self.endings }
     }
@@ -328,7 +322,6 @@ impl BranchVerdicts {
     }
 
     /// `1 invalid, 2 tested too little`. `None` if all were valid.
-    #[must_use]
     pub fn in_words(&self) -> Option<String> {
         let counts = [
             (self.invalid, "invalid"),
@@ -345,7 +338,6 @@ impl BranchVerdicts {
 
 impl Symptoms {
     /// The identities of the failures. The files of earlier versions have only their signatures.
-    #[must_use]
     pub fn identities(&self) -> BTreeSet<Identity> {
         let identities = self.failures.identities();
         if identities.is_empty() {
@@ -357,7 +349,6 @@ impl Symptoms {
 }
 
 impl Group {
-    /// The group of one run.
     fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
         let runs = BTreeMap::from([(found.cell, 1)]);
         let seeds = BTreeSet::from([found]);
@@ -389,7 +380,6 @@ impl Group {
     }
 
     /// Each different set of anomalies, in the order of the runs. If they were not recorded, the first run stands for all anomalies.
-    #[must_use]
     pub fn symptom_sets(&self) -> Vec<Symptoms> {
         let mut sets = self.symptoms.clone();
         if sets.is_empty() {
@@ -408,7 +398,6 @@ impl Group {
     }
 
     /// The identities of its own signature. Other anomalies of its runs may be effects of these.
-    #[must_use]
     pub fn identities(&self) -> BTreeSet<Identity> {
         let all = self.symptom_sets().into_iter().flat_map(|symptoms| symptoms.identities());
         all.filter(|identity| identity.signature == self.failure.signature).collect()
@@ -419,7 +408,6 @@ impl Group {
     }
 
     /// Number of runs of all cells.
-    #[must_use]
     pub fn count(&self) -> u64 {
         self.runs.values().sum()
     }
@@ -428,13 +416,11 @@ impl Group {
     ///
     /// # Panics
     /// Never: a group begins with a run.
-    #[must_use]
     pub fn first(&self) -> FailingRun {
         *self.seeds.first().expect("a group begins with a run")
     }
 
     /// Whether its runs broke a promise, and are not only undecided.
-    #[must_use]
     pub fn is_invalid(&self) -> bool {
         self.verdict == VerdictKind::Invalid
     }

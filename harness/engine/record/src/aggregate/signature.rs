@@ -17,7 +17,6 @@ pub struct Signature(String);
 
 impl Signature {
     /// The signature of the run with these `results`; `None` if it is valid.
-    #[must_use]
     pub fn of(results: &Results) -> Option<Self> {
         let cause = results.cause?;
         let innermost = results.anomalies.iter().min_by_key(|anomaly| anomaly.distance());
@@ -26,32 +25,27 @@ impl Signature {
     }
 
     /// What the run with these `results` would have as signature if it showed only one of its anomalies, for each of them.
-    #[must_use]
     pub fn all_of(results: &Results) -> BTreeSet<Self> {
         let kinds = results.anomalies.iter().map(|anomaly| anomaly.kind);
         kinds.map(|kind| Self::of_kind(&results.system, kind)).collect()
     }
 
     /// The signature of a run of `system` with only this kind of anomaly.
-    #[must_use]
     pub fn of_kind(system: &str, kind: AnomalyKind) -> Self {
         Self::new(system, symptom(kind))
     }
 
     /// The system that failed.
-    #[must_use]
     pub fn system(&self) -> &str {
         self.0.rsplit_once('/').map_or("", |(system, _)| system)
     }
 
     /// How the run failed, without the system: `stale-read`.
-    #[must_use]
     pub fn failure(&self) -> &str {
         self.0.rsplit('/').next().unwrap_or_default()
     }
 
     /// The same as a clause: `a read returned an old value (stale-read)`.
-    #[must_use]
     pub fn in_words(&self) -> String {
         let name = self.failure();
         match AnomalyKind::ALL.iter().find(|kind| kind.name() == name) {
@@ -61,7 +55,6 @@ impl Signature {
     }
 
     /// What this signature is called now. Campaign files may still have its former name.
-    #[must_use]
     pub fn renamed(self) -> Self {
         let is_former = |(former, _): &&(&str, &str)| self.0.ends_with(former);
         let current = FORMER.iter().find(is_former).map(|(former, current)| self.0.replace(former, current));

@@ -30,7 +30,6 @@ pub struct Symptom {
 
 impl Symptoms {
     /// Those of the run with these `results`.
-    #[must_use]
     pub fn of(results: &Results) -> Self {
         let mut anomalies: Vec<&Anomaly> = results.anomalies.iter().collect();
         anomalies.sort_by_key(|anomaly| anomaly.distance());
@@ -70,13 +69,11 @@ impl Symptoms {
     }
 
     /// The identity of each.
-    #[must_use]
     pub fn identities(&self) -> BTreeSet<Identity> {
         self.iter().map(|symptom| symptom.identity.clone()).collect()
     }
 
     /// The first one that is not among the `known` failures.
-    #[must_use]
     pub fn first_beyond(&self, known: &IdentitySet) -> Option<&Symptom> {
         self.iter().find(|symptom| !known.contains(&symptom.identity))
     }
@@ -87,7 +84,6 @@ impl Symptoms {
     }
 
     /// Whether one of its failures of this `kind` is among the `other` ones too. Those may be of a system with another name.
-    #[must_use]
     pub fn recurs_in(&self, kind: AnomalyKind, other: &Self) -> bool {
         let details = |symptoms: &Self| -> Vec<Option<String>> {
             symptoms.iter().filter(|it| it.kind == kind).map(|it| it.identity.detail.clone()).collect()

@@ -54,7 +54,6 @@ pub enum Conclusion {
 }
 
 /// Whether a branch that is not valid for this `cause` counts against its seed. Branches are short, so they may test too little.
-#[must_use]
 pub fn counts_in_branch(cause: Option<Cause>) -> bool {
     cause != Some(Cause::Vacuous)
 }
@@ -102,7 +101,6 @@ impl Tally {
     }
 
     /// Counts these runs, which are a trunk and its branches, as one that has ended in all of their ways.
-    #[must_use]
     pub fn as_one_run(self) -> Self {
         let [runs, invalid, failed, unknown, vacuous, aborted] =
             [self.runs, self.invalid, self.failed, self.unknown, self.vacuous, self.aborted]
@@ -111,7 +109,6 @@ impl Tally {
     }
 
     /// The verdict on all runs, if at least this many were `planned`.
-    #[must_use]
     pub fn conclusion(&self, planned: u64, thresholds: Thresholds) -> Conclusion {
         let ignored = match thresholds.vacuous {
             VacuousRuns::AsUnknown => 0,
@@ -144,7 +141,6 @@ impl Conclusion {
     }
 
     /// The exit code of a command that ends with it.
-    #[must_use]
     pub const fn exit_code(self) -> u8 {
         match self {
             Self::Valid => VALID,

@@ -8,7 +8,6 @@ use crate::Moment;
 
 impl FaultRecord {
     /// What was done to which nodes, in a few words: `n1 n2 cut off`.
-    #[must_use]
     pub fn label(&self) -> String {
         let nodes = self.names().join(" ");
         match self.family() {
@@ -33,7 +32,6 @@ impl FaultRecord {
     }
 
     /// What was done, when, and to which nodes, in a sentence.
-    #[must_use]
     pub fn sentence(&self) -> String {
         let nodes = listed(&self.nodes);
         let begin = self.begin();

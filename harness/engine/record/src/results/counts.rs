@@ -108,7 +108,6 @@ impl DeliveryCounts {
 }
 
 impl Refused {
-    /// What was refused in `history`.
     fn of(history: &History) -> Option<Self> {
         let mut reasons: BTreeMap<&str, u64> = BTreeMap::new();
         let refusals = history.operations().iter().filter_map(|operation| refusal(&operation));

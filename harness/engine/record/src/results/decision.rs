@@ -70,13 +70,11 @@ pub struct Undecided {
 
 impl VerdictKind {
     /// Its name in files.
-    #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
     }
 
     /// The verdict of a command that ends with `code`.
-    #[must_use]
     pub const fn of_exit_code(code: u8) -> Self {
         match code {
             VALID => Self::Valid,
@@ -90,8 +88,6 @@ impl VerdictKind {
         if cause == Some(Cause::Harness) { HARNESS_FAILURE } else { self.exit_code() }
     }
 
-    /// The exit code for this verdict.
-    #[must_use]
     pub const fn exit_code(self) -> u8 {
         match self {
             Self::Valid => VALID,

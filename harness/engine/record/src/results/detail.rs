@@ -18,8 +18,6 @@ pub struct AnomalyDetail {
 }
 
 impl AnomalyDetail {
-    /// The `detail` of `anomaly`.
-    #[must_use]
     pub fn of(anomaly: &Anomaly, detail: String) -> Self {
         Self { kind: anomaly.kind, detail, sentence: anomaly.sentence.clone() }
     }
@@ -47,7 +45,6 @@ impl Results {
     }
 
     /// Why an invalid run would be unknown without its anomalies.
-    #[must_use]
     pub fn otherwise_unknown(&self) -> Option<&Undecided> {
         self.checkers.first()?.otherwise_unknown.as_ref()
     }
@@ -66,7 +63,6 @@ impl Results {
     }
 
     /// The same results without anomalies, for a run whose failure does not count.
-    #[must_use]
     pub fn without_anomalies(mut self) -> Self {
         for checker in &mut self.checkers {
             checker.details.clear();

@@ -22,25 +22,21 @@ pub struct Gap {
 
 impl Gap {
     /// A gap that makes the verdict unknown.
-    #[must_use]
     pub const fn essential(situation: String) -> Self {
         Self { situation, detail: None, essential: true }
     }
 
     /// A gap that is only reported.
-    #[must_use]
     pub const fn minor(situation: String) -> Self {
         Self { situation, detail: None, essential: false }
     }
 
     /// The same gap, with what happened instead.
-    #[must_use]
     pub fn because(self, detail: impl Into<String>) -> Self {
         Self { detail: Some(detail.into()), ..self }
     }
 
     /// Why the verdict is unknown. `None` if none of the `gaps` is essential.
-    #[must_use]
     pub fn reason(gaps: &[Self]) -> Option<String> {
         let essential = Self::list(gaps.iter().filter(|gap| gap.essential))?;
         Some(format!("not exercised: {essential}"))

@@ -26,7 +26,6 @@ impl InvolvedNodes {
 
 impl Results {
     /// The nodes that took part in `anomaly`. Empty if they are unknown.
-    #[must_use]
     pub fn nodes_involved_in(&self, anomaly: &Anomaly) -> BTreeSet<NodeId> {
         let matches =
             |entry: &&InvolvedNodes| entry.kind == anomaly.kind && Some(entry.at_ns) == anomaly.at_ns;

@@ -34,7 +34,6 @@ pub struct Speed {
 impl Latency {
     /// The latency of each function in the first `load_ns` of `history`. `faults` are the times, in nanoseconds, at which faults were
     /// active.
-    #[must_use]
     pub fn by_function(
         history: &History,
         naming: OperationNaming,

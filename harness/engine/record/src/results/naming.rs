@@ -12,7 +12,6 @@ pub enum OperationNaming {
 
 impl OperationNaming {
     /// The name of `operation`, and the key of its object.
-    #[must_use]
     pub fn of<'a>(self, operation: &Operation<'a>) -> (&'a str, Option<&'a str>) {
         match (self, operation.key.map(|key| &*key.0)) {
             (Self::Key, Some(name)) => (name, None),

@@ -24,7 +24,6 @@ pub struct MessageCount {
 
 impl Net {
     /// The figures of a run with so many messages and `operations`.
-    #[must_use]
     pub fn new(servers: u64, clients: u64, operations: u64) -> Self {
         let count = |msg_count: u64| MessageCount {
             msg_count,

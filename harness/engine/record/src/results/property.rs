@@ -40,20 +40,17 @@ pub enum PropertyStatus {
 
 impl Property {
     /// Its name in lists of what was not exercised: ``invariant `term never decreases` ``.
-    #[must_use]
     pub fn situation(&self) -> String {
         format!("{} `{}`", self.kind, self.name)
     }
 
     /// `None` if it was exercised.
-    #[must_use]
     pub fn gap(&self) -> Option<Gap> {
         (self.status == PropertyStatus::NotExercised)
             .then(|| Gap::minor(self.situation()).because(&self.detail))
     }
 
     /// A line for each kind among `properties`: `invariants: 1 violated, 4 held`.
-    #[must_use]
     pub fn summaries(properties: &[Self]) -> Vec<String> {
         let summary = |kind| {
             let mut statuses: Vec<PropertyStatus> =

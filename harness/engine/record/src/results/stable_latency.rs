@@ -40,7 +40,6 @@ struct Element {
 
 impl StableLatencies {
     /// Measures the integers that `history` adds. `None` if none of them is stable.
-    #[must_use]
     pub fn of(history: &History) -> Option<Self> {
         let mut latencies: Vec<u64> = elements(history).values().filter_map(Element::latency_ms).collect();
         latencies.sort_unstable();

@@ -13,7 +13,6 @@ use crate::fault::FaultRecord;
 
 impl Results {
     /// What the `header` of a journal tells: it has the test, whose fields have the same names. The verdict is unknown.
-    #[must_use]
     pub fn of_header(header: &Header) -> Self {
         Self {
             began_ns: header.began_ns,
@@ -23,7 +22,6 @@ impl Results {
     }
 
     /// What a whole journal tells.
-    #[must_use]
     pub fn unjudged(header: &Header, history: &History) -> Self {
         let mut results = Self {
             reason: Some("The run has not been judged: it is still running, or ended too early".to_owned()),

@@ -53,9 +53,6 @@ impl FileList {
     }
 
     /// The list in `directory`; `None` if it has none.
-    ///
-    /// # Errors
-    /// When it cannot be read, or is malformed.
     pub fn read(directory: &Path) -> io::Result<Option<Self>> {
         let path = directory.join(LIST);
         match files::optional(fs_err::symlink_metadata(&path))? {
@@ -66,17 +63,11 @@ impl FileList {
     }
 
     /// Stores the list in `directory`.
-    ///
-    /// # Errors
-    /// When it cannot be written.
     pub fn write(&self, directory: &Path) -> io::Result<()> {
         files::write(&directory.join(LIST), files::json(self)?)
     }
 
     /// Lists anew these entries at the top of `directory`, which a command has just written. Does nothing if it has no list.
-    ///
-    /// # Errors
-    /// When its list cannot be read or written.
     pub fn update(directory: &Path, names: &[&str]) -> io::Result<()> {
         let Some(mut written) = Self::read(directory)? else { return Ok(()) };
         let entry = |name: &&str| Some((key(Path::new(name)), Entry::at(&directory.join(name))?));
@@ -85,7 +76,6 @@ impl FileList {
     }
 
     /// Whether the entry at `path` within `directory` is listed, and still as it was then.
-    #[must_use]
     pub fn is_unchanged(&self, directory: &Path, path: &Path) -> bool {
         self.entries
             .get(&key(path))

@@ -39,9 +39,6 @@ pub fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<&File>) -> io::R
 }
 
 /// Checks that [`write`] can create the file at `path`, without touching an existing one.
-///
-/// # Errors
-/// When it cannot.
 pub fn check_writable(path: &Path) -> io::Result<()> {
     let checked = match path.metadata() {
         Ok(found) if found.is_dir() => Err(io::ErrorKind::IsADirectory.into()),
@@ -77,9 +74,6 @@ pub(crate) fn is_temporary(name: &str) -> bool {
 }
 
 /// Makes `link` point to `target`. An existing link is replaced in one step.
-///
-/// # Errors
-/// When it cannot be written, or something other than a link has its name.
 pub fn point(link: &Path, target: &Path) -> io::Result<()> {
     if link.symlink_metadata().is_ok_and(|found| !found.is_symlink()) {
         let sentence = format!("{} is in the way of a link of this name; move it", link.display());
@@ -91,25 +85,16 @@ pub fn point(link: &Path, target: &Path) -> io::Result<()> {
 }
 
 /// The text of a JSON file.
-///
-/// # Errors
-/// When `value` has no form in JSON.
 pub fn json(value: &impl Serialize) -> io::Result<String> {
     Ok(serde_json::to_string_pretty(value)? + "\n")
 }
 
 /// Reads a JSON file.
-///
-/// # Errors
-/// When it cannot be read, or is malformed.
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> io::Result<T> {
     serde_json::from_slice(&fs_err::read(path)?).map_err(|error| malformed(path, &error))
 }
 
 /// What was `read`, or `None` if there is no such file.
-///
-/// # Errors
-/// Every other error of `read`.
 pub fn optional<T>(read: io::Result<T>) -> io::Result<Option<T>> {
     match read {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),

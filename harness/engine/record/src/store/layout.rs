@@ -93,7 +93,6 @@ pub enum Role {
 
 impl Role {
     /// The role of `path`, which is relative to the directory. `None` if no run writes it.
-    #[must_use]
     pub fn of(path: &Path) -> Option<Self> {
         Self::with_nodes(path, &[])
     }
@@ -116,9 +115,6 @@ impl Role {
 }
 
 /// Lists what a run has written into `directory`. Call it as soon as the run has ended.
-///
-/// # Errors
-/// When the list cannot be written.
 pub fn list(directory: &Path) -> io::Result<()> {
     let nodes = named_nodes(directory);
     FileList::of(directory, |path, _| Role::with_nodes(path, &nodes).is_some()).write(directory)
@@ -135,9 +131,6 @@ pub(crate) fn named_nodes(directory: &Path) -> Vec<NodeId> {
 ///
 /// Earlier versions left no list. Their files with fixed names count, and the others if they have not changed since the run ended. The
 /// times of a copy say nothing about that.
-///
-/// # Errors
-/// When its list cannot be read.
 pub(crate) fn written(run: &RunDirectory) -> io::Result<FileList> {
     if let Some(written) = FileList::read(run.path())? {
         return Ok(written);

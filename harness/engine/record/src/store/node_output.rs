@@ -31,9 +31,6 @@ pub struct NodeOutput {
 
 impl NodeOutput {
     /// What lies in the directory of a run. A file that is missing is empty.
-    ///
-    /// # Errors
-    /// When the directory cannot be read.
     pub fn read(directory: &Path) -> io::Result<Self> {
         let mut traces = Self::default();
         for entry in fs::read_dir(directory)? {

@@ -103,9 +103,6 @@ pub fn remove_run(run: &RunDirectory) -> u64 {
 }
 
 /// Removes a `store` that a command has made for itself: all runs in it, their links, and the directories that are empty then.
-///
-/// # Errors
-/// When a directory cannot be read.
 pub fn remove_store(store: &Store) -> io::Result<()> {
     let kinds = directories(store.root())?;
     for kind in &kinds {
@@ -131,16 +128,12 @@ pub(super) fn remove_links(store: &Store) -> io::Result<()> {
 
 impl Tidied {
     /// Size of the store now, in bytes.
-    #[must_use]
     pub const fn bytes_left(&self) -> u64 {
         self.bytes_before.saturating_sub(self.bytes_removed)
     }
 }
 
 /// The runs that have ended, the oldest first. Those of campaigns are not among them.
-///
-/// # Errors
-/// When a directory cannot be read.
 pub fn finished_runs(root: &Path) -> io::Result<Vec<RunDirectory>> {
     let mut runs = Vec::new();
     for kind in directories(root)? {

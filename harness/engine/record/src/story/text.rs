@@ -19,7 +19,6 @@ impl fmt::Display for Story {
 
 impl Story {
     /// The text about the first anomaly, up to the lines of its drawing. A terminal colours those.
-    #[must_use]
     pub fn above_drawing(&self) -> impl fmt::Display {
         AboveDrawing(self)
     }
@@ -36,8 +35,6 @@ impl Story {
             .filter(|finding| !self.others.iter().any(|other| other.findings.contains(finding)))
     }
 
-    /// The heading of [`Self::faults`].
-    #[must_use]
     pub fn faults_heading(&self) -> String {
         match self.lost_between {
             Some([from, until]) => {
@@ -48,7 +45,6 @@ impl Story {
     }
 
     /// What happened and the first evidence of it, in one line.
-    #[must_use]
     pub fn summary(&self) -> String {
         let cause = self.findings.first().map_or_else(String::new, |finding| format!(": {finding}"));
         format!("{}{cause}", self.headline)

@@ -1,7 +1,6 @@
 //! Pluralizes a noun with its count.
 
 /// `1 client`, `2 clients`.
-#[must_use]
 pub fn counted(number: u64, noun: &str) -> String {
     let ending = if number == 1 { "" } else { "s" };
     format!("{number} {noun}{ending}")

@@ -13,22 +13,17 @@ use crate::text::quantity::DURATION_MAX;
 pub struct InvalidDuration;
 
 /// Reads a duration. A number without a unit is in seconds.
-///
-/// # Errors
-/// When it is not a duration, or not above 0 and up to 30 days.
 pub fn parse(text: &str) -> Result<Duration, InvalidDuration> {
     let span = text.parse().or_else(|_| format!("{text}s").parse()).ok().map(|Span(span)| span);
     span.filter(|span| !span.is_zero() && *span <= DURATION_MAX).ok_or(InvalidDuration)
 }
 
 /// `span` in milliseconds, the unit of `results.json`.
-#[must_use]
 pub fn milliseconds(span: Duration) -> f64 {
     span.as_secs_f64() * 1_000.0
 }
 
 /// `span` in nanoseconds, the unit of journals.
-#[must_use]
 pub fn nanos(span: Duration) -> u64 {
     u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }

@@ -7,7 +7,6 @@ const DATE_WORDS: [&str; 19] = [
 ];
 
 /// The words of a line that are not numbers, ids or parts of a date.
-#[must_use]
 pub fn wording(line: &str) -> String {
     let line = without_numbers(line);
     let words = line.split(|char: char| !char.is_alphabetic());
@@ -15,7 +14,6 @@ pub fn wording(line: &str) -> String {
 }
 
 /// `text` with `#` for each word that has a digit, such as a sequence number or a hash.
-#[must_use]
 pub fn without_numbers(text: &str) -> String {
     let mut pattern = String::new();
     for part in text.split_inclusive(|char: char| !char.is_alphanumeric()) {

@@ -1,7 +1,6 @@
 //! Says how quickly runs followed each other.
 
 /// `12.5 runs per second`, or `40.0 s per run` if that is more than a second. `None` without a run.
-#[must_use]
 pub fn pace(runs: u64, seconds: f64) -> Option<String> {
     let per_second = runs as f64 / seconds.max(1e-9);
     match runs {

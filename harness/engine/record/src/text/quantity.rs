@@ -32,20 +32,17 @@ impl<const MAX: u64> Count<MAX> {
     ///
     /// # Panics
     /// When it is not from 1 to `MAX`. Use [`TryFrom`] for numbers from outside the program.
-    #[must_use]
     pub const fn new(number: u64) -> Self {
         assert!(0 < number && number <= MAX, "the number is outside its bounds");
         Self(number)
     }
 
     /// The number.
-    #[must_use]
     pub const fn get(self) -> u64 {
         self.0
     }
 
     /// The number, as a size in memory.
-    #[must_use]
     pub const fn size(self) -> usize {
         self.0 as usize
     }
@@ -92,14 +89,12 @@ impl Rate {
     ///
     /// # Panics
     /// When it is outside its bounds. Use [`TryFrom`] for numbers from outside the program.
-    #[must_use]
     pub const fn new(rate: f64) -> Self {
         assert!(0.0 < rate && rate <= Self::MAX, "the rate is outside its bounds");
         Self(rate)
     }
 
     /// Operations per second.
-    #[must_use]
     pub const fn get(self) -> f64 {
         self.0
     }
@@ -139,9 +134,6 @@ impl fmt::Display for Rate {
 }
 
 /// Reads a share, compared with other shares.
-///
-/// # Errors
-/// When it is not a number above 0.
 pub fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
     let weight = f64::deserialize(deserializer)?;
     let is_share = weight.is_finite() && 0.0 < weight;

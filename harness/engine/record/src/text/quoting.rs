@@ -17,7 +17,6 @@ pub use histories::plain;
 const MARKUP: &str = "\\`*<>[]|~&";
 
 /// A path in one line.
-#[must_use]
 pub fn path(path: &Path) -> String {
     plain(&path.to_string_lossy())
 }
@@ -26,7 +25,6 @@ pub fn path(path: &Path) -> String {
 ///
 /// # Panics
 /// Never: neither a path nor the argument of a program has a NUL.
-#[must_use]
 pub fn shell(word: impl AsRef<OsStr>) -> String {
     let word = word.as_ref();
     match word.to_str().filter(|text| plain(text) == *text) {
@@ -46,7 +44,6 @@ fn shell_byte(byte: &u8) -> String {
 }
 
 /// Text in a paragraph, a heading or a cell of a table.
-#[must_use]
 pub fn markdown(text: &str) -> String {
     let text = plain(text);
     let mut marked = String::with_capacity(text.len());
@@ -64,7 +61,6 @@ pub fn markdown(text: &str) -> String {
 }
 
 /// Code in a line of Markdown.
-#[must_use]
 pub fn code(text: &str) -> String {
     let text = plain(text);
     let longest = text.split(|char| char != '`').map(str::len).max().unwrap_or(0);
@@ -75,7 +71,6 @@ pub fn code(text: &str) -> String {
 }
 
 /// Text without the characters that XML does not have. Each is shown as its number.
-#[must_use]
 pub fn xml(text: &str) -> String {
     let is_xml =
         |char| matches!(char, '\t' | '\n' | ' '..='\u{d7ff}' | '\u{e000}'..='\u{fffd}' | '\u{10000}'..);
@@ -85,14 +80,12 @@ pub fn xml(text: &str) -> String {
 }
 
 /// Escapes text for HTML.
-#[must_use]
 pub fn html(text: &str) -> String {
     let text = text.replace(char::is_control, "\u{fffd}").replace('&', "&amp;");
     text.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 /// A line that GitHub shows as an error of the job.
-#[must_use]
 pub fn annotation(title: &str, text: &str) -> String {
     let escaped = |text: &str| {
         let lines: Vec<String> =

@@ -13,7 +13,6 @@ use crate::crash_test::{
 const TRACE_SHOWN_MAX: usize = 12;
 
 /// The page about the crash test with these `results`.
-#[must_use]
 pub fn crash_test_page(results: &Results) -> String {
     let test = results.crash_test.clone().unwrap_or_default();
     let mut main = String::new();

@@ -62,7 +62,6 @@ struct Symptom {
     stopped: Option<String>,
 }
 
-/// What was found in `run`.
 pub(super) fn of(run: &Run) -> Vec<Found> {
     let mut groups: BTreeMap<(EvidenceSource, AnomalyKind), Vec<Symptom>> = BTreeMap::new();
     let judged = run.results.anomalies.iter().map(|anomaly| Symptom::judged(run, anomaly));

@@ -37,7 +37,6 @@ pub enum CoverageGap<'a> {
 
 impl CoverageGap<'_> {
     /// As a gap that is only reported.
-    #[must_use]
     pub fn minor(self) -> Gap {
         let none_from = |nodes| format!("none from {}", names(nodes));
         match self {
@@ -70,7 +69,6 @@ impl CoverageGap<'_> {
     }
 
     /// As a gap that makes the verdict unknown.
-    #[must_use]
     pub fn essential(self) -> Gap {
         Gap { essential: true, ..self.minor() }
     }

@@ -59,7 +59,6 @@ pub struct CpuContention {
 
 impl Inconclusive<'_> {
     /// Its cause in `results.json`.
-    #[must_use]
     pub const fn cause(&self) -> Cause {
         match self {
             Self::Interrupted => Cause::Interrupted,

@@ -53,7 +53,6 @@ pub enum Phase {
 
 impl Violation<'_> {
     /// The anomaly in `results.json`. `at` is the time at which a reply was due, if no operation shows it.
-    #[must_use]
     pub fn anomaly(&self, at: Option<Duration>) -> Anomaly {
         Anomaly {
             kind: self.kind(),

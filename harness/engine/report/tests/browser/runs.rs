@@ -12,7 +12,6 @@ const EVENTS: i64 = 3_000;
 /// Number of events from one view to the next.
 const EVENTS_A_VIEW: i64 = 10;
 
-/// The page of `run`.
 pub(crate) fn page(run: &Run) -> String {
     report::page(run, &run.story(), "tribunal replay latest")
 }

@@ -62,7 +62,6 @@ fn n1() -> BTreeMap<String, Vec<u8>> {
     log("n1", &events)
 }
 
-/// That, and these events of n2.
 fn with_n2(events: &[(u64, Value)]) -> BTreeMap<String, Vec<u8>> {
     n1().into_iter().chain(log("n2", events)).collect()
 }

@@ -14,7 +14,6 @@ use crate::builtin::BuiltinSystem;
 use crate::world::SimWorld;
 
 /// The flaws that can be injected into it.
-#[must_use]
 pub fn flaws<S: BuiltinSystem>() -> Vec<FlawNote> {
     let note = |(flaw, settings): (&Description, Option<FlawSettings>)| FlawNote {
         system: S::CLAIMS.system,
@@ -30,19 +29,16 @@ pub fn flaws<S: BuiltinSystem>() -> Vec<FlawNote> {
 }
 
 /// Whether its clients can do `f`.
-#[must_use]
 pub fn offers<S: BuiltinSystem>(f: Function) -> bool {
     !S::has_custom_operations() && is_key_value_function(f)
 }
 
 /// The timeout of its failure detector.
-#[must_use]
 pub fn detector<S: BuiltinSystem>() -> Duration {
     S::detector(&S::config(&roster::<S>(S::CLAIMS.servers_default)))
 }
 
 /// The nodes of a cluster with `nodes` replicas.
-#[must_use]
 pub fn roster<S: BuiltinSystem>(nodes: usize) -> Roster {
     Roster {
         replicas: (1..=nodes).map(NodeId::replica).collect(),
@@ -55,9 +51,6 @@ pub fn roster<S: BuiltinSystem>(nodes: usize) -> Roster {
 }
 
 /// A simulated cluster of `system` with the nodes of `roster`.
-///
-/// # Errors
-/// When an option of `cluster_config` is wrong, or the cluster does not form.
 pub fn simulate<S: BuiltinSystem>(
     system: &S,
     roster: Roster,
@@ -71,7 +64,6 @@ pub fn simulate<S: BuiltinSystem>(
 ///
 /// # Panics
 /// When there are none.
-#[must_use]
 pub fn replicas_in_turn(roster: &Roster, process: Process) -> Vec<NodeId> {
     let mut replicas = roster.replicas.clone();
     let first = process.0 % replicas.len() as u64;

@@ -30,7 +30,6 @@ impl WorkloadOp<Answer> for Op {
 }
 
 /// `None` if the service does not offer this operation.
-#[must_use]
 pub fn op(invocation: &Invocation) -> Option<Op> {
     let key = String::from(&*invocation.key.0);
     match invocation.f {
@@ -61,7 +60,6 @@ pub fn op(invocation: &Invocation) -> Option<Op> {
 }
 
 /// The outcome of `invocation`. `object` says how the workload understands a read value.
-#[must_use]
 pub fn outcome(invocation: &Invocation, object: Object, conclusion: Conclusion<Answer>) -> Outcome {
     match conclusion {
         Conclusion::NeverSent => Outcome::Fail { error: "never-sent".to_owned(), saw: None },

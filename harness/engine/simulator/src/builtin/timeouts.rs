@@ -22,7 +22,6 @@ const ADMIN_RESENDS_AFTER: Duration = Duration::from_millis(300);
 const ADMIN_GIVES_UP_AFTER: Duration = Duration::from_secs(3);
 
 /// The timeouts of the client that is named after `process`.
-#[must_use]
 pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditions) -> ClientTimeouts {
     let thread = process.0 % clients.concurrency;
     let is_impatient = thread % IMPATIENT_DIVISOR == IMPATIENT_DIVISOR - 1;
@@ -34,7 +33,6 @@ pub fn of_client(process: Process, clients: ClientsConfig, conditions: &Conditio
 }
 
 /// The timeouts of the administrator.
-#[must_use]
 pub fn of_admin(conditions: &Conditions) -> ClientTimeouts {
     ClientTimeouts {
         resend_after: conditions.client_timeout(ADMIN_RESENDS_AFTER),

@@ -199,7 +199,6 @@ impl<C: Payload> Network<C> {
         }
     }
 
-    /// Cuts `link`.
     pub(super) fn cut(&mut self, link: Link) {
         let kept_percent = self.conditions.kept_percent;
         let is_kept = self.line(link).happens(kept_percent);

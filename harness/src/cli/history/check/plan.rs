@@ -65,8 +65,6 @@ pub(super) fn vocabulary(args: &CheckArgs) -> Vocabulary {
 }
 
 impl Plan {
-    /// # Errors
-    /// If the workload does not fit the operations or the options, or the run names a consistency model that is not known.
     pub(super) fn of(args: &CheckArgs, found: &HistorySource) -> Result<Self, CliError> {
         let mut plan = Self { consistencies: args.consistency.clone(), ..Self::default() };
         if let Some(WantedWorkload::Custom(workload)) = &args.workload {

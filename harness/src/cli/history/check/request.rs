@@ -46,9 +46,6 @@ pub(super) struct CheckRequest<'a> {
 
 impl<'a> CheckRequest<'a> {
     /// The request to check `found`, with the `consistency` that the command line or the `plan` names.
-    ///
-    /// # Errors
-    /// If the criteria of the run are unavailable, or the options contradict them.
     pub(super) fn new(
         args: &'a CheckArgs,
         found: &'a HistorySource,
@@ -144,9 +141,6 @@ impl<'a> CheckRequest<'a> {
     }
 
     /// Judges the history, which took the time `read`.
-    ///
-    /// # Errors
-    /// If the promise does not fit the history.
     pub(super) fn answer(mut self, read: Duration) -> Result<CheckResult, CliError> {
         let args = self.args;
         let recording = &self.found.recording;

@@ -64,7 +64,6 @@ impl FromStr for WantedWorkload {
 }
 
 impl LoadedWorkload {
-    /// The shipped workload with this name.
     pub(super) fn shipped(name: &str) -> Option<Self> {
         Some(Self { workload: CustomWorkload::shipped(name)?, argument: name.to_owned() })
     }

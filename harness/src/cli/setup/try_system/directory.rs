@@ -16,9 +16,6 @@ use crate::cli::CliError;
 const MARK: &str = "tribunal-try.txt";
 
 /// Creates `directory`, and keeps other tries out of it while the returned file is open.
-///
-/// # Errors
-/// When another try is using it.
 pub(super) fn lock(directory: &Path) -> Result<File, CliError> {
     fs_err::create_dir_all(directory)?;
     let lock = fs_err::File::open(directory)?.into_file();
@@ -33,9 +30,6 @@ pub(super) fn lock(directory: &Path) -> Result<File, CliError> {
 }
 
 /// Removes what an earlier try has written into `directory`. Returns its absolute path.
-///
-/// # Errors
-/// When it is not from a try and not empty, or files of the user are where a try writes.
 pub(super) fn prepare(directory: &Path) -> Result<PathBuf, CliError> {
     let mark = directory.join(MARK);
     if mark.symlink_metadata().is_ok_and(|found| found.is_file()) {

@@ -49,21 +49,16 @@ pub struct Origin(Duration);
 
 impl<'a> Replayer<'a> {
     /// `case` is that of the run in `directory`, with the schedule with which it began. `began_ns` is from its results.
-    #[must_use]
     pub const fn new(case: &'a Case, directory: &'a RunDirectory, began_ns: Option<u64>) -> Self {
         Self { case, directory, began_ns }
     }
 
     /// The time that the report calls zero.
-    #[must_use]
     pub fn origin(&self) -> Origin {
         Origin(Duration::from_nanos(self.began_ns.unwrap_or_default()).saturating_sub(MONOTONIC_AT_START))
     }
 
     /// Replays the run up to `target`, and returns what `look` makes of it.
-    ///
-    /// # Errors
-    /// When the replay ends before that, or the user interrupts it.
     pub fn look<T: 'static>(
         &self,
         target: Target,
@@ -129,7 +124,6 @@ impl<'a> Replayer<'a> {
 
 impl Origin {
     /// What the report calls this time since the nodes were started.
-    #[must_use]
     pub fn moment(self, since_start: Duration) -> Moment {
         Moment::after_begin(nanos(since_start)).minus(Moment::after_begin(nanos(self.0)).0)
     }
@@ -140,9 +134,6 @@ impl Origin {
 }
 
 /// The flag that the user sets by interrupting a replay.
-///
-/// # Errors
-/// When the signals cannot be handled.
 pub fn interrupted() -> io::Result<Arc<AtomicBool>> {
     super::interrupted()
 }

@@ -75,9 +75,6 @@ impl Recorded {
     }
 
     /// Reads that of the run in `directory`. `None` if it has none, because it was interrupted or is only a case.
-    ///
-    /// # Errors
-    /// When the file cannot be read.
     pub fn read(directory: &RunDirectory) -> io::Result<Option<Self>> {
         files::optional(files::read_json(&directory.simulation()))
     }
@@ -87,13 +84,11 @@ impl Recorded {
     }
 
     /// The variables that its programs inherited, if they were recorded.
-    #[must_use]
     pub const fn environment(&self) -> Option<&Environment> {
         self.environment.as_ref()
     }
 
     /// The programs of the system that its `PATH` no longer finds.
-    #[must_use]
     pub fn lost_programs(&self) -> Vec<&str> {
         let is_lost =
             |program: &&str| self.environment().is_some_and(|environment| !environment.finds(program));
@@ -101,9 +96,6 @@ impl Recorded {
     }
 
     /// Gives `case` the schedule with which the run began, unless the drawn faults have been edited since.
-    ///
-    /// # Errors
-    /// When that schedule does not fit the case.
     pub fn restore_schedule(&self, case: &mut Case) -> io::Result<()> {
         if let Some(Schedules { initial, drawn }) = &self.schedules
             && *drawn == case.schedule.to_string()
@@ -114,7 +106,6 @@ impl Recorded {
     }
 
     /// The inputs of the run that are no longer what they were: the files of the system in `case`, the CPU, the kernel, variables, and paths of the machine.
-    #[must_use]
     pub fn changed_inputs(&self, case: &Case) -> Vec<String> {
         let system =
             (self.system != case.test.system.build()).then(|| format!("the files of {}", case.test.system));

@@ -14,9 +14,6 @@ use crate::{Case, RunOptions, StoredRun, executor};
 
 impl Attempts {
     /// Keeps a failing run of the smallest case in `store`.
-    ///
-    /// # Errors
-    /// When it cannot be written, or no real run has failed.
     pub fn keep(self, Shrunk { case, tried, .. }: &Shrunk, store: &Store) -> io::Result<StoredRun> {
         let execution = case.test.execution();
         let executor = executor(execution, RunOptions::SILENT)?;
@@ -30,9 +27,6 @@ impl Attempts {
     }
 
     /// Runs the real `case` as often as `repetitions` says. Returns how often it ran, and how often it failed.
-    ///
-    /// # Errors
-    /// When it cannot be run.
     pub fn repeat(&mut self, case: &Case, failure: &Failure) -> io::Result<Repeated> {
         let mut cases = (0..self.repetitions).map(|_| case.clone());
         let mut repeated = Repeated::default();

@@ -39,9 +39,6 @@ pub(crate) enum ClientCommand {
 
 impl ClientThread {
     /// Starts a thread that runs `clients`.
-    ///
-    /// # Errors
-    /// When the operating system refuses a thread or an event queue.
     pub fn start(clients: Box<dyn Clients>) -> io::Result<Self> {
         let (orders, inbox) = unbounded_channel();
         let (outbox, completions) = mpsc::channel();

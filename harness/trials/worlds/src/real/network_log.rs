@@ -76,7 +76,6 @@ impl LastMessage {
 
 impl NetworkLog {
     /// The messages that were sent at one of `times`, which are nanoseconds since the load began.
-    #[must_use]
     pub fn messages(&self, system: &dyn ProcessSystem, times: &[RangeInclusive<i64>]) -> Vec<Message> {
         let framed = |bytes: &[u8]| system.framed(bytes);
         let body = |bytes: &[u8]| system.message_body(bytes);

@@ -17,9 +17,6 @@ use super::network_log::NetworkLog;
 
 impl NetworkLog {
     /// Writes all packets to `out`, in the format pcapng.
-    ///
-    /// # Errors
-    /// When writing fails.
     pub fn write_pcap(&self, out: impl Write) -> io::Result<()> {
         let mut file = PcapNgWriter::new(out).map_err(failed)?;
         for host in self.capture.hosts() {

@@ -10,8 +10,5 @@ use super::TracedWorld;
 pub trait Brancher {
     /// May [fork](TracedWorld::fork) the `world`, and then returns in the child the branch that it has to take. `offer` is what the
     /// nemesis suggests.
-    ///
-    /// # Errors
-    /// When the run is not to go on.
     fn branch(&self, world: &mut TracedWorld, offer: Option<Branch>) -> io::Result<Option<Branch>>;
 }

@@ -17,15 +17,11 @@ use super::protocol::{self, Reply, Request};
 use crate::real::clients::{ClientCommand, dispatch};
 
 /// The addresses of the nodes in a simulation.
-#[must_use]
 pub fn addresses(roster: &Roster) -> Addresses {
     super::hosts::addresses(roster)
 }
 
 /// Serves requests until standard input ends.
-///
-/// # Errors
-/// When standard input is not a pipe, or has something else than requests.
 pub fn serve(clients: Box<dyn Clients>) -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     LocalSet::new().block_on(&runtime, async {

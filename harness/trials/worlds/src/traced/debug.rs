@@ -71,7 +71,6 @@ impl TracedWorld {
     }
 
     /// The process whose end has caused the last exit of `node`, or of any node, in a world that had a stop.
-    #[must_use]
     pub fn cause_of_exit(&self, node: Option<NodeId>) -> Option<Ending> {
         let nodes = self.cluster.hosts.nodes().filter(|(_, name)| node.is_none_or(|node| node == *name));
         nodes.filter_map(|(id, _)| self.cluster.simulation.cause_of_exit(id)).max_by_key(|ending| ending.time)
@@ -112,7 +111,6 @@ impl TracedWorld {
 
 impl Stopped<'_> {
     /// Since the nodes were started.
-    #[must_use]
     pub const fn time(&self) -> Duration {
         match self.stop {
             Stop::At { time, .. } => time,
@@ -122,7 +120,6 @@ impl Stopped<'_> {
     }
 
     /// The process that is about to end, and its node.
-    #[must_use]
     pub fn ending(&self) -> Option<(NodeId, Ending)> {
         match self.stop {
             Stop::Before(ending) => Some((self.cluster.hosts.name(ending.host), ending)),
@@ -131,31 +128,26 @@ impl Stopped<'_> {
     }
 
     /// The first call before the stop that differs from the recorded run.
-    #[must_use]
     pub const fn divergence(&self) -> Option<&Divergence> {
         self.cluster.simulation.divergence()
     }
 
     /// Whether `node` has processes.
-    #[must_use]
     pub fn is_running(&self, node: NodeId) -> bool {
         self.cluster.simulation.is_running(self.host(node))
     }
 
     /// Whether a fault has paused `node`.
-    #[must_use]
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.cluster.simulation.is_paused(self.host(node))
     }
 
     /// When `node` has run last, since the nodes were started.
-    #[must_use]
     pub fn last_running(&self, node: NodeId) -> Option<Duration> {
         self.last_running.get(&node).copied()
     }
 
     /// The processes of `node` without its supervisor. One that is about to end comes first, and then the servers.
-    #[must_use]
     pub fn processes(&self, node: NodeId) -> Vec<ProcessInfo> {
         let servers = self.servers(node);
         let mut others = self.cluster.simulation.processes(self.host(node));
@@ -164,7 +156,6 @@ impl Stopped<'_> {
     }
 
     /// The same without the commands with which the supervisor probes the node. The main server comes first, as far as that can be told.
-    #[must_use]
     pub fn servers(&self, node: NodeId) -> Vec<ProcessInfo> {
         let all = self.cluster.simulation.processes(self.host(node));
         if !self.cluster.hosts.has_supervisors() {
@@ -198,40 +189,27 @@ impl Stopped<'_> {
     }
 
     /// The stacks of all threads of a process.
-    ///
-    /// # Errors
-    /// When its mappings cannot be read.
     pub fn stacks(&mut self, node: NodeId, process: &ProcessInfo) -> io::Result<Vec<Stack>> {
         self.cluster.simulation.stacks(self.host(node), process.id)
     }
 
     /// The number that gdb gives to the thread that is about to end `process`, when it attaches.
-    #[must_use]
     pub fn ending_thread(&mut self, node: NodeId, process: &ProcessInfo) -> Option<usize> {
         let (_, ending) = self.ending().filter(|(ending, _)| *ending == node)?;
         Some(1 + self.stacks(node, process).ok()?.iter().position(|stack| stack.thread == ending.thread)?)
     }
 
     /// Writes a core file of a process to `directory`, which exists.
-    ///
-    /// # Errors
-    /// When the file cannot be written.
     pub fn write_core(&self, node: NodeId, process: &ProcessInfo, directory: &Path) -> io::Result<CoreFile> {
         self.cluster.simulation.write_core(self.host(node), process.id, directory)
     }
 
     /// Leaves a process stopped and untraced, for a debugger. Returns its id on the machine. No command can be run afterwards.
-    ///
-    /// # Errors
-    /// When a thread is blocked in the kernel.
     pub fn detach(&mut self, node: NodeId, process: &ProcessInfo) -> io::Result<i32> {
         self.cluster.simulation.detach(self.host(node), process.id)
     }
 
     /// Copies the data and the logs of `node` to `directory`, which has none of these files yet.
-    ///
-    /// # Errors
-    /// When a file cannot be copied, or the user has `interrupted` that.
     pub fn copy_files(&self, node: NodeId, directory: &Path, interrupted: &AtomicBool) -> io::Result<()> {
         export::copy(
             &self.cluster.hosts.home(&self.cluster.simulation, self.host(node)),
@@ -243,9 +221,6 @@ impl Stopped<'_> {
     /// Runs `sh` with `arguments` in the data directory of `node` or the root of its image, while the cluster goes on. Returns its exit code.
     ///
     /// Faults stay as they are, and clients begin no new operations.
-    ///
-    /// # Errors
-    /// When the node does not run, the shell takes too long, `console` fails, or a program cannot be simulated.
     pub fn run_shell(
         &mut self,
         node: NodeId,

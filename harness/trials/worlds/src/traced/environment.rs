@@ -28,7 +28,6 @@ enum Text {
 
 impl Environment {
     /// What programs inherit from this process.
-    #[must_use]
     pub fn current() -> Self {
         let path = env::join_paths(program_directories()).unwrap_or_default();
         let variables = env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value)));
@@ -37,7 +36,6 @@ impl Environment {
     }
 
     /// The names of the variables that are not the same in `other`.
-    #[must_use]
     pub fn differences(&self, other: &Self) -> Vec<String> {
         let only_in_other = other.variables().filter(|(name, _)| !self.0.contains_key(*name));
         let differing = self.variables().filter(|(name, _)| self.0.get(*name) != other.0.get(*name));
@@ -45,7 +43,6 @@ impl Environment {
     }
 
     /// Whether its `PATH` leads to the `program` with this name.
-    #[must_use]
     pub fn finds(&self, program: &str) -> bool {
         let path = self.0.get("PATH").map(Text::as_os_str).unwrap_or_default();
         env::split_paths(path).any(|directory| directory.join(program).is_file())

@@ -21,9 +21,6 @@ pub enum Forked {
 
 impl TracedWorld {
     /// Forks this process, which must have one thread, together with the simulation. Both go on exactly as this one would have.
-    ///
-    /// # Errors
-    /// When the machine lacks resources.
     pub fn fork(&mut self) -> io::Result<Forked> {
         let TracedCluster { simulation, hosts, .. } = &mut self.cluster;
         let pipes = Vec::from_iter(self.clients.pipes().map(|pipe| (hosts.clients(), pipe)));

@@ -16,7 +16,6 @@ const LISTED_MAX: usize = 64;
 
 impl Unsynced {
     /// Describes this power loss. The calls in flight are left for the caller to add.
-    #[must_use]
     pub fn describe(&self, choice: &Choice) -> PowerLoss {
         let state = self.state(choice);
         let mut names = Vec::new();

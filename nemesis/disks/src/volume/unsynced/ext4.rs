@@ -16,7 +16,6 @@ use crate::volume::{Body, FileId};
 
 impl Unsynced {
     /// Whether ext4 with its default options can do this.
-    #[must_use]
     pub fn ext4(&self, choice: &Choice) -> Ext4 {
         let gone = self.files_without_a_name(choice);
         let is_visible = |operation: &Operation| {
@@ -33,7 +32,6 @@ impl Unsynced {
 
     /// The choices nearest to `choice` that ext4 can produce. Where its journal would be out of order, one has the earlier operations
     /// arrive and another loses the later ones.
-    #[must_use]
     pub fn nearest_on_ext4(&self, choice: &Choice) -> Vec<Choice> {
         let committed = self.volume.journal_committed;
         let arrived = self

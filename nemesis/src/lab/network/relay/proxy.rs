@@ -49,9 +49,6 @@ impl Proxies {
     }
 
     /// The address to which `from` must connect to reach this port of `to`.
-    ///
-    /// # Errors
-    /// The error of the kernel, if no server listens there.
     pub(super) async fn address_for(
         self: &Rc<Self>,
         from: HostIndex,

@@ -99,8 +99,6 @@ impl Redirector {
         self.names.replace(Some(names));
     }
 
-    /// # Errors
-    /// With which error the call must fail.
     pub(super) async fn to(&self, call: &Call) -> Result<Redirection, i32> {
         match i64::from(call.number) {
             libc::SYS_connect | libc::SYS_bind => self.redirect(call).await.map(|()| Redirection::Pass),
@@ -195,7 +193,6 @@ fn host_of(thread: i32, proxies: &Proxies) -> Option<HostIndex> {
     }
 }
 
-/// Whether this is a thread of the engine.
 fn is_in_engine(thread: u32) -> bool {
     fs::exists(format!("/proc/self/task/{thread}")).unwrap_or(false)
 }

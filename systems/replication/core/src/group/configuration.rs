@@ -23,7 +23,6 @@ impl Epoch {
     pub const FIRST: Self = Self(0);
 
     /// The epoch after this one.
-    #[must_use]
     pub const fn next(self) -> Self {
         Self(self.0.saturating_add(1))
     }

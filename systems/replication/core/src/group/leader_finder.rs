@@ -79,7 +79,6 @@ impl<E: RequestKind> LeaderFinder<E> {
     ///
     /// # Panics
     /// When there are no replicas.
-    #[must_use]
     pub fn new(replicas: Vec<NodeId>) -> Self {
         let waiting_for = *replicas.first().expect("a group has a replica");
         Self {
@@ -94,7 +93,6 @@ impl<E: RequestKind> LeaderFinder<E> {
     }
 
     /// The same finder, with another choice of the replicas that get a new request.
-    #[must_use]
     pub fn routed(self, routing: Routing) -> Self {
         Self { routing, ..self }
     }

@@ -85,7 +85,6 @@ pub enum LockTimer {
 
 impl<R: Member<Service = KeyValue>> LockClient<R> {
     /// The client `me`, which owns no lock.
-    #[must_use]
     pub const fn new(
         me: ClientId,
         finder: LeaderFinder<R>,

@@ -23,44 +23,37 @@ impl Members {
     ///
     /// # Panics
     /// When there are none.
-    #[must_use]
     pub fn new(nodes: impl IntoIterator<Item = NodeId>) -> Self {
         Self::of(nodes).expect("a group has a member")
     }
 
     /// The group of `nodes`, named in any order, if there are any.
-    #[must_use]
     pub fn of(nodes: impl IntoIterator<Item = NodeId>) -> Option<Self> {
         let nodes: Vec<NodeId> = BTreeSet::from_iter(nodes).into_iter().collect();
         (!nodes.is_empty()).then_some(Self(nodes))
     }
 
     /// The member whose turn it is. Turns are counted from 0 and go round.
-    #[must_use]
     pub fn in_turn(&self, turn: u64) -> NodeId {
         self.0[(turn % self.0.len() as u64) as usize]
     }
 
     /// The primary of `view`, which must be a view of the epoch with these members.
-    #[must_use]
     pub fn primary_of(&self, view: impl NumberedView) -> NodeId {
         self.in_turn(view.number())
     }
 
     /// Number of members that must agree: f + 1 of 2f + 1.
-    #[must_use]
     pub const fn majority(&self) -> usize {
         quorum::majority(self.0.len())
     }
 
     /// Number of members.
-    #[must_use]
     pub const fn count(&self) -> usize {
         self.0.len()
     }
 
     /// Whether `node` is one of them.
-    #[must_use]
     pub fn contains(&self, node: NodeId) -> bool {
         self.0.contains(&node)
     }

@@ -53,14 +53,11 @@ impl<A> ClientTable<A> {
     ///
     /// # Panics
     /// When `clients_max` is zero.
-    #[must_use]
     pub fn new(clients_max: usize) -> Self {
         assert!(clients_max > 0, "a client table holds at least one client");
         Self { entries: BTreeMap::new(), clients_max, floor: None }
     }
 
-    /// Looks up `request` of `client`.
-    #[must_use]
     pub fn look_up(&self, client: ClientId, request: RequestNumber) -> Known<'_, A> {
         match self.entries.get(&client) {
             Some(entry) if request < entry.request => Known::Stale,
@@ -71,7 +68,6 @@ impl<A> ClientTable<A> {
         }
     }
 
-    /// Records that `request` of `client` was answered with `answer`.
     pub fn record(&mut self, client: ClientId, request: RequestNumber, answer: A) {
         self.entries.insert(client, Entry { request, answer });
         if self.entries.len() > self.clients_max
@@ -82,7 +78,6 @@ impl<A> ClientTable<A> {
     }
 
     /// An empty table with the same limit.
-    #[must_use]
     pub fn emptied(&self) -> Self {
         Self::new(self.clients_max)
     }

@@ -12,14 +12,11 @@ use twox_hash::XxHash64;
 pub struct Digest(u64);
 
 impl Digest {
-    /// The digest of `bytes`.
-    #[must_use]
     pub fn of(bytes: &[u8]) -> Self {
         Self::default().then(bytes)
     }
 
     /// The digest of the previous content followed by `bytes`.
-    #[must_use]
     pub fn then(self, bytes: &[u8]) -> Self {
         Self(XxHash64::oneshot(self.0, bytes))
     }

@@ -104,8 +104,6 @@ pub struct KeyValue {
 }
 
 impl Op {
-    /// Its key.
-    #[must_use]
     pub fn key(&self) -> &str {
         match self {
             Self::Get { key }
@@ -120,7 +118,6 @@ impl Op {
     }
 
     /// Size of its arguments including the key, in bytes.
-    #[must_use]
     pub fn bytes(&self) -> usize {
         let arguments = match self {
             Self::Get { .. } | Self::Take { .. } | Self::Lock(_) => 0,
@@ -135,7 +132,6 @@ impl Op {
     }
 
     /// The rule that it breaks in any state of the store.
-    #[must_use]
     pub fn broken_rule(&self) -> Option<Rule> {
         let (shortest, longest) = match self {
             Self::Transaction(accesses) => {
@@ -164,8 +160,6 @@ impl Op {
 }
 
 impl Access {
-    /// Its key.
-    #[must_use]
     pub fn key(&self) -> &str {
         match self {
             Self::Get { key } | Self::Put { key, .. } | Self::Append { key, .. } => key,
@@ -181,14 +175,11 @@ impl Access {
 }
 
 impl KeyValue {
-    /// The value of `key`.
-    #[must_use]
     pub fn get(&self, key: &str) -> Option<&str> {
         self.values.get(key).map(String::as_str)
     }
 
     /// The answer to `op`; `None` if `op` is not a read.
-    #[must_use]
     pub fn read(&self, op: &Op) -> Option<Answer> {
         let Op::Get { key } = op else { return None };
         Some(Answer::Value(self.get(key).map(str::to_owned)))

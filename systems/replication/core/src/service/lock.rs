@@ -78,7 +78,6 @@ struct Taken {
 
 impl Op {
     /// The name of the lock.
-    #[must_use]
     pub fn lock(&self) -> &str {
         match self {
             Self::Acquire { lock, .. } | Self::Release { lock, .. } => lock,
@@ -101,7 +100,6 @@ impl Locks {
     }
 
     /// The owner of `lock` and its token, if the lock is taken.
-    #[must_use]
     pub fn owner(&self, lock: &str) -> Option<(ClientId, Token)> {
         self.taken.get(lock).map(|taken| (taken.owner, taken.token))
     }

@@ -39,7 +39,6 @@ pub enum Applied<A> {
 
 impl<A> Applied<A> {
     /// The same result without the answer.
-    #[must_use]
     pub fn outcome(&self) -> Outcome {
         self.into()
     }
@@ -47,7 +46,6 @@ impl<A> Applied<A> {
 
 impl<S: Service> Machine<S> {
     /// A fresh service that remembers at most `clients_max` clients.
-    #[must_use]
     pub fn new(clients_max: usize) -> Self {
         Self { service: S::default(), clients: ClientTable::new(clients_max), digest: Digest::default() }
     }
@@ -69,7 +67,6 @@ impl<S: Service> Machine<S> {
     }
 
     /// Looks up a request without executing it.
-    #[must_use]
     pub fn look_up(&self, client: ClientId, request: RequestNumber) -> Known<'_, S::Answer> {
         self.clients.look_up(client, request)
     }
@@ -80,7 +77,6 @@ impl<S: Service> Machine<S> {
     }
 
     /// The service itself.
-    #[must_use]
     pub fn service(&self) -> &S {
         &self.service
     }
@@ -91,25 +87,21 @@ impl<S: Service> Machine<S> {
     }
 
     /// Digest of everything applied so far, in order, with the answers. Replicas that executed the same operations have the same digest.
-    #[must_use]
     pub fn digest(&self) -> Digest {
         self.digest
     }
 
     /// The same service with an empty client table.
-    #[must_use]
     pub fn without_clients(&self) -> Self {
         Self { service: self.service.clone(), clients: self.clients.emptied(), digest: self.digest }
     }
 
     /// The whole state, including the client table, as bytes.
-    #[must_use]
     pub fn snapshot(&self) -> Vec<u8> {
         codec::payload(self)
     }
 
     /// Restores a machine from `snapshot`; `None` if the bytes are not a snapshot of such a machine.
-    #[must_use]
     pub fn restore(snapshot: &[u8]) -> Option<Self> {
         postcard::from_bytes(snapshot).ok()
     }

@@ -26,7 +26,6 @@ pub trait Finder: Clone + Debug {
         None
     }
 
-    /// The request for `op`.
     fn request(&self, number: RequestNumber, op: &Self::Op) -> <Self::Replica as Replica>::Request;
 
     /// The number of the request that `response` answers; `None` if it answers no operation.
@@ -139,7 +138,6 @@ impl<F: Finder> Call<'_, F> {
 
 impl<F: Finder> Retry<F> {
     /// A client that has sent nothing yet.
-    #[must_use]
     pub const fn new(finder: F, timeouts: ClientTimeouts) -> Self {
         Self { finder, timeouts, number: RequestNumber(0), pending: None }
     }

@@ -93,7 +93,6 @@ impl Succession {
         }
     }
 
-    /// A server entered `view`.
     pub(super) fn enter(&mut self, server: Instance, view: &View, findings: &mut Findings) {
         let node = server.node;
         if let Some((former, latest)) = self.entered.insert(node, (server, view.number)) {

@@ -171,7 +171,6 @@ impl Logs {
         self.logs.get(&node).map(|log| log.end)
     }
 
-    /// The last slot in the log of `node`.
     pub(super) fn last(&self, node: NodeId) -> Slot {
         self.end(node).map_or(Slot::ZERO, |end| end.slot)
     }

@@ -45,7 +45,6 @@ impl<R: Replica> Script<R> {
         Self { oracle, now: 0, restarts: BTreeMap::new(), history, quiet: None, traffic: None }
     }
 
-    /// `node` logs an event.
     fn log(mut self, node: usize, event: R::Event) -> Self {
         self.now += STEP_NS;
         let incarnation = Incarnation(100 * node as u64 + self.restarts.get(&node).unwrap_or(&0));

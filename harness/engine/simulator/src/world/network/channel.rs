@@ -123,7 +123,6 @@ impl Channel {
         self.busy_until
     }
 
-    /// The slowness ends.
     pub(super) const fn end_slowness(&mut self, now: SimTime) {
         self.busy_until = now;
     }
