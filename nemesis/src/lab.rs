@@ -445,6 +445,11 @@ impl Lab {
         self.link_state(link).map(LinkState::sent)
     }
 
+    /// The number of all packets that programs have sent over `link`, whether or not they arrived.
+    pub fn packets_sent(&self, link: Link) -> Result<u64, LabError> {
+        self.link_state(link).map(LinkState::packets)
+    }
+
     /// Sets what a link does to its packets; [`Impairment::NONE`] removes it. Independent of cutting and healing.
     pub fn set_impairment(&self, link: Link, impairment: &Impairment) -> Result<(), LabError> {
         let state = self.link_state(link)?;

@@ -198,8 +198,9 @@ fn analyze_run(
 
 /// The checks of a run whose workload are test commands, or the programs of its nodes. It has no history.
 fn without_clients(facts: Facts<'_>, log: &RunLog, results: &mut Results) -> Vec<Check> {
-    results.not_exercised = nemeses::without_faults(facts);
+    let of_faults = coverage::report(nemeses::gaps(facts), facts, results);
     let mut checks = commands::check(facts, results);
+    checks.extend(of_faults);
     checks.extend(checkers::of_oracles(log, results));
     checks.extend(log.unread_evidence.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     checks.extend(validity::no_fault(facts.observations));

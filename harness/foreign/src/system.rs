@@ -131,6 +131,10 @@ impl System for ExternalSystem {
         self.package.manifest.availability
     }
 
+    fn may_never_communicate(&self) -> bool {
+        self.package.manifest.protocol.is_some()
+    }
+
     fn missing_program(&self) -> Option<String> {
         #[cfg(target_os = "linux")]
         if let Err(old) = nemesis::lab::can_isolate() {

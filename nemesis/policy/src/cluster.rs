@@ -6,6 +6,7 @@ use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::damage::Damage;
 use crate::episode::FaultId;
+use crate::link::Link;
 use crate::roster::Roster;
 use crate::trigger::{Occurrence, Trigger};
 
@@ -37,6 +38,13 @@ pub trait Cluster {
     /// Whether nodes have sent each other datagrams. Only then can their programs see a message twice, or out of order on one link.
     fn uses_datagrams(&self) -> bool {
         false
+    }
+
+    /// How many packets the system has sent over `link`, whether or not they arrived. Probes are left out. It may count only while a
+    /// fault affects the link. `None` if this world cannot tell.
+    fn packets_sent(&self, link: Link) -> Option<u64> {
+        let _ = link;
+        None
     }
 
     /// Replaces the triggers whose events are reported. Each event also wakes the thread that waits for the world.

@@ -70,6 +70,9 @@ pub trait Machine {
     /// Lets a program read the clock of a node.
     fn check_clock(&mut self, node: NodeId) -> Result<(), String>;
 
+    /// See [`Cluster::packets_sent`](crate::Cluster::packets_sent).
+    fn packet_count(&self, link: Link) -> Option<u64>;
+
     /// The means to change the members, if the system has an administrator.
     fn membership(&mut self) -> Option<&mut dyn Membership> {
         None

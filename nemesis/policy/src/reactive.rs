@@ -126,6 +126,17 @@ impl Reactive {
         self
     }
 
+    /// Unsynced data survives no power loss until [one has dropped some](Self::note_dropped_data). Otherwise all of a run's power losses
+    /// could keep everything by chance, and a system that never syncs would pass.
+    pub fn with_whole_losses_first(self) -> Self {
+        self.script.begin_dropping_all_unsynced();
+        self
+    }
+
+    pub fn note_dropped_data(&mut self) {
+        self.script.note_dropped_data();
+    }
+
     /// Looks at the events of `now`, before they are noted. Returns how a branch should interrupt a node, if this is a moment to try.
     pub fn offer(&mut self, occurrences: &[Occurrence], now: Duration) -> Option<Interruption> {
         let script = &self.script;

@@ -131,6 +131,20 @@ impl Trigger {
         }
     }
 
+    /// The same trigger with the `at NODE` at the end of a log text as its place. Only the names of the `nodes` tell that from text, as
+    /// in `log listening at port`.
+    pub fn located(self, nodes: &[NodeId]) -> Self {
+        let (Event::Log, Spot::Anywhere, Some((text, name))) = (self.event, self.spot, self.detail.rsplit_once(" at ")) else {
+            return self;
+        };
+        let spot = match nodes.iter().find(|node| node.as_str() == name) {
+            Some(node) => Spot::At(*node),
+            None if name == TARGET => Spot::Target,
+            None => return self,
+        };
+        Self { detail: text.to_owned(), spot, ..self }
+    }
+
     /// The next `event`, whatever its detail.
     pub const fn next(event: Event) -> Self {
         Self { count: 1, event, detail: String::new(), spot: Spot::Anywhere }
@@ -393,6 +407,19 @@ mod tests {
         assert!(counts("new-primary", None) && counts("new-primary", Some(n2)));
         assert!(counts("new-primary at target", Some(n1)) && !counts("new-primary at target", Some(n2)));
         assert!(counts("new-primary at n2", Some(n2)) && !counts("new-primary at n2", Some(n1)));
+    }
+
+    #[test]
+    fn a_log_text_may_end_with_a_node() {
+        let [n1, n2] = [1, 2].map(NodeId::replica);
+        let counts = |text: &str, line: &str, node| {
+            let trigger = text.parse::<Trigger>().unwrap().located(&[n1, n2]);
+            assert_eq!(trigger.to_string(), text);
+            trigger.concerns(Event::Log, line) && trigger.counts_at(Some(node), &[n2])
+        };
+        assert!(counts("log closed at n1", "closed", n1) && !counts("log closed at n1", "closed", n2));
+        assert!(counts("log up at 7 at target", "up at 7", n2) && !counts("log up at target", "up", n1));
+        assert!(counts("log up at port", "up at port 7", n1) && !counts("log up at port", "up", n1));
     }
 
     #[test]

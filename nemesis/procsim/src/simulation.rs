@@ -221,6 +221,11 @@ impl Simulation {
         self.network.traffic(from, to)
     }
 
+    /// The same as one number, with the packets that carry no data.
+    pub fn packets_sent(&self, from: HostId, to: HostId) -> u64 {
+        self.network.packets_sent(from, to)
+    }
+
     /// Puts these directories of a host's storage on a disk that can lose power and fail.
     pub fn add_disk(&mut self, host: HostId, directories: Vec<PathBuf>) -> io::Result<()> {
         self.host_at_present(host).disk = Some(Disk::new(directories)?);

@@ -139,6 +139,11 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
+    /// Whether it is a correct answer to partitions that its nodes never talk to each other, as in Maelstrom's challenges.
+    fn may_never_communicate(&self) -> bool {
+        false
+    }
+
     /// Whether its code is not part of this program.
     fn is_external(&self) -> bool {
         self.build().is_some()

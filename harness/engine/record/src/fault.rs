@@ -56,12 +56,32 @@ pub struct FaultRecord {
     /// What the check showed instead of the fault.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen_instead: Option<String>,
+    /// Why it did not touch the system, although nothing went wrong.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub no_effect: Option<NoEffect>,
     /// What was done. The journal has it too, so it is not written here.
     #[serde(skip)]
     pub action: Option<Action>,
 }
 
+/// Why a fault did not touch the system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoEffect {
+    /// Nothing was sent over the links that it cut or disturbed.
+    NoTraffic,
+    /// There was unsynced data, and all of it survived the power loss.
+    NothingDropped,
+    /// It was skipped, because the event of its trigger did not happen.
+    NoEvent,
+}
+
 impl FaultRecord {
+    /// Whether a power loss of this fault has dropped unsynced data.
+    pub fn has_dropped_data(&self) -> bool {
+        self.losses.iter().any(|node| !node.loss.is_empty())
+    }
+
     /// Its family. `None` if a later version recorded one that this version does not know.
     pub fn family(&self) -> Option<Family> {
         Family::ALL.iter().copied().find(|family| family.name() == self.family)

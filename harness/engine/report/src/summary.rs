@@ -178,13 +178,17 @@ fn faults(test: &TestFacts, results: &Results) -> String {
     let (last, drawn): (Vec<_>, Vec<_>) = results.faults.iter().partition(|fault| fault.fault == FINAL_KILL);
     let injected = drawn.iter().filter(|fault| fault.skipped.is_none());
     let verified = injected.clone().filter(|fault| fault.verified).count();
+    let without_effect = match injected.clone().filter(|fault| fault.no_effect.is_some()).count() {
+        0 => String::new(),
+        count => format!(" ({count} without effect)"),
+    };
     let mut text = match injected.count() {
         0 => "no faults".to_owned(),
         injected => {
             let under: u64 = results.under_fault.values().map(|count| count.ok).sum();
             let injected = counted(injected as u64, "fault");
             let under = counted(under, if test.pace == Pace::Commands { "command" } else { "operation" });
-            format!("{injected}, {verified} verified, {under} succeeded under them")
+            format!("{injected}, {verified} verified{without_effect}, {under} succeeded under them")
         }
     };
     let skipped = drawn.iter().filter(|fault| fault.skipped.is_some()).count();

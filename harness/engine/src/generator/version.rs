@@ -22,7 +22,8 @@ impl GeneratorVersion {
     /// An invocation has a later time than the completions before it, also if no virtual time has passed.
     pub const ORDERS_TIES: Self = Self(3);
 
-    /// Every key is read before a fault destroys the last copy of the data.
+    /// Every key is read before a fault destroys the last copy of the data. The power losses of processes drop all unsynced data, until
+    /// one has dropped some.
     pub const READS_BEFORE_DATA_LOSS: Self = Self(4);
 
     /// The version of new cases.
@@ -38,6 +39,10 @@ impl GeneratorVersion {
     }
 
     pub(crate) fn reads_before_data_loss(self) -> bool {
+        Self::READS_BEFORE_DATA_LOSS <= self
+    }
+
+    pub(crate) fn drops_unsynced_data_first(self) -> bool {
         Self::READS_BEFORE_DATA_LOSS <= self
     }
 

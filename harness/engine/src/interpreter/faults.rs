@@ -20,7 +20,7 @@ use nemesis_policy::{
     Action, Agenda, Episode, Event, Family, FaultId, Occurrence, Phase, Reactive, Renaming, Schedule, Target,
     Trigger,
 };
-use record::fault::{FINAL_KILL, FaultRecord};
+use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
 use record::text::duration::nanos;
 
 use self::branches::Branches;
@@ -37,7 +37,7 @@ const NOT_DUE: &str = "the load was over before it was due";
 /// Time between two checks whether the primary may be killed.
 const RETRY: Duration = Duration::from_millis(20);
 
-/// Where a run takes executor, and where its events are written.
+/// Where a run takes place, and where its events are written.
 pub struct FaultContext<'run> {
     pub world: &'run mut dyn World,
     pub recorder: &'run mut dyn Recorder,
@@ -96,6 +96,8 @@ struct Active {
     family: Family,
     /// Index of its record.
     record: usize,
+    /// What had been sent over its links when it began, if it affects only links.
+    packets_before: Option<u64>,
 }
 
 /// Who executes a fault.
@@ -236,6 +238,12 @@ impl Faults {
         self.records.push(FaultRecord { begin_ns, end_ns, skipped: Some(reason), ..blank(episode) });
     }
 
+    /// Records that a fault was skipped, because its event did not happen.
+    fn skip_untriggered(&mut self, episode: &Episode, now: Duration, reason: String) {
+        self.skip(episode, now, reason);
+        self.records.last_mut().expect("it was just added").no_effect = Some(NoEffect::NoEvent);
+    }
+
     /// Heals all active faults.
     pub(crate) fn heal_all(&mut self, context: &mut FaultContext<'_>) -> io::Result<()> {
         self.waiting.clear();
@@ -262,7 +270,7 @@ impl Faults {
         }
         for waiting in std::mem::take(&mut self.waiting) {
             if waiting.phase == Phase::Begin {
-                self.skip(&waiting.episode, now, NOT_DUE.to_owned());
+                self.skip_untriggered(&waiting.episode, now, NOT_DUE.to_owned());
             }
         }
     }

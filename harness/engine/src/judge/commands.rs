@@ -13,7 +13,7 @@ use record::text::duration::nanos;
 use record::{Moment, counted};
 
 use super::validity::stops_all;
-use super::{Check, Facts};
+use super::{Check, Facts, coverage};
 
 /// The most faults that the sentence about a failed command names.
 const FAULTS_MAX: usize = 3;
@@ -39,13 +39,8 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     anomalies.sort_by_key(|anomaly| anomaly.at_ns);
     let mut checks = vec![Check::found(Cause::Violation, anomalies)];
     checks.extend(log.runs.iter().find_map(|run| not_started(run, faults)));
-    let mut gaps =
-        Vec::from_iter([no_success(facts, log), no_assertion(log), unfinished(log)].into_iter().flatten());
-    if !test.needs_coverage() {
-        gaps.iter_mut().for_each(|gap| gap.essential = false);
-    }
-    checks.extend(Gap::reason(&gaps).map(|reason| Check::unknown(Cause::Vacuous, reason)));
-    results.not_exercised.splice(..0, gaps);
+    let gaps = [no_success(facts, log), no_assertion(log), unfinished(log)];
+    checks.extend(coverage::report(gaps.into_iter().flatten().collect(), facts, results));
     if !test.has_clients() {
         count(facts, log, results);
     }

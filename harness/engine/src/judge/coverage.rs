@@ -36,12 +36,17 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     gaps.extend(silent_nodes(facts));
     gaps.extend(refusing_nodes(facts));
     gaps.extend(super::unread_writes::gap(facts));
-    gaps.extend(super::nemeses::without_faults(facts));
+    gaps.extend(super::nemeses::gaps(facts));
+    report(gaps, facts, results)
+}
+
+/// Lists `gaps` in `results`, before those that it has. The verdict is unknown if one of them is essential.
+pub(super) fn report(mut gaps: Vec<Gap>, Facts { test, .. }: Facts<'_>, results: &mut Results) -> Option<Check> {
     if !test.needs_coverage() {
         gaps.iter_mut().for_each(|gap| gap.essential = false);
     }
     let reason = Gap::reason(&gaps);
-    results.not_exercised = gaps;
+    results.not_exercised.splice(..0, gaps);
     reason.map(|reason| Check::unknown(Cause::Vacuous, reason))
 }
 

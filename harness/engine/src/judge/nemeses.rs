@@ -1,21 +1,61 @@
-//! Finds the names in `--nemesis` that injected no fault in a real run.
+//! Compares the faults that were asked for with those that touched the system.
 
-use nemesis_policy::{Nemesis, catalogue};
-use record::fault::FaultRecord;
+use nemesis_policy::{Family, Nemesis, catalogue};
+use record::fault::{FaultRecord, NoEffect};
 use record::results::Gap;
 use report::wording::CoverageGap;
 
 use super::Facts;
 
-/// A gap for each. Simulated runs of built-in systems have none, because each of them draws only some of the names on purpose.
-pub(super) fn without_faults(Facts { test, observations, .. }: Facts<'_>) -> Vec<Gap> {
-    if !test.had_processes() || test.shrunk {
+/// What the faults of a run leave untested.
+pub(super) fn gaps(facts @ Facts { test, observations, .. }: Facts<'_>) -> Vec<Gap> {
+    if test.shrunk {
         return Vec::new();
     }
-    let happened = || observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final());
-    let requested = catalogue().iter().filter(|nemesis| test.nemesis.iter().any(|name| name == nemesis.name));
-    let missing = requested.filter(|nemesis| !happened().any(|fault| belongs_to(fault, nemesis)));
-    missing.map(|nemesis| CoverageGap::UnusedNemesis(nemesis.name).minor()).collect()
+    let injected =
+        Vec::from_iter(observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()));
+    let mut gaps = Vec::from_iter(no_effective_fault(facts, &injected));
+    gaps.extend(untriggered(facts));
+    // Each simulated run of a built-in system draws only some of the names, on purpose.
+    if test.had_processes() && gaps.is_empty() {
+        let is_requested = |nemesis: &&Nemesis| test.nemesis.iter().any(|name| name == nemesis.name);
+        gaps.extend(catalogue().iter().filter(is_requested).filter_map(|nemesis| unused(nemesis, &injected)));
+    }
+    gaps
+}
+
+fn no_effective_fault(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Option<Gap> {
+    let why = why_without_effect(injected, injected)?;
+    let gap = CoverageGap::NoEffectiveFault(why);
+    let is_expected = why == NoEffect::NoTraffic && test.system.may_never_communicate;
+    Some(if is_expected { gap.minor() } else { gap.essential() })
+}
+
+/// A user means every fault of a schedule. The triggers of a drawn one are only guesses.
+fn untriggered(Facts { test, observations, .. }: Facts<'_>) -> impl Iterator<Item = Gap> {
+    let is_missed =
+        |fault: &&FaultRecord| test.nemesis.is_empty() && fault.no_effect == Some(NoEffect::NoEvent);
+    observations.faults.iter().filter(is_missed).map(|fault| CoverageGap::UntriggeredFault(fault).essential())
+}
+
+fn unused(nemesis: &Nemesis, injected: &[&FaultRecord]) -> Option<Gap> {
+    let own = Vec::from_iter(injected.iter().copied().filter(|fault| belongs_to(fault, nemesis)));
+    if own.is_empty() {
+        return Some(CoverageGap::UnusedNemesis(nemesis.name).minor());
+    }
+    why_without_effect(&own, injected).map(|why| CoverageGap::IneffectiveNemesis(nemesis.name, why).minor())
+}
+
+/// Why none of `faults` has touched the system. `None` if one has, or if there is none.
+///
+/// A power loss without unsynced data does not make up for one at which there was some, unless one of `all` faults has dropped data.
+fn why_without_effect(faults: &[&FaultRecord], all: &[&FaultRecord]) -> Option<NoEffect> {
+    let has_kept_all = all.iter().any(|fault| fault.no_effect == Some(NoEffect::NothingDropped))
+        && !all.iter().any(|fault| fault.has_dropped_data());
+    let why = |fault: &&FaultRecord| {
+        if has_kept_all && fault.is_of(Family::Power) { Some(NoEffect::NothingDropped) } else { fault.no_effect }
+    };
+    faults.iter().map(why).collect::<Option<Vec<_>>>()?.first().copied()
 }
 
 fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
@@ -30,32 +70,74 @@ fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
 mod tests {
     use contract::observations::Observations;
     use histories::History;
+    use nemesis_policy::NodeLoss;
+    use nemesis_policy::disk::PowerLoss;
+    use record::fault::NoEffect::{NoEvent, NoTraffic, NothingDropped};
+    use replication_core::NodeId;
 
     use super::*;
     use crate::Test;
     use crate::config::test::WorldKind;
 
-    #[test]
-    fn a_name_without_a_fault_is_a_gap() {
-        let fault = |family: &str, fault: &str, skipped: Option<&str>| FaultRecord {
-            family: family.to_owned(),
-            fault: fault.to_owned(),
-            skipped: skipped.map(str::to_owned),
-            ..FaultRecord::default()
-        };
-        let faults = vec![
-            fault("partition", "one", None),
-            fault("pause", "pause", Some("late")),
-            fault("kill", "final-kill", None),
-        ];
-        let nemesis = ["partition", "pause", "kill", "one", "bridge"].map(str::to_owned).into();
+    fn fault(family: &str, fault: &str, no_effect: Option<NoEffect>) -> FaultRecord {
+        let skipped = (no_effect == Some(NoEvent)).then(|| "no event".to_owned());
+        FaultRecord { family: family.to_owned(), fault: fault.to_owned(), no_effect, skipped, ..FaultRecord::default() }
+    }
+
+    /// Checks the gaps of a real run with these `nemeses` and `faults`. An essential one begins with `!`.
+    #[track_caller]
+    fn check(nemeses: &[&str], faults: &[FaultRecord], expected: &[&str]) {
+        let nemesis = nemeses.iter().map(|name| (*name).to_owned()).collect();
         let test = &Test { nemesis, world: WorldKind::Real, ..crate::fixtures::judged("pb") };
         let history = &History::builder().finish();
-        let observations = &Observations { faults, ..Observations::default() };
-        let gaps = without_faults(Facts { test, history, observations });
-        assert_eq!(
-            Gap::list(&gaps).unwrap(),
-            "the nemesis `pause`; the nemesis `kill`; the nemesis `bridge`"
+        let observations = &Observations { faults: faults.to_vec(), ..Observations::default() };
+        let shown = |gap: Gap| format!("{}{gap}", if gap.essential { "!" } else { "" });
+        assert_eq!(Vec::from_iter(gaps(Facts { test, history, observations }).into_iter().map(shown)), expected);
+    }
+
+    #[test]
+    fn a_name_without_a_fault_is_a_gap() {
+        check(
+            &["partition", "pause", "kill", "one", "bridge"],
+            &[fault("partition", "one", None), fault("pause", "pause", Some(NoEvent)), fault("kill", "final-kill", None)],
+            &["the nemesis `pause`", "the nemesis `kill`", "the nemesis `bridge`"],
         );
+    }
+
+    #[test]
+    fn a_partition_counts_only_if_it_stopped_traffic() {
+        let idle = || fault("partition", "one", Some(NoTraffic));
+        check(
+            &["partition"],
+            &[idle(), fault("kill", "final-kill", None)],
+            &["!a fault that touches the system (nothing was sent over the affected links)"],
+        );
+        check(
+            &["partition", "kill"],
+            &[idle(), fault("kill", "kill", None)],
+            &["the nemesis `partition` (nothing was sent over the affected links)"],
+        );
+        check(&["partition"], &[idle(), fault("partition", "one", None)], &[]);
+    }
+
+    #[test]
+    fn a_power_loss_must_drop_data_if_there_was_unsynced_data() {
+        let power = |no_effect| fault("power", "power", no_effect);
+        let loss = PowerLoss { omitted: 1, ..PowerLoss::default() };
+        let losses = vec![NodeLoss { node: NodeId::replica(1), loss, before_recovery: None }];
+        check(&["power"], &[power(None)], &[]);
+        check(
+            &["power"],
+            &[power(None), power(Some(NothingDropped))],
+            &["!a fault that touches the system (all unsynced data survived every power loss)"],
+        );
+        check(&["power"], &[power(Some(NothingDropped)), FaultRecord { losses, ..power(None) }], &[]);
+    }
+
+    #[test]
+    fn every_trigger_of_a_users_schedule_must_fire() {
+        let faults = [fault("kill", "kill", None), fault("pause", "pause", Some(NoEvent))];
+        check(&[], &faults, &["!fault 0 (pause) of the schedule (no event)"]);
+        check(&["kill"], &faults, &[]);
     }
 }

@@ -56,6 +56,9 @@ pub struct SystemFacts {
     pub availability: Option<f64>,
     /// Whether a user's manifest describes it. Its client is then a program of that user, too.
     pub has_manifest: bool,
+    /// See [`System::may_never_communicate`](contract::System::may_never_communicate).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) may_never_communicate: bool,
 }
 
 impl Test<SystemFacts> {
@@ -123,6 +126,7 @@ impl SystemFacts {
             answers_within: test.answers_within(),
             availability: test.system.availability(),
             has_manifest: test.system.manifest().is_some(),
+            may_never_communicate: test.system.may_never_communicate(),
         }
     }
 }

@@ -22,6 +22,8 @@ pub struct PowerLoss {
     pub names: Vec<NameLoss>,
     /// How many more files and names there are than a description holds.
     pub omitted: u64,
+    /// How many operations were not synced, whether or not they reached the disk.
+    pub unsynced_operations: u64,
     pub ext4: Ext4,
 }
 

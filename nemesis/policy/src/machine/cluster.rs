@@ -10,7 +10,7 @@ use replication_core::NodeId;
 use super::{ActiveFaults, Machine, Resources};
 use crate::observer::Health;
 use crate::{
-    Action, ClusterState, Damage, Failure, FaultId, Loss, NodeState, Occurrence, Roster, Trigger,
+    Action, ClusterState, Damage, Failure, FaultId, Link, Loss, NodeState, Occurrence, Roster, Trigger,
     Verification,
 };
 
@@ -33,6 +33,10 @@ impl<M: Machine> crate::Cluster for M {
 
     fn uses_datagrams(&self) -> bool {
         self.has_sent_datagrams()
+    }
+
+    fn packets_sent(&self, link: Link) -> Option<u64> {
+        self.packet_count(link)
     }
 
     fn watch(&mut self, triggers: Vec<Trigger>) {

@@ -30,7 +30,7 @@ const MISS_TRIES: u32 = 3;
 const FREQUENT_TRIES: u32 = 3;
 
 /// Number of seeds among which a torn loss is sought.
-const SEEDS_MAX: usize = 32;
+pub(super) const SEEDS_MAX: usize = 32;
 
 /// The kinds of moments that the nodes have shown.
 #[derive(Debug, Default)]

@@ -13,12 +13,13 @@ use rand_chacha::ChaCha8Rng;
 use replication_core::NodeId;
 
 use super::failover::FailoverTime;
-use super::files::FileMoments;
+use super::files::{FileMoments, SEEDS_MAX};
 use super::observed::Observed;
 use super::recording::{Mark, Recording, StartCondition};
 use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::action::{Action, Plan};
+use crate::disk::Loss;
 use crate::episode::FaultId;
 use crate::fault::{Family, Fault};
 use crate::profile::quiet_period;
@@ -43,6 +44,8 @@ struct Shared {
     file_moments: RefCell<FileMoments>,
     /// `None` if no branch can leave the run.
     focus: Cell<Option<Focus>>,
+    /// Whether every power loss drops all unsynced data.
+    drops_all_unsynced: Cell<bool>,
     windows: RefCell<Windows>,
     control: RefCell<Control>,
 }
@@ -175,6 +178,7 @@ impl Script {
 
     /// The same with a seed whose [plan](Self::plan) the scenario has chosen.
     pub(super) async fn begin_with_seed(&self, fault: Fault, target: Target, seed: u64) -> Option<Injected> {
+        let seed = if self.0.drops_all_unsynced.get() { self.without_tear(fault, &target, seed) } else { seed };
         let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
         let id = {
             let mut control = self.0.control.borrow_mut();
@@ -189,6 +193,13 @@ impl Script {
         };
         self.until_command_is_done().await;
         Some(Injected { id, nodes })
+    }
+
+    /// The first seed from `seed` on with which the fault is no power loss that unsynced data may survive.
+    fn without_tear(&self, fault: Fault, target: &Target, seed: u64) -> u64 {
+        let is_torn = |Plan { action, .. }| matches!(action, Action::LosePower { loss: Loss::Torn { .. }, .. });
+        let mut seeds = (seed..).take(SEEDS_MAX);
+        seeds.find(|seed| !self.plan(fault, target, *seed).is_some_and(is_torn)).unwrap_or(seed)
     }
 
     /// Ends those of `faults` that are active.
@@ -298,6 +309,7 @@ impl Script {
             failover: RefCell::new(FailoverTime::new(config.detector, end - begin)),
             file_moments: RefCell::default(),
             focus: Cell::new(None),
+            drops_all_unsynced: Cell::new(false),
             windows: RefCell::default(),
             control: RefCell::default(),
             config,
@@ -343,6 +355,14 @@ impl Script {
     /// Lets the next step come at once.
     pub(super) fn wake(&self) {
         self.0.control.borrow_mut().wakes_at = Duration::ZERO;
+    }
+
+    pub(super) fn begin_dropping_all_unsynced(&self) {
+        self.0.drops_all_unsynced.set(true);
+    }
+
+    pub(super) fn note_dropped_data(&self) {
+        self.0.drops_all_unsynced.set(false);
     }
 
     pub(super) fn note_failure(&self) {

@@ -105,6 +105,8 @@ struct Link {
     /// When the last packet that kept its place in the order arrives.
     last_arrival: Time,
     packets: u64,
+    /// All packets, whether or not they arrived.
+    sent: u64,
     traffic: Traffic,
 }
 
@@ -134,6 +136,7 @@ impl Network {
             busy_until: Time(0),
             last_arrival: Time(0),
             packets: 0,
+            sent: 0,
             traffic: Traffic::default(),
         };
         Self {
@@ -152,7 +155,8 @@ impl Network {
     }
 
     pub(crate) fn send(&mut self, now: Time, from: HostId, Packet { to, body }: Packet) {
-        let traffic = &mut self.link_mut(from, to).traffic;
+        let Link { sent, traffic, .. } = self.link_mut(from, to);
+        *sent += 1;
         match body {
             Body::Datagram(_) => traffic.datagrams += 1,
             _ => traffic.segments += u64::from(!body.payload().is_empty()),
@@ -273,6 +277,10 @@ impl Network {
 
     pub(crate) fn conditions(&self, from: HostId, to: HostId) -> LinkConditions {
         self.link(from, to).conditions
+    }
+
+    pub(crate) fn packets_sent(&self, from: HostId, to: HostId) -> u64 {
+        self.link(from, to).sent
     }
 
     pub(crate) fn traffic(&self, from: HostId, to: HostId) -> Traffic {

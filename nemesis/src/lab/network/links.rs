@@ -111,6 +111,10 @@ pub(crate) struct LinkState {
     hold: AtomicU8,
     segments: AtomicU64,
     datagrams: AtomicU64,
+    /// The other packets of programs, such as the SYN of a connection.
+    control_packets: AtomicU64,
+    /// The segments that were probes of the relay.
+    relayed_probes: AtomicU64,
     forwarded: AtomicU64,
     dropped: AtomicU64,
 }
@@ -174,10 +178,27 @@ impl LinkState {
     }
 
     pub(crate) fn sent(&self) -> Sent {
+        let probes = self.relayed_probes.load(Ordering::Acquire);
         Sent {
-            segments: self.segments.load(Ordering::Acquire),
+            segments: self.segments.load(Ordering::Acquire).saturating_sub(probes),
             datagrams: self.datagrams.load(Ordering::Acquire),
         }
+    }
+
+    /// All packets that programs have sent.
+    pub(crate) fn packets(&self) -> u64 {
+        let Sent { segments, datagrams } = self.sent();
+        segments + datagrams + self.control_packets.load(Ordering::Acquire)
+    }
+
+    /// For the switch thread only.
+    pub(crate) fn count_control_packet(&self) {
+        add_one(&self.control_packets);
+    }
+
+    /// For the relay's thread only.
+    pub(crate) fn count_relayed_probe(&self) {
+        add_one(&self.relayed_probes);
     }
 
     /// For the switch thread only.

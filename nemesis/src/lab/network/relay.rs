@@ -206,6 +206,7 @@ async fn probe(proxies: &Rc<Proxies>, from: HostIndex, to: HostIndex) -> ProbeRe
     let number = proxies.plan.links.number(from, to);
     let link = proxies.plan.links.link(number);
     let dropped = link.counters().dropped;
+    link.count_relayed_probe();
     let passage = tokio::task::spawn_local(forwarder::carry(Rc::clone(proxies), number, near_end, far_end));
     let held = link.impairment().map_or(Duration::ZERO, |impairment| impairment.delay + impairment.jitter);
     let arrives = async {

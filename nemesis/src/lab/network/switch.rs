@@ -212,7 +212,7 @@ impl Fabric {
             Some(PROBE_PORT) => {}
             Some(_) => link.count_datagram(),
             None if has_tcp_payload(frame) => link.count_segment(),
-            None => {}
+            None => link.count_control_packet(),
         }
         let fate = queue.decide(link, length, now);
         if let Some(bit) = queue.wrong_bit(link, frame) {

@@ -1,5 +1,6 @@
 //! What the judge of a run finds untested, whatever the workload.
 
+use record::fault::{FaultRecord, NoEffect};
 use record::results::Gap;
 use record::{NodeId, counted};
 
@@ -7,6 +8,7 @@ use super::names;
 
 /// Something that a run did not exercise.
 #[derive(Debug, Clone, Copy)]
+#[non_exhaustive]
 pub enum CoverageGap<'a> {
     TooFewOperations {
         answered: usize,
@@ -33,6 +35,12 @@ pub enum CoverageGap<'a> {
     UnansweredFinalReads,
     /// No fault of this nemesis was injected.
     UnusedNemesis(&'a str),
+    /// No fault of this nemesis touched the system.
+    IneffectiveNemesis(&'a str, NoEffect),
+    /// No fault at all touched the system.
+    NoEffectiveFault(NoEffect),
+    /// The event of this fault of a schedule did not happen.
+    UntriggeredFault(&'a FaultRecord),
 }
 
 impl CoverageGap<'_> {
@@ -65,11 +73,26 @@ impl CoverageGap<'_> {
                 Gap::minor("the final reads".to_owned()).because("the system had stopped")
             }
             Self::UnusedNemesis(name) => Gap::minor(format!("the nemesis `{name}`")),
+            Self::IneffectiveNemesis(name, why) => Self::UnusedNemesis(name).minor().because(in_words(why)),
+            Self::NoEffectiveFault(why) => {
+                Gap::minor("a fault that touches the system".to_owned()).because(in_words(why))
+            }
+            Self::UntriggeredFault(FaultRecord { id, fault, skipped, .. }) => {
+                Gap { detail: skipped.clone(), ..Gap::minor(format!("fault {id} ({fault}) of the schedule")) }
+            }
         }
     }
 
     /// As a gap that makes the verdict unknown.
     pub fn essential(self) -> Gap {
         Gap { essential: true, ..self.minor() }
+    }
+}
+
+const fn in_words(why: NoEffect) -> &'static str {
+    match why {
+        NoEffect::NoTraffic => "nothing was sent over the affected links",
+        NoEffect::NothingDropped => "all unsynced data survived every power loss",
+        NoEffect::NoEvent => "the event of its trigger did not happen",
     }
 }

@@ -138,6 +138,10 @@ impl<P: BuiltinSystem> Machine for SimWorld<P> {
         }
     }
 
+    fn packet_count(&self, link: Link) -> Option<u64> {
+        Some(self.transport.network.sent_under_faults(link))
+    }
+
     fn membership(&mut self) -> Option<&mut dyn Membership> {
         if self.admin.is_some() { Some(self) } else { None }
     }

@@ -68,6 +68,8 @@ pub(super) struct Network<C> {
     slow: BTreeMap<Link, VecDeque<SlowMessage<C>>>,
     /// Number of messages sent, by kind. A kind whose name is stored in several places has several entries.
     sent: Vec<(&'static str, u64)>,
+    /// Number of messages that were sent while a fault may have affected their link.
+    sent_under_faults: HashMap<Link, u64, FxBuildHasher>,
 }
 
 /// What happens to messages on a cut link.
@@ -111,6 +113,7 @@ impl<C: Payload> Network<C> {
             disturbances: Default::default(),
             slow: Default::default(),
             sent: Default::default(),
+            sent_under_faults: Default::default(),
         }
     }
 
@@ -123,7 +126,12 @@ impl<C: Payload> Network<C> {
         deliver: impl FnMut(Delivery<C>),
     ) {
         self.count(envelope.kind);
+        *self.sent_under_faults.entry(envelope.link).or_default() += 1;
         self.carry(now, envelope, payload, deliver);
+    }
+
+    pub(super) fn sent_under_faults(&self, link: Link) -> u64 {
+        self.sent_under_faults.get(&link).copied().unwrap_or(0)
     }
 
     /// A faster [`Self::send`] for most messages. Returns when the message arrives, or `None` without sending it if a fault may affect it.

@@ -9,7 +9,7 @@ use nemesis_policy::{
     Action, ClusterState, Damage, Disturbance, Episode, Event, Family, FaultId, Impact, Phase, Plan, Target,
     Trigger, Verification,
 };
-use record::fault::FaultRecord;
+use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
 use replication_core::NodeId;
 use serde_json::{Value, json};
@@ -113,6 +113,7 @@ impl Faults {
         context.recorder.fault(record.begin_ns, &edge(id, family, Phase::Begin, value, None))?;
         let clients = context.world.cluster().roster().clients;
         let executor = if record.nodes == [clients] { Executor::Clients } else { Executor::World };
+        let packets_before = if executor == Executor::World { packets_sent(&action, context) } else { None };
         match executor {
             Executor::World => {
                 if let Err(error) = context.world.cluster().inject(id, &action) {
@@ -128,8 +129,18 @@ impl Faults {
             Verification::NotYet(_) => {}
         }
         note_damage(&mut record, context);
+        if let Some(reactive) = &mut self.reactive
+            && record.has_dropped_data()
+        {
+            reactive.note_dropped_data();
+        }
+        let had_unsynced_data = record.losses.iter().any(|node| 0 < node.loss.unsynced_operations);
+        if had_unsynced_data && !record.has_dropped_data() {
+            record.no_effect = Some(NoEffect::NothingDropped);
+        }
         self.records.push(record);
-        self.active.insert(id, Active { action, executor, family, record: self.records.len() - 1 });
+        let record = self.records.len() - 1;
+        self.active.insert(id, Active { action, executor, family, record, packets_before });
         Ok(())
     }
 
@@ -142,7 +153,10 @@ impl Faults {
         if record.repaired_ns.is_none() {
             active.verify_again(id, record, context);
         }
-        let Active { action, executor, family, .. } = active;
+        let Active { action, executor, family, packets_before, .. } = active;
+        if packets_before.is_some() && packets_sent(&action, context) == packets_before {
+            record.no_effect = Some(NoEffect::NoTraffic);
+        }
         match executor {
             Executor::World => context.world.cluster().heal(id, &action)?,
             Executor::Clients => context.world.pause_clients(pause),
@@ -181,6 +195,12 @@ impl Executor {
             Self::Clients => context.world.verify_pause(),
         }
     }
+}
+
+/// What has been sent so far over the links of a fault that affects only links.
+fn packets_sent(action: &Action, context: &mut FaultContext<'_>) -> Option<u64> {
+    let (Action::Cut(links) | Action::Disturb(Disturbance { links, .. })) = action else { return None };
+    links.iter().map(|link| context.world.cluster().packets_sent(*link)).sum()
 }
 
 fn hits_only_clients(action: &Action, clients: NodeId) -> bool {

@@ -15,6 +15,7 @@ impl Faults {
         context: &mut FaultContext<'_>,
     ) {
         let trigger = trigger.decided(&context.world.cluster().cluster_state().kinds, episode.seed);
+        let trigger = trigger.located(&context.world.cluster().roster().all_nodes());
         let left = trigger.count;
         self.waiting.push(Waiting { episode, phase, trigger, left });
         self.watch(context);
@@ -83,7 +84,7 @@ impl Faults {
             self.waiting.extract_if(.., |waiting| waiting.episode.id == episode.id).collect();
         for Waiting { trigger, phase, .. } in &waited {
             if *phase == Phase::Begin {
-                self.skip(
+                self.skip_untriggered(
                     episode,
                     context.world.now(),
                     format!("the event it waited for did not happen: {trigger}"),

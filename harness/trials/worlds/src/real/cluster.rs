@@ -562,6 +562,10 @@ impl Machine for RealCluster {
         })
     }
 
+    fn packet_count(&self, link: Link) -> Option<u64> {
+        self.lab.packets_sent(link).ok()
+    }
+
     fn has_sent_datagrams(&self) -> bool {
         let replicas = &self.roster.replicas;
         let mut links = replicas.iter().flat_map(|&from| replicas.iter().map(move |&to| Link { from, to }));

@@ -446,6 +446,11 @@ impl Machine for TracedCluster {
         }
     }
 
+    fn packet_count(&self, link: Link) -> Option<u64> {
+        let (from, to) = self.ends(link);
+        Some(self.simulation.packets_sent(from, to))
+    }
+
     fn has_sent_datagrams(&self) -> bool {
         let sends_datagrams = |from| {
             self.hosts.nodes().any(|(to, _)| to != from && 0 < self.simulation.traffic(from, to).datagrams)
