@@ -19,7 +19,7 @@ use record::Moment;
 use record::text::duration::nanos;
 use replication_core::NodeId;
 
-use self::scheduler::{Placed, Scheduler, Situation};
+use self::scheduler::{LoadSource, Placed, Scheduler, Situation};
 use crate::Test;
 
 /// Time between two looks at what the nodes have reported.
@@ -38,6 +38,8 @@ pub struct TestCommands {
     scheduler: Option<Scheduler>,
     running: BTreeMap<CommandId, Running>,
     started: usize,
+    /// Whether clients drive the system, as drivers do.
+    has_clients: bool,
     ready: BTreeSet<NodeId>,
     /// When each node was last seen ready, with its program running.
     last_ready: BTreeMap<NodeId, Moment>,
@@ -81,7 +83,7 @@ impl TestCommands {
         let Some(system) = test.system.as_processes() else { return Ok(None) };
         let Some(settings) = system.test_commands() else { return Ok(None) };
         let limit = system.forms_within();
-        let mut commands = Self::new();
+        let mut commands = Self::new(test);
         commands.poll(world);
         let asked = commands.ready.clone();
         for node in &asked {
@@ -181,7 +183,7 @@ impl TestCommands {
     }
 
     /// Starts one of the commands of this `kind`, if a ready node has one.
-    pub(crate) fn start_one(&mut self, kind: CommandKind, world: &mut dyn World) -> io::Result<()> {
+    fn start_one(&mut self, kind: CommandKind, world: &mut dyn World) -> io::Result<()> {
         let chosen = self.scheduler.as_mut().and_then(|scheduler| scheduler.choose(kind, &self.ready));
         self.start(chosen, world)
     }
@@ -191,7 +193,8 @@ impl TestCommands {
         let ending = self.scheduler.as_mut().map(Scheduler::choose_ending);
         let has_success =
             |run: &CommandRun| run.command.kind.is_driver() && run.outcome == CommandEnd::Succeeded;
-        ending != Some(CommandKind::Eventually) || !self.log.runs.iter().any(has_success)
+        let was_driven = self.log.runs.iter().any(has_success) || self.has_only_clients();
+        ending != Some(CommandKind::Eventually) || !was_driven
     }
 
     /// The kind of command that may end the run, after it has waited for the others. `None` if the rules allow neither.
@@ -206,7 +209,24 @@ impl TestCommands {
 
     /// The same if it has not waited for them.
     pub(crate) fn ending_without_wait(&self) -> Option<CommandKind> {
-        self.log.runs.iter().any(|run| run.command.kind.is_load()).then_some(CommandKind::Eventually)
+        let had_load = self.has_clients || self.log.runs.iter().any(|run| run.command.kind.is_load());
+        had_load.then_some(CommandKind::Eventually)
+    }
+
+    /// Starts the command of this `kind` that ends the run, or records that none can start.
+    pub(crate) fn start_ending(&mut self, kind: CommandKind, world: &mut dyn World) -> io::Result<()> {
+        let started_before = self.started;
+        if self.is_idle() {
+            self.start_one(kind, world)?;
+        }
+        if self.started == started_before {
+            self.log.missed_ending = self.log.commands.iter().find(|command| command.kind == kind).cloned();
+        }
+        Ok(())
+    }
+
+    fn has_only_clients(&self) -> bool {
+        self.has_clients && !self.log.commands.iter().any(|command| command.kind.is_load())
     }
 
     /// Asks the nodes to kill all running commands.
@@ -230,11 +250,12 @@ impl TestCommands {
         CommandLog { asserting_nodes: self.asserting_nodes.iter().map(last_ready).collect(), ..self.log }
     }
 
-    fn new() -> Self {
+    fn new(test: &Test) -> Self {
         Self {
             scheduler: None,
             running: BTreeMap::new(),
             started: 0,
+            has_clients: test.has_clients(),
             ready: BTreeSet::new(),
             last_ready: BTreeMap::new(),
             asserting_nodes: BTreeSet::new(),
@@ -257,7 +278,8 @@ impl TestCommands {
         let rate = if test.has_clients() { RATE_BESIDE_CLIENTS } else { test.rate.get() };
         let interval = Duration::from_secs_f64(rate.recip()).min(test.time_limit);
         let rng = stream(test.seed, Purpose::Commands);
-        let scheduler = Scheduler::new(&offered, test.concurrency.get(), interval, rng).ok_or_else(|| {
+        let load = if test.has_clients() { LoadSource::Clients } else { LoadSource::Commands };
+        let scheduler = Scheduler::new(&offered, load, test.concurrency.get(), interval, rng).ok_or_else(|| {
             BrokenProgram::error(format!(
                 "the test command `{}` has neither a driver nor an `anytime` command beside it",
                 example.command

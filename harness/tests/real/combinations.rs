@@ -253,7 +253,6 @@ impl Combination {
         );
         if self.flaw == Flaw::FinalCheckFails {
             server += &format!("tests.audit = {{ run = '{}', kind = 'eventually' }}\n", !self.is_broken);
-            server += "tests.driver = 'sleep 0.1'\n";
         }
         let common = "detects-within = '200ms'\n\
              client = { protocol = 'http', port = 8000, operations.read = { path = '/{key}' }, \

@@ -132,6 +132,9 @@ pub struct CommandLog {
     pub commands: BTreeSet<TestCommand>,
     /// In the order in which they ended.
     pub runs: Vec<CommandRun>,
+    /// The command that should have ended the run, if no node could start one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub missed_ending: Option<TestCommand>,
     /// Whether a program has declared an assertion.
     pub has_declared_assertions: bool,
     /// The nodes that have evaluated an assertion, and the last time of the load at which each was running.

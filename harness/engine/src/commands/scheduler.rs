@@ -25,6 +25,14 @@ pub(super) struct Placed {
     pub(super) node: NodeId,
 }
 
+/// Who puts load on the system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum LoadSource {
+    Commands,
+    /// Commands may add to it.
+    Clients,
+}
+
 /// What the scheduler sees of a run.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Situation<'a> {
@@ -61,9 +69,10 @@ enum Drivers {
 }
 
 impl Scheduler {
-    /// Chooses one of the templates among `offered`. `None` if none has a driver or an `anytime` command.
+    /// Chooses one of the templates among `offered`. `None` if none gives the run a load.
     pub(super) fn new(
         offered: &BTreeSet<Placed>,
+        load: LoadSource,
         concurrency: u64,
         interval: Duration,
         mut rng: ChaCha12Rng,
@@ -72,7 +81,9 @@ impl Scheduler {
         for placed in offered {
             templates.entry(&placed.command.template).or_default().push(placed.clone());
         }
-        let has_load = |commands: &Vec<Placed>| commands.iter().any(|placed| placed.command.kind.is_load());
+        let has_load = |commands: &Vec<Placed>| {
+            load == LoadSource::Clients || commands.iter().any(|placed| placed.command.kind.is_load())
+        };
         let commands = Vec::from_iter(templates.into_values().filter(has_load)).choose(&mut rng)?.clone();
         let kinds = commands.iter().map(|placed| placed.command.kind).filter(|kind| kind.is_driver());
         let drivers = match Vec::from_iter(kinds).choose(&mut rng) {
@@ -194,7 +205,7 @@ mod tests {
             [1, 2].map(|number| Placed { command: command.clone(), node: NodeId::replica(number) })
         };
         let offered = files.split(' ').flat_map(on_nodes).collect();
-        Scheduler::new(&offered, 4, STEP, stream(seed, Purpose::Commands))
+        Scheduler::new(&offered, LoadSource::Commands, 4, STEP, stream(seed, Purpose::Commands))
     }
 
     /// Each command that starts in 20 s while only n1 is ready, with those that were running then.

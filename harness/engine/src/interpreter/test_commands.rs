@@ -69,11 +69,10 @@ impl Interpreter<'_> {
             return Ok(());
         }
         if let Some(commands) = &mut self.commands
-            && commands.is_idle()
             && let Some(kind) =
                 if waits { commands.ending_after_wait() } else { commands.ending_without_wait() }
         {
-            commands.start_one(kind, self.context.world)?;
+            commands.start_ending(kind, self.context.world)?;
         }
         self.await_commands(LAST_COMMAND_RECOVERIES * recovery, TestCommands::is_idle)?;
         self.kill_commands()

@@ -142,6 +142,10 @@ fn no_success(facts: Facts<'_>, log: &CommandLog) -> Option<Gap> {
                 .because("all had ended before the first fault")
         });
     }
+    if !log.commands.iter().any(|command| command.kind.is_load()) {
+        // Clients are the load.
+        return None;
+    }
     let load = || log.runs.iter().filter(|run| run.command.kind.is_load());
     let counts = |run: &CommandRun| first_fault.is_none() || is_under_fault(facts, run);
     // A check of a system that no driver has used shows little.
@@ -178,13 +182,21 @@ fn no_assertion(log: &CommandLog) -> Option<Gap> {
     Some(Gap::essential("an assertion".to_owned()).because(detail))
 }
 
-/// A last command that does not end may be waiting for a system that never recovers.
+/// A last command that does not start or end may be waiting for a system that never recovers.
 fn unfinished(log: &CommandLog) -> Option<Gap> {
+    let gap = |command| Gap::essential(format!("the end of `{command}`"));
+    if let Some(command) = &log.missed_ending {
+        return Some(gap(command).because("no node that has it was ready after the last fault"));
+    }
     let is_last =
         |run: &&CommandRun| matches!(run.command.kind, CommandKind::Eventually | CommandKind::Finally);
-    let run = log.runs.iter().find(is_last).filter(|run| run.outcome == CommandEnd::Killed)?;
-    let detail = format!("it was killed after {}; raise --recovery", run.end.minus(run.begin.0));
-    Some(Gap::essential(format!("the end of `{}`", run.command)).because(detail))
+    let run = log.runs.iter().find(is_last)?;
+    let detail = match run.outcome {
+        CommandEnd::Killed => format!("it was killed after {}; raise --recovery", run.end.minus(run.begin.0)),
+        CommandEnd::Lost => format!("{} stopped before it had ended", run.node),
+        CommandEnd::Succeeded | CommandEnd::Failed(_) | CommandEnd::Inconclusive | CommandEnd::NotStarted(_) => return None,
+    };
+    Some(gap(&run.command).because(detail))
 }
 
 fn injected(Facts { observations, .. }: Facts<'_>) -> impl Iterator<Item = &FaultRecord> {
