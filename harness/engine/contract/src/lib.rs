@@ -45,7 +45,7 @@ pub use node_config::{NodeConfig, NodeOptions};
 pub use not_simulated::NotSimulated;
 pub use observer::{ClusterObserver, EventObserver, Health, LogObserver};
 pub use process_system::{ManifestCommand, ProcessSystem};
-pub use record::crash::error_line;
+pub use record::crash::{error_line, last_words};
 pub use replica_states::ReplicaStates;
 pub use simulation::{Recording, SimConfig, SimulatedSystem, Simulation};
 pub use system::{Addresses, BuiltinNode, ClusterConfig, FlawNote, NodeProgram, System};

@@ -11,6 +11,13 @@ const MESSAGE_LINES_MAX: usize = 20;
 /// A program that logs more lines than this after an exception has survived it.
 const LINES_AFTER_MAX: usize = 3;
 
+/// The limits of [`last_words`].
+const LAST_LINES_MAX: usize = 3;
+const LAST_WORDS_CHARS_MAX: usize = 1_000;
+
+/// A line with one of these is more likely to have the reason for an exit than the lines after it.
+const ERROR_WORDS: [&str; 4] = ["error", "fatal", "failed", "cannot"];
+
 /// After one of these lines a program of Go, Rust, C++ or Node.js ends.
 const FATAL_PREFIXES: [&str; 5] =
     ["panic: ", "fatal error: ", "fatal runtime error: ", "memory allocation of ", "FATAL ERROR: "];
@@ -33,6 +40,19 @@ pub fn error_line(output: &str) -> Option<String> {
     let after_fatal = &lines[index.map_or(0, |index| index + 1)..];
     let error = exception(after_fatal).or(error)?;
     Some(plain(&error.chars().take(CHARS_MAX).collect::<String>()))
+}
+
+/// What a program has said before it exited: its last line, or its last few if the reason is in one of those. `None` if it has said nothing.
+pub fn last_words(output: &str) -> Option<String> {
+    let lines = output.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("note: "));
+    let mut lines = Vec::from_iter(lines.rev().take(LAST_LINES_MAX));
+    let names_error = |line: &&str| ERROR_WORDS.iter().any(|word| line.to_lowercase().contains(word));
+    let has_words = |line: &&str| line.contains(char::is_alphanumeric);
+    let first = lines.iter().position(names_error).or_else(|| lines.iter().position(has_words)).unwrap_or(0);
+    lines.truncate(first + 1);
+    lines.reverse();
+    let words: String = lines.join(" ").chars().take(LAST_WORDS_CHARS_MAX).collect();
+    (!words.is_empty()).then(|| plain(&words))
 }
 
 /// Whether `line` looks like a part of a backtrace.
@@ -121,6 +141,16 @@ mod tests {
         {
             check(&format!("{assertion}\nAborted (core dumped)\n"), assertion);
         }
+    }
+
+    #[test]
+    fn the_last_words_reach_back_to_the_reason() {
+        let check = |output, expected| assert_eq!(last_words(output).as_deref(), expected);
+        check("up\nno space left\n\n", Some("no space left"));
+        check("up\nbad line \"one\n\".\n", Some("bad line \"one \"."));
+        check("up\nFATAL: bad file\nExiting\n", Some("FATAL: bad file Exiting"));
+        check("an error\none\ntwo\nthree", Some("three"));
+        check(" \n", None);
     }
 
     #[test]

@@ -188,7 +188,7 @@ impl NodeExit {
     pub fn anomaly(&self) -> Anomaly {
         let Self { node, at_ns, status, .. } = self;
         let at_s = Duration::from_nanos(*at_ns).as_secs_f64();
-        let sentence = format!("{node} exited by itself at {at_s:.3} s ({status}); see {node}/stderr.log");
+        let sentence = format!("{node} exited by itself at {at_s:.3} s ({status})");
         Anomaly { kind: AnomalyKind::Departed, key: None, ops: Vec::new(), sentence, at_ns: Some(*at_ns) }
     }
 }

@@ -1,9 +1,10 @@
-//! The error with which a node has exited.
+//! What a node printed before it exited by itself.
 
 use record::Moment;
-use record::crash::error_line;
+use record::crash::{error_line, last_words};
 use record::results::NodeExit;
 
+use crate::node_log::NodeLog;
 use crate::run::Run;
 
 /// The error is looked for among this many lines that the node logged before its exit.
@@ -13,22 +14,29 @@ const LINES_MAX: usize = 500;
 const SIGNAL_CODE_MIN: u8 = 128;
 
 impl Run {
-    /// The error of a crash, or else the last line of a program that has chosen to exit. After a signal, the last line is arbitrary.
+    /// The error of a crash, or else the last words of a program that has chosen to exit. After a signal, the last line is arbitrary.
     pub fn exit_message(&self, exit: &NodeExit) -> Option<String> {
         let name = exit.node.as_str();
         let log = self.logs.iter().find(|log| log.name == name)?;
         let at = Moment::after_begin(exit.at_ns);
-        let events = log.notable_before(at, LINES_MAX).take_while(|event| event.name != "started");
-        let mut lines: Vec<String> = events.filter_map(|event| event.line().map(str::to_owned)).collect();
-        lines.reverse();
-        // The event log has only the first and last lines of a burst. Standard error is complete, but may end with a later start.
+        let output = output_before(log, at);
+        // Standard error is complete, but may end with a later start.
         let has_restarted = log.notable().any(|event| event.name == "started" && at < event.at);
         let stderr = if has_restarted { None } else { self.stderr.get(name) };
-        let error = stderr.and_then(|stderr| error_line(stderr)).or_else(|| error_line(&lines.join("\n")));
+        let error = stderr.and_then(|stderr| error_line(stderr)).or_else(|| error_line(&output));
         let code = exit.status.strip_prefix("exit status: ").and_then(|code| code.parse::<u8>().ok());
         if error.is_some() || code.is_none_or(|code| SIGNAL_CODE_MIN <= code) {
             return error;
         }
-        lines.into_iter().rfind(|line| !line.trim().is_empty())
+        last_words(&output)
     }
+}
+
+/// What the node of `log` has printed to both of its outputs between its last start and `at`. Of a burst, the log has only the first and
+/// the last lines.
+pub(crate) fn output_before(log: &NodeLog, at: Moment) -> String {
+    let events = log.notable_before(at, LINES_MAX).take_while(|event| event.name != "started");
+    let mut lines: Vec<String> = events.filter_map(|event| event.line().map(str::to_owned)).collect();
+    lines.reverse();
+    lines.join("\n")
 }

@@ -156,12 +156,6 @@ impl Run {
         exits.map(|exit| (Moment::after_begin(exit.at_ns), exit.status.as_str()))
     }
 
-    /// The last line that the node `name` wrote to stderr and that is not only advice.
-    pub(crate) fn last_line(&self, name: &str) -> Option<&str> {
-        let mut lines = self.stderr.get(name)?.lines().rev().map(str::trim);
-        lines.find(|line| !line.is_empty() && !line.starts_with("note: "))
-    }
-
     /// All operations with their ids.
     pub fn operations(&self) -> impl Iterator<Item = (OperationId, Operation<'_>)> {
         (0..).map(OperationId).zip(self.history.operations())

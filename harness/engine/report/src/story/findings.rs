@@ -8,18 +8,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use histories::journal::Index;
 use histories::{Anomaly, AnomalyKind, plain};
 use record::Moment;
-use record::crash::error_line;
+use record::crash::{error_line, last_words};
 use record::story::{EvidenceSource, Finding};
 
 use super::loss::{Loss, Reads};
-use crate::node_log::NodeLog;
+use crate::exit_message::output_before;
 use crate::run::Run;
 
 /// For this many anomalies of one kind, the time of the loss is looked for.
 const LOSSES_MAX: usize = 200;
-
-/// The error of a crash is looked for among this many lines that the node logged before it.
-const LINES_MAX: usize = 500;
 
 /// A finding, and what else is known of the anomaly that represents it.
 pub(super) struct Found {
@@ -151,36 +148,38 @@ impl Symptom {
 }
 
 /// The last output of a node that stopped by itself: the reason, if it logged one, and what came before.
-fn exit_details(run: &Run, Symptom { at, stopped, .. }: &Symptom) -> String {
+fn exit_details(run: &Run, Symptom { at, stopped, anomaly }: &Symptom) -> String {
     let log = run.logs.iter().find(|log| stopped.as_ref() == Some(&log.name));
     let Some((log, at)) = log.zip(*at) else { return String::new() };
+    let name = &log.name;
     let mut events = log.notable_before(at, 2).peekable();
-    let why = match events.next_if(|last| last.name == "halted") {
-        Some(halted) => halted.reason().map(|why| format!(": {why}")),
-        None => match error_of_crash(run, log, at) {
-            Some(error) => return format!("; its error was \"{error}\""),
-            None => run.last_line(&log.name).map(|line| format!(", which ends with \"{}\"", plain(line))),
-        },
-    };
-    let before = events.next().map(|event| {
-        let logged = event.line().map_or_else(|| event.words(), plain);
-        format!("; the last thing it had logged was \"{logged}\"")
-    });
-    why.into_iter().chain(before).collect()
-}
-
-/// The error with which the node of `log` crashed `at` this moment. Its event log has both of its outputs, with times, but only the first
-/// and last lines of a burst. Its standard error is complete, but may end with a later crash.
-fn error_of_crash(run: &Run, log: &NodeLog, at: Moment) -> Option<String> {
-    let in_events = || {
-        let events = log.notable_before(at, LINES_MAX).take_while(|event| event.name != "started");
-        let mut lines: Vec<String> = events.filter_map(|event| event.line().map(str::to_owned)).collect();
-        lines.reverse();
-        error_line(&lines.join("\n"))
-    };
-    let in_stderr = || error_line(run.stderr.get(&log.name)?);
-    let crashed_again = run.exits(&log.name).any(|(exit, _)| at < exit);
-    if crashed_again { in_events().or_else(in_stderr) } else { in_stderr().or_else(in_events) }
+    let halted = events.next_if(|last| last.name == "halted");
+    let last_logged = events.next().map(|event| event.line().map_or_else(|| event.words(), plain));
+    let before = last_logged.as_ref().map(|logged| format!("; the last thing it had logged was \"{logged}\""));
+    if let Some(halted) = halted {
+        return halted.reason().map(|why| format!(": {why}")).into_iter().chain(before).collect();
+    }
+    let output = output_before(log, at);
+    let stderr = run.stderr.get(name).map_or("", String::as_str);
+    // The sentences of earlier versions name a log.
+    let see = |file| if anomaly.sentence.ends_with(".log") { String::new() } else { format!("; see {name}/{file}") };
+    // Standard error is complete, but may end with a later crash.
+    let has_crashed_again = run.exits(name).any(|(exit, _)| at < exit);
+    let errors = [error_line(stderr), error_line(&output)];
+    let error = if has_crashed_again { errors[1].as_ref().or(errors[0].as_ref()) } else { errors.iter().flatten().next() };
+    if let Some(error) = error {
+        let file = if errors[0].is_some() { "stderr.log" } else { "stdout.log" };
+        return format!("{}; its error was \"{error}\"", see(file));
+    }
+    let ends_with = |file, words| format!("{}, which ends with \"{words}\"", see(file));
+    let is_last_on_stderr = output.lines().last().is_none_or(|line| stderr.contains(line.trim()));
+    if !is_last_on_stderr && let Some(words) = last_words(&output) {
+        return ends_with("stdout.log", words);
+    }
+    let words = last_words(stderr);
+    let is_quoted = words.as_ref().zip(last_logged).is_some_and(|(words, logged)| words.ends_with(logged.trim()));
+    let before = if is_quoted { None } else { before };
+    words.map(|words| ends_with("stderr.log", words)).into_iter().chain(before).collect()
 }
 
 const fn seen(kind: AnomalyKind) -> EvidenceSource {

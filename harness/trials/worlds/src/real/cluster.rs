@@ -44,9 +44,6 @@ const PORT: u16 = 7000;
 /// How much of a log is searched for its last line.
 const LOG_TAIL_BYTES: u64 = 64 << 10;
 
-/// How much of that line is shown.
-const LOG_TAIL_CHARS: usize = 1_000;
-
 /// A program may need this long to log that it could not allocate memory or open a file.
 const LOG_TIMEOUT: Duration = Duration::from_secs(1);
 
@@ -638,8 +635,7 @@ impl Resources for RealCluster {
 pub(crate) fn last_line(path: &Path) -> Option<String> {
     let text = safe_open::read_end(path, LOG_TAIL_BYTES).ok()?;
     let text = String::from_utf8_lossy(&text);
-    let last = text.lines().rev().map(str::trim).find(|line| !line.is_empty())?;
-    Some(contract::error_line(&text).unwrap_or_else(|| last.chars().take(LOG_TAIL_CHARS).collect()))
+    contract::error_line(&text).or_else(|| contract::last_words(&text))
 }
 
 /// Whether a process was ended by SIGKILL, or reports that its child was.
