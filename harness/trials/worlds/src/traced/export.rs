@@ -2,10 +2,11 @@
 //!
 //! Programs have written them, so symbolic links are copied and never followed.
 
-use std::fs::{self, File};
+use std::collections::BTreeMap;
+use std::fs::{self, File, Permissions};
 use std::io;
-use std::os::unix::fs::{FileExt, symlink};
-use std::path::Path;
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use contract::system::SHARED_VOLUMES;
@@ -17,6 +18,9 @@ use super::hosts::{CLIENT_LOGS, DATA, HOSTS_FILE, Hosts, SYSTEM};
 use crate::real::continue_unless;
 
 const CHUNK_BYTES: usize = 64 << 10;
+
+/// Without setuid and setgid, which would give a program of the system the rights of the user.
+const PERMISSION_BITS: u32 = 0o1777;
 
 /// Logs have a limit, and are wanted after an interruption too.
 pub(super) fn logs(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Result<()> {
@@ -57,24 +61,47 @@ pub(super) fn data(
         .try_for_each(|shared| copy(shared.path(), &run.join(SHARED_VOLUMES), interrupted))
 }
 
-/// Does nothing if `from` does not exist, or is a pipe or a socket.
+/// Copies a tree with its modes and hard links. Does nothing if `from` does not exist, or is a pipe or a socket.
 pub(super) fn copy(from: &Path, to: &Path, interrupted: &AtomicBool) -> io::Result<()> {
-    continue_unless(interrupted)?;
-    let kind = match from.symlink_metadata() {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        metadata => metadata?.file_type(),
-    };
-    if kind.is_symlink() {
-        symlink(fs::read_link(from)?, to)
-    } else if kind.is_dir() {
-        fs::create_dir_all(to)?;
-        fs::read_dir(from)?.try_for_each(|entry| {
-            entry.and_then(|entry| copy(&entry.path(), &to.join(entry.file_name()), interrupted))
-        })
-    } else if kind.is_file() {
-        copy_sparse(&File::open(from)?, &File::create_new(to)?, interrupted)
-    } else {
-        Ok(())
+    TreeCopy { interrupted, linked: BTreeMap::new() }.copy(from, to)
+}
+
+struct TreeCopy<'a> {
+    interrupted: &'a AtomicBool,
+    /// The first copy of each file that has several names, by its device and inode.
+    linked: BTreeMap<(u64, u64), PathBuf>,
+}
+
+impl TreeCopy<'_> {
+    fn copy(&mut self, from: &Path, to: &Path) -> io::Result<()> {
+        continue_unless(self.interrupted)?;
+        let found = match from.symlink_metadata() {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            metadata => metadata?,
+        };
+        let mode = found.mode() & PERMISSION_BITS;
+        if found.is_symlink() {
+            symlink(fs::read_link(from)?, to)
+        } else if found.is_dir() {
+            fs::create_dir_all(to)?;
+            for entry in fs::read_dir(from)? {
+                let entry = entry?;
+                self.copy(&entry.path(), &to.join(entry.file_name()))?;
+            }
+            // Its owner must be able to remove the run.
+            fs::set_permissions(to, Permissions::from_mode(mode | 0o700))
+        } else if !found.is_file() {
+            Ok(())
+        } else if let Some(first) = self.linked.get(&(found.dev(), found.ino())) {
+            fs::hard_link(first, to)
+        } else {
+            if 1 < found.nlink() {
+                self.linked.insert((found.dev(), found.ino()), to.to_owned());
+            }
+            let copy = File::create_new(to)?;
+            copy.set_permissions(Permissions::from_mode(mode))?;
+            copy_sparse(&File::open(from)?, &copy, self.interrupted)
+        }
     }
 }
 
@@ -114,6 +141,23 @@ mod tests {
         let mut bytes = [0; 6];
         to.read_exact_at(&mut bytes, 1 << 40).unwrap();
         assert_eq!((&bytes, to.metadata().unwrap().len()), (b"middle", 2 << 40));
+    }
+
+    #[test]
+    fn modes_and_hard_links_are_kept() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = |name| directory.path().join(name);
+        fs::create_dir_all(path("from/db")).unwrap();
+        for (name, mode) in [("from/db/key", 0o600), ("from/hook", 0o4755)] {
+            File::create(path(name)).unwrap().set_permissions(Permissions::from_mode(mode)).unwrap();
+        }
+        fs::set_permissions(path("from/db"), Permissions::from_mode(0o700)).unwrap();
+        fs::hard_link(path("from/hook"), path("from/db/alias")).unwrap();
+        copy(&path("from"), &path("to"), &AtomicBool::new(false)).unwrap();
+        let [db, key, hook, alias] =
+            ["to/db", "to/db/key", "to/hook", "to/db/alias"].map(|name| path(name).metadata().unwrap());
+        assert_eq!([&db, &key, &hook].map(|found| found.mode() & 0o7777), [0o700, 0o600, 0o755]);
+        assert_eq!((key.nlink(), hook.nlink(), hook.ino()), (1, 2, alias.ino()));
     }
 
     #[test]
