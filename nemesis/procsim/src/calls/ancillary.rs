@@ -1,10 +1,12 @@
 //! The control messages of UDP (cmsg(3)), by which programs set and read fields of the IP header.
 
 use std::net::IpAddr;
+use std::num::NonZeroU16;
 
-use libc::{IPPROTO_IP, IPPROTO_IPV6};
+use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_UDP, SOL_SOCKET};
 use nix::errno::Errno;
 
+use crate::error::StepError;
 use crate::net::{Family, Header, SocketRef};
 
 /// A length of eight bytes, a level and a type.
@@ -21,8 +23,16 @@ pub(super) struct Received {
     pub(super) is_truncated: bool,
 }
 
-/// Applies the control messages that a program sends. Those for other fields have no effect.
-pub(super) fn apply(mut messages: &[u8], header: &mut Header) -> Result<(), Errno> {
+/// How a program wants the bytes of one call to be sent.
+#[derive(Debug)]
+pub(super) struct Sending {
+    pub(super) header: Header,
+    /// `UDP_SEGMENT`: the bytes are cut into datagrams of this length.
+    pub(super) segment_bytes: Option<NonZeroU16>,
+}
+
+/// Applies the control messages that a program sends.
+pub(super) fn apply(mut messages: &[u8], sending: &mut Sending) -> Result<(), StepError> {
     while let Some(head) = messages.first_chunk::<HEADER_BYTES>() {
         let length = usize::from_ne_bytes(*head.first_chunk().expect("a header begins with it"));
         let int = |offset: usize| {
@@ -31,19 +41,40 @@ pub(super) fn apply(mut messages: &[u8], header: &mut Header) -> Result<(), Errn
         let level = int(8);
         let kind = int(12);
         let data = messages.get(HEADER_BYTES..length).ok_or(Errno::EINVAL)?;
-        let field = match (level, kind) {
-            (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_HOPLIMIT) => Some(&mut header.hop_limit),
-            (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => Some(&mut header.traffic_class),
-            _ => None,
-        };
-        match (field, data) {
-            (Some(field), &[value]) if level == IPPROTO_IP => *field = value,
-            // -1 stands for the default.
-            (Some(_), [0xff, 0xff, 0xff, 0xff]) | (None, _) => {}
-            (Some(field), &[value, 0, 0, 0]) => *field = value,
-            (Some(_), _) => return Err(Errno::EINVAL),
+        match (level, kind) {
+            (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_HOPLIMIT) => {
+                set(&mut sending.header.hop_limit, level, data)?;
+            }
+            (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => {
+                set(&mut sending.header.traffic_class, level, data)?;
+            }
+            (IPPROTO_UDP, libc::UDP_SEGMENT) => {
+                let bytes = data.try_into().map_err(|_| Errno::EINVAL)?;
+                sending.segment_bytes = NonZeroU16::new(u16::from_ne_bytes(bytes));
+            }
+            // A host has one interface and one route, and nothing is fragmented. Linux ignores the last two on a UDP socket.
+            (IPPROTO_IP, libc::IP_PKTINFO)
+            | (IPPROTO_IPV6, libc::IPV6_PKTINFO | libc::IPV6_DONTFRAG)
+            | (SOL_SOCKET, libc::SO_MARK | libc::SO_PRIORITY | libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => {}
+            (IPPROTO_IP | IPPROTO_IPV6 | IPPROTO_UDP | SOL_SOCKET, _) => {
+                return Err(StepError::unsupported(format!("a control message of level {level} and type {kind}")));
+            }
+            // Linux ignores other levels.
+            _ => {}
         }
         messages = messages.get(length.next_multiple_of(ALIGNMENT)..).unwrap_or_default();
+    }
+    Ok(())
+}
+
+/// Sets a field of the IP header.
+fn set(field: &mut u8, level: i32, data: &[u8]) -> Result<(), Errno> {
+    match *data {
+        [value] if level == IPPROTO_IP => *field = value,
+        // -1 stands for the default.
+        [0xff, 0xff, 0xff, 0xff] => {}
+        [value, 0, 0, 0] => *field = value,
+        _ => return Err(Errno::EINVAL),
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use nix::errno::Errno;
 use rustix::event::PollFlags;
 use syscalls::Sysno;
 
-use super::ancillary::{self, Received};
+use super::ancillary::{self, Received, Sending};
 use super::socket_addresses::Use;
 use super::streams::{message_flags, total_length};
 use super::time::Unit;
@@ -22,6 +22,9 @@ use crate::tracee::Call;
 const V4_BYTES_MAX: usize = 65_507;
 const V6_BYTES_MAX: usize = 65_527;
 const CONTROL_BYTES_MAX: u64 = 20 << 10;
+
+/// Kernels differ in whether they send more datagrams for one call.
+const SEGMENTS_MAX: usize = 64;
 
 // Offsets in a `msghdr`, and of the length that follows it in an `mmsghdr`.
 const NAME_LENGTH: u64 = 8;
@@ -140,15 +143,26 @@ impl Step<'_> {
         for buffer in buffers {
             bytes.extend(self.thread.tracee.read(buffer.address, buffer.length)?);
         }
-        let mut header = socket.header();
+        let mut sending = Sending { header: socket.header(), segment_bytes: None };
         if matches!(call.kind(), Some(Sysno::sendmsg | Sysno::sendmmsg)) {
             let [control, length] = self.thread.tracee.read_words(call.args[1] + CONTROL)?;
             if CONTROL_BYTES_MAX < length {
                 return Err(Errno::ENOBUFS.into());
             }
-            ancillary::apply(&self.thread.tracee.read(control, length as usize)?, &mut header)?;
+            ancillary::apply(&self.thread.tracee.read(control, length as usize)?, &mut sending)?;
         }
-        self.host.network.send_datagram(socket, destination, header, bytes)?;
+        let Sending { header, segment_bytes } = sending;
+        match segment_bytes.map(|bytes| usize::from(bytes.get())) {
+            Some(segment) if SEGMENTS_MAX * segment < length => {
+                return Err(StepError::unsupported(format!("UDP_SEGMENT with over {SEGMENTS_MAX} segments")));
+            }
+            Some(segment) if segment < length => {
+                for part in bytes.chunks(segment) {
+                    self.host.network.send_datagram(socket, destination, header, part.to_vec())?;
+                }
+            }
+            Some(_) | None => self.host.network.send_datagram(socket, destination, header, bytes)?,
+        }
         Ok(length as u32)
     }
 

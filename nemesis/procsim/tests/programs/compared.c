@@ -295,6 +295,12 @@ static void packet_info(void) {
     for (struct cmsghdr *header = CMSG_FIRSTHDR(&message); header; header = CMSG_NXTHDR(&message, header))
         if (header->cmsg_type == IP_PKTINFO) say("to %s\n", inet_ntoa(((struct in_pktinfo *)CMSG_DATA(header))->ipi_addr));
         else say("type %d: %d\n", header->cmsg_type, *(int *)CMSG_DATA(header));
+    /* UDP_SEGMENT cuts 250 bytes into datagrams of 100. */
+    message = (struct msghdr){&address, sizeof address, &(struct iovec){(char[250]){0}, 250}, 1, control, CMSG_SPACE(2)};
+    *CMSG_FIRSTHDR(&message) = (struct cmsghdr){.cmsg_len = CMSG_LEN(2), .cmsg_level = IPPROTO_UDP, .cmsg_type = 103};
+    *(unsigned short *)CMSG_DATA(CMSG_FIRSTHDR(&message)) = 100;
+    report("segments", sendmsg(sender, &message, 0));
+    for (int left = 250, length; 0 < left && 0 < (length = recv(receiver, control, sizeof control, 0)); left -= length) say("%d bytes\n", length);
 }
 
 static void say_cancelled(void *unused) { say("cancelled\n"); }
