@@ -80,7 +80,7 @@ pub(crate) fn establish(
         |acknowledged, timeout| Job { command: &settings.check, acknowledged, timeout, is_recorded: false };
     let timeout_after = |took| settings.check_timeout.unwrap_or(TIMEOUT_MIN.max(TIMEOUT_FACTOR * took));
     let first_timeout = settings.check_timeout.unwrap_or(FIRST_TIMEOUT);
-    let after = sandbox.run(job(&recorded.stdout, first_timeout), recorded.after.clone())?;
+    let (after, opened) = sandbox.run_noting_opens(job(&recorded.stdout, first_timeout), recorded.after.clone())?;
     save_output("check-after", &after, directory)?;
     let before =
         sandbox.run(job(&[], first_timeout.min(timeout_after(after.took))), recorded.before.clone())?;
@@ -112,6 +112,7 @@ pub(crate) fn establish(
     clean_exit::expect_pass_or_finding(&mut probe)?;
     control::expect_changing_output(&mut probe)?;
     notes.extend(control::link_warning(&probe));
+    notes.extend(control::outside_warning(&opened, recorded.began));
     let control = match buffering::find(&mut probe)? {
         Some(reason) => Control::Vacuous(reason),
         None => control::run(&mut probe)?,

@@ -8,8 +8,9 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
-use record::crash_test::{CrashTest, Ext4Search};
+use record::crash_test::{Coverage, CrashTest, Ext4Search};
 use record::results::{Cause, FORMAT, Results, VerdictKind};
 use record::store::files;
 use record::text::duration::milliseconds;
@@ -66,8 +67,8 @@ pub(crate) fn interrupted(settings: &Settings) -> Results {
 }
 
 impl Engine<'_> {
-    /// `Ok` means that the test counts, whether or not it has found failures.
-    fn test(&mut self) -> Result<(), Abort> {
+    /// Returns the fewest power losses that must have been tested.
+    fn test(&mut self) -> Result<u64, Abort> {
         let Self { settings, directory, .. } = *self;
         let (recorded, recording) = self.in_sandbox(View::Shared, "recording the workload", |sandbox| {
             workload::record(sandbox, settings, directory)
@@ -96,19 +97,14 @@ impl Engine<'_> {
         let checker = Checker::new(settings, &baseline, &printed);
         let (state, findings) = self.search(&checker, plan);
         self.report(&checker, &state, &findings)?;
-        match (state.abort, findings.flaky, baseline.control, state.workload.unmet_requirement()) {
+        match (state.abort, findings.flaky, baseline.control) {
             (Some(abort), ..) => Err(abort),
-            (None, flaky @ 1.., ..) => Err(Abort::Broken(format!(
+            (None, flaky @ 1.., _) => Err(Abort::Broken(format!(
                 "on {}, the check failed once and passed when it was repeated",
                 counted(flaky, "state")
             ))),
-            (None, 0, _, _) if 0 < findings.causes() => Ok(()),
-            (None, 0, Control::Vacuous(reason), _) => Err(Abort::Vacuous(reason)),
-            (None, 0, Control::Fails(_), Some(required)) => Err(Abort::Vacuous(format!(
-                "the sample is too small: the budget ended after {} of the {required} power losses that this workload needs at least; raise --budget, or speed up the check",
-                state.workload.coverage().power_losses_tested
-            ))),
-            (None, 0, Control::Fails(_), None) => Ok(()),
+            (None, 0, Control::Vacuous(reason)) if findings.causes() == 0 => Err(Abort::Vacuous(reason)),
+            (None, 0, _) => Ok(state.workload.required()),
         }
     }
 
@@ -122,7 +118,8 @@ impl Engine<'_> {
         self.test.crash_points_skipped = skipped_count as u64;
         self.test.power_losses_skipped =
             Plan::new(skipped, skipped_count as u64, self.settings.seed).power_losses();
-        let plan = Plan::new(tested, (calls.len() + 1 - skipped_count) as u64, self.settings.seed);
+        let mut plan = Plan::new(tested, (calls.len() + 1 - skipped_count) as u64, self.settings.seed);
+        plan.omits_most = calls.len() + 1 < 2 * skipped_count;
         if plan.has_groups {
             let note = "a file has more than 1,024 unsynced pages, so most of them were lost in groups, and not one by one";
             self.results.notes.push(note.to_owned());
@@ -239,21 +236,38 @@ fn empty_results(settings: &Settings) -> (Results, CrashTest) {
     (results, test)
 }
 
-/// A failure decides the verdict, however the test has ended.
-fn with_verdict(mut results: Results, test: CrashTest, ended: Result<(), Abort>) -> Results {
-    match (test.failures.first(), ended) {
-        (Some(failure), ended) => {
-            results.verdict = VerdictKind::Invalid;
-            results.cause = Some(Cause::Violation);
-            results.reason = Some(format!("{}: {}", failure.headline(), failure.sentence));
-            results.notes.extend(ended.err().map(|abort| abort.to_string()));
-        }
-        (None, Err(abort)) => {
-            results.verdict = VerdictKind::Unknown;
-            results.cause = Some(abort.cause());
-            results.reason = Some(abort.to_string());
-        }
-        (None, Ok(())) => results.verdict = VerdictKind::Valid,
+/// A failure decides the verdict, however the test has ended. `ended` has the fewest power losses that must have been tested.
+fn with_verdict(mut results: Results, test: CrashTest, ended: Result<u64, Abort>) -> Results {
+    let tally = Tally {
+        runs: test.coverage.power_losses_tested,
+        invalid: test.failures.len() as u64,
+        aborted: u64::from(ended.is_err()),
+        ..Tally::default()
+    };
+    let required = ended.as_ref().copied().unwrap_or(0);
+    results.verdict = tally.conclusion(required, Thresholds::SERIES).verdict();
+    if let Some(failure) = test.failures.first() {
+        results.cause = Some(Cause::Violation);
+        results.reason = Some(format!("{}: {}", failure.headline(), failure.sentence));
+        results.notes.extend(ended.err().map(|abort| abort.to_string()));
+    } else if results.verdict == VerdictKind::Unknown {
+        let abort = ended.err().unwrap_or_else(|| small_sample(&test, required));
+        results.cause = Some(abort.cause());
+        results.reason = Some(abort.to_string());
     }
     Results { crash_test: Some(test), ..results }
+}
+
+fn small_sample(test: &CrashTest, required: u64) -> Abort {
+    let Coverage { power_losses, power_losses_tested: tested, crash_points, .. } = test.coverage;
+    let skipped = test.crash_points_skipped;
+    Abort::Vacuous(if power_losses - test.power_losses_skipped < required {
+        format!(
+            "the sample is too small: the check fails before the first acknowledgement, so {skipped} of the {crash_points} crash points were skipped; let it accept those directories, or prepare the files with --setup"
+        )
+    } else {
+        format!(
+            "the sample is too small: the budget ended after {tested} of the {required} power losses that this workload needs at least; raise --budget, or speed up the check"
+        )
+    })
 }

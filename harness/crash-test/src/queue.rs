@@ -63,6 +63,8 @@ pub(crate) struct Plan {
     crash_points: u64,
     /// Whether some operation stands for a group of pages.
     pub(crate) has_groups: bool,
+    /// Whether most crash points of the recording are left out. The others are then only a sample.
+    pub(crate) omits_most: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -98,7 +100,7 @@ impl Plan {
             ));
         }
         tasks.shuffle(&mut rng);
-        Self { tasks, crash_points, has_groups }
+        Self { tasks, crash_points, has_groups, omits_most: false }
     }
 
     /// Number of power losses. Crash points without a snapshot are assumed to be like the others.
@@ -137,7 +139,11 @@ impl Queue {
         plan.choose_leaders();
         let leaders = plan.tasks.iter().filter(|(_, task)| task.is_leader);
         let leading: usize = leaders.map(|(_, task)| task.count.min(LEADING.len())).sum();
-        let required = (leading as u64).clamp(SAMPLE_MIN, SAMPLE_REQUIRED_MAX).min(plan.planned());
+        let required = if plan.omits_most {
+            SAMPLE_REQUIRED_MAX
+        } else {
+            (leading as u64).clamp(SAMPLE_MIN, SAMPLE_REQUIRED_MAX).min(plan.planned())
+        };
         let mut queue = Self { required, ..Self::default() };
         queue.add(plan);
         queue
@@ -176,9 +182,9 @@ impl Queue {
         self.coverage
     }
 
-    /// The size that the sample must have, if it is smaller.
-    pub(crate) fn unmet_requirement(&self) -> Option<u64> {
-        (self.coverage.power_losses_tested < self.required).then_some(self.required)
+    /// The size that the sample must have.
+    pub(crate) fn required(&self) -> u64 {
+        self.required
     }
 
     fn push(&mut self, stratum: Stratum, task: Task) {

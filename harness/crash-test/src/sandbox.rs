@@ -6,13 +6,15 @@
 
 pub(crate) mod capture;
 pub(crate) mod init;
+mod opens;
 mod process;
 mod syncs;
 mod tmp;
 mod view;
 
+use std::collections::BTreeSet;
 use std::os::unix::process::ExitStatusExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitStatus;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -26,7 +28,7 @@ use nix::sched::{CloneFlags, unshare};
 
 use self::capture::Captured;
 pub(crate) use self::capture::STDOUT_BYTES_MAX;
-use self::process::InitProcess;
+use self::process::{Ended, InitProcess};
 pub(crate) use self::view::{HIDDEN, View};
 use crate::error::Abort;
 use crate::error_message::error_message;
@@ -109,12 +111,28 @@ impl<'a> Sandbox<'a> {
         thread::scope(|scope| scope.spawn(run).join()).expect("running a command does not panic")
     }
 
+    /// Runs `job`, and also returns the files of the machine that it has opened. That slows every `open` down.
+    pub(crate) fn run_noting_opens(&mut self, job: Job<'_>, volume: Volume) -> Result<(Execution, BTreeSet<PathBuf>), Abort> {
+        self.init = None;
+        let mut init = InitProcess::start(self.view, opens::CALLS)?;
+        let (execution, _) = self.run_in(&mut init, job, volume)?;
+        Ok((execution, std::mem::take(&mut init.opens.0)))
+    }
+
     /// Runs `job` with `volume` as the directory under test. Afterwards none of its processes is left.
     pub(crate) fn run(&mut self, job: Job<'_>, volume: Volume) -> Result<Execution, Abort> {
         let mut init = match self.init.take() {
             Some(init) => init,
-            None => InitProcess::start(self.view)?,
+            None => InitProcess::start(self.view, &[])?,
         };
+        let (execution, ended) = self.run_in(&mut init, job, volume)?;
+        if ended.is_reusable {
+            self.init = Some(init);
+        }
+        Ok(execution)
+    }
+
+    fn run_in(&self, init: &mut InitProcess, job: Job<'_>, volume: Volume) -> Result<(Execution, Ended), Abort> {
         if mentions(job.command, ACKNOWLEDGED) {
             fs_err::write(ACKNOWLEDGED_PATH, job.acknowledged)?;
         }
@@ -123,14 +141,11 @@ impl<'a> Sandbox<'a> {
             disk.record(Box::new(init.capture().stdout_length()));
         }
         let command = substitute(&substitute(job.command, DATA, DATA_PATH), ACKNOWLEDGED, ACKNOWLEDGED_PATH);
-        let ended = init.run(&command, &job, &disk, self.interrupted)?;
+        let ended = init.run(&command, &job, &disk, self.interrupted).inspect_err(|_| init.kill())?;
         let Captured { stdout, has_joined_lines, stderr } = init.capture().take()?;
-        if ended.is_reusable {
-            self.init = Some(init);
-        }
         let has_used_disk = disk.was_used();
         let (volume, recording) = disk.unmount()?;
-        Ok(Execution {
+        let execution = Execution {
             exit: ended.exit,
             stdout,
             has_joined_lines,
@@ -139,7 +154,8 @@ impl<'a> Sandbox<'a> {
             has_used_disk,
             volume,
             recording,
-        })
+        };
+        Ok((execution, ended))
     }
 }
 

@@ -166,7 +166,8 @@ impl<'a> Search<'a> {
     }
 
     fn budget(&self, state: &SearchState) -> Duration {
-        let is_thin = state.workload.unmet_requirement().is_some() && lock(&self.findings).causes() == 0;
+        let tested = state.workload.coverage().power_losses_tested;
+        let is_thin = tested < state.workload.required() && lock(&self.findings).causes() == 0;
         let budget =
             self.settings.budget.unwrap_or(if is_thin { THIN_SAMPLE_BUDGET } else { BUDGET_DEFAULT });
         let extension_max =

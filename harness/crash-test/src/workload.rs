@@ -2,11 +2,12 @@
 
 use std::io;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use disks::{RECORDED_BYTES_MAX, RECORDED_CALLS_MAX, Recording, Volume};
 use record::store::files;
 use record::text::quoting::path;
+use rustix::time::{ClockId, clock_gettime};
 
 use crate::Settings;
 use crate::baseline::TIMEOUT_MIN;
@@ -29,6 +30,8 @@ pub(crate) struct Recorded {
     pub(crate) stdout: Vec<u8>,
     /// Whether it printed several lines with one call.
     pub(crate) has_joined_lines: bool,
+    /// By the coarse clock that stamps files.
+    pub(crate) began: SystemTime,
     pub(crate) took: Duration,
 }
 
@@ -57,6 +60,7 @@ pub(crate) fn record(
     } else {
         Some(sandbox.run_isolated(Job { timeout, ..job(&settings.check) }, before.clone())?)
     };
+    let began = SystemTime::UNIX_EPOCH + Duration::try_from(clock_gettime(ClockId::RealtimeCoarse)).unwrap_or_default();
     let execution = sandbox.run(Job { is_recorded: true, ..job(&settings.workload) }, before.clone())?;
     expect_success("workload", &execution, directory)?;
     let recording = execution.recording.expect("the job is recorded");
@@ -71,7 +75,7 @@ pub(crate) fn record(
     }
     let after = after_clean_shutdown(&execution.volume);
     let Execution { stdout, has_joined_lines, took, .. } = execution;
-    Ok((Recorded { before, early_check, after, stdout, has_joined_lines, took }, recording))
+    Ok((Recorded { before, early_check, after, stdout, has_joined_lines, began, took }, recording))
 }
 
 fn expect_success(name: &str, execution: &Execution, directory: &Path) -> Result<(), Abort> {

@@ -33,6 +33,7 @@ use contract::observations::Observations;
 use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
+use record::aggregate::tally::{Tally, Thresholds};
 use record::results::{Cause, Results, Undecided, VerdictKind};
 use report::wording::Inconclusive;
 
@@ -230,12 +231,16 @@ pub fn doubtful(doubt: &VerifyError) -> String {
     Inconclusive::RejectedCertificate(doubt).to_string()
 }
 
-/// The worst verdict decides. Among equal verdicts, the order of the causes decides, and what clients saw comes before what the oracles
+/// Each check has compared one part of the run with its plan. The worst one gives the cause. Among equal verdicts, the order of the causes decides, and what clients saw comes before what the oracles
 /// found.
 fn conclude(mut checks: Vec<Check>, results: &mut Results) {
     checks.sort_by_key(|check| (Reverse(VerdictKind::from(&check.verdict)), check.cause));
     let worst = checks.first().filter(|worst| worst.verdict != Verdict::Valid);
-    results.verdict = worst.map_or(VerdictKind::Valid, |worst| VerdictKind::from(&worst.verdict));
+    let mut tally = Tally::default();
+    for check in &checks {
+        tally.add(VerdictKind::from(&check.verdict), (check.verdict != Verdict::Valid).then_some(check.cause));
+    }
+    results.verdict = tally.conclusion(checks.len() as u64, Thresholds::SERIES).verdict();
     results.cause = worst.map(|worst| worst.cause);
     results.reason = worst.and_then(|worst| reason(&worst.verdict));
     if results.verdict == VerdictKind::Invalid {

@@ -3,11 +3,15 @@
 //! If the workload's lines are compared, it is the directory before the workload, judged as if they had been acknowledged. Otherwise the
 //! directory is damaged in several ways, and the check must notice one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
 use disks::Volume;
+use record::counted;
 use record::crash_test::Promise;
-use record::text::quoting::plain;
+use record::text::quoting::{self, plain};
 
 use super::Probe;
 use super::damage::{Damage, outward_link};
@@ -19,6 +23,9 @@ use crate::settings::DATA;
 
 /// The most moments of the workload for which a control runs the check.
 const COUNTS_MAX: usize = 8;
+
+/// Directories in which interpreters and compilers keep what they can make again.
+const CACHES: [&str; 2] = ["__pycache__", ".cache"];
 
 /// Whether the test can fail.
 #[derive(Debug)]
@@ -89,6 +96,26 @@ pub(super) fn link_warning(probe: &Probe<'_, '_>) -> Option<String> {
     ))
 }
 
+/// A warning about the files outside of the directory that the workload has written, and that the check has `opened`.
+pub(super) fn outside_warning(opened: &BTreeSet<PathBuf>, workload_began: SystemTime) -> Option<String> {
+    let is_cache = |path: &Path| path.iter().any(|part| CACHES.iter().any(|cache| part == *cache));
+    let was_written = |path: &Path| {
+        let Ok(found) = path.metadata() else { return false };
+        // Unlike the time of the last write, programs cannot set this one.
+        let changed = Duration::new(found.ctime().unsigned_abs(), found.ctime_nsec() as u32);
+        found.is_file() && workload_began <= SystemTime::UNIX_EPOCH + changed
+    };
+    let mut files = opened.iter().filter(|path| !is_cache(path) && was_written(path));
+    let first = quoting::path(files.next()?);
+    let others = match files.count() as u64 {
+        0 => String::new(),
+        count => format!(" and {}", counted(count, "more file")),
+    };
+    Some(format!(
+        "the check reads {first}{others}, which the workload has written outside of {DATA}; only what is in {DATA} loses power"
+    ))
+}
+
 /// A warning about lines whose loss no check could notice.
 pub(super) fn redundancy(probe: &Probe<'_, '_>) -> Option<String> {
     let redundant = probe.acknowledgements.redundant_lines();
@@ -144,13 +171,13 @@ fn fails_for_some_count(probe: &mut Probe<'_, '_>, state: &Volume, counts: &[usi
 
 fn damage_directory(probe: &mut Probe<'_, '_>) -> Result<Control, Abort> {
     let after = &probe.workload.recorded.after;
-    for damage in Damage::all(after) {
+    for damage in Damage::all(after, &probe.workload.points[0].calls) {
         let passes = probe.passes(damage.apply(after.clone())?, probe.workload.printed.len())?;
         if !passes {
             return Ok(Control::Fails(format!("the test fails if {}", damage.describe())));
         }
     }
     Ok(Control::Vacuous(format!(
-        "the check passes even if all files in {DATA} are missing, empty or garbage, so the test could not have failed; let it exit with an error for damaged data, or print a line for each commit"
+        "the check passes even if the workload's files in {DATA} are empty or garbage, so the test could not have failed; let it exit with an error for damaged data (a pipeline has the exit code of its last command), or print a line for each commit"
     )))
 }

@@ -1,11 +1,12 @@
 //! Damages a directory on purpose, for a control.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
-use disks::{DirEntry, FileId, PAGE_BYTES, ROOT, Volume};
+use disks::{CallKind, DirEntry, FileId, PAGE_BYTES, ROOT, RecordedCall, Volume};
 use record::text::quoting::plain;
 
 use crate::sandbox::DATA_PATH;
@@ -19,34 +20,48 @@ const EMPTY_DISK_BYTES: u64 = 1 << 30;
 /// A way to damage a directory.
 #[derive(Debug, Clone)]
 pub(super) enum Damage {
-    Garbage,
+    /// In these files.
+    Garbage(BTreeSet<FileId>),
+    EmptyFiles(BTreeSet<FileId>),
     EmptyDirectory,
-    EmptyFiles,
     Removal(OsString),
 }
 
 impl Damage {
-    /// The ways to damage `volume`, the most severe first.
-    pub(super) fn all(volume: &Volume) -> Vec<Self> {
-        if outward_link(volume).is_some() {
-            // A check would notice the loss of the link, even if all its data is behind it.
-            return vec![Self::Garbage, Self::EmptyFiles];
+    /// The ways to damage `volume`, in which the workload has made these `calls`.
+    ///
+    /// Nearly any check notices that everything is gone, if only because its `cd` fails. So it has to notice damage to the contents of the
+    /// files that the workload has written, if there are any.
+    pub(super) fn all(volume: &Volume, calls: &[RecordedCall]) -> Vec<Self> {
+        let files = BTreeSet::from_iter(all_files(volume));
+        let written = calls.iter().filter_map(|call| match call.kind {
+            CallKind::Write { file, .. } => files.get(&file).copied(),
+            _ => None,
+        });
+        let written = BTreeSet::from_iter(written);
+        if !written.is_empty() {
+            return vec![Self::Garbage(written.clone()), Self::EmptyFiles(written)];
         }
-        let entries = volume.entries(ROOT).unwrap_or_default();
-        let removals = entries.into_iter().take(REMOVALS_MAX).map(|(name, _)| Self::Removal(name));
-        [Self::EmptyDirectory, Self::Garbage, Self::EmptyFiles].into_iter().chain(removals).collect()
+        let mut all = vec![Self::Garbage(files.clone()), Self::EmptyFiles(files)];
+        // A check would notice the loss of such a link, even if all its data is behind it.
+        if outward_link(volume).is_none() {
+            let entries = volume.entries(ROOT).unwrap_or_default();
+            all.extend(entries.into_iter().take(REMOVALS_MAX).map(|(name, _)| Self::Removal(name)));
+            all.push(Self::EmptyDirectory);
+        }
+        all
     }
 
     pub(super) fn apply(&self, mut volume: Volume) -> io::Result<Volume> {
         let now = SystemTime::UNIX_EPOCH;
         match self {
             Self::EmptyDirectory => volume = Volume::new(volume.attributes(ROOT)?.clone(), EMPTY_DISK_BYTES),
-            Self::Garbage | Self::EmptyFiles => {
-                for file in all_files(&volume) {
+            Self::Garbage(files) | Self::EmptyFiles(files) => {
+                for &file in files {
                     let Ok(length) = volume.length(file) else { continue };
                     let length = length.clamp(1, PAGE_BYTES as u64) as usize;
                     volume.set_length(file, 0, now)?;
-                    if matches!(self, Self::Garbage) {
+                    if matches!(self, Self::Garbage(_)) {
                         volume.write(file, 0, &[b'?'; PAGE_BYTES][..length], now)?;
                     }
                 }
@@ -60,8 +75,8 @@ impl Damage {
     pub(super) fn describe(&self) -> String {
         match self {
             Self::EmptyDirectory => "all files are lost".to_owned(),
-            Self::Garbage => "all files hold garbage".to_owned(),
-            Self::EmptyFiles => "all files are empty".to_owned(),
+            Self::Garbage(_) => "the workload's files hold garbage".to_owned(),
+            Self::EmptyFiles(_) => "the workload's files are empty".to_owned(),
             Self::Removal(name) => format!("`{}` is lost", plain(&name.to_string_lossy())),
         }
     }

@@ -16,6 +16,7 @@ use nix::sched::{CloneFlags, unshare};
 
 use super::capture::Capture;
 use super::init::{ROLE, Reply};
+use super::opens::{self, Opens};
 use super::{Exit, Job, View, syncs};
 use crate::error::Abort;
 
@@ -28,8 +29,9 @@ pub(super) struct InitProcess {
     child: Child,
     requests: ChildStdin,
     replies: BufReader<ChildStdout>,
-    syncs: Listener,
+    listener: Listener,
     capture: Capture,
+    pub(super) opens: Opens,
 }
 
 /// The end of a command.
@@ -45,24 +47,34 @@ pub(super) struct Ended {
 #[derive(Debug, Clone, Copy)]
 struct Ready {
     reply: bool,
-    sync: bool,
+    call: bool,
 }
 
 impl InitProcess {
-    pub(super) fn start(view: View) -> io::Result<Self> {
+    /// `noted_calls` are none, or [`opens::CALLS`].
+    pub(super) fn start(view: View, noted_calls: &'static [libc::c_long]) -> io::Result<Self> {
         let capture = Capture::open()?;
         // In a thread of its own, because neither the seccomp filter nor the PID namespace for children can be undone.
         let spawner = thread::Builder::new().spawn(move || -> io::Result<(Child, Listener)> {
-            let syncs = syncs::intercept()?;
+            let listener = syncs::intercept(noted_calls)?;
             unshare(CloneFlags::CLONE_NEWPID)?;
             let mut command = Command::new("/proc/self/exe");
             command.args([ROLE, view.name()]).stdin(Stdio::piped()).stdout(Stdio::piped());
-            Ok((command.spawn()?, syncs))
+            Ok((command.spawn()?, listener))
         })?;
-        let (mut child, syncs) = spawner.join().expect("starting a process does not panic")?;
+        let (mut child, listener) = spawner.join().expect("starting a process does not panic")?;
         let requests = child.stdin.take().expect("it is piped");
         let replies = BufReader::new(child.stdout.take().expect("it is piped"));
-        let mut init = Self { child, requests, replies, syncs, capture };
+        let mut init = Self { child, requests, replies, listener, capture, opens: Opens::default() };
+        loop {
+            let ready = init.wait()?;
+            if ready.reply {
+                break;
+            }
+            if ready.call {
+                init.listener.next().into_iter().for_each(|call| init.listener.pass(call));
+            }
+        }
         // Its view is complete then. A disk that was mounted earlier would be read-only in it.
         init.read_line()?;
         Ok(init)
@@ -95,8 +107,8 @@ impl InitProcess {
                 let exit = Exit::Status(ExitStatus::from_raw(status));
                 return Ok(Ended { exit, took, is_reusable: !has_left_files });
             }
-            if ready.sync {
-                syncs::answer(&self.syncs, disk)?;
+            if ready.call {
+                self.answer_call(disk)?;
             }
             if interrupted.load(Ordering::Relaxed) {
                 return Err(Abort::Interrupted);
@@ -109,16 +121,26 @@ impl InitProcess {
         Ok(Ended { exit, took: started.elapsed(), is_reusable: false })
     }
 
+    fn answer_call(&mut self, disk: &Mounted) -> io::Result<()> {
+        let Some(call) = self.listener.next() else { return Ok(()) };
+        if !opens::CALLS.contains(&call.number.into()) {
+            return syncs::answer(&self.listener, call, disk);
+        }
+        self.opens.note(call);
+        self.listener.pass(call);
+        Ok(())
+    }
+
     fn wait(&self) -> io::Result<Ready> {
         let [stdout, stderr] = self.capture.pipes();
-        let sources = [self.replies.get_ref().as_fd(), self.syncs.as_fd(), stdout, stderr];
+        let sources = [self.replies.get_ref().as_fd(), self.listener.as_fd(), stdout, stderr];
         let mut sources = sources.map(|source| PollFd::new(source, PollFlags::POLLIN));
         match poll(&mut sources, POLL_MS) {
             Ok(_) | Err(Errno::EINTR) => {}
             Err(errno) => return Err(errno.into()),
         }
         let has_call = sources[1].revents().is_some_and(|events| events.contains(PollFlags::POLLIN));
-        Ok(Ready { reply: sources[0].any() == Some(true), sync: has_call })
+        Ok(Ready { reply: sources[0].any() == Some(true), call: has_call })
     }
 
     fn read_line(&mut self) -> io::Result<String> {
@@ -128,7 +150,7 @@ impl InitProcess {
     }
 
     /// The kernel lets process 1 be reaped only after all others of its namespace have ended.
-    fn kill(&mut self) {
+    pub(super) fn kill(&mut self) {
         // Both fail only if it has been reaped already.
         let _ = self.child.kill();
         let _ = self.child.wait();

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::{fs, io};
 
 use calls::filter::{self, NUMBER, call, hold, load, only_if, pass};
-use calls::{Interceptor, Listener};
+use calls::{Call, Interceptor, Listener};
 use disks::{CallForwarder, FileId, Mounted};
 
 use super::DATA_PATH;
@@ -16,16 +16,15 @@ use super::DATA_PATH;
 /// The syncs that FUSE receives.
 const FILE_SYNCS: [libc::c_long; 3] = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_msync];
 
-/// Makes the syncs of the calling thread and its descendants wait for the listener.
-pub(super) fn intercept() -> io::Result<Listener> {
+/// Makes the syncs of the calling thread and its descendants wait for the listener, and these `other_calls` too.
+pub(super) fn intercept(other_calls: &[libc::c_long]) -> io::Result<Listener> {
     let forwarded = CallForwarder::open(Path::new(DATA_PATH))?.filter();
-    let file_syncs = only_if(&FILE_SYNCS.map(call).concat(), hold());
-    filter::install([forwarded, vec![load(NUMBER)], file_syncs, pass()].concat()).map(Listener)
+    let numbers = Vec::from_iter(FILE_SYNCS.iter().chain(other_calls).copied().flat_map(call));
+    filter::install([forwarded, vec![load(NUMBER)], only_if(&numbers, hold()), pass()].concat()).map(Listener)
 }
 
-/// Answers the next call of a command that uses `disk`.
-pub(super) fn answer(listener: &Listener, disk: &Mounted) -> io::Result<()> {
-    let Some(call) = listener.next() else { return Ok(()) };
+/// Answers a sync of a command that uses `disk`.
+pub(super) fn answer(listener: &Listener, call: Call, disk: &Mounted) -> io::Result<()> {
     if disk.is_recording() {
         // It fails if the thread has been killed meanwhile.
         let maps = fs::read(format!("/proc/{}/maps", call.thread)).unwrap_or_default();

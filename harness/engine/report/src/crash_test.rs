@@ -167,7 +167,7 @@ pub(crate) fn loss_sentences(failure: &Failure, crash: &Crash) -> Vec<String> {
     if failure.needs_no_crash() {
         return vec!["All of its operations reached the disk.".to_owned()];
     }
-    let loss = crash.essential_loss();
+    let loss = &crash.loss;
     let (kept_names, lost_names): (Vec<_>, Vec<_>) = loss.names.iter().partition(|name| name.is_kept);
     let (intact_files, damaged_files): (Vec<_>, Vec<_>) =
         loss.files.iter().partition(|file| file.is_intact());
@@ -183,8 +183,7 @@ pub(crate) fn loss_sentences(failure: &Failure, crash: &Crash) -> Vec<String> {
         sentences.push(format!("{omitted} more files and names were affected"));
     }
     if crash.essential.is_some() {
-        sentences
-            .push("Ext4 would also lose later operations, but the failure does not need that".to_owned());
+        sentences.push("The failure needs only a part of this loss; ext4 loses the rest along with it".to_owned());
     }
     sentences.push(ext4_sentence(failure, crash));
     sentences.iter().map(|sentence| format!("{}.", plain(sentence))).collect()

@@ -9,6 +9,10 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("crash_has_no_verdict_if_the_check_cannot_fail", || with_fuse(blind_checks)),
     ("crash_has_no_verdict_on_data_outside_of_its_directory", || with_fuse(data_outside)),
+    ("crash_warns_of_a_part_of_the_data_outside_of_its_directory", || with_fuse(half_outside)),
+    ("crash_has_no_verdict_if_nearly_all_crash_points_are_skipped", || with_fuse(nearly_all_skipped)),
+    ("crash_has_no_verdict_if_each_of_several_processes_buffers", || with_fuse(buffering_processes)),
+    ("crash_describes_one_state_in_its_headline_sentences_and_trace", || with_fuse(one_state)),
     ("crash_counts_equal_lines_or_warns_that_it_cannot", || with_fuse(equal_lines)),
     ("crash_tells_a_stale_value_from_the_next_one", || with_fuse(alternating_values)),
     ("crash_finds_a_key_without_its_value", || with_fuse(empty_value)),
@@ -39,7 +43,9 @@ fn blind_checks(workdir: &Workdir) {
         "is lost",
     );
     blind(APPENDS, "test -f {data}/log && cat {acknowledged}", &[], "all commits but the first are lost");
-    blind("echo a > {data}/log", "cat {data}/log; true", &[], "missing, empty or garbage");
+    blind("echo a > {data}/log", "cat {data}/log; true", &[], "are empty or garbage");
+    let nested = ["--setup", "mkdir {data}/db; echo 1 > {data}/db/version"];
+    blind("echo a > {data}/db/log", "cd {data}/db && grep -q 1 version && grep a log | cat >&2", &nested, "are empty or garbage");
     blind("echo off > {data}/other; echo off", "cat {data}/value", &REGISTER, "a value of its own");
     crash(workdir, APPENDS, "ls {data} > /dev/null; echo 3", &REGISTER[..2])
         .exits(2)
@@ -68,6 +74,36 @@ fn data_outside(workdir: &Workdir) {
         "cat {data}/link",
         "register",
     );
+}
+
+fn half_outside(workdir: &Workdir) {
+    let workload = "for x in a b; do echo $x > blob-$x; echo $x >> {data}/log; sync {data}/log; echo $x; done; date > unread";
+    let check = "for x in $(tr -d '\\0' < {data}/log); do cat blob-$x || exit 1; done";
+    crash(workdir, workload, check, &EMPTY_LOG)
+        .exits(0)
+        .says(&["blob-a and 1 more file, which the workload has written outside of {data}"]);
+}
+
+fn nearly_all_skipped(workdir: &Workdir) {
+    crash(workdir, "cd {data}; touch a b c d; echo 1 > log; sync; echo 1", "cat {data}/log", &[])
+        .exits(2)
+        .says(&["(vacuous)", "the sample is too small", "crash points were skipped"]);
+}
+
+fn buffering_processes(workdir: &Workdir) {
+    let workload = "for x in 1 2; do (for n in 1 2; do echo $x$n >> {data}/log; echo $x$n; done; sync {data}/log) | sort; done";
+    crash(workdir, workload, READS, &EMPTY_LOG).exits(2).says(&["4 lines in 2 bursts", "seems to be buffered"]);
+}
+
+/// The failure needs only the last rename to be lost, but ext4 then loses the earlier ones too.
+fn one_state(workdir: &Workdir) {
+    let workload = "cd {data}; for n in 2 3; do echo $n >> log; echo $n > new$n; mv new$n count; echo $n; done";
+    let check = "cd {data}; n=$(cat count) && test \"$n\" -le \"$(wc -l < log)\" && head -n \"$n\" log";
+    let options = ["--setup", "echo 1 | tee {data}/log > {data}/count", "--fail-fast", "--jobs", "1"];
+    crash(workdir, workload, check, &options)
+        .exits(1)
+        .says(&["`2` was acknowledged", "The rename of `new2` to `count` was lost", "only a part of this loss"])
+        .omits(&["reached the disk"]);
 }
 
 fn equal_lines(workdir: &Workdir) {

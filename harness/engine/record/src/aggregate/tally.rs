@@ -1,13 +1,14 @@
-//! The one rule that turns many runs into one verdict: for a series, for each part of a campaign, and for a test of a user's protocol.
+//! The one rule that gives a verdict: on the checks of a run, the power losses of a crash test, and the runs of a series, of each part of a
+//! campaign and of a test of a user's protocol.
 //!
-//! [`Tally::conclusion`] compares what was planned with what happened. Nothing else concludes that many runs are valid.
+//! [`Tally::conclusion`] compares what was planned with what happened. Nothing else concludes that something is valid.
 
 use serde::{Deserialize, Serialize};
 
 use crate::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID};
 use crate::results::{Cause, VerdictKind};
 
-/// How many runs ended in which way. The others were valid, or failed in a way that has been accepted.
+/// How many runs, checks or power losses ended in which way. The others were valid, or failed in a way that has been accepted.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Tally {
@@ -59,7 +60,7 @@ pub fn counts_in_branch(cause: Option<Cause>) -> bool {
 }
 
 impl Thresholds {
-    /// `tribunal run --runs`: every run must be valid.
+    /// `tribunal run --runs`: every run must be valid. So must every check of one run, and every power loss of a crash test.
     pub const SERIES: Self = Self { unknown_percent_max: 0, vacuous: VacuousRuns::AsUnknown };
 
     /// A cell of a campaign, whose real runs share a busy machine.
@@ -138,6 +139,14 @@ impl Conclusion {
     /// The verdict on a whole that has these `parts`.
     pub fn of_all(parts: impl IntoIterator<Item = Self>) -> Self {
         parts.into_iter().max().unwrap_or(Self::NothingTested)
+    }
+
+    pub const fn verdict(self) -> VerdictKind {
+        match self {
+            Self::Valid => VerdictKind::Valid,
+            Self::Invalid => VerdictKind::Invalid,
+            Self::TooManyUnknown | Self::Incomplete | Self::NothingTested | Self::Aborted | Self::HarnessFailed => VerdictKind::Unknown,
+        }
     }
 
     /// The exit code of a command that ends with it.
