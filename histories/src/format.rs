@@ -2,6 +2,7 @@
 #![cfg_attr(not(feature = "archives"), expect(dead_code, reason = "some of it is only for archives"))]
 
 mod archive;
+mod carriage_returns;
 pub mod certificate;
 mod decompress;
 mod directory;
@@ -32,6 +33,7 @@ use crate::journal::Reader;
 use elements::Elements;
 use fenced::Fenced;
 use head::{Head, is_other_json};
+use carriage_returns::LineFeeds;
 use utf16::{ByteOrder, Utf16};
 
 pub use crate::history::builder::pairs::Pairs;
@@ -137,28 +139,23 @@ pub fn read_file_with(path: &Path, options: Options) -> Result<Parsed, HistoryEr
 /// # Errors
 /// Why there is no text, or the error of `reader`.
 pub fn read_text<T>(path: &Path, reader: impl Fn(&mut dyn Read) -> io::Result<T>) -> Result<T, HistoryError> {
-    let decoded = |text: &mut dyn BufRead| match ByteOrder::of(text.fill_buf()?) {
-        Some(order) => reader(&mut without_frame(Utf16::new(text, order))?),
-        None => reader(&mut without_frame(text)?),
+    let read = |text: &mut dyn BufRead| {
+        let (head, rest) = decoded(text)?;
+        reader(&mut without_frame(head, rest))
     };
-    let named = |text: &mut dyn BufRead, name: &str| decoded(text).map_err(|error| unreadable(name, &error));
+    let named = |text: &mut dyn BufRead, name: &str| read(text).map_err(|error| unreadable(name, &error));
     let (file, name, member) = open(path)?;
     Ok(archive::unpack(file, &name, member.as_deref(), &named)?.0)
 }
 
-/// `text` without a byte order mark, a title and Markdown's fences.
-fn without_frame<'t>(mut text: impl Read + 't) -> io::Result<Box<dyn Read + 't>> {
-    let mut head = Vec::new();
-    text.by_ref().take(HEAD_BYTES).read_to_end(&mut head)?;
-    if head.starts_with(BYTE_ORDER_MARK) {
-        head.drain(..BYTE_ORDER_MARK.len());
-    }
+/// The text that has this `head` and `rest`, without a title and Markdown's fences.
+fn without_frame<'t>(mut head: Vec<u8>, rest: impl BufRead + 't) -> Box<dyn Read + 't> {
     let shown = Head::of(&head).unwrap_or_default();
     if shown.is_fenced {
-        return Ok(Box::new(Fenced::new(Cursor::new(head).chain(BufReader::new(text)))));
+        return Box::new(Fenced::new(Cursor::new(head).chain(rest)));
     }
     blank_out(&mut head[..shown.title_bytes]);
-    Ok(Box::new(Cursor::new(head).chain(text)))
+    Box::new(Cursor::new(head).chain(rest))
 }
 
 /// The file that `path` names or leads into, its name, and the rest of the path.
@@ -205,7 +202,7 @@ pub fn read_with(mut input: impl BufRead, file_name: &str, options: Options) -> 
     read_decoded(head, &mut *rest, file_name, &options.into())
 }
 
-/// The beginning of `input` and the rest of it, as UTF-8 without a byte order mark.
+/// The beginning of `input` and the rest of it, as UTF-8 with line feeds and without a byte order mark.
 pub(crate) fn decoded<'a>(input: &'a mut dyn BufRead) -> io::Result<(Vec<u8>, Box<dyn BufRead + 'a>)> {
     let mut head = Vec::new();
     input.take(HEAD_BYTES).read_to_end(&mut head)?;
@@ -217,6 +214,10 @@ pub(crate) fn decoded<'a>(input: &'a mut dyn BufRead) -> io::Result<(Vec<u8>, Bo
     }
     if head.starts_with(BYTE_ORDER_MARK) {
         head.drain(..BYTE_ORDER_MARK.len());
+    }
+    if carriage_returns::end_the_lines_of(&head) {
+        carriage_returns::replace(&mut head);
+        rest = Box::new(BufReader::with_capacity(BUFFER_BYTES, LineFeeds(rest)));
     }
     Ok((head, rest))
 }

@@ -18,6 +18,11 @@ pub fn parse(text: &str) -> Result<u64, InvalidAmount> {
     bytes.filter(|bytes| 0 < *bytes).ok_or(InvalidAmount)
 }
 
+/// The default limit of a checker. It leaves room for the history, and for other programs.
+pub(super) fn for_checkers() -> u64 {
+    (left_here().unwrap_or(0) / 4).max(1 << 30)
+}
+
 /// Sets a memory limit from what this machine or container has left. Otherwise the OOM killer would end the process without a message.
 pub(super) fn limit_to_machine() {
     let Some(left) = left_here() else { return };

@@ -89,6 +89,12 @@ impl JepsenRun {
         CONSISTENCY_SETTINGS.into_iter().find_map(|name| setting(&log, name))
     }
 
+    /// Whether there is a `jepsen.log`, even an empty one.
+    #[must_use]
+    pub fn has_log(&self) -> bool {
+        self.text(LOG, 0).is_some()
+    }
+
     /// The isolation level that its clients have asked the database for.
     #[must_use]
     pub fn isolation(&self) -> Option<Setting<Vec<String>>> {
@@ -98,7 +104,7 @@ impl JepsenRun {
     /// The checker that has written its results, if that demands less than linearizability.
     #[must_use]
     pub fn weak_checker(&self) -> Option<WeakChecker> {
-        let results = self.text(RESULTS, RESULTS_BYTES_MAX);
+        let results = self.text(RESULTS, RESULTS_BYTES_MAX)?;
         let has = |key| entries(&results, key).next().is_some();
         let has_stale_reads = entries(&results, "stale-count").any(|count| count != Form::Int(0));
         let is_valid = entries(&results, "valid?").all(|valid| valid != Form::Bool(false));
@@ -122,12 +128,12 @@ impl JepsenRun {
     }
 
     fn log_before_events(&self) -> String {
-        let log = self.text(LOG, LOG_BYTES_MAX);
+        let log = self.text(LOG, LOG_BYTES_MAX).unwrap_or_default();
         log.split_inclusive('\n').take_while(|line| !log::is_logged_event(line.as_bytes())).collect()
     }
 
     /// The beginning of the file `name`, which may have been compressed on its own.
-    fn text(&self, name: &str, bytes_max: u64) -> String {
+    fn text(&self, name: &str, bytes_max: u64) -> Option<String> {
         let beginning = |text: &mut dyn Read| {
             let mut bytes = Vec::new();
             text.take(bytes_max).read_to_end(&mut bytes)?;
@@ -136,7 +142,7 @@ impl JepsenRun {
         let paths = [self.directory.join(name), self.directory.join(format!("{name}.gz"))];
         // Opening a pipe would block.
         let files = paths.iter().filter(|path| path.is_file() || archive_of(path).is_some());
-        files.into_iter().find_map(|path| read_text(path, beginning).ok()).unwrap_or_default()
+        files.into_iter().find_map(|path| read_text(path, beginning).ok())
     }
 }
 

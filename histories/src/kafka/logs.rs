@@ -70,8 +70,14 @@ impl<'a> Logs<'a> {
         self.commit_proofs[step.0 as usize]
     }
 
+    /// Also by an operation that did not succeed.
     pub(super) fn is_polled(&self, message: MessageId) -> bool {
         self.facts(message).is_polled
+    }
+
+    /// Whether a successful operation has polled it. A consumer discards what it got in a transaction that aborts.
+    pub(super) fn is_delivered(&self, message: MessageId) -> bool {
+        self.facts(message).reader.is_some()
     }
 
     pub(super) fn has_polled_message(&self) -> bool {

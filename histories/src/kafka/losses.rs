@@ -1,6 +1,6 @@
 //! Finds the committed messages that consumers did not get.
 //!
-//! A message that nobody polled is lost if polls have passed its offset, and unseen if the last poll of its log returned nothing.
+//! A message that no successful operation polled is lost if polls have passed its offset, and unseen if the last poll of its log returned nothing.
 //! Otherwise nobody has asked for it, which is not the system's fault.
 
 use std::collections::BTreeMap;
@@ -11,7 +11,7 @@ use super::findings::{Findings, Proof};
 use super::logs::{Logs, Sighting};
 use super::step::{Entry, Location, LogId, StepId};
 
-/// A committed message that no poll returned.
+/// A committed message that no successful poll returned.
 struct Missing {
     entry: Entry,
     sender: StepId,
@@ -52,7 +52,7 @@ fn missing(logs: &Logs<'_>) -> Vec<Missing> {
     let mut missing = Vec::new();
     for (sender, step) in logs.steps.iter() {
         let Some(commit_proof) = logs.commit_proof(sender) else { continue };
-        let unpolled = step.sent().filter(|entry| !logs.is_polled(entry.message));
+        let unpolled = step.sent().filter(|entry| !logs.is_delivered(entry.message));
         missing.extend(unpolled.map(|&entry| Missing { entry, sender, commit_proof }));
     }
     missing
@@ -86,7 +86,7 @@ fn first_passing_polls(missing: &[Missing], ranges: &[ReadRange]) -> Vec<Option<
 /// A consumer that reads a whole log after the load must also get the messages that others have polled.
 fn check_end(logs: &Logs<'_>, &End { log, poll, next }: &End, findings: &mut Findings<'_>) {
     let Some(beyond) = next.and_then(|next| logs.first_from(log, next)) else { return };
-    if logs.is_polled(beyond.message) && logs.steps.precedes(beyond.by, poll) {
+    if logs.is_delivered(beyond.message) && logs.steps.precedes(beyond.by, poll) {
         findings.add(Phenomenon::Unseen, || Proof {
             log: Some(log),
             steps: vec![beyond.by, poll],
@@ -118,11 +118,12 @@ impl Missing {
                 steps.describe(self.commit_proof)
             )
         };
+        let polls = if logs.is_polled(message) { "successful poll" } else { "poll" };
         Proof {
             log: Some(log),
             steps: vec![self.sender, self.commit_proof, poll],
             sentence: format!(
-                "{} added {} to {}{offset} and {committed}, but no poll returned it, and {remark}",
+                "{} added {} to {}{offset} and {committed}, but no {polls} returned it, and {remark}",
                 steps.describe(self.sender),
                 steps.message(message),
                 steps.log(log)

@@ -80,9 +80,9 @@ pub struct CheckArgs {
     initial_of: Vec<(String, Value)>,
     #[command(flatten)]
     read: ReadArgs,
-    /// Memory limit, not counting the history itself
-    #[arg(long, default_value = "1GiB", value_parser = memory::parse, help_heading = "Limits")]
-    memory: u64,
+    /// Memory limit, not counting the history itself [default: a quarter of what is free, at least 1GiB]
+    #[arg(long, value_parser = memory::parse, help_heading = "Limits")]
+    memory: Option<u64>,
     /// How long each history may be checked
     #[arg(long, default_value = "60s", value_parser = duration::parse, alias = "timeout", help_heading = "Limits")]
     budget: Duration,

@@ -11,6 +11,7 @@ use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
 use contract::observations::Observations;
 use engine::runner::artifacts::{NodeArtifacts, log_checker_of};
 use engine::runner::finish;
+use engine::workload::custom::Rules;
 use histories::History;
 use histories::checker::progress::Window;
 use record::fault::FaultRecord;
@@ -145,6 +146,7 @@ impl NodeArtifacts for Artifacts<'_> {
         }
         if let Some(totals) = &self.ended.totals {
             results.notes.extend_from_slice(&totals.warnings);
+            results.notes.extend(self.test.own.clone().and_then(|custom| Rules(custom).leniency(history)));
             results.net = Some(Net::new(totals.servers, totals.clients, results.ops.invoked));
             results.stable_latencies = StableLatencies::of(history);
         }

@@ -10,6 +10,7 @@ mod kafka;
 mod keeps;
 pub(super) mod model;
 mod program;
+mod spelling;
 mod sum;
 #[cfg(test)]
 mod tests;
@@ -50,6 +51,14 @@ impl Rules {
     /// What `history` lacks so that each rule has values to judge.
     pub(crate) fn gaps(&self, history: &History) -> Vec<Gap> {
         self.gaps_by(|_| true, history)
+    }
+
+    /// A warning if the rules accept values in `history` that the checkers of Jepsen and Maelstrom would not.
+    pub fn leniency(&self, history: &History) -> Option<String> {
+        self.0.file().rules.iter().find_map(|rule| {
+            let (Rule::Keeps(additions) | Rule::Sum(additions)) = rule else { return None };
+            spelling::strings_for_numbers(history, additions)
+        })
     }
 
     /// The anomalies of logs in `history` under their own names, which a [`Report`] has no room for.

@@ -19,13 +19,13 @@ use record::store::files;
 use record::text::quoting;
 use trials::judge::{Checking, Finished, Recorded, analyze, of_recorded_copies};
 use trials::workload::criteria::Criteria;
-use trials::workload::custom::CustomWorkload;
+use trials::workload::custom::{CustomWorkload, Rules};
 
 use super::CheckArgs;
 use super::plan::{self, Plan};
 use super::result::{Certified, CheckResult};
 use super::wanted_workload::WantedWorkload;
-use crate::cli::CliError;
+use crate::cli::{CliError, memory};
 use crate::cli::history::source::{HistorySource, SourceRun};
 use crate::cli::history::threads::Threads;
 
@@ -147,7 +147,7 @@ impl<'a> CheckRequest<'a> {
         let begin = Instant::now();
         let should_continue = || args.should_continue(begin.elapsed());
         let limits = Limits {
-            memory_bytes_max: args.memory,
+            memory_bytes_max: args.memory.unwrap_or_else(memory::for_checkers),
             may_go_on: &should_continue,
             executor: &Threads::of_machine(),
         };
@@ -251,6 +251,9 @@ impl<'a> CheckRequest<'a> {
     fn add_warnings(&mut self, judged: &Judged) {
         self.warnings
             .extend(judged.assumptions.iter().map(ToString::to_string).chain(judged.notes.iter().cloned()));
+        if let Some((loaded, history)) = self.plan.workload.as_ref().zip(self.found.recording.history()) {
+            self.warnings.extend(Rules(loaded.workload.clone()).leniency(history));
+        }
         let settings = self.args.read.settings();
         let ReadOptions { pairs, ties, .. } = settings.options;
         let is_jepsens = self.found.recording.header.is_none() && self.found.recording.history().is_some();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use histories::judge::{Cycles, Evidence};
 use histories::promise::Consistency;
 use histories::report::Scene;
-use histories::transactions::{Explanation, Finding, Level};
+use histories::transactions::{Explanation, Finding, Level, Status};
 use histories::{Anomaly, History, Judged, Verdict, plain};
 use record::counted;
 use record::results::{NamedAnomaly, VerdictKind};
@@ -190,10 +190,11 @@ fn explanation(cycles: &Cycles, finding: &Finding) -> String {
 }
 
 /// The names of the levels that are kept, broken and undecided.
-fn levels(Cycles { judgement, .. }: &Cycles) -> [(&'static str, Vec<&'static str>); 3] {
+fn levels(Cycles { judgement, history, .. }: &Cycles) -> [(&'static str, Vec<&'static str>); 3] {
     let names = |levels: &[Level]| levels.iter().map(|level| level.name()).collect();
+    let has_commit = history.ids().any(|txn| history.status(txn) == Status::Committed);
     [
-        ("keeps", names(&judgement.strongest_kept())),
+        ("keeps", if has_commit { names(&judgement.strongest_kept()) } else { Vec::new() }),
         ("breaks", names(&judgement.weakest_broken())),
         ("undecided", names(&judgement.undecided)),
     ]
