@@ -1,8 +1,26 @@
 //! Copies the programs and kernel objects of a host, for [`Simulation::fork`](crate::Simulation::fork).
 //!
-//! A `fork` in a program could not give the copy the right parent or id, so processes are built anew, as CRIU does. The parent takes an
-//! [`Image`] of what only a tracer can learn. Its child reads the rest from the originals, which are stopped meanwhile. Whatever is not
-//! known to be copied is refused.
+//! A snapshot is a process, not a file. The process that runs the simulation forks, which copies all that is in its memory: the
+//! scheduler, the network, the disks, and its owner's state. What remains to be copied is what the kernel keeps for the traced programs.
+//! A `fork` in a program could not give the copy the right parent, id or threads, so processes are built anew, as CRIU does.
+//!
+//! # The steps
+//!
+//! 1. The parent takes an [`Image`] of what only the tracer of a thread can learn, such as its registers and signal handlers. Every thread
+//!    is stopped, by the crate's invariant, so the image is consistent. It serves further forks until a program runs again.
+//! 2. The parent forks, and waits. Meanwhile the child reads memory, files and descriptors from the originals.
+//! 3. The child creates new namespaces, and copies the host's file systems with their inode numbers (`tmpfs`, `mounts`).
+//! 4. A stub process clones itself into the same tree of processes and threads, with the same ids (`family`).
+//! 5. Each open file description is copied once, with what it has buffered (`descriptions`, `pipes`, `sockets`, `epoll`, `inotify`).
+//! 6. Each process of the stub gets the memory, descriptors and attributes of its original, and each thread its registers (`memory`,
+//!    `process`, `thread`). The stub makes the system calls for that itself, in batches (`script`).
+//! 7. The child reports to its parent, and both go on independently.
+//!
+//! # Exactness
+//!
+//! A copy must go on exactly as its original would, down to the order of `epoll`'s events and the moment at which a pipe is full. Whatever
+//! is not known to be copied is therefore refused. A refusal only costs time, because the caller can run the same case from its start. It
+//! also does that for every new failure, so that a flaw of a copy is never blamed on the system under test.
 
 mod bound_sockets;
 mod descriptions;

@@ -1,4 +1,4 @@
-//! Lets the monitor thread of Go's runtime sleep while it has nothing to do.
+//! Lets `sysmon`, the monitor thread of Go's runtime, sleep while it has nothing to do.
 //!
 //! The monitor waits for a futex until the program has work, sleeps for 20 us, finds nothing to do, and waits again. After some such
 //! rounds, the first sleep of a round lasts a [`TICK`]. The monitor only acts on a thread that is blocked in a call or keeps running, so

@@ -1,4 +1,34 @@
 //! Decides which thread of a host runs next, and keeps track of what the others wait for.
+//!
+//! Only one thread runs at a time, and it runs from one system call to its next. So a schedule is a sequence of threads, and drawing it
+//! from the host's random stream makes it repeatable. The aim is variety, not fairness: different seeds should give different
+//! interleavings.
+//!
+//! # States
+//!
+//! A thread is *runnable* or *parked*. The handler of a call that would block parks its thread with a [`Wait`]: a deadline in virtual time,
+//! and the descriptors that it waits for. The thread becomes runnable at the deadline, when one of these descriptors is ready, or when
+//! another handler calls [`Scheduler::wake`], as for a futex or a signal. Its handler then runs again, and may park it again, so a spurious
+//! wakeup is harmless. If no thread is runnable, the host's time jumps to the next deadline or packet.
+//!
+//! Readiness is the kernel's own: the descriptors of all parked threads are polled together without a timeout. That is the most expensive
+//! part of a choice, so it happens only after a call that may have changed a descriptor.
+//!
+//! # The choice
+//!
+//! 1. A thread that was named in [`Scheduler::run_next`] goes first, once.
+//! 2. A JIT compiler that has work goes next. Otherwise a thread that computes would never get its code compiled.
+//! 3. The current thread keeps the CPU for a number of calls that is drawn from a geometric distribution. After that, or when it is
+//!    parked, one of the runnable threads is chosen uniformly.
+//!
+//! The number is drawn in advance, so that the thread can make those calls without stopping; see [`Scheduler::calls_without_choice`] and
+//! `buffered`.
+//!
+//! # Disturbances
+//!
+//! Switches at calls alone would miss the races that need a thread to fall far behind, or to be interrupted between two calls. So a chosen
+//! thread may be *stalled*, which parks it for some microseconds or milliseconds, or *preempted* some instructions after its call. Each
+//! seed draws its own [`Odds`] for switches, stalls and preemptions, and some have no stalls or preemptions at all, as in swarm testing.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -1,6 +1,26 @@
 //! The code of a trampoline; see `buffered`. It is data here, and runs only in traced programs.
 //!
-//! It uses only `rax`, `rcx` and `r11`, which a `syscall` destroys anyway, and no stack, because those of Go are small.
+//! A rewritten call site jumps here with its registers set up for `syscall`. The code decides whether the call can be made without the
+//! simulation, from what that has published in the host's shared page. In pseudocode:
+//!
+//! ```text
+//! if calls_made >= calls_allowed or has_woken: goto unbuffered
+//! match number:
+//!     read, write and their like: if the descriptor is buffered in that direction: make the call, marked
+//!     close:                      the same, and the descriptor is no longer buffered
+//!     wait4 with WNOHANG:         if the process never had a child: ECHILD
+//!     sched_yield:                if no other thread is runnable: 0
+//!     FUTEX_WAKE_PRIVATE:         0 without a waiter; 1 if one ordinary waiter is to be woken, and set has_woken
+//!     poll, epoll_wait:           make the call without a timeout, marked; unbuffered if the thread has to wait
+//!     anything else:              goto unbuffered
+//! records[calls_made++] = (number, three arguments, result, site)
+//! ```
+//!
+//! A *marked* call has [`buffered::MARK`] in the upper half of an `int` argument. The kernel ignores that half, and the seccomp filter lets
+//! such a call pass. At `unbuffered`, all argument registers are as the program set them, and it makes the ordinary call, which stops.
+//!
+//! The code uses only `rax`, `rcx` and `r11`, which a `syscall` destroys anyway, and no stack, because those of Go are small. That is why
+//! it is not written in Rust or C.
 
 use std::arch::global_asm;
 
@@ -14,6 +34,7 @@ global_asm!(
     ".globl PROCSIM_TRAMPOLINE_CODE",
     ".hidden PROCSIM_TRAMPOLINE_CODE",
     "PROCSIM_TRAMPOLINE_CODE:",
+    // Room for the `mov` that the jump has replaced.
     ".fill 5, 1, 0x90",
     "movabs r11, {page}",
     "mov rcx, [r11 + 8 * {calls_made}]",
@@ -21,6 +42,7 @@ global_asm!(
     "jae .Lunbuffered",
     "cmp qword ptr [r11 + 8 * {has_woken}], 0",
     "jne .Lunbuffered",
+    // The calls without a descriptor.
     "mov [r11 + 8 * {saved_number}], rax",
     "cmp rax, {futex}",
     "je .Lfutex",
@@ -34,6 +56,7 @@ global_asm!(
     "je .Lpoll",
     "cmp rax, {wait4}",
     "je .Lwait4",
+    // The calls on the descriptor in `rdi`. `ecx` gets the bit of their direction.
     "cmp rdi, {descriptors_max}",
     "jae .Lunbuffered",
     "cmp rax, {close}",
@@ -61,6 +84,7 @@ global_asm!(
     ".Ltransfer:",
     "test [r11 + 8 * {descriptors} + rdi], cl",
     "jz .Lunbuffered",
+    // Writing `edi` afterwards clears the mark.
     ".Lmarked:",
     "movabs rcx, {mark}",
     "or rdi, rcx",
@@ -85,6 +109,7 @@ global_asm!(
     "jne .Lunbuffered",
     "xor eax, eax",
     "jmp .Lrecord",
+    // Searches the waiters for the address in `rdi`. The difference is 0 for an ordinary waiter, and 1 for an urgent one.
     ".Lfutex:",
     "cmp esi, {wake_private}",
     "jne .Lunbuffered",
@@ -130,6 +155,7 @@ global_asm!(
     ".Lrestore_number:",
     "mov rax, [r11 + 8 * {saved_number}]",
     "jmp .Lunbuffered",
+    // `rax` has the result. The index is masked, so that a program that has overwritten the page cannot write beyond it.
     ".Lrecord:",
     "movabs r11, {page}",
     "mov rcx, [r11 + 8 * {calls_made}]",
@@ -146,6 +172,7 @@ global_asm!(
     "mov r11, [rip + .Lsite]",
     "mov [rcx + 40], r11",
     "jmp .Ldone",
+    // `buffered::trampoline` fills in these parts for each site.
     ".org PROCSIM_TRAMPOLINE_CODE + {unbuffered}",
     ".Lunbuffered:",
     ".org PROCSIM_TRAMPOLINE_CODE + {done}",
