@@ -30,10 +30,10 @@ use std::str::FromStr;
 
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::journal::Reader;
+use carriage_returns::LineFeeds;
 use elements::Elements;
 use fenced::Fenced;
 use head::{Head, is_other_json};
-use carriage_returns::LineFeeds;
 use utf16::{ByteOrder, Utf16};
 
 pub use crate::history::builder::pairs::Pairs;

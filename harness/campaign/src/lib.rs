@@ -24,13 +24,11 @@ pub mod plan;
 pub mod pool;
 pub mod progress;
 pub mod regressions;
-mod reorder_buffer;
 pub mod series;
 pub mod summary;
 mod table;
 mod totals;
 pub mod work;
-mod worker;
 pub mod worker_main;
 
 pub use directory::CampaignDirectory;

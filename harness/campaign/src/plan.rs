@@ -257,7 +257,8 @@ impl TryFrom<StoredCell> for Cell {
 
 impl Program {
     pub fn this() -> io::Result<Self> {
-        let digest = format!("{:016x}", XxHash64::oneshot(0, &fs_err::read(worlds::host::this_program()?)?));
+        let digest =
+            format!("{:016x}", XxHash64::oneshot(0, &fs_err::read(processes::host::this_program()?)?));
         Ok(Self { commit: COMMIT.to_owned(), digest })
     }
 }

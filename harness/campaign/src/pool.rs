@@ -1,23 +1,20 @@
-//! Worker processes, each with one job at a time. One is started only when there is a job for it.
+//! Gives jobs to worker processes. One is started only when there is a job for it, and then kept for further jobs.
 //!
-//! The pool knows nothing about campaigns: a [`Scheduler`] chooses the jobs and receives their results.
-//!
-//! Workers are processes, not threads. A run that crashes or exhausts memory ends only its worker, and its seed is known. Also, a real run
-//! can enter the lab only from a single-threaded process.
+//! This knows nothing about campaigns: a [`Scheduler`] chooses the jobs and receives their results.
 
 use std::num::NonZero;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{io, thread};
 
+use processes::host::machine_time;
+use processes::pool::{Answered, Pool, Worker};
 use record::aggregate::outcome::Outcome;
 use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
-use worlds::host::machine_time;
 
 use crate::job::{Answer, Job, Setup};
-use crate::worker::{self, Worker};
 
 /// Time between two calls of [`Scheduler::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -56,7 +53,6 @@ pub(crate) enum End {
 /// A job that a worker does.
 struct Task<P> {
     purpose: P,
-    worker: Worker,
     /// The number of ticks until it is ended. While the program itself is stopped, no tick counts.
     ticks_left: u128,
 }
@@ -74,22 +70,22 @@ pub(crate) fn run<S: Scheduler>(
     scheduler: &mut S,
 ) -> io::Result<End> {
     let mut idle = Vec::new();
-    let mut tasks = Vec::new();
+    let mut tasks = Pool::EMPTY;
     let mut ticked = machine_time();
     loop {
         while tasks.len() < workers
             && let Some((purpose, job)) = scheduler.next()
         {
-            let mut worker = idle.pop().map_or_else(|| Worker::start(setup), Ok)?;
+            let mut worker = idle.pop().map_or_else(|| start_worker(setup), Ok)?;
             worker.give(&job);
             let ticks_left = job.planned(setup).saturating_add(DELAY_MAX).as_millis() / TICK.as_millis();
-            tasks.push(Task { purpose, worker, ticks_left });
+            tasks.add(Task { purpose, ticks_left }, worker);
         }
         if tasks.is_empty() {
             return Ok(End::Done);
         }
-        for index in worker::ready(tasks.iter().map(|task| &task.worker), TICK)?.into_iter().rev() {
-            let (purpose, answer) = tasks.remove(index).finish(&mut idle);
+        if let Some(answered) = tasks.wait(TICK)? {
+            let (purpose, answer) = finish(answered, &mut idle);
             scheduler.done(purpose, answer)?;
         }
         if interrupted.load(Ordering::Relaxed) {
@@ -101,25 +97,24 @@ pub(crate) fn run<S: Scheduler>(
         let now = machine_time();
         if ticked + TICK <= now {
             ticked = now;
-            tasks.iter_mut().for_each(Task::tick);
+            tasks.jobs().for_each(tick);
             scheduler.tick()?;
         }
     }
 }
 
 /// Interrupts the `tasks`. Their invalid runs go to `scheduler`, and the others are removed.
-fn collect_failures<S: Scheduler>(mut tasks: Vec<Task<S::Purpose>>, scheduler: &mut S) -> io::Result<()> {
-    tasks.iter_mut().for_each(|task| task.worker.interrupt());
+fn collect_failures<S: Scheduler>(mut tasks: Pool<Task<S::Purpose>>, scheduler: &mut S) -> io::Result<()> {
+    tasks.interrupt();
     let deadline = machine_time() + GRACE_PERIOD;
     while !tasks.is_empty() && machine_time() < deadline {
-        for index in worker::ready(tasks.iter().map(|task| &task.worker), TICK)?.into_iter().rev() {
-            let Task { purpose, mut worker, .. } = tasks.remove(index);
-            let Ok(Answer::Ran(outcome)) = worker.answer() else { continue };
-            if outcome.worst_verdict() == VerdictKind::Invalid && outcome.records().next().is_some() {
-                scheduler.done(purpose, Answer::Ran(outcome))?;
-            } else {
-                remove_records(&outcome);
-            }
+        let Some(Answered { purpose: task, answer: Ok(Answer::Ran(outcome)), .. }) = tasks.wait(TICK)? else {
+            continue;
+        };
+        if outcome.worst_verdict() == VerdictKind::Invalid && outcome.records().next().is_some() {
+            scheduler.done(task.purpose, Answer::Ran(outcome))?;
+        } else {
+            remove_records(&outcome);
         }
     }
     Ok(())
@@ -130,27 +125,34 @@ pub(crate) fn remove_records(outcome: &Outcome) {
     outcome.records().for_each(|record| _ = remove_run(&RunDirectory::open(record)));
 }
 
-impl<P> Task<P> {
-    /// Takes the answer. The worker joins the `idle` ones, unless the job has ended it.
-    fn finish(mut self, idle: &mut Vec<Worker>) -> (P, Answer) {
-        let answer = match self.worker.answer() {
-            Ok(answer) => {
-                idle.push(self.worker);
-                answer
-            }
-            Err(_) if self.ticks_left == 0 => {
-                Answer::Failed(format!("it took {} minutes longer than planned", DELAY_MAX.as_secs() / 60))
-            }
-            Err(death) => Answer::Failed(death.to_string()),
-        };
-        (self.purpose, answer)
-    }
+fn start_worker(setup: &Setup) -> io::Result<Worker> {
+    let mut worker = Worker::start(&["worker".as_ref()])?;
+    worker.give(setup);
+    Ok(worker)
+}
 
-    /// Ends the worker if its job takes too long.
-    fn tick(&mut self) {
-        self.ticks_left = self.ticks_left.saturating_sub(1);
-        if self.ticks_left == 0 {
-            self.worker.kill();
+/// Takes the answer. The worker joins the `idle` ones, unless the job has ended it.
+fn finish<P>(
+    Answered { purpose: task, answer, worker }: Answered<Task<P>, Answer>,
+    idle: &mut Vec<Worker>,
+) -> (P, Answer) {
+    let answer = match answer {
+        Ok(answer) => {
+            idle.push(worker);
+            answer
         }
+        Err(_) if task.ticks_left == 0 => {
+            Answer::Failed(format!("it took {} minutes longer than planned", DELAY_MAX.as_secs() / 60))
+        }
+        Err(death) => Answer::Failed(death.to_string()),
+    };
+    (task.purpose, answer)
+}
+
+/// Ends the worker if its job takes too long.
+fn tick<P>((task, worker): &mut (Task<P>, Worker)) {
+    task.ticks_left = task.ticks_left.saturating_sub(1);
+    if task.ticks_left == 0 {
+        worker.kill();
     }
 }

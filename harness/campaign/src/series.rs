@@ -12,7 +12,6 @@ use record::aggregate::outcome::Outcome;
 use record::results::Cause;
 use record::store::Store;
 use trials::config::template::CaseTemplate;
-use trials::config::test::Execution;
 use trials::runner::interrupt;
 use trials::runner::progress::ProgressLine;
 use trials::runner::sim::SimRunOptions;
@@ -40,7 +39,7 @@ impl Series {
     pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Totals> {
         let mut totals = Totals::new(self.template.test.seed, self.count);
         let execution = self.template.test.execution();
-        let is_real = execution == Execution::Lab;
+        let is_real = !execution.is_deterministic();
         let jobs = self.jobs.unwrap_or_else(|| if is_real { 1 } else { processors() });
         if 1 < self.count && !(is_real && jobs == 1) {
             trials::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;

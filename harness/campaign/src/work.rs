@@ -12,12 +12,12 @@ use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::aggregate::shard::Shard;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use trials::config::test::WorldKind::{Real, Sim};
 use trials::runner::interrupt;
-use worlds::host::machine_time;
 
 use self::cells::Cells;
 use self::checks::Checks;

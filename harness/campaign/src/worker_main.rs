@@ -1,12 +1,13 @@
 //! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use contract::Recording;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
+use processes::pool::send;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
@@ -61,7 +62,7 @@ struct Cell {
 /// Answers all jobs, with the systems of `registry`.
 pub fn serve(registry: &Registry) -> io::Result<()> {
     // A campaign that is killed leaves no process behind.
-    worlds::host::end_with_parent()?;
+    processes::host::end_with_parent()?;
     if is_input_closed()? {
         return Ok(());
     }
@@ -76,7 +77,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
-        writeln!(io::stdout(), "{}", serde_json::to_string(&answer)?)
+        send(&mut io::stdout(), &answer)
     })
 }
 
@@ -92,8 +93,7 @@ impl Worker<'_> {
     fn answer(&mut self, job: &Job) -> io::Result<Answer> {
         if !matches!(job, Job::Run { cell, .. } if self.cells[*cell].template.test.execution().has_processes())
         {
-            // Its snapshot would keep this process on one CPU.
-            self.search = Search::default();
+            self.search.release();
         }
         let before = self.cpu_time()?;
         let mut answer = match job {

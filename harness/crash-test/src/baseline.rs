@@ -80,7 +80,8 @@ pub(crate) fn establish(
         |acknowledged, timeout| Job { command: &settings.check, acknowledged, timeout, is_recorded: false };
     let timeout_after = |took| settings.check_timeout.unwrap_or(TIMEOUT_MIN.max(TIMEOUT_FACTOR * took));
     let first_timeout = settings.check_timeout.unwrap_or(FIRST_TIMEOUT);
-    let (after, opened) = sandbox.run_noting_opens(job(&recorded.stdout, first_timeout), recorded.after.clone())?;
+    let (after, opened) =
+        sandbox.run_noting_opens(job(&recorded.stdout, first_timeout), recorded.after.clone())?;
     save_output("check-after", &after, directory)?;
     let before =
         sandbox.run(job(&[], first_timeout.min(timeout_after(after.took))), recorded.before.clone())?;

@@ -112,7 +112,11 @@ impl<'a> Sandbox<'a> {
     }
 
     /// Runs `job`, and also returns the files of the machine that it has opened. That slows every `open` down.
-    pub(crate) fn run_noting_opens(&mut self, job: Job<'_>, volume: Volume) -> Result<(Execution, BTreeSet<PathBuf>), Abort> {
+    pub(crate) fn run_noting_opens(
+        &mut self,
+        job: Job<'_>,
+        volume: Volume,
+    ) -> Result<(Execution, BTreeSet<PathBuf>), Abort> {
         self.init = None;
         let mut init = InitProcess::start(self.view, opens::CALLS)?;
         let (execution, _) = self.run_in(&mut init, job, volume)?;
@@ -132,7 +136,12 @@ impl<'a> Sandbox<'a> {
         Ok(execution)
     }
 
-    fn run_in(&self, init: &mut InitProcess, job: Job<'_>, volume: Volume) -> Result<(Execution, Ended), Abort> {
+    fn run_in(
+        &self,
+        init: &mut InitProcess,
+        job: Job<'_>,
+        volume: Volume,
+    ) -> Result<(Execution, Ended), Abort> {
         if mentions(job.command, ACKNOWLEDGED) {
             fs_err::write(ACKNOWLEDGED_PATH, job.acknowledged)?;
         }

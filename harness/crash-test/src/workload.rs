@@ -60,7 +60,8 @@ pub(crate) fn record(
     } else {
         Some(sandbox.run_isolated(Job { timeout, ..job(&settings.check) }, before.clone())?)
     };
-    let began = SystemTime::UNIX_EPOCH + Duration::try_from(clock_gettime(ClockId::RealtimeCoarse)).unwrap_or_default();
+    let began = SystemTime::UNIX_EPOCH
+        + Duration::try_from(clock_gettime(ClockId::RealtimeCoarse)).unwrap_or_default();
     let execution = sandbox.run(Job { is_recorded: true, ..job(&settings.workload) }, before.clone())?;
     expect_success("workload", &execution, directory)?;
     let recording = execution.recording.expect("the job is recorded");

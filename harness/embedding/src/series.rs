@@ -3,14 +3,15 @@
 
 use std::collections::BTreeMap;
 use std::panic::resume_unwind;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::thread;
+use std::sync::{Mutex, PoisonError};
+use std::{iter, thread};
 
 use contract::Recording;
 use engine::config::template::CaseTemplate;
 use engine::judge::analyzed_run::AnalyzedRun;
 use engine::runner::progress::NoProgress;
 use engine::runner::sim::SimRunOptions;
+use record::aggregate::run_queue::RunQueue;
 use record::aggregate::tally::Tally;
 use record::results::{Cause, VerdictKind};
 use tracing::subscriber::{NoSubscriber, with_default};
@@ -29,7 +30,6 @@ pub(crate) struct Series {
 
 /// What is kept of a run.
 struct Ended {
-    number: u64,
     seed: u64,
     verdict: VerdictKind,
     cause: Option<Cause>,
@@ -40,26 +40,20 @@ struct Ended {
 impl Series {
     /// Runs the cases of `runs` seeds. Ends when one has failed.
     pub(crate) fn run(template: &CaseTemplate, first_seed: u64, runs: u64) -> Self {
-        let next = AtomicU64::new(0);
-        let has_failed = AtomicBool::new(false);
-        let work = || {
-            let mut ended = Vec::new();
-            while !has_failed.load(Ordering::Relaxed) {
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                if runs <= number {
-                    break;
-                }
-                let run = simulate(template, number, first_seed.wrapping_add(number));
-                has_failed.fetch_or(run.failed.is_some(), Ordering::Relaxed);
-                ended.push(run);
+        let queue = Mutex::new(RunQueue::new(0..runs));
+        let lock = || queue.lock().unwrap_or_else(PoisonError::into_inner);
+        let work = || loop {
+            let Some(number) = lock().begin() else { break };
+            let run = simulate(template, first_seed.wrapping_add(number));
+            let mut queue = lock();
+            if run.failed.is_some() {
+                queue.close();
             }
-            ended
+            queue.end(number, run);
         };
-        let threads = thread::available_parallelism().map_or(1, usize::from);
-        let mut ended: Vec<Ended> = in_threads(threads, work).into_iter().flatten().collect();
-        ended.sort_by_key(|run| run.number);
+        in_threads(thread::available_parallelism().map_or(1, usize::from), work);
         let mut series = Self::default();
-        ended.into_iter().for_each(|run| series.add(run));
+        iter::from_fn(|| lock().take()).for_each(|run| series.add(run));
         series
     }
 
@@ -84,12 +78,12 @@ pub(crate) fn in_threads<T: Send>(count: usize, work: impl Fn() -> T + Sync) -> 
     })
 }
 
-fn simulate(template: &CaseTemplate, number: u64, seed: u64) -> Ended {
+fn simulate(template: &CaseTemplate, seed: u64) -> Ended {
     let options = SimRunOptions::recording(Recording::Nothing);
     let run = template.run(seed, &options, &mut NoProgress);
     let run = run.unwrap_or_else(|error| panic!("{error}")).trial.judgement;
     let verdict = run.results.verdict;
     let cause = run.results.cause;
     let reason = run.results.reason.clone();
-    Ended { number, seed, verdict, cause, reason, failed: (verdict == VerdictKind::Invalid).then_some(run) }
+    Ended { seed, verdict, cause, reason, failed: (verdict == VerdictKind::Invalid).then_some(run) }
 }

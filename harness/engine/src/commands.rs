@@ -279,12 +279,13 @@ impl TestCommands {
         let interval = Duration::from_secs_f64(rate.recip()).min(test.time_limit);
         let rng = stream(test.seed, Purpose::Commands);
         let load = if test.has_clients() { LoadSource::Clients } else { LoadSource::Commands };
-        let scheduler = Scheduler::new(&offered, load, test.concurrency.get(), interval, rng).ok_or_else(|| {
-            BrokenProgram::error(format!(
-                "the test command `{}` has neither a driver nor an `anytime` command beside it",
-                example.command
-            ))
-        })?;
+        let scheduler =
+            Scheduler::new(&offered, load, test.concurrency.get(), interval, rng).ok_or_else(|| {
+                BrokenProgram::error(format!(
+                    "the test command `{}` has neither a driver nor an `anytime` command beside it",
+                    example.command
+                ))
+            })?;
         self.log.commands = scheduler.commands().cloned().collect();
         self.scheduler = Some(scheduler);
         Ok(())

@@ -238,7 +238,8 @@ fn conclude(mut checks: Vec<Check>, results: &mut Results) {
     let worst = checks.first().filter(|worst| worst.verdict != Verdict::Valid);
     let mut tally = Tally::default();
     for check in &checks {
-        tally.add(VerdictKind::from(&check.verdict), (check.verdict != Verdict::Valid).then_some(check.cause));
+        tally
+            .add(VerdictKind::from(&check.verdict), (check.verdict != Verdict::Valid).then_some(check.cause));
     }
     results.verdict = tally.conclusion(checks.len() as u64, Thresholds::SERIES).verdict();
     results.cause = worst.map(|worst| worst.cause);

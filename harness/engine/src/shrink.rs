@@ -24,7 +24,6 @@ use self::real::Proposals;
 use self::reduction::{smaller_than, with_faults, with_test};
 use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
-use crate::config::test::Execution;
 
 pub use record::shrink::End;
 pub use single_attempt::SingleAttempt;
@@ -103,9 +102,10 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         results: Results,
         watch: impl FnMut(&Case, u64),
     ) -> io::Result<Shrunk> {
-        let (case, results) = match case.test.execution() {
-            Execution::InProcess => self.simulated(case, results, watch)?,
-            Execution::Lab | Execution::Traced => self.real(case, results, watch)?,
+        let (case, results) = if case.test.execution().has_processes() {
+            self.real(case, results, watch)?
+        } else {
+            self.simulated(case, results, watch)?
         };
         let out_of_tries = (self.tries_max <= self.tried).then_some(End::OutOfTries);
         let end = self.reproducer.stop().or(out_of_tries).unwrap_or(End::LocalMinimum);

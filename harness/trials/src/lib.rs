@@ -1,8 +1,7 @@
 //! Runs from the settings that a user gives, in every world.
 //!
 //! [`Settings`] say what to run, and the [`Registry`] of the program finds the system that they name. With a seed they give a [`Case`], and
-//! [`run()`] hands that to the [`executor`] of its world. This crate has the executors whose nodes are processes. All that they share with the
-//! simulator is re-exported from `engine`.
+//! [`run()`] hands that to the [`executor`] of its world. All that the executors share is re-exported from `engine`.
 
 #[cfg(feature = "builtin")]
 mod builtin;

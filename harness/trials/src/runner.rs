@@ -1,23 +1,17 @@
-//! The executors whose nodes are processes, and the roles in which they start this program again.
+//! The runners of the three worlds, and the roles in which they start this program again.
 
 #[cfg(target_os = "linux")]
-pub(crate) mod anomaly_watch;
-#[cfg(target_os = "linux")]
-mod before_recovery;
+mod anomaly_watch;
 pub mod entry;
 pub(crate) mod executors;
+mod in_process;
 #[cfg(target_os = "linux")]
 mod inside_lab;
-pub mod interrupt;
 pub mod node_command;
-#[cfg(target_os = "linux")]
-mod processes;
-pub mod progress;
 #[cfg(target_os = "linux")]
 pub mod real;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod traced;
-#[cfg(target_os = "linux")]
-mod unfinished_run;
 
 pub use engine::runner::sim;
+pub use processes::{interrupt, progress};

@@ -8,7 +8,8 @@ use std::io;
 use nemesis::Schedule;
 use record::store::RunDirectory;
 
-use crate::Case;
+use crate::runner::executors::runner;
+use crate::{Case, RunOptions};
 
 pub use attempts::{Attempts, Repeated};
 pub use engine::shrink::{End, Reproducer, Shrinker, Shrunk};
@@ -19,17 +20,6 @@ pub(crate) use jobs::run_directory;
 pub use crate::compat::in_shrink::*;
 
 /// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub fn exact_schedule(case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {
-    let mut exact = case.clone();
-    if let Some(recorded) = crate::runner::traced::Recorded::read(directory)? {
-        recorded.restore_schedule(&mut exact)?;
-    }
-    Ok(exact.schedule)
-}
-
-/// The schedule of `case`, because this platform simulates no processes.
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub fn exact_schedule(case: &Case, _: &RunDirectory) -> io::Result<Schedule> {
-    Ok(case.schedule.clone())
+    runner(case.test.execution(), RunOptions::SILENT)?.exact_schedule(case, directory)
 }

@@ -134,7 +134,9 @@ impl Trigger {
     /// The same trigger with the `at NODE` at the end of a log text as its place. Only the names of the `nodes` tell that from text, as
     /// in `log listening at port`.
     pub fn located(self, nodes: &[NodeId]) -> Self {
-        let (Event::Log, Spot::Anywhere, Some((text, name))) = (self.event, self.spot, self.detail.rsplit_once(" at ")) else {
+        let (Event::Log, Spot::Anywhere, Some((text, name))) =
+            (self.event, self.spot, self.detail.rsplit_once(" at "))
+        else {
             return self;
         };
         let spot = match nodes.iter().find(|node| node.as_str() == name) {

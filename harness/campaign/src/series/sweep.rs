@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{FailureInfo, Outcome};
+use record::aggregate::run_queue::RunQueue;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
@@ -20,7 +21,6 @@ use super::{Series, Totals};
 use crate::event::{Event, Reporter};
 use crate::job::{Answer, Job, SeedOptions, Setup};
 use crate::pool::{self, End, Scheduler, remove_records};
-use crate::reorder_buffer::ReorderBuffer;
 
 /// The most runs with the same kinds of anomalies that are kept in directories, unless they show a failure for the first time.
 const KEPT_PER_FAILURE: usize = 5;
@@ -29,9 +29,7 @@ struct Sweep<'a> {
     fail_fast: &'a FailFast,
     totals: &'a mut Totals,
     reporter: &'a mut dyn Reporter,
-    /// Number of runs that were begun.
-    begun: u64,
-    finished: ReorderBuffer<Result<Outcome, String>>,
+    runs: RunQueue<Result<Outcome, String>>,
     /// The jobs that come before further seeds.
     urgent: VecDeque<Job>,
     /// The outcomes of the seeds that are being run again, because a failure has cut them short.
@@ -63,18 +61,17 @@ pub(super) fn run(
         sweep.totals.interrupt();
     }
     // These began after the run that has ended the series.
-    sweep.finished.take_early().values().flatten().for_each(remove_records);
+    sweep.runs.take_waiting().values().flatten().for_each(remove_records);
     totals.latest().map_or(Ok(()), |run| series.store.make_latest(&RunDirectory::open(run).name()))
 }
 
 impl<'a> Sweep<'a> {
     fn new(fail_fast: &'a FailFast, totals: &'a mut Totals, reporter: &'a mut dyn Reporter) -> Self {
         Self {
+            runs: RunQueue::new(0..totals.asked),
             fail_fast,
             totals,
             reporter,
-            begun: 0,
-            finished: ReorderBuffer::starting_at(0),
             urgent: VecDeque::new(),
             cut_short: BTreeMap::new(),
             reported: IdentitySet::default(),
@@ -115,9 +112,9 @@ impl<'a> Sweep<'a> {
                 return Ok(());
             }
         }
-        self.finished.add(seed.wrapping_sub(self.totals.seed(0)), outcome);
+        self.runs.end(seed.wrapping_sub(self.totals.seed(0)), outcome);
         while !self.totals.ends_by(self.fail_fast)
-            && let Some(outcome) = self.finished.take()
+            && let Some(outcome) = self.runs.take()
         {
             match outcome {
                 Ok(outcome) => self.add(outcome)?,
@@ -165,9 +162,9 @@ impl<'a> Sweep<'a> {
     /// Counts the invalid runs of processes that wait for an earlier seed, which will never end. The user may have seen them already.
     fn count_waiting_failures(&mut self) -> io::Result<()> {
         for (seed, outcome) in std::mem::take(&mut self.cut_short) {
-            self.finished.add(seed.wrapping_sub(self.totals.seed(0)), Ok(outcome));
+            self.runs.end(seed.wrapping_sub(self.totals.seed(0)), Ok(outcome));
         }
-        for (number, outcome) in self.finished.take_early() {
+        for (number, outcome) in self.runs.take_waiting() {
             let Ok(outcome) = outcome else { continue };
             if outcome.records().any(|record| self.reported_early.contains(record))
                 || outcome.worst_verdict() == VerdictKind::Invalid && outcome.records().next().is_some()
@@ -268,15 +265,14 @@ impl Scheduler for Sweep<'_> {
     const TAKES_INTERRUPTED_RUNS: bool = true;
 
     fn next(&mut self) -> Option<(Job, Job)> {
-        let goes_on = self.begun < self.totals.asked && !self.totals.ends_by(self.fail_fast);
-        let job = if self.urgent.is_empty() && goes_on {
-            let seed = self.totals.seed(self.begun);
-            self.begun += 1;
+        if self.totals.ends_by(self.fail_fast) {
+            self.runs.close();
+        }
+        let job = self.urgent.pop_front().or_else(|| {
+            let seed = self.totals.seed(self.runs.begin()?);
             let reported = self.reported.identities.iter().map(|identity| identity.signature.clone());
-            self.job(seed, EarlyStop::AtViolationBeyond(reported.collect()))
-        } else {
-            self.urgent.pop_front()?
-        };
+            Some(self.job(seed, EarlyStop::AtViolationBeyond(reported.collect())))
+        })?;
         Some((job.clone(), job))
     }
 

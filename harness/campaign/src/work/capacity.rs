@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::text::duration::nanos;
-use worlds::host::machine_time;
 
 /// How long the thread sleeps at a time.
 const SLEEP_TIME: Duration = Duration::from_millis(5);

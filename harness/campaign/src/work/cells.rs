@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
+use record::aggregate::run_queue::RunQueue;
 use record::aggregate::shard::Counts;
 use trials::config::test::WorldKind;
-use worlds::host::machine_time;
 
 use super::Work;
 use super::capacity::Capacity;
 use crate::job::{Answer, Job, SeedOptions};
 use crate::plan::Cell;
 use crate::pool::Scheduler;
-use crate::reorder_buffer::ReorderBuffer;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
@@ -37,10 +37,7 @@ pub(super) struct Cells<'a, 'b> {
 
 /// The runs of a cell.
 struct Queue {
-    /// Number of runs that were begun, and its limit.
-    begun: u64,
-    begun_max: u64,
-    finished: ReorderBuffer<Outcome>,
+    runs: RunQueue<Outcome>,
     /// How long the runs took that failed without a measurement.
     lost: Duration,
 }
@@ -57,11 +54,8 @@ impl<'a, 'b> Cells<'a, 'b> {
     pub(super) fn new(world: WorldKind, runs_max: usize, work: &'a mut Work<'b>) -> Self {
         let queue = |(index, cell): (usize, &Cell)| {
             let begun = work.shard.cells[index].runs;
-            let begun_max = work.plan.runs(cell, work.number).unwrap_or(u64::MAX);
-            (
-                index,
-                Queue { begun, begun_max, finished: ReorderBuffer::starting_at(begun), lost: Duration::ZERO },
-            )
+            let planned = work.plan.runs(cell, work.number).unwrap_or(u64::MAX);
+            (index, Queue { runs: RunQueue::new(begun..planned), lost: Duration::ZERO })
         };
         let cells = &work.plan.goals.cells;
         let queues: BTreeMap<_, _> =
@@ -106,16 +100,15 @@ impl Scheduler for Cells<'_, '_> {
         let open = self
             .queues
             .iter()
-            .filter(|(cell, queue)| queue.begun < queue.begun_max && self.is_in_time(**cell))
-            .filter(|(cell, _)| !self.work.shard.cells[**cell].never_starts());
+            .filter(|(cell, _)| self.is_in_time(**cell) && !self.work.shard.cells[**cell].never_starts());
         let began = machine_time();
-        let open = open.map(|(&cell, queue)| Run { cell, index: queue.begun, began });
+        let open = open.filter_map(|(&cell, queue)| Some(Run { cell, index: queue.runs.peek()?, began }));
         let run = open.min_by(|one, other| self.served(one).total_cmp(&self.served(other)))?;
         if self.has_enough_failures() {
             self.work.shard.is_cut_short = true;
             return None;
         }
-        self.queues.get_mut(&run.cell)?.begun += 1;
+        self.queues.get_mut(&run.cell)?.runs.begin();
         self.under_way += 1;
         let seed = self.work.plan.seed(self.work.number, run.index);
         let job = Job::Run { cell: run.cell, seed, options: SeedOptions::default() };
@@ -126,12 +119,12 @@ impl Scheduler for Cells<'_, '_> {
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
         let seed = plan.seed(*number, index);
-        let Queue { finished, lost, .. } = self.queues.get_mut(&cell).expect("the run is of these cells");
+        let Queue { runs, lost } = self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);
         }
-        finished.add(index, answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason)));
-        while let Some(outcome) = finished.take() {
+        runs.end(index, answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason)));
+        while let Some(outcome) = runs.take() {
             unneeded.extend(shard.add(cell, outcome));
         }
         self.under_way -= 1;

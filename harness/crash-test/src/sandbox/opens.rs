@@ -35,7 +35,8 @@ impl Opens {
 
 fn path_of(Call { thread, number, args, .. }: Call) -> Option<PathBuf> {
     let has_directory = [libc::SYS_openat, libc::SYS_openat2].contains(&number.into());
-    let (directory, address) = if has_directory { (args[0] as i32, args[1]) } else { (libc::AT_FDCWD, args[0]) };
+    let (directory, address) =
+        if has_directory { (args[0] as i32, args[1]) } else { (libc::AT_FDCWD, args[0]) };
     let mut bytes = [0; libc::PATH_MAX as usize];
     let length = File::open(format!("/proc/{thread}/mem")).ok()?.read_at(&mut bytes, address).ok()?;
     let path = Path::new(OsStr::from_bytes(bytes[..length].split(|byte| *byte == 0).next()?));

@@ -4,6 +4,7 @@ pub mod failure;
 pub mod history;
 pub mod identity;
 pub mod outcome;
+pub mod run_queue;
 pub mod shard;
 pub mod signature;
 pub mod symptoms;

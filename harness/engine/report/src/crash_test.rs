@@ -183,7 +183,8 @@ pub(crate) fn loss_sentences(failure: &Failure, crash: &Crash) -> Vec<String> {
         sentences.push(format!("{omitted} more files and names were affected"));
     }
     if crash.essential.is_some() {
-        sentences.push("The failure needs only a part of this loss; ext4 loses the rest along with it".to_owned());
+        sentences
+            .push("The failure needs only a part of this loss; ext4 loses the rest along with it".to_owned());
     }
     sentences.push(ext4_sentence(failure, crash));
     sentences.iter().map(|sentence| format!("{}.", plain(sentence))).collect()

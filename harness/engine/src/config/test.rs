@@ -221,8 +221,7 @@ impl Test {
         let defaults = workload.definition().defaults;
         let claims = system.claims();
         let execution = Execution::of(world, &*system);
-        let rate =
-            if execution == Execution::Traced { defaults.rate.min(TRACED_RATE_MAX) } else { defaults.rate };
+        let rate = if execution.has_snapshots() { defaults.rate.min(TRACED_RATE_MAX) } else { defaults.rate };
         let nodes = system.fixed_nodes().or(defaults.nodes).unwrap_or(claims.servers_default) as u64;
         let recovery = claims.recovers_within.max(RECOVERY_MIN);
         let delivery = match workload.definition().object {
@@ -266,7 +265,7 @@ impl Test {
             fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
             commit: COMMIT.to_owned(),
-            conditions: (execution == Execution::InProcess).then(Conditions::default),
+            conditions: (!execution.has_processes()).then(Conditions::default),
         }
     }
 
@@ -402,7 +401,7 @@ impl Test {
         let world = self.world.name();
         let execution = self.execution();
         let possible = execution.families(&*self.system);
-        if !schedule.branches().is_empty() && execution != Execution::Traced {
+        if !schedule.branches().is_empty() && !execution.has_snapshots() {
             return Err(refuse(format!(
                 "{name}: only a simulated run of a system with a manifest can branch"
             )));

@@ -186,10 +186,10 @@ impl Faults {
             self.watch(context);
         }
         let mut early = Vec::new();
-        if self.execution == Execution::Traced {
+        if self.execution.has_snapshots() {
             early = context.world.cluster().occurrences();
             self.branch(&early, context)?;
-        } else if self.execution == Execution::InProcess && self.branches.has_work() {
+        } else if self.execution.is_deterministic() && self.branches.has_work() {
             self.branch(&[], context)?;
         }
         self.heal_repaired(context)?;

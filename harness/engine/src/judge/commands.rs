@@ -194,7 +194,10 @@ fn unfinished(log: &CommandLog) -> Option<Gap> {
     let detail = match run.outcome {
         CommandEnd::Killed => format!("it was killed after {}; raise --recovery", run.end.minus(run.begin.0)),
         CommandEnd::Lost => format!("{} stopped before it had ended", run.node),
-        CommandEnd::Succeeded | CommandEnd::Failed(_) | CommandEnd::Inconclusive | CommandEnd::NotStarted(_) => return None,
+        CommandEnd::Succeeded
+        | CommandEnd::Failed(_)
+        | CommandEnd::Inconclusive
+        | CommandEnd::NotStarted(_) => return None,
     };
     Some(gap(&run.command).because(detail))
 }

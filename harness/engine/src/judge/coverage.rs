@@ -41,7 +41,11 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
 }
 
 /// Lists `gaps` in `results`, before those that it has. The verdict is unknown if one of them is essential.
-pub(super) fn report(mut gaps: Vec<Gap>, Facts { test, .. }: Facts<'_>, results: &mut Results) -> Option<Check> {
+pub(super) fn report(
+    mut gaps: Vec<Gap>,
+    Facts { test, .. }: Facts<'_>,
+    results: &mut Results,
+) -> Option<Check> {
     if !test.needs_coverage() {
         gaps.iter_mut().for_each(|gap| gap.essential = false);
     }

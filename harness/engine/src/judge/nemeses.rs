@@ -12,8 +12,9 @@ pub(super) fn gaps(facts @ Facts { test, observations, .. }: Facts<'_>) -> Vec<G
     if test.shrunk {
         return Vec::new();
     }
-    let injected =
-        Vec::from_iter(observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()));
+    let injected = Vec::from_iter(
+        observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()),
+    );
     let mut gaps = Vec::from_iter(no_effective_fault(facts, &injected));
     gaps.extend(untriggered(facts));
     // Each simulated run of a built-in system draws only some of the names, on purpose.
@@ -53,7 +54,11 @@ fn why_without_effect(faults: &[&FaultRecord], all: &[&FaultRecord]) -> Option<N
     let has_kept_all = all.iter().any(|fault| fault.no_effect == Some(NoEffect::NothingDropped))
         && !all.iter().any(|fault| fault.has_dropped_data());
     let why = |fault: &&FaultRecord| {
-        if has_kept_all && fault.is_of(Family::Power) { Some(NoEffect::NothingDropped) } else { fault.no_effect }
+        if has_kept_all && fault.is_of(Family::Power) {
+            Some(NoEffect::NothingDropped)
+        } else {
+            fault.no_effect
+        }
     };
     faults.iter().map(why).collect::<Option<Vec<_>>>()?.first().copied()
 }
@@ -81,7 +86,13 @@ mod tests {
 
     fn fault(family: &str, fault: &str, no_effect: Option<NoEffect>) -> FaultRecord {
         let skipped = (no_effect == Some(NoEvent)).then(|| "no event".to_owned());
-        FaultRecord { family: family.to_owned(), fault: fault.to_owned(), no_effect, skipped, ..FaultRecord::default() }
+        FaultRecord {
+            family: family.to_owned(),
+            fault: fault.to_owned(),
+            no_effect,
+            skipped,
+            ..FaultRecord::default()
+        }
     }
 
     /// Checks the gaps of a real run with these `nemeses` and `faults`. An essential one begins with `!`.
@@ -92,14 +103,21 @@ mod tests {
         let history = &History::builder().finish();
         let observations = &Observations { faults: faults.to_vec(), ..Observations::default() };
         let shown = |gap: Gap| format!("{}{gap}", if gap.essential { "!" } else { "" });
-        assert_eq!(Vec::from_iter(gaps(Facts { test, history, observations }).into_iter().map(shown)), expected);
+        assert_eq!(
+            Vec::from_iter(gaps(Facts { test, history, observations }).into_iter().map(shown)),
+            expected
+        );
     }
 
     #[test]
     fn a_name_without_a_fault_is_a_gap() {
         check(
             &["partition", "pause", "kill", "one", "bridge"],
-            &[fault("partition", "one", None), fault("pause", "pause", Some(NoEvent)), fault("kill", "final-kill", None)],
+            &[
+                fault("partition", "one", None),
+                fault("pause", "pause", Some(NoEvent)),
+                fault("kill", "final-kill", None),
+            ],
             &["the nemesis `pause`", "the nemesis `kill`", "the nemesis `bridge`"],
         );
     }

@@ -10,7 +10,6 @@ use replication_core::NodeId;
 
 use super::reduction::{AFTER_SHOWN, load_until, with_faults};
 use crate::Case;
-use crate::config::test::Execution;
 
 /// How long a real load continues after the time at which the anomaly showed. Real processes may show it later the next time.
 const AFTER_SHOWN_REAL: Duration = Duration::from_secs(2);
@@ -36,10 +35,7 @@ impl Evidence<'_> {
         };
         let needed = case.schedule.episodes().iter().filter(is_needed).cloned().collect();
         let case = with_faults(case, needed).unwrap_or_else(|| case.clone());
-        let after = match case.test.execution() {
-            Execution::InProcess => AFTER_SHOWN,
-            Execution::Lab | Execution::Traced => AFTER_SHOWN_REAL,
-        };
+        let after = if case.test.execution().has_processes() { AFTER_SHOWN_REAL } else { AFTER_SHOWN };
         load_until(&case, shown.map(|at| at + after)).pop().unwrap_or(case)
     }
 

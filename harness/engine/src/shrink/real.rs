@@ -17,7 +17,7 @@ use self::replacements::Replacement;
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};
 use crate::Case;
-use crate::config::test::{Execution, SAME_START_STEP, Test};
+use crate::config::test::{SAME_START_STEP, Test};
 use crate::generator::Load;
 
 /// Lower limits of the proposals.
@@ -119,7 +119,7 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let mut subsets = subsets::of(case.schedule.episodes(), evidence).into_iter();
     let Some(suspects) = subsets.next() else { return Vec::new() };
     let mut steps = vec![Step::OnlyFaults(suspects.clone())];
-    if case.test.execution() == Execution::Traced && !suspects.is_empty() {
+    if case.test.execution().has_snapshots() && !suspects.is_empty() {
         let replacements = replacements::of(case, evidence).len();
         let mut cuts = prefixes::cuts(evidence).into_iter();
         for number in 1..=SUSPECT_SEEDS {
@@ -163,14 +163,14 @@ impl Step {
     /// A traced case that has passed would pass again, so it gets another seed whenever the step proposes it again. All those
     /// seeds share their start.
     fn seed(&self, test: &Test, round: u64) -> u64 {
-        let number = match (test.execution(), self) {
-            (Execution::Traced, Self::OnlyFaults(_)) => round / 2,
+        let number = match self {
+            _ if !test.execution().is_deterministic() => 0,
+            Self::OnlyFaults(_) => round / 2,
             // Apart from the seeds of the other steps.
-            (Execution::Traced, Self::Reseeded(_, number) | Self::Replaced(_, number)) => {
+            Self::Reseeded(_, number) | Self::Replaced(_, number) => {
                 number + (SUSPECT_SEEDS + 1) * (round + 1)
             }
-            (Execution::Traced, _) => round,
-            (Execution::Lab | Execution::InProcess, _) => 0,
+            _ => round,
         };
         test.seed.wrapping_add(number * SAME_START_STEP)
     }

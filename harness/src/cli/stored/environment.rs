@@ -9,7 +9,6 @@ use std::{env, io};
 use foreign::image;
 use histories::plain;
 use record::store::RunDirectory;
-use report::terminal;
 use trials::runner::traced::Recorded;
 use worlds::host::this_program;
 use worlds::traced::Environment;
@@ -17,12 +16,7 @@ use worlds::traced::Environment;
 /// Marks the process that has the recorded variables. Simulated programs do not inherit it.
 const RESTORED_VARIABLE: &str = "TRIBUNAL_RESTORED_VARIABLES";
 
-/// Returns only if the variables are those of the run in `directory` already, or cannot be used. Call it before any other output.
-pub(super) fn restore(directory: &RunDirectory) -> io::Result<()> {
-    restore_with(directory, terminal::print)
-}
-
-/// The same for a command that has another way to `print` the row that says so.
+/// Returns only if the variables are those of the run in `directory` already, or cannot be used. It may `print` a row that says so.
 pub(super) fn restore_with(directory: &RunDirectory, print: fn(&str) -> io::Result<()>) -> io::Result<()> {
     let Some(recorded) = Recorded::read(directory)? else { return Ok(()) };
     let Some(environment) = recorded.environment() else { return Ok(()) };

@@ -16,7 +16,6 @@ use record::store::{RunDirectory, Store, files};
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::terminal;
-use trials::config::test::Execution;
 use trials::explain::{CausalityError, Question};
 use trials::judge::analyzed_run::rewrite_page;
 use trials::{Case, Registry, RunOptions, StoredRun};
@@ -53,12 +52,10 @@ impl ExplainArgs {
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
-        let execution = case.test.execution();
-        if execution == Execution::Lab {
+        if !case.test.execution().is_deterministic() {
             return Err(CliError::arguments("explain needs a run with --world sim"));
         }
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        super::environment::restore(&directory)?;
+        super::restore_environment(&directory)?;
         let results = Results::read(&directory.results()).map_err(CliError::arguments)?;
         if results.verdict != VerdictKind::Invalid {
             return Err(CliError::arguments("the run is not invalid: there is nothing to explain"));

@@ -25,7 +25,7 @@ use record::text::quoting::shell;
 use report::terminal;
 use trials::config::fail_fast::FailFast;
 use trials::config::settings::SettingsError;
-use trials::config::test::{COMMIT, Execution};
+use trials::config::test::COMMIT;
 use trials::runner::interrupt;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
@@ -79,9 +79,8 @@ impl ReplayArgs {
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
         // Another build may be installed elsewhere.
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        if recorded == Execution::Traced && self.system.is_none() {
-            super::environment::restore(&directory)?;
+        if self.system.is_none() {
+            super::restore_environment(&directory)?;
         }
         if let Some(system) = &self.system {
             case.test.take_system(
@@ -89,36 +88,30 @@ impl ReplayArgs {
             );
         }
         // A manifest does not turn the run of a built-in system into one of traced programs.
-        let execution = if recorded == Execution::InProcess { recorded } else { case.test.execution() };
-        if self.calls.is_some() && execution != Execution::Traced {
+        let execution = if recorded.has_processes() { case.test.execution() } else { recorded };
+        if self.calls.is_some() && !execution.has_snapshots() {
             return Err(CliError::arguments(format!(
                 "--calls needs a run of simulated processes: {}",
                 super::needs_processes(&directory, case.test.system.name())
             )));
         }
-        match execution {
-            Execution::InProcess if self.system.is_some() => Err(CliError::arguments(
-                "--system needs a run of real processes, or a manifest and a simulated run of one",
-            )),
-            Execution::Traced if self.fail_fast || self.no_fail_fast => Err(CliError::arguments(
-                "--fail-fast and --no-fail-fast need a real run; a simulated replay stops where the recorded run stopped",
-            )),
-            Execution::InProcess if self.fail_fast => Err(CliError::arguments(
-                "--fail-fast needs a run of real processes; a simulated one always runs to completion",
-            )),
-            Execution::InProcess => self.simulated(&directory, &case, registry),
-            Execution::Lab | Execution::Traced => {
-                if self.system.is_none() {
-                    self.take_current_system(&mut case, registry)?;
-                }
-                case.test.system.check_installed().map_err(CliError::arguments)?;
-                #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-                if execution == Execution::Traced {
-                    return self.traced(&directory, case);
-                }
-                self.real(&directory, case)
-            }
+        if !execution.has_processes() {
+            return self.simulated(&directory, &case, registry);
         }
+        if execution.is_deterministic() && (self.fail_fast || self.no_fail_fast) {
+            return Err(CliError::arguments(
+                "--fail-fast and --no-fail-fast need a real run; a simulated replay stops where the recorded run stopped",
+            ));
+        }
+        if self.system.is_none() {
+            self.take_current_system(&mut case, registry)?;
+        }
+        case.test.system.check_installed().map_err(CliError::arguments)?;
+        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        if execution.is_deterministic() {
+            return self.traced(&directory, case);
+        }
+        self.real(&directory, case)
     }
 
     /// Switches to the current version of the system, at the path where it was when the case was recorded. It may have been fixed since.
@@ -139,6 +132,16 @@ impl ReplayArgs {
     }
 
     fn simulated(&self, directory: &RunDirectory, case: &Case, registry: &Registry) -> Result<u8, CliError> {
+        if self.system.is_some() {
+            return Err(CliError::arguments(
+                "--system needs a run of real processes, or a manifest and a simulated run of one",
+            ));
+        }
+        if self.fail_fast {
+            return Err(CliError::arguments(
+                "--fail-fast needs a run of real processes; a simulated one always runs to completion",
+            ));
+        }
         crate::cli::run::check_for_simulation(self.engine)?;
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
         let before = Results::read(&directory.results()).ok();

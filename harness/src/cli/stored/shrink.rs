@@ -27,7 +27,6 @@ use report::shrink::{
     Confidence, Reduction, Search, Size, SmallestCase, nothing_removed, nothing_removed_from_simulation,
 };
 use report::terminal;
-use trials::config::test::Execution;
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::interrupt;
 use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk, exact_schedule};
@@ -91,17 +90,14 @@ impl ShrinkArgs {
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        if case.test.execution() == Execution::Traced {
-            super::environment::restore(&directory)?;
-        }
+        super::restore_environment(&directory)?;
         case.test.system.check_installed().map_err(CliError::arguments)?;
         let StoredRun { folder: directory, results } = match optional(Results::read(&directory.results()))? {
             Some(results) => StoredRun { folder: directory, results },
             None => self.run_until_failure(&case)?,
         };
         let goal = Goal::of(&results, self.anomaly.as_deref())?;
-        if case.test.execution() == Execution::InProcess && self.jobs.is_some() {
+        if !case.test.execution().has_processes() && self.jobs.is_some() {
             return Err(CliError::arguments(
                 "--jobs needs a run of real processes, or of a system with a manifest",
             ));
@@ -114,7 +110,7 @@ impl ShrinkArgs {
         let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
         let scratch = Store::at(self.store.join(name));
         let original = Original { directory, case, failure: goal.failure };
-        if original.case.test.execution() == Execution::InProcess {
+        if !original.case.test.execution().has_processes() {
             return Ok(self.simulated(&original, scratch)?);
         }
         trials::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
@@ -132,7 +128,7 @@ impl ShrinkArgs {
         if case.test.execution().has_processes() {
             trials::check(slice::from_ref(case), RunOptions::SILENT)?;
         }
-        let attempts = if case.test.execution() == Execution::Lab { self.repetitions.get() } else { 1 };
+        let attempts = if case.test.execution().is_deterministic() { 1 } else { self.repetitions.get() };
         let store = Store::at(&self.store);
         let mut run = trials::run(case, &store, RunOptions::SILENT)?;
         for _ in 1..attempts {
@@ -159,8 +155,8 @@ impl ShrinkArgs {
 
     fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
         let within = self.budget.unwrap_or(WITHIN_REAL);
-        let is_traced = original.case.test.execution() == Execution::Traced;
-        let per_processor = if is_traced { 1 } else { JOBS_PER_PROCESSOR };
+        let is_deterministic = original.case.test.execution().is_deterministic();
+        let per_processor = if is_deterministic { 1 } else { JOBS_PER_PROCESSOR };
         let jobs =
             self.jobs.map_or_else(|| (per_processor * processors()).min(JOBS_DEFAULT_MAX), Count::size);
         let at_a_time = counted(jobs as u64, "run");
@@ -179,10 +175,10 @@ impl ShrinkArgs {
             .with_exact_schedule(exact_schedule(&original.case, &original.directory)?);
         let shrunk = shrinker.shrink_failing(original.case.clone(), results, show_progress)?;
         tries.until = tries.until.map(|until| until + for_repetitions);
-        if is_traced {
+        if is_deterministic {
             tries.repetitions = 1;
         }
-        let Repeated { runs, failed } = if is_traced && tries.failed.is_some() {
+        let Repeated { runs, failed } = if is_deterministic && tries.failed.is_some() {
             // It is replayed when it is kept.
             Repeated { runs: 1, failed: 1 }
         } else {
@@ -190,7 +186,7 @@ impl ShrinkArgs {
         };
         if tries.failed.is_none() {
             let search = search(&shrunk);
-            terminal::print(&if is_traced {
+            terminal::print(&if is_deterministic {
                 nothing_removed_from_simulation(search, repetition.as_ref())
             } else {
                 nothing_removed(search, runs, failed)

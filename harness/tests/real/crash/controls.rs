@@ -45,7 +45,12 @@ fn blind_checks(workdir: &Workdir) {
     blind(APPENDS, "test -f {data}/log && cat {acknowledged}", &[], "all commits but the first are lost");
     blind("echo a > {data}/log", "cat {data}/log; true", &[], "are empty or garbage");
     let nested = ["--setup", "mkdir {data}/db; echo 1 > {data}/db/version"];
-    blind("echo a > {data}/db/log", "cd {data}/db && grep -q 1 version && grep a log | cat >&2", &nested, "are empty or garbage");
+    blind(
+        "echo a > {data}/db/log",
+        "cd {data}/db && grep -q 1 version && grep a log | cat >&2",
+        &nested,
+        "are empty or garbage",
+    );
     blind("echo off > {data}/other; echo off", "cat {data}/value", &REGISTER, "a value of its own");
     crash(workdir, APPENDS, "ls {data} > /dev/null; echo 3", &REGISTER[..2])
         .exits(2)
@@ -92,17 +97,24 @@ fn nearly_all_skipped(workdir: &Workdir) {
 
 fn buffering_processes(workdir: &Workdir) {
     let workload = "for x in 1 2; do (for n in 1 2; do echo $x$n >> {data}/log; echo $x$n; done; sync {data}/log) | sort; done";
-    crash(workdir, workload, READS, &EMPTY_LOG).exits(2).says(&["4 lines in 2 bursts", "seems to be buffered"]);
+    crash(workdir, workload, READS, &EMPTY_LOG)
+        .exits(2)
+        .says(&["4 lines in 2 bursts", "seems to be buffered"]);
 }
 
 /// The failure needs only the last rename to be lost, but ext4 then loses the earlier ones too.
 fn one_state(workdir: &Workdir) {
-    let workload = "cd {data}; for n in 2 3; do echo $n >> log; echo $n > new$n; mv new$n count; echo $n; done";
+    let workload =
+        "cd {data}; for n in 2 3; do echo $n >> log; echo $n > new$n; mv new$n count; echo $n; done";
     let check = "cd {data}; n=$(cat count) && test \"$n\" -le \"$(wc -l < log)\" && head -n \"$n\" log";
     let options = ["--setup", "echo 1 | tee {data}/log > {data}/count", "--fail-fast", "--jobs", "1"];
     crash(workdir, workload, check, &options)
         .exits(1)
-        .says(&["`2` was acknowledged", "The rename of `new2` to `count` was lost", "only a part of this loss"])
+        .says(&[
+            "`2` was acknowledged",
+            "The rename of `new2` to `count` was lost",
+            "only a part of this loss",
+        ])
         .omits(&["reached the disk"]);
 }
 

@@ -276,7 +276,7 @@ impl Settings {
             ));
         }
         let execution = Execution::of(self.world, &*system);
-        if execution == Execution::Traced && self.swarm == Swarm::On {
+        if execution.has_snapshots() && self.swarm == Swarm::On {
             return Err(SettingsError::new(
                 "swarm",
                 &"--swarm on: the settings of a system with a manifest are not drawn",
@@ -287,7 +287,7 @@ impl Settings {
         test.check()?;
         let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
         let randomized =
-            (execution == Execution::InProcess && self.draws_settings()).then(|| self.randomized(&workload));
+            (!execution.has_processes() && self.draws_settings()).then(|| self.randomized(&workload));
         Ok(CaseTemplate { test, nemeses, free: randomized, schedule })
     }
 

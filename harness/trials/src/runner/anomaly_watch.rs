@@ -16,6 +16,7 @@ use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
 use engine::runner::stop_condition::StopCondition;
 use histories::{AnomalyKind, History};
+use processes::unfinished_run::{LogsSoFar, anomalies_in, history_so_far, last_line_start, shortages_so_far};
 use record::NodeOutput;
 use record::fault::FaultRecord;
 use record::store::RunDirectory;
@@ -24,7 +25,6 @@ use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
 use worlds::host::machine_time;
 
-use super::unfinished_run::{LogsSoFar, anomalies_in, history_so_far, last_line_start, shortages_so_far};
 use crate::Test;
 use crate::config::fail_fast::FailFast;
 

@@ -3,11 +3,12 @@
 use std::io;
 
 use clap::Args;
+use processes::runner::Runner;
 use record::store::Store;
 use report::progress_bar::ProgressMode;
 
 use crate::config::test::Execution;
-use crate::runner::sim::Simulator;
+use crate::runner::in_process::InProcess;
 use crate::{Case, Executor, StoredRun};
 
 /// What a real run shows and keeps beside its record.
@@ -54,16 +55,21 @@ pub fn check(cases: &[Case], options: RunOptions) -> io::Result<()> {
 ///
 /// # Errors
 /// When there is none for this operating system or CPU.
-#[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "the options are for processes"))]
 pub fn executor(execution: Execution, options: RunOptions) -> io::Result<Box<dyn Executor>> {
+    Ok(runner(execution, options)?)
+}
+
+/// The same with all that it can do.
+#[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "the options are for processes"))]
+pub(crate) fn runner(execution: Execution, options: RunOptions) -> io::Result<Box<dyn Runner>> {
     match execution {
-        Execution::InProcess => Ok(Box::new(Simulator::default())),
+        Execution::InProcess => Ok(Box::new(InProcess::default())),
         #[cfg(target_os = "linux")]
         Execution::Lab => Ok(Box::new(super::real::Lab { options })),
         #[cfg(not(target_os = "linux"))]
         Execution::Lab => Err(worlds::host::Unsupported::NotLinux("--world real").into()),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        Execution::Traced => Ok(Box::new(super::traced::Tracer { options })),
+        Execution::Traced => Ok(Box::new(super::traced::runner(options))),
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         Execution::Traced => Err(worlds::host::Unsupported::TRACING.into()),
     }

@@ -10,6 +10,7 @@ use contract::World;
 use engine::commands::TestCommands;
 use engine::runner::{Aborted, execute_with_commands};
 use histories::journal::Journal;
+use processes::judge::{self, Ended};
 use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
 use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
@@ -18,7 +19,6 @@ use crate::generator::Generator;
 use crate::interpreter::faults::FaultContext;
 use crate::runner::anomaly_watch::AnomalyWatch;
 use crate::runner::interrupt;
-use crate::runner::processes::{self, Ended};
 use crate::runner::progress::ProgressLine;
 use crate::{AnalyzedRun, Case, Registry, RunOptions};
 
@@ -42,10 +42,10 @@ impl Engine {
         let (analyzed, network) = match self.attempt(&case, &directory) {
             Ok((analyzed, network)) => (analyzed, Some(network)),
             Err(Aborted { error, observations, .. }) => {
-                (processes::failed(&case, &directory, &error, &observations), None)
+                (judge::failed(&case, &directory, &error, &observations), None)
             }
         };
-        processes::write(&analyzed, &directory)?;
+        judge::write(&analyzed, &directory)?;
         if self.options.pcap
             && let Some(network) = network
         {
@@ -86,7 +86,7 @@ impl Engine {
         let network = world.close();
         let teardown = since(ended);
         let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals };
-        let mut analyzed = processes::judge(case, directory, &observations, ended, &interrupted)?;
+        let mut analyzed = judge::judge(case, directory, &observations, ended, &interrupted)?;
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
         Ok((analyzed, network))

@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 use nemesis::lab::{self, EngineCommand, LabError};
+use processes::judge::limit_disk_use;
+use processes::runner::Runner;
 use record::results::{Results, VerdictKind};
 use record::store::layout;
-use record::store::tidy::{DATA_BYTES_MAX, Extent, drop_data, tidy};
+use record::store::tidy::drop_data;
 use record::store::{RunDirectory, Store};
 use record::text::quoting::shell;
 use worlds::host::machine_time;
@@ -74,12 +76,7 @@ impl Executor for Lab {
     }
 }
 
-/// Shares the files of the run in `directory` with earlier runs, and removes the data of old ones.
-pub(super) fn limit_disk_use(store: &Store, directory: &RunDirectory) {
-    // The verdict counts, also if the store cannot be tidied.
-    drop(record::store::dedup::share(directory));
-    drop(tidy(store.root(), DATA_BYTES_MAX, Extent::Data));
-}
+impl Runner for Lab {}
 
 /// Runs `case`, which is in `directory` already. Its setup `started` at this time of the machine's clock.
 fn run_in(

@@ -18,7 +18,6 @@ use record::results::Results;
 use record::store::{RunDirectory, Store};
 
 use super::Jobs;
-use crate::config::test::Execution;
 use crate::runner::sim::Simulator;
 use crate::{Case, Executor};
 use worlds::host::machine_time;
@@ -97,11 +96,10 @@ impl Attempts {
 
 impl Reproducer for Attempts {
     fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
-        match case.test.execution() {
-            Execution::InProcess => self.simulated(case, failure),
-            Execution::Lab | Execution::Traced => {
-                self.real(&mut (0..self.repetitions).map(|_| case.clone()), failure)
-            }
+        if case.test.execution().has_processes() {
+            self.real(&mut (0..self.repetitions).map(|_| case.clone()), failure)
+        } else {
+            self.simulated(case, failure)
         }
     }
 
@@ -111,9 +109,10 @@ impl Reproducer for Attempts {
         failure: &Failure,
     ) -> io::Result<Option<(Case, Results)>> {
         let mut cases = cases.peekable();
-        match cases.peek().map(|case| case.test.execution()) {
-            Some(Execution::InProcess) => one_by_one(self, &mut cases, failure),
-            Some(Execution::Lab | Execution::Traced) | None => self.real(&mut cases, failure),
+        if cases.peek().is_none_or(|case| case.test.execution().has_processes()) {
+            self.real(&mut cases, failure)
+        } else {
+            one_by_one(self, &mut cases, failure)
         }
     }
 

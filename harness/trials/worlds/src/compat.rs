@@ -40,20 +40,6 @@ impl crate::real::RealWorld {
 
 #[cfg(target_os = "linux")]
 #[expect(non_upper_case_globals, reason = "they were variants")]
-impl crate::real::Disks {
-    /// The former name of `Host`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `Host`")]
-    pub const OfTheMachine: Self = Self::Host;
-
-    /// The former name of `Faulty`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `Faulty`")]
-    pub const ThatFail: Self = Self::Faulty;
-}
-
-#[cfg(target_os = "linux")]
-#[expect(non_upper_case_globals, reason = "they were variants")]
 impl crate::real::Clocks {
     /// The former name of `Host`.
     #[doc(hidden)]

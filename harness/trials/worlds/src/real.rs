@@ -1,19 +1,13 @@
 //! The real world: nodes are processes in network namespaces, clients speak TCP to them, and time is the machine's.
-#![expect(
-    clippy::disallowed_methods,
-    reason = "this is one of the three places that may read a clock and start a thread"
-)]
+#![expect(clippy::disallowed_methods, reason = "a real cluster runs in real time")]
 
 mod admin;
 pub mod clients;
-pub(crate) mod cluster;
-pub(crate) mod log_limit;
+mod cluster;
 mod network_log;
-pub(crate) mod packets;
 mod pcap;
 mod readiness;
 mod runtime_thread;
-pub(crate) mod shortages;
 mod starvation;
 
 use std::collections::BTreeMap;
@@ -30,6 +24,7 @@ use contract::{Addresses, ClusterConfig, Pause, ProcessSystem, ReplicaStates, Wo
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
 use nemesis::{Cluster, Verification};
+use processes::interrupt::continue_unless;
 use replication::NodeId;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 
@@ -40,6 +35,7 @@ use crate::DiskState;
 
 pub use crate::host::machine_time;
 pub use contract::event_log;
+pub use processes::cluster::Disks;
 
 pub use self::network_log::NetworkLog;
 
@@ -61,15 +57,6 @@ pub struct RealConfig {
     pub clocks: Clocks,
     /// The maximum TCP retransmission timeout, if the kernel's default is not to be used.
     pub tcp_rto_max: Option<Duration>,
-}
-
-/// Where the nodes keep their data.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Disks {
-    /// In the directory of the run.
-    Host,
-    /// On disks that can lose power and fail. They are in memory until the run is over.
-    Faulty,
 }
 
 /// Which wall-clock time the nodes read.
@@ -264,8 +251,4 @@ impl World for RealWorld {
         let running = self.cluster.running();
         self.cluster.observer().excuse(&running)
     }
-}
-
-pub(crate) fn continue_unless(interrupted: &AtomicBool) -> io::Result<()> {
-    if interrupted.load(Ordering::Relaxed) { Err(io::ErrorKind::Interrupted.into()) } else { Ok(()) }
 }

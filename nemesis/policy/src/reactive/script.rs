@@ -178,7 +178,8 @@ impl Script {
 
     /// The same with a seed whose [plan](Self::plan) the scenario has chosen.
     pub(super) async fn begin_with_seed(&self, fault: Fault, target: Target, seed: u64) -> Option<Injected> {
-        let seed = if self.0.drops_all_unsynced.get() { self.without_tear(fault, &target, seed) } else { seed };
+        let seed =
+            if self.0.drops_all_unsynced.get() { self.without_tear(fault, &target, seed) } else { seed };
         let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
         let id = {
             let mut control = self.0.control.borrow_mut();
@@ -197,7 +198,8 @@ impl Script {
 
     /// The first seed from `seed` on with which the fault is no power loss that unsynced data may survive.
     fn without_tear(&self, fault: Fault, target: &Target, seed: u64) -> u64 {
-        let is_torn = |Plan { action, .. }| matches!(action, Action::LosePower { loss: Loss::Torn { .. }, .. });
+        let is_torn =
+            |Plan { action, .. }| matches!(action, Action::LosePower { loss: Loss::Torn { .. }, .. });
         let mut seeds = (seed..).take(SEEDS_MAX);
         seeds.find(|seed| !self.plan(fault, target, *seed).is_some_and(is_torn)).unwrap_or(seed)
     }

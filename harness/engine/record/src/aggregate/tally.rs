@@ -145,7 +145,11 @@ impl Conclusion {
         match self {
             Self::Valid => VerdictKind::Valid,
             Self::Invalid => VerdictKind::Invalid,
-            Self::TooManyUnknown | Self::Incomplete | Self::NothingTested | Self::Aborted | Self::HarnessFailed => VerdictKind::Unknown,
+            Self::TooManyUnknown
+            | Self::Incomplete
+            | Self::NothingTested
+            | Self::Aborted
+            | Self::HarnessFailed => VerdictKind::Unknown,
         }
     }
 

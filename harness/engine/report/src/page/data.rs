@@ -228,8 +228,9 @@ impl Node {
             positions.into_iter().map(|(at, is)| PositionRow(micros(at), is.role, is.term, is.op));
         let events = log.notable_around(moment, EVENTS_MAX / run.logs.len().max(1));
         let events = events.map(|event| (micros(event.at), event.words()));
-        let exits =
-            run.exits(&log.name).map(|(at, status)| (micros(at), format!("exited by itself at {at} ({status})")));
+        let exits = run
+            .exits(&log.name)
+            .map(|(at, status)| (micros(at), format!("exited by itself at {at} ({status})")));
         let halts = log.notable().filter(|event| event.name == "halted");
         let mut stops: Vec<_> = halts.map(|event| (micros(event.at), "stopped working")).collect();
         stops.extend(run.exits(&log.name).map(|(at, _)| (micros(at), "exited")));

@@ -155,18 +155,25 @@ fn exit_details(run: &Run, Symptom { at, stopped, anomaly }: &Symptom) -> String
     let mut events = log.notable_before(at, 2).peekable();
     let halted = events.next_if(|last| last.name == "halted");
     let last_logged = events.next().map(|event| event.line().map_or_else(|| event.words(), plain));
-    let before = last_logged.as_ref().map(|logged| format!("; the last thing it had logged was \"{logged}\""));
+    let before =
+        last_logged.as_ref().map(|logged| format!("; the last thing it had logged was \"{logged}\""));
     if let Some(halted) = halted {
         return halted.reason().map(|why| format!(": {why}")).into_iter().chain(before).collect();
     }
     let output = output_before(log, at);
     let stderr = run.stderr.get(name).map_or("", String::as_str);
     // The sentences of earlier versions name a log.
-    let see = |file| if anomaly.sentence.ends_with(".log") { String::new() } else { format!("; see {name}/{file}") };
+    let see = |file| {
+        if anomaly.sentence.ends_with(".log") { String::new() } else { format!("; see {name}/{file}") }
+    };
     // Standard error is complete, but may end with a later crash.
     let has_crashed_again = run.exits(name).any(|(exit, _)| at < exit);
     let errors = [error_line(stderr), error_line(&output)];
-    let error = if has_crashed_again { errors[1].as_ref().or(errors[0].as_ref()) } else { errors.iter().flatten().next() };
+    let error = if has_crashed_again {
+        errors[1].as_ref().or(errors[0].as_ref())
+    } else {
+        errors.iter().flatten().next()
+    };
     if let Some(error) = error {
         let file = if errors[0].is_some() { "stderr.log" } else { "stdout.log" };
         return format!("{}; its error was \"{error}\"", see(file));
@@ -177,7 +184,8 @@ fn exit_details(run: &Run, Symptom { at, stopped, anomaly }: &Symptom) -> String
         return ends_with("stdout.log", words);
     }
     let words = last_words(stderr);
-    let is_quoted = words.as_ref().zip(last_logged).is_some_and(|(words, logged)| words.ends_with(logged.trim()));
+    let is_quoted =
+        words.as_ref().zip(last_logged).is_some_and(|(words, logged)| words.ends_with(logged.trim()));
     let before = if is_quoted { None } else { before };
     words.map(|words| ends_with("stderr.log", words)).into_iter().chain(before).collect()
 }

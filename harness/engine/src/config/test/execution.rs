@@ -34,6 +34,18 @@ impl Execution {
         matches!(self, Self::Lab | Self::Traced)
     }
 
+    /// Whether a case gives the same run every time.
+    #[must_use]
+    pub const fn is_deterministic(self) -> bool {
+        matches!(self, Self::Traced | Self::InProcess)
+    }
+
+    /// Whether a run can be copied while it goes on. The nemesis then offers branches, and the system calls are recorded.
+    #[must_use]
+    pub const fn has_snapshots(self) -> bool {
+        matches!(self, Self::Traced)
+    }
+
     /// How much of the system's internals a nemesis can observe.
     pub(crate) const fn visibility(self) -> Visibility {
         if self.has_processes() { Visibility::BlackBox } else { Visibility::WhiteBox }

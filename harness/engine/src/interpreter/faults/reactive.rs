@@ -10,7 +10,6 @@ use record::text::duration::nanos;
 
 use super::{Active, FaultContext, Faults};
 use crate::Test;
-use crate::config::test::Execution;
 
 /// Why a reactive nemesis has no fault in a run.
 const NO_TARGET: &str = "the nemesis found nothing to affect before the load was over";
@@ -93,9 +92,10 @@ pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
     };
     let nemesis =
         Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test");
-    let nemesis = if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
+    let nemesis =
+        if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
     match Focus::of(test.seed) {
-        Some(focus) if test.execution() == Execution::Traced => nemesis.with_focus(focus),
+        Some(focus) if test.execution().has_snapshots() => nemesis.with_focus(focus),
         Some(_) | None => nemesis,
     }
 }

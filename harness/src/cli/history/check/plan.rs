@@ -40,7 +40,8 @@ const CONVERGENT: [&str; 4] = ["broadcast", "g-set", "g-counter", "pn-counter"];
 
 const UNMARKED_FINAL_READS: &str = "no read is marked with :final?, so the final reads are those after the time `settle` without operations, or else the last ones of their processes";
 
-const NO_CONSISTENCY_MODEL: &str = "jepsen.log names no consistency model, so the strongest is assumed; --consistency chooses another";
+const NO_CONSISTENCY_MODEL: &str =
+    "jepsen.log names no consistency model, so the strongest is assumed; --consistency chooses another";
 
 /// What a history is judged for, as far as the header of a journal does not say it.
 #[derive(Debug, Default)]

@@ -25,9 +25,9 @@ use super::CheckArgs;
 use super::plan::{self, Plan};
 use super::result::{Certified, CheckResult};
 use super::wanted_workload::WantedWorkload;
-use crate::cli::{CliError, memory};
 use crate::cli::history::source::{HistorySource, SourceRun};
 use crate::cli::history::threads::Threads;
+use crate::cli::{CliError, memory};
 
 const NO_RUN_LOG: &str = "only the history was judged: availability, the effect of the faults and the logs of the nodes need the run-log.json of its run";
 

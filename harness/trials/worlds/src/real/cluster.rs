@@ -5,44 +5,38 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::os::unix::process::ExitStatusExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitStatus;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use contract::event_log::EventLog;
 use contract::log_checker::Shortage;
 use contract::observations::{self, UnexpectedExit};
 use contract::rng::{Purpose, stream};
 use contract::system::EVENT_LOG;
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
-use contract::{
-    Addresses, BrokenProgram, ClusterObserver, LogObserver, NodeConfig, NodeProgram, ProcessSystem,
-};
+use contract::{Addresses, BrokenProgram, ClusterObserver, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::lab::{
     Capture, CpuWaits, Evidence, FeatureUse, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit,
-    NodeFileEvent, NodeState, ProbeResult, safe_open,
+    NodeFileEvent, NodeState, ProbeResult,
 };
 use nemesis::machine::LinkState;
 use nemesis::machine::{DesiredState, Machine, Membership, Resources};
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
+use processes::cluster::{
+    DiskStates, FifoCleanup, LogLimit, NodeLogs, OUTPUTS, OrderFiles, Shortages, impairment,
+    last_line_of_node,
+};
+use processes::interrupt::continue_unless;
 use rand::Rng;
 use replication::NodeId;
 
 use super::admin::AdminThread;
-use super::log_limit::LogLimit;
-use super::packets::impairment;
 use super::readiness::{Readiness, Starts};
-use super::shortages::Shortages;
-use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, continue_unless, machine_time};
-use crate::disk_states::DiskStates;
-use crate::order_files::{FifoCleanup, OrderFiles};
+use super::{Clocks, Disks, POLL_INTERVAL, RealConfig, machine_time};
 
 /// Every node listens on this port, at an address of its own.
 const PORT: u16 = 7000;
-
-/// How much of a log is searched for its last line.
-const LOG_TAIL_BYTES: u64 = 64 << 10;
 
 /// A program may need this long to log that it could not allocate memory or open a file.
 const LOG_TIMEOUT: Duration = Duration::from_secs(1);
@@ -62,10 +56,7 @@ pub(super) struct RealCluster {
     pub(super) addresses: Addresses,
     commands: BTreeMap<NodeId, NodeCommand>,
     pub(super) desired_state: DesiredState,
-    logs: BTreeMap<NodeId, EventLog>,
-    /// What the nodes print. Read only while a fault waits for a line of it.
-    outputs: Vec<(NodeId, EventLog)>,
-    observer: Box<dyn LogObserver>,
+    logs: NodeLogs,
     orders: OrderFiles,
     _fifos: FifoCleanup,
     starts: Starts,
@@ -118,8 +109,7 @@ impl RealCluster {
                 added.err().map(|error| format!("file times do not follow the clocks of the nodes: {error}")),
             );
         }
-        let log =
-            |node: &NodeId| (*node, EventLog::new(config.directory.join(node.as_str()).join(EVENT_LOG)));
+        let homes = commands.iter().map(|(node, command)| (*node, command.directory.clone())).collect();
         Ok(Self {
             admin: None,
             notes,
@@ -135,9 +125,7 @@ impl RealCluster {
             limited: BTreeMap::new(),
             exits: Vec::new(),
             desired_state: DesiredState::default(),
-            outputs: Vec::new(),
-            logs: nodes.iter().map(log).collect(),
-            observer: system.observer(&roster),
+            logs: NodeLogs::new(system.observer(&roster), homes),
             orders: OrderFiles::default(),
             _fifos: FifoCleanup::of(nodes.iter().map(|node| config.directory.join(node.as_str()))),
             starts: Starts::new(
@@ -211,27 +199,23 @@ impl RealCluster {
 
     /// Starts all nodes, each when those that it depends on have come far enough, and waits until they serve.
     pub(super) fn form(&mut self, limit: Duration, interrupted: &AtomicBool) -> io::Result<()> {
-        let mut waiting = self.start_due(self.roster.all_nodes())?;
+        let mut waiting = self.roster.all_nodes();
+        self.start_due(&mut waiting)?;
         let begin = Instant::now();
         while !self.observer().formed() {
-            waiting = self.start_due(waiting)?;
+            self.start_due(&mut waiting)?;
             self.check_running()?;
             continue_unless(interrupted)?;
             if limit < begin.elapsed() {
-                let missing = self.observer.missing().map(|what| format!(": {what}")).unwrap_or_default();
-                return Err(self.failed_start(format!("the cluster did not serve within {limit:?}{missing}")));
+                return Err(self.failed_start(self.logs.not_formed(limit)));
             }
             std::thread::sleep(POLL_INTERVAL);
         }
         Ok(())
     }
 
-    /// Starts those of `nodes` that may start, and returns the others.
-    fn start_due(&mut self, nodes: Vec<NodeId>) -> io::Result<Vec<NodeId>> {
-        let (due, waiting): (Vec<_>, Vec<_>) =
-            nodes.into_iter().partition(|node| self.observer.may_start(*node));
-        due.into_iter().try_for_each(|node| self.start(node))?;
-        Ok(waiting)
+    fn start_due(&mut self, waiting: &mut Vec<NodeId>) -> io::Result<()> {
+        self.logs.take_due(waiting).into_iter().try_for_each(|node| self.start(node))
     }
 
     /// Whether all nodes run that were started. The error names one that has exited on its own, with its last line. Every wait before the
@@ -239,10 +223,7 @@ impl RealCluster {
     pub(super) fn check_running(&self) -> io::Result<()> {
         self.limit_logs();
         let Ok(NodeExit { node, status, .. }) = self.lab.exits().try_recv() else { return Ok(()) };
-        let NodeCommand { stdout, stderr, .. } = &self.commands[&node];
-        let last = last_line(stderr)
-            .or_else(|| last_line(stdout))
-            .map_or_else(String::new, |line| format!("; its last log line: {}", histories::plain(&line)));
+        let last = last_line_of_node(&self.commands[&node].directory);
         let reason = format!("{node} ended while the cluster started: {}{last}", in_words(status));
         // Without a status, the process that watches the node was killed, which no program of the node can do.
         Err(if status.is_some() { self.failed_start(reason) } else { io::Error::other(reason) })
@@ -302,23 +283,14 @@ impl RealCluster {
     /// The observer learns of the death after everything that the node has reported.
     fn note_death(&mut self, node: NodeId) {
         self.read_logs();
-        self.observer.note_death(node);
+        self.logs.observer.note_death(node);
     }
 
     fn read_logs(&mut self) {
-        for (node, log) in &mut self.logs {
-            // An unreadable log reports nothing new. Every wait for a report has a timeout.
-            for line in log.fresh_lines().unwrap_or_default() {
-                if let Some(milestone) = self.observer.note(*node, &line) {
-                    self.desired_state.watch.report_event(milestone, "", *node);
-                }
-                for name in self.observer.take_changed_values() {
-                    self.desired_state.watch.report_event(Event::Change, &name, *node);
-                }
-                if self.starts.is_ready_by_line(*node) {
-                    self.desired_state.watch.report_event(Event::Ready, "", *node);
-                }
-                self.desired_state.watch.report_event(Event::Log, &line, *node);
+        for &node in self.commands.keys() {
+            let has_new_line = self.logs.read(node, &mut self.desired_state.watch);
+            if has_new_line && self.starts.is_ready_by_line(node) {
+                self.desired_state.watch.report_event(Event::Ready, "", node);
             }
         }
         for node in self.starts.take_first_messages(&self.lab) {
@@ -327,11 +299,6 @@ impl RealCluster {
         for file_event in self.lab.file_events() {
             self.desired_state.watch.report_event(file_event.event, &file_event.name, file_event.node);
             self.held.push(file_event);
-        }
-        for (node, output) in &mut self.outputs {
-            for line in output.fresh_lines().unwrap_or_default() {
-                self.desired_state.watch.report_event(Event::Log, &line, *node);
-            }
         }
     }
 
@@ -400,8 +367,7 @@ fn commands(
         };
         let NodeProgram { program, args, files } = system.node_program(node, &node_config)?;
         files.root().map_or(Ok(()), nemesis::lab::mount_layer)?;
-        let stdout = directory.join("stdout.log");
-        let stderr = directory.join("stderr.log");
+        let [stdout, stderr] = OUTPUTS.map(|name| directory.join(name));
         Ok((node, NodeCommand { program, args, env: Vec::new(), files, directory, stdout, stderr }))
     };
     roster.all_nodes().into_iter().map(command).collect()
@@ -413,14 +379,13 @@ impl CommandChannel for RealCluster {
     }
 
     fn receive(&mut self) -> Vec<(NodeId, CommandEvent)> {
-        self.observer.commands().map(|observer| observer.take_events()).unwrap_or_default()
+        self.logs.take_command_events()
     }
 
     fn ready_nodes(&mut self) -> BTreeSet<NodeId> {
         let running = self.running();
         self.read_logs();
-        let ready = self.observer.commands().map(|observer| observer.ready_nodes()).unwrap_or_default();
-        &ready & &running
+        self.logs.ready_for_commands(&running)
     }
 }
 
@@ -448,7 +413,7 @@ impl Machine for RealCluster {
 
     fn observer(&mut self) -> &dyn ClusterObserver {
         self.read_logs();
-        &*self.observer
+        &*self.logs.observer
     }
 
     fn set_node(&mut self, node: NodeId, wanted: NodeState) -> io::Result<()> {
@@ -497,7 +462,7 @@ impl Machine for RealCluster {
         }
         self.collect_exits();
         self.read_logs();
-        nodes.iter().for_each(|node| self.observer.note_death(*node));
+        nodes.iter().for_each(|node| self.logs.observer.note_death(*node));
         Ok(())
     }
 
@@ -579,16 +544,7 @@ impl Machine for RealCluster {
 
     fn on_new_triggers(&mut self) {
         self.lab.watch_files(self.desired_state.watch.triggers());
-        if !self.desired_state.watch.wants(Event::Log) {
-            self.outputs.clear();
-        } else if self.outputs.is_empty() {
-            let outputs = self.commands.iter().flat_map(|(node, command)| {
-                [&command.stdout, &command.stderr].map(|file| (*node, EventLog::new(file.clone())))
-            });
-            self.outputs = outputs.collect();
-            // Lines that were printed before do not count.
-            self.outputs.iter_mut().for_each(|(_, output)| drop(output.fresh_lines()));
-        }
+        self.logs.follow_outputs_for(&self.desired_state.watch);
     }
 
     fn on_events_taken(&mut self) {
@@ -629,13 +585,6 @@ impl Resources for RealCluster {
     fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String> {
         self.lab.check_limit(node, limit).map_err(|seen| seen.to_string())
     }
-}
-
-/// The error of a crash at the end of the file at `path`, or else its last line that is not empty.
-pub(crate) fn last_line(path: &Path) -> Option<String> {
-    let text = safe_open::read_end(path, LOG_TAIL_BYTES).ok()?;
-    let text = String::from_utf8_lossy(&text);
-    contract::error_line(&text).or_else(|| contract::last_words(&text))
 }
 
 /// Whether a process was ended by SIGKILL, or reports that its child was.

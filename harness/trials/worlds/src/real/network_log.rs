@@ -112,6 +112,12 @@ impl NetworkLog {
     }
 }
 
+impl processes::judge::Capture for NetworkLog {
+    fn messages(&self, system: &dyn ProcessSystem, times: &[RangeInclusive<i64>]) -> Vec<Message> {
+        self.messages(system, times)
+    }
+}
+
 impl Reader<'_> {
     /// The messages that begin in a packet.
     fn read(&mut self, packet: &Packet<'_>) -> Vec<DecodedMessage> {

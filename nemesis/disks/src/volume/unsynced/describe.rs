@@ -42,7 +42,14 @@ impl Unsynced {
         let kept_omitted = names.extract_if(.., |name| name.is_kept).take(excess).count() as u64;
         let omitted = kept_omitted + keep_last(&mut files) + keep_last(&mut names);
         let unsynced_operations = self.operations.len() as u64;
-        PowerLoss { in_flight: Vec::new(), files, names, omitted, unsynced_operations, ext4: self.ext4(choice) }
+        PowerLoss {
+            in_flight: Vec::new(),
+            files,
+            names,
+            omitted,
+            unsynced_operations,
+            ext4: self.ext4(choice),
+        }
     }
 
     /// `None` if the file does not survive.

@@ -10,7 +10,10 @@ use crate::workload::custom::answered::{answered, shown};
 use crate::workload::custom::file::Additions;
 
 /// A warning if only numbers were added, and a read has returned one as a string.
-pub(super) fn strings_for_numbers(history: &History, Additions { added, read }: &Additions) -> Option<String> {
+pub(super) fn strings_for_numbers(
+    history: &History,
+    Additions { added, read }: &Additions,
+) -> Option<String> {
     if !answered(history, added).iter().all(|addition| addition.argument().is_number()) {
         return None;
     }

@@ -1,0 +1,37 @@
+//! The parts of a cluster that are the same for real and for simulated processes.
+
+mod disk_states;
+mod log_limit;
+mod node_logs;
+mod order_files;
+mod packets;
+mod shortages;
+
+pub use disk_states::{DiskState, DiskStates};
+pub use log_limit::LogLimit;
+pub use node_logs::{NodeLogs, OUTPUTS, last_line, last_line_of_node};
+pub use order_files::{FifoCleanup, OrderFiles};
+pub use packets::impairment;
+pub use shortages::Shortages;
+
+/// Where the nodes keep their data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Disks {
+    /// In the directory of the run.
+    Host,
+    /// On disks that can lose power and fail. They are in memory until the run is over.
+    Faulty,
+}
+
+#[expect(non_upper_case_globals, reason = "they were variants")]
+impl Disks {
+    /// The former name of `Host`.
+    #[doc(hidden)]
+    #[deprecated(note = "use `Host`")]
+    pub const OfTheMachine: Self = Self::Host;
+
+    /// The former name of `Faulty`.
+    #[doc(hidden)]
+    #[deprecated(note = "use `Faulty`")]
+    pub const ThatFail: Self = Self::Faulty;
+}

@@ -1,0 +1,78 @@
+//! What series, campaigns, `shrink` and `explain` ask of a world, beyond running one case.
+
+mod explored;
+mod futures;
+
+use std::fmt::Debug;
+use std::io;
+use std::time::Duration;
+
+use engine::{Case, Executor};
+use nemesis::Schedule;
+use record::aggregate::identity::IdentitySet;
+use record::store::{RunDirectory, Store};
+use serde::{Deserialize, Serialize};
+
+use crate::pool::Worker;
+
+pub use explored::{EarlyStop, Explored, ExploredRun};
+pub use futures::{CausalityError, FuturePlan, Futures, Past, Round};
+
+/// Runs many cases in one kind of world. It may keep a snapshot from one to the next, and fork. So its process must have only one thread.
+///
+/// The defaults are those of a runner that has no snapshots and is not deterministic.
+pub trait Runner: Executor + Debug {
+    /// Runs `case` and any branches of it, and returns every outcome. A deterministic run may be made a second time, unless all its
+    /// failures are `known`.
+    fn explore(
+        &mut self,
+        case: &Case,
+        store: &Store,
+        known: &IdentitySet,
+        early_stop: &EarlyStop,
+    ) -> io::Result<Explored> {
+        let _ = (known, early_stop);
+        self.run(case, store).map(Explored::from)
+    }
+
+    /// Begins `case`, which is in `directory` already, in a fork that starts from a snapshot. That sends a [`Reply`] with the results.
+    /// `None` if there is no snapshot for it.
+    fn fork_for(&mut self, case: &Case, directory: &RunDirectory) -> io::Result<Option<Worker>> {
+        let _ = (case, directory);
+        Ok(None)
+    }
+
+    fn futures<'a>(&self, past: Past<'a>) -> Result<Box<dyn Futures + 'a>, CausalityError> {
+        let _ = past;
+        Err(io::Error::other("a run that is not deterministic has no futures").into())
+    }
+
+    /// The schedule that repeats the run of `case` in `directory` exactly, as far as any does.
+    fn exact_schedule(&self, case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {
+        let _ = directory;
+        Ok(case.schedule.clone())
+    }
+
+    /// The CPU time of all programs that this process has simulated. It is not part of that of its children.
+    fn cpu_time_of_programs(&mut self) -> Duration {
+        Duration::ZERO
+    }
+}
+
+/// The answer of a worker that has a single job.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Reply<T> {
+    pub result: Result<T, String>,
+    /// See [`Runner::cpu_time_of_programs`].
+    pub cpu_time_of_programs: Duration,
+}
+
+/// Writes `case` to a new directory in `store`. The name of a run has its seed and the millisecond, in which another one may have begun.
+pub fn create_beside_others(case: &Case, store: &Store) -> io::Result<RunDirectory> {
+    loop {
+        match case.create_in(store) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
+            created => return created,
+        }
+    }
+}

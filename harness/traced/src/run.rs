@@ -1,0 +1,274 @@
+//! A run of simulated processes. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
+
+mod costs;
+mod output;
+mod periodic_check;
+mod platform;
+mod progress;
+mod recording;
+mod simulator;
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use contract::World;
+use contract::observations::Observations;
+use engine::config::test_file::TestFile;
+use engine::{AnalyzedRun, Case, StoredRun, Test};
+use processes::host::machine_time;
+use processes::interrupt;
+use processes::judge::{self, Ended};
+use procsim::{CallLog, MONOTONIC_AT_START};
+use record::results::{Repetition, Results, VerdictKind};
+use record::store::{RunDirectory, Store, layout};
+use record::text::duration::nanos;
+use report::progress_bar::ProgressMode;
+
+use self::costs::Costs;
+use crate::stored_cases::StoredCases;
+use crate::world::TracedWorld;
+
+pub(crate) use self::output::Outputs;
+pub(crate) use self::progress::SimulationProgress;
+pub use self::recording::Recorded;
+pub(crate) use self::simulator::{Simulated, Simulator, StartSettings};
+
+/// What a run is compared with.
+#[derive(Debug, Clone, Default)]
+pub struct Replay<'a> {
+    /// The earlier run. Without one, a run that is invalid is made a second time, and compared with that.
+    pub of: Option<&'a RunDirectory>,
+    pub log_calls: Option<LoggedCalls>,
+}
+
+/// The system calls that are listed in `calls.log`.
+#[derive(Debug, Clone)]
+pub struct LoggedCalls {
+    /// What the clock of the event logs shows when the load begins.
+    pub began: Duration,
+    /// Since then. A period from zero includes the start of the cluster.
+    pub period: Range<Duration>,
+}
+
+/// What a run is made for.
+#[derive(Clone, Copy)]
+pub(crate) enum Purpose<'a> {
+    /// It is kept, with the data of its nodes unless it is valid.
+    Record(&'a Replay<'a>),
+    /// It is kept too, but the caller decides whether it is made a second time.
+    Search,
+    /// Only its results and its logs matter. If it is wanted after all, it is made again.
+    Trial,
+}
+
+/// Runs `case`, judges it, and writes the run to a new directory in `store`.
+///
+/// # Errors
+/// When the run cannot be written. Any other failure of the harness is in the results.
+pub(crate) fn run(
+    cases: &StoredCases,
+    case: &Case,
+    store: &Store,
+    progress: ProgressMode,
+    replay: &Replay<'_>,
+) -> io::Result<StoredRun> {
+    case.test.system.check_installed().map_err(io::Error::other)?;
+    let directory = case.create_in(store)?;
+    let results = run_in(&cases.load(&directory)?, &directory, progress, replay)?;
+    judge::limit_disk_use(store, &directory);
+    Ok(StoredRun { folder: directory, results })
+}
+
+/// Runs the case of an `earlier` run from its start, and compares the two.
+pub(crate) fn run_again(cases: &StoredCases, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
+    run(
+        cases,
+        &cases.load_exact(earlier)?,
+        store,
+        ProgressMode::None,
+        &Replay { of: Some(earlier), log_calls: None },
+    )
+}
+
+/// Runs `case`, which is in `directory` already.
+pub(crate) fn run_in(
+    case: &Case,
+    directory: &RunDirectory,
+    progress: ProgressMode,
+    replay: &Replay<'_>,
+) -> io::Result<Results> {
+    keep(case, directory, attempt(case, directory, progress, replay))
+}
+
+/// Writes the results of a run, which may be that the harness has failed.
+pub(crate) fn keep(
+    case: &Case,
+    directory: &RunDirectory,
+    analyzed: io::Result<AnalyzedRun>,
+) -> io::Result<Results> {
+    let analyzed =
+        analyzed.unwrap_or_else(|error| judge::failed(case, directory, &error, &Observations::default()));
+    judge::write(&analyzed, directory)?;
+    // The verdict counts, also if the list cannot be written.
+    drop(layout::list(directory.path()));
+    Ok(analyzed.results)
+}
+
+fn attempt(
+    case: &Case,
+    directory: &RunDirectory,
+    progress: ProgressMode,
+    replay: &Replay<'_>,
+) -> io::Result<AnalyzedRun> {
+    let line = SimulationProgress::new(progress, "simulated", case.test.time_limit);
+    let mut simulator = Simulator::new(case, line)?;
+    simulator.outputs.move_to(directory)?;
+    if let Some(earlier) = replay.of {
+        simulator.compare_with(earlier)?;
+    }
+    if let Some(LoggedCalls { began, period }) = &replay.log_calls {
+        let origin = began.saturating_sub(MONOTONIC_AT_START);
+        let start = if period.start.is_zero() { Duration::ZERO } else { origin + period.start };
+        let out = Box::new(BufWriter::new(File::create(directory.call_log())?));
+        simulator.world.simulation().log_calls(CallLog { period: start..origin + period.end, origin, out });
+    }
+    let began = machine_time();
+    let simulated = simulator.simulate(case);
+    if progress != ProgressMode::None {
+        show_costs(&case.test, &mut simulator.world, machine_time().saturating_sub(began))?;
+    }
+    conclude(case, directory, simulator.world, simulated, Purpose::Record(replay), progress)
+}
+
+/// Runs `case` in a `simulator` that may have started its cluster already, and writes the run to `directory`.
+pub(crate) fn run_with(
+    mut simulator: Simulator,
+    case: &Case,
+    directory: &RunDirectory,
+    purpose: Purpose<'_>,
+) -> io::Result<Results> {
+    simulator.outputs.move_to(directory)?;
+    let simulated = simulator.simulate(case);
+    keep(case, directory, conclude(case, directory, simulator.world, simulated, purpose, ProgressMode::None))
+}
+
+/// Copies the files of a simulation that has ended to `directory`, and judges it.
+pub(crate) fn conclude(
+    case: &Case,
+    directory: &RunDirectory,
+    world: TracedWorld,
+    simulated: io::Result<Simulated>,
+    purpose: Purpose<'_>,
+    progress: ProgressMode,
+) -> io::Result<AnalyzedRun> {
+    world.export_logs(directory.path())?;
+    let simulated = simulated?;
+    let case = &as_stopped(case, &simulated, directory)?;
+    if !simulated.was_interrupted() {
+        Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
+    }
+    let is_first_run = matches!(purpose, Purpose::Search | Purpose::Record(Replay { of: None, .. }));
+    let mut analyzed = match &simulated.error {
+        // As in a real run, what has happened before Ctrl-C counts. A trial or a replay is of use only if it is complete.
+        Some(_) if is_first_run && simulated.was_interrupted() && simulated.observations.interrupted => {
+            judge(case, directory, &world, &simulated)?
+        }
+        Some(error) => judge::failed(case, directory, error, &simulated.observations),
+        None => judge(case, directory, &world, &simulated)?,
+    };
+    let (earlier, is_worth_repeating) = match purpose {
+        // A case that is being shrunk is repeated at the end.
+        Purpose::Record(replay) => (replay.of, !case.test.shrunk),
+        Purpose::Search => (None, false),
+        Purpose::Trial => return Ok(analyzed),
+    };
+    if analyzed.results.verdict != VerdictKind::Valid
+        && let Err(error) = world.export_data(directory.path(), &*interrupt::shared_flag()?)
+    {
+        analyzed
+            .results
+            .notes
+            .push(format!("the data directories of the nodes were not kept completely: {error}"));
+    }
+    drop(world);
+    let repetition = match earlier {
+        _ if simulated.was_interrupted() => None,
+        Some(earlier) => Some(recording::compare(earlier, &simulated.trace, &simulated.journal)?),
+        None if analyzed.results.verdict == VerdictKind::Invalid && is_worth_repeating => {
+            repeat(case, directory, progress)
+        }
+        None => None,
+    };
+    analyzed.set_repetition(repetition);
+    Ok(analyzed)
+}
+
+/// If a series has stopped the run, changes `case` and its copy in `directory` so that they stop there by themselves.
+fn as_stopped(case: &Case, simulated: &Simulated, directory: &RunDirectory) -> io::Result<Case> {
+    let mut case = case.clone();
+    if let Some(fail_fast) = &simulated.stopped_like {
+        case.test.fail_fast = fail_fast.clone();
+        let mut file = TestFile::read(directory)?;
+        file.test.fail_fast = fail_fast.clone();
+        file.rewrite()?;
+    }
+    Ok(case)
+}
+
+/// Says where the `real` time of a simulation went, if it was slow or the user did not wait for it.
+fn show_costs(test: &Test, world: &mut TracedWorld, real: Duration) -> io::Result<()> {
+    let costs = Costs {
+        real,
+        simulated: world.simulation().now(),
+        programs: &world.simulation().profile().programs,
+        commands: &test.system.processes()?.commands(),
+        clients: test.concurrency.get(),
+    };
+    if costs.is_slow() || interrupt::shared_flag()?.load(Ordering::Relaxed) {
+        // If standard error is closed, the run is still judged.
+        drop(write!(io::stderr(), "{}", costs.text()));
+    }
+    Ok(())
+}
+
+/// Judges a run whose logs are in `directory`.
+fn judge(
+    case: &Case,
+    directory: &RunDirectory,
+    world: &TracedWorld,
+    simulated: &Simulated,
+) -> io::Result<AnalyzedRun> {
+    let system = case.test.system.processes()?;
+    let roster = case.test.roster();
+    system.flush_logs(&roster, directory.path())?;
+    let ended = Ended {
+        began_ns: nanos(world.began()),
+        network: None,
+        shortages: world.shortages(),
+        disk_states: world.disk_states(),
+        totals: system.message_totals(&roster, directory.path()),
+    };
+    judge::judge(case, directory, &simulated.observations, ended, &interrupt::shared_flag()?)
+}
+
+/// Simulates `case` a second time, and compares that with the run in `first`. `None` if the user interrupts it.
+fn repeat(case: &Case, first: &RunDirectory, progress: ProgressMode) -> Option<Repetition> {
+    let second = || {
+        let progress = SimulationProgress::new(progress, "second run, simulated", case.test.time_limit);
+        let mut simulator = Simulator::new(case, progress)?;
+        simulator.compare_with(first)?;
+        let simulated = simulator.simulate(case)?;
+        match simulated.error {
+            Some(error) => Err(error),
+            None => recording::compare(first, &simulated.trace, &simulated.journal),
+        }
+    };
+    match second() {
+        Ok(repetition) => Some(repetition),
+        Err(error) if error.kind() == io::ErrorKind::Interrupted => None,
+        Err(error) => Some(Repetition::Differs { first_difference: format!("its end: {error}") }),
+    }
+}

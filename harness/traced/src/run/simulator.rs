@@ -1,0 +1,182 @@
+//! Simulates one case: starts its cluster, and runs its load.
+
+use std::io::{self, Cursor};
+use std::path::PathBuf;
+use std::rc::Rc;
+
+use contract::World;
+use contract::observations::Observations;
+use engine::commands::TestCommands;
+use engine::config::fail_fast::FailFast;
+use engine::config::test_file;
+use engine::generator::Generator;
+use engine::interpreter::faults::FaultContext;
+use engine::runner::size_limit::SizeLimited;
+use engine::runner::{Aborted, execute_with_commands};
+use engine::{Case, Test};
+use histories::journal::{Header, Journal};
+use processes::cluster::Disks;
+use processes::interrupt;
+use processes::runner::EarlyStop;
+use record::store::RunDirectory;
+use record::text::duration::nanos;
+use serde_json::Value;
+
+use super::output::Outputs;
+use super::periodic_check::PeriodicCheck;
+use super::progress::SimulationProgress;
+use crate::world::{Trace, TracedConfig, TracedWorld};
+
+/// A world, and what it has written so far.
+pub(crate) struct Simulator {
+    pub(crate) world: TracedWorld,
+    pub(crate) outputs: Outputs,
+    pub(crate) early_stop: EarlyStop,
+    stopped_like: Option<FailFast>,
+    progress: SimulationProgress,
+    has_started: bool,
+}
+
+/// All that the start of a cluster depends on. Cases that agree in it are the same until their load begins.
+#[derive(Debug, PartialEq)]
+pub(crate) struct StartSettings {
+    test: Test,
+    disks: Disks,
+}
+
+/// A simulation that has ended.
+pub(crate) struct Simulated {
+    /// What has ended it early.
+    pub(crate) error: Option<io::Error>,
+    pub(crate) observations: Observations,
+    pub(crate) trace: Trace,
+    pub(crate) journal: Vec<u8>,
+    /// See [`PeriodicCheck::stopped_like`].
+    pub(crate) stopped_like: Option<FailFast>,
+}
+
+impl StartSettings {
+    pub(crate) fn of(Case { test, schedule }: &Case) -> Self {
+        let usual = Test::new(test.system.clone(), test.workload, test.world);
+        // Only a disk reports what happens to files, and stamps them with the time of their node.
+        let needs_disks = !test.nemesis.is_empty()
+            || schedule.reactive_nemeses().is_some()
+            || schedule.needs_disks()
+            || schedule.needs_clocks();
+        Self {
+            test: Test {
+                seed: test.start_seed(),
+                // Where the system came from is nothing that a program may see.
+                origin: Some(PathBuf::new()),
+                system_commit: None,
+                nemesis: usual.nemesis,
+                rate: usual.rate,
+                load: usual.load,
+                keys: usual.keys,
+                time_limit: usual.time_limit,
+                shrunk: usual.shrunk,
+                fail_fast: usual.fail_fast,
+                ..test.clone()
+            },
+            disks: if needs_disks { Disks::Faulty } else { Disks::Host },
+        }
+    }
+}
+
+impl Simulated {
+    pub(crate) fn was_interrupted(&self) -> bool {
+        self.error.as_ref().is_some_and(|error| error.kind() == io::ErrorKind::Interrupted)
+    }
+}
+
+impl Simulator {
+    /// Creates the hosts of `case`, on which nothing runs yet.
+    pub(crate) fn new(case: &Case, progress: SimulationProgress) -> io::Result<Self> {
+        let StartSettings { test, disks } = StartSettings::of(case);
+        let line = progress.clone();
+        let config = TracedConfig {
+            cluster_config: test.cluster_config(),
+            seed: test.seed,
+            disks,
+            write_client_files: &|directory| test_file::write(&test, &RunDirectory::open(directory)),
+            interrupted: interrupt::shared_flag()?,
+            progress: Rc::new(move |stage, now| line.show(stage, now)),
+        };
+        let mut world = TracedWorld::new(test.system.processes()?, &config)?;
+        let outputs = Outputs::default();
+        world.simulation().record_checksums(Box::new(outputs.checksums.clone()));
+        Ok(Self {
+            world,
+            outputs,
+            early_stop: EarlyStop::Never,
+            stopped_like: None,
+            progress,
+            has_started: false,
+        })
+    }
+
+    /// Compares each system call with that of the run in `earlier`.
+    pub(crate) fn compare_with(&mut self, earlier: &RunDirectory) -> io::Result<()> {
+        // A branch would share the offset of an open file.
+        let checksums = fs_err::read(earlier.call_checksums())?;
+        self.world.simulation().compare_checksums(Box::new(Cursor::new(checksums)));
+        Ok(())
+    }
+
+    /// Starts the cluster and the clients, unless that has been done.
+    pub(crate) fn start(&mut self, case: &Case) -> io::Result<()> {
+        if !self.has_started {
+            self.has_started = true;
+            self.world.start(case.test.system.processes()?)?;
+        }
+        Ok(())
+    }
+
+    /// Afterwards no program runs, also after an error.
+    pub(crate) fn simulate(&mut self, case: &Case) -> io::Result<Simulated> {
+        let (observations, error) = match self.run(case) {
+            Ok(observations) => (observations, None),
+            Err(Aborted { error, observations, .. }) => (*observations, Some(error)),
+        };
+        self.progress.end();
+        // If the simulation could not go on, that is the cause of any other error.
+        let error = self.world.take_failure().or(error);
+        let trace = self.world.finish()?;
+        io::Write::flush(&mut self.outputs.journal)?;
+        Ok(Simulated {
+            error,
+            observations,
+            trace,
+            journal: self.outputs.journal.bytes().to_vec(),
+            stopped_like: self.stopped_like.take(),
+        })
+    }
+
+    fn run(&mut self, case: &Case) -> Result<Observations, Aborted> {
+        let test = &case.test;
+        let mut load = test.operations();
+        load.prepare(&interrupt::shared_flag()?);
+        self.start(case)?;
+        self.world.reseed(test.seed);
+        let commands = TestCommands::set_up(test, &mut self.world)?;
+        let mut journal = Journal::create(self.outputs.journal.clone(), &header(test, &self.world))?;
+        let mut check = PeriodicCheck::new(test, &self.early_stop, &self.outputs.journal, &self.world);
+        let context = FaultContext { world: &mut self.world, recorder: &mut SizeLimited::new(&mut journal) };
+        let anomalies = check.as_mut().map(|check| check as _);
+        let observations =
+            execute_with_commands(case, &mut load, commands, context, &mut self.progress, anomalies);
+        self.stopped_like = check.and_then(|check| check.stopped_like);
+        observations
+    }
+}
+
+/// Without the paths of this run's files and its reason to stop, so that the journal of a replay has the same bytes.
+fn header(test: &Test, world: &TracedWorld) -> Header {
+    let mut header =
+        Test { origin: None, fail_fast: FailFast::Never, ..test.clone() }.header(nanos(world.began()));
+    header.test["system"] = test.system.name().into();
+    if let Some(Value::String(path)) = header.test.get_mut("workload-file") {
+        *path = path.rsplit('/').next().unwrap_or_default().to_owned();
+    }
+    header
+}

@@ -1,0 +1,264 @@
+//! One seed of a series or a campaign: its run from the snapshot of the started cluster, and the branches that its nemesis offers.
+//!
+//! A failure counts only if its case also fails from the start. So the first run of a seed that shows it is made again, without a snapshot.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use engine::config::fail_fast::FailFast;
+use engine::judge::analyzed_run::rewrite_page;
+use engine::{Case, StoredRun};
+use nemesis::schedule::Branch;
+use processes::host::machine_time;
+use processes::interrupt;
+use processes::judge::limit_disk_use;
+use processes::runner::{EarlyStop, Explored, ExploredRun};
+use record::aggregate::identity::IdentitySet;
+use record::aggregate::symptoms::Symptoms;
+use record::aggregate::tally::counts_in_branch;
+use record::results::{Cause, Results, VerdictKind};
+use record::store::tidy::{remove_run, remove_store};
+use record::store::{RunDirectory, Store, files, layout};
+use report::progress_bar::ProgressMode;
+use serde::{Deserialize, Serialize};
+
+use crate::branches::{Began, Branches, Finished, Plan, Trial, discard};
+use crate::children;
+use crate::run::{Purpose, Simulator, conclude, keep, run_again};
+use crate::snapshots::{Resumed, Snapshots};
+use crate::stored_cases::StoredCases;
+use crate::world::TracedWorld;
+
+/// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
+const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
+
+/// The failures that end the search of a seed.
+#[derive(Clone)]
+struct Goal {
+    early_stop: EarlyStop,
+    /// With `--fail-fast`.
+    ends_at_any_failure: bool,
+}
+
+/// Takes every branch that is offered, until the time is up or one has reached the goal.
+struct Offers {
+    /// By the machine's clock.
+    until: Duration,
+    goal: Goal,
+    /// The number of branches that have ended without reaching the goal.
+    checked: usize,
+    declined: u64,
+}
+
+/// What the process of a trunk returns.
+#[derive(Default, Serialize, Deserialize)]
+struct Trials {
+    /// `None` if a branch has ended it.
+    trunk: Option<Trial>,
+    branches: Finished,
+    is_cut_short: bool,
+}
+
+impl Goal {
+    /// A crash or an outage is often an easier symptom of the same windows as a violation, so it does not end the search.
+    fn is_reached_by(&self, Trial { results, .. }: &Trial) -> bool {
+        let is_new_violation = || match &self.early_stop {
+            EarlyStop::Never => false,
+            EarlyStop::AtViolationBeyond(reported) => {
+                results.cause == Some(Cause::Violation)
+                    && Symptoms::of(results)
+                        .iter()
+                        .any(|symptom| !reported.contains(&symptom.identity.signature))
+            }
+        };
+        results.verdict == VerdictKind::Invalid && (self.ends_at_any_failure || is_new_violation())
+    }
+}
+
+impl Plan for Offers {
+    fn branches(
+        &mut self,
+        _: &mut TracedWorld,
+        offer: Option<Branch>,
+        ended: &[Trial],
+    ) -> Option<Vec<Branch>> {
+        if ended[self.checked..].iter().any(|branch| self.goal.is_reached_by(branch)) {
+            return None;
+        }
+        self.checked = ended.len();
+        if offer.is_some() && self.until <= machine_time() {
+            self.declined += 1;
+            return Some(Vec::new());
+        }
+        Some(Vec::from_iter(offer))
+    }
+}
+
+/// Runs `case` and its branches. The trunk is kept in `store`, and so is the first run of each failure.
+pub(crate) fn explore(
+    cases: &StoredCases,
+    snapshots: &mut Snapshots,
+    case: &Case,
+    store: &Store,
+    known: &IdentitySet,
+    early_stop: &EarlyStop,
+) -> io::Result<Explored> {
+    let goal =
+        Goal { early_stop: early_stop.clone(), ends_at_any_failure: case.test.fail_fast == FailFast::Any };
+    case.test.system.check_installed().map_err(io::Error::other)?;
+    let directory = case.create_in(store)?;
+    let stored = cases.load(&directory)?;
+    let scratch = Store::at(directory.path().join(layout::BRANCHES));
+    fs_err::create_dir(scratch.root())?;
+    let run = |simulator: Box<Simulator>, began| {
+        run_all(cases, *simulator, began, &stored, &directory, &scratch, &goal)
+    };
+    let trials = match snapshots.resume(case, &stored) {
+        Ok(Resumed::Elsewhere(child)) => children::wait(child),
+        Ok(Resumed::InChild(simulator, parent)) => parent.exit_after(|| run(simulator, Began::AtSnapshot)),
+        Ok(Resumed::Here(simulator)) => run(simulator, Began::AtStart),
+        Err(error) => keep(&stored, &directory, Err(error)).map(|results| Trials {
+            trunk: Some(trunk(&directory, results, Began::AtStart)),
+            ..Trials::default()
+        }),
+    };
+    let explored = trials.and_then(|trials| keep_failures(cases, trials, store, known));
+    remove_store(&scratch)?;
+    let explored = explored?;
+    match explored.trunk.as_ref().and_then(|trunk| trunk.directory.as_ref()) {
+        Some(kept) if kept.path() == directory.path() => limit_disk_use(store, kept),
+        Some(_) | None => discard(&directory)?,
+    }
+    Ok(Explored { refusal: snapshots.refusal(case).map(str::to_owned).or(explored.refusal), ..explored })
+}
+
+fn run_all(
+    cases: &StoredCases,
+    mut simulator: Simulator,
+    began: Began,
+    case: &Case,
+    directory: &RunDirectory,
+    scratch: &Store,
+    goal: &Goal,
+) -> io::Result<Trials> {
+    simulator.early_stop = goal.early_stop.clone();
+    simulator.outputs.move_to(directory)?;
+    let until = machine_time() + BRANCHING_TIME_MAX;
+    let offers = Offers { until, goal: goal.clone(), checked: 0, declined: 0 };
+    let branches = Branches::new(cases, &simulator, case, scratch, 1, offers);
+    let (world, simulated) = branches.simulate(simulator);
+    let trunk = if branches.has_plan_ended_trunk() {
+        drop(world);
+        None
+    } else {
+        let analyzed = conclude(case, directory, world, simulated, Purpose::Search, ProgressMode::None);
+        Some(trunk(directory, keep(case, directory, analyzed)?, began))
+    };
+    let has_reached_goal =
+        |branches: &[Trial]| trunk.iter().chain(branches).any(|run| goal.is_reached_by(run));
+    let mut finished = branches.finish(|ended| machine_time() < until && !has_reached_goal(ended))?;
+    let has_stopped = trunk.iter().chain(&finished.trials).any(|run| run.results.stopped_early_ns.is_some());
+    let is_cut_short =
+        has_stopped || trunk.is_none() || 0 < finished.skipped && has_reached_goal(&finished.trials);
+    if is_cut_short {
+        finished.skipped = 0;
+    }
+    finished.skipped += branches.with_plan(|offers| offers.declined);
+    Ok(Trials { trunk, branches: finished, is_cut_short })
+}
+
+fn trunk(directory: &RunDirectory, results: Results, began: Began) -> Trial {
+    Trial { path: directory.path().to_owned(), results, branched_at: Duration::ZERO, began }
+}
+
+/// Confirms the new failures of the trunk, and moves the first branch that fails in each other way to `store`.
+fn keep_failures(
+    cases: &StoredCases,
+    Trials { trunk, branches, is_cut_short }: Trials,
+    store: &Store,
+    known: &IdentitySet,
+) -> io::Result<Explored> {
+    let trunk = trunk.map(|trunk| {
+        let is_new = Symptoms::of(&trunk.results).first_beyond(known).is_some();
+        let run = StoredRun { folder: trunk.directory(), results: trunk.results };
+        if is_new { confirm(cases, run, trunk.began, store) } else { Ok(run) }
+    });
+    let trunk = trunk.transpose()?;
+    let mut shown = IdentitySet::default();
+    shown.identities.extend(trunk.iter().flat_map(|trunk| Symptoms::of(&trunk.results).identities()));
+    let mut causes = BTreeSet::new();
+    let mut explored = Explored {
+        trunk: trunk.map(ExploredRun::from),
+        branches: Vec::new(),
+        skipped_branches: branches.skipped,
+        is_cut_short,
+        refusal: branches.refusal,
+    };
+    for branch in branches.trials {
+        let is_first = match branch.results.verdict {
+            VerdictKind::Valid => false,
+            VerdictKind::Unknown => {
+                counts_in_branch(branch.results.cause) && causes.insert(branch.results.cause)
+            }
+            VerdictKind::Invalid => Symptoms::of(&branch.results).first_beyond(&shown).is_some(),
+        };
+        if !is_first {
+            explored.branches.push(ExploredRun { results: branch.results, directory: None });
+            continue;
+        }
+        let directory = store.take(&branch.directory())?;
+        let run = confirm(
+            cases,
+            StoredRun { folder: directory.clone(), results: branch.results },
+            branch.began,
+            store,
+        )?;
+        if run.folder.path() != directory.path() {
+            remove_run(&directory);
+        }
+        shown.identities.extend(Symptoms::of(&run.results).identities());
+        explored.branches.push(run.into());
+    }
+    Ok(explored)
+}
+
+/// Runs the case of an invalid `run` from its start, and returns the run that counts. After Ctrl-C, that is the one which has ended.
+fn confirm(cases: &StoredCases, run: StoredRun, began: Began, store: &Store) -> io::Result<StoredRun> {
+    if run.results.verdict != VerdictKind::Invalid || interrupt::shared_flag()?.load(Ordering::Relaxed) {
+        return Ok(run);
+    }
+    let StoredRun { folder: directory, mut results } = run;
+    let again = run_again(cases, &directory, store)?;
+    if again.results.verdict == VerdictKind::Invalid {
+        return Ok(again);
+    }
+    remove_run(&again.folder);
+    store.make_latest(&directory.name())?;
+    if again.results.cause == Some(Cause::Interrupted) {
+        return Ok(StoredRun { folder: directory, results });
+    }
+    results.repetition = again.results.repetition;
+    if began == Began::AtSnapshot {
+        results = blamed_on_snapshot(results);
+    }
+    files::write(&directory.results(), files::json(&results)?)?;
+    layout::list(directory.path())?;
+    rewrite_page(&directory)?;
+    Ok(StoredRun { folder: directory, results })
+}
+
+fn blamed_on_snapshot(results: Results) -> Results {
+    let reason = format!(
+        "the run failed after a snapshot, but not from its start, so the snapshot is suspect; TRIBUNAL_SNAPSHOTS=off runs \
+         without any. The failure was: {}",
+        results.reason.as_deref().unwrap_or_default()
+    );
+    Results {
+        verdict: VerdictKind::Unknown,
+        cause: Some(Cause::Unsupported),
+        reason: Some(reason),
+        ..results.without_anomalies()
+    }
+}

@@ -1,0 +1,99 @@
+//! Keeps a cluster that has just started, so that further runs with the same start can begin there.
+
+use std::time::Duration;
+use std::{fmt, io};
+
+use engine::Case;
+use processes::pool::Worker;
+use record::store::RunDirectory;
+
+use crate::children::{self, Parent, Side};
+use crate::run::{Purpose, SimulationProgress, Simulator, StartSettings, run_with};
+
+/// At most one snapshot, of the latest start. While there is one, this thread is pinned to a CPU.
+#[derive(Default)]
+pub(crate) struct Snapshots {
+    start: Option<(StartSettings, Simulator)>,
+    /// A start that could not be copied, and why.
+    refused: Option<(StartSettings, String)>,
+}
+
+/// Where a run goes on.
+pub(crate) enum Resumed {
+    /// In this child process.
+    Elsewhere(Worker),
+    /// This process is that child.
+    InChild(Box<Simulator>, Parent),
+    /// There is no snapshot. The simulator may have started its cluster.
+    Here(Box<Simulator>),
+}
+
+impl Snapshots {
+    /// Begins a trial of `case`, which is `stored` in `directory` already, in a child process. `None` if there is no snapshot for it.
+    pub(crate) fn fork_for(
+        &mut self,
+        case: &Case,
+        stored: &Case,
+        directory: &RunDirectory,
+    ) -> io::Result<Option<Worker>> {
+        if self.refusal(case).is_some() {
+            return Ok(None);
+        }
+        match self.resume(case, stored)? {
+            Resumed::Elsewhere(child) => Ok(Some(child)),
+            Resumed::InChild(simulator, parent) => parent.exit_after(|| {
+                // Ctrl-C is the parent's to handle.
+                rustix::process::setpgid(None, None)?;
+                run_with(*simulator, stored, directory, Purpose::Trial)
+            }),
+            Resumed::Here(_) => Ok(None),
+        }
+    }
+
+    /// The CPU time of all programs that this process and its children have simulated, those of the snapshot included.
+    pub(crate) fn cpu_time_of_programs(&mut self) -> Duration {
+        let running =
+            self.start.as_mut().map(|(_, start)| start.world.simulation().cpu_time_of_running_programs());
+        children::cpu_time_of_ended_programs() + running.unwrap_or_default()
+    }
+
+    /// Why the start of `case` could not be copied, if that was tried.
+    pub(crate) fn refusal(&self, case: &Case) -> Option<&str> {
+        let (settings, reason) = self.refused.as_ref()?;
+        (*settings == StartSettings::of(case)).then_some(reason)
+    }
+
+    /// Copies the started cluster of `case`. It is started from the `stored` case, if that is needed.
+    pub(crate) fn resume(&mut self, case: &Case, stored: &Case) -> io::Result<Resumed> {
+        let new = || Simulator::new(stored, SimulationProgress::silent());
+        let settings = StartSettings::of(case);
+        let kept = self.start.take().filter(|(kept, _)| *kept == settings);
+        if self.refusal(case).is_some() {
+            return Ok(Resumed::Here(Box::new(new()?)));
+        }
+        let mut simulator = kept.map_or_else(new, |(_, simulator)| Ok(simulator))?;
+        if simulator.start(stored).is_err() {
+            // The run fails in the same way, and reports it.
+            drop(simulator);
+            self.refused = Some((settings, "the cluster did not start".to_owned()));
+            return Ok(Resumed::Here(Box::new(new()?)));
+        }
+        match children::fork(&mut simulator.world)? {
+            Side::Parent(child) => {
+                self.start = Some((settings, simulator));
+                Ok(Resumed::Elsewhere(child))
+            }
+            Side::Child(parent) => Ok(Resumed::InChild(Box::new(simulator), parent)),
+            Side::Refused(reason) => {
+                self.refused = Some((settings, reason));
+                Ok(Resumed::Here(Box::new(simulator)))
+            }
+        }
+    }
+}
+
+impl fmt::Debug for Snapshots {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Snapshots").field("refused", &self.refused).finish_non_exhaustive()
+    }
+}

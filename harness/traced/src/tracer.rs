@@ -1,0 +1,100 @@
+//! The runner of simulated processes.
+
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use engine::{Case, Executor, StoredRun, SystemLookup};
+use nemesis::Schedule;
+use processes::pool::Worker;
+use processes::runner::{CausalityError, EarlyStop, Explored, Futures, Past, Runner};
+use record::aggregate::identity::IdentitySet;
+use record::results::{Repetition, Results};
+use record::store::tidy::remove_run;
+use record::store::{RunDirectory, Store, files, layout};
+use report::progress_bar::ProgressMode;
+
+use crate::futures::FromSnapshots;
+use crate::run::{self, Replay, run_again};
+use crate::snapshots::Snapshots;
+use crate::stored_cases::{StoredCases, with_exact_schedule};
+use crate::{search, world};
+
+/// The runner of simulated processes.
+#[derive(Debug)]
+pub struct Tracer {
+    cases: StoredCases,
+    progress: ProgressMode,
+    snapshots: Snapshots,
+}
+
+impl Tracer {
+    pub fn new(systems: impl SystemLookup + 'static, progress: ProgressMode) -> Self {
+        Self { cases: StoredCases(Rc::new(systems)), progress, snapshots: Snapshots::default() }
+    }
+
+    /// Like [`Executor::run`], and compares the run as `replay` says.
+    pub fn replay(&self, case: &Case, store: &Store, replay: &Replay<'_>) -> io::Result<StoredRun> {
+        run::run(&self.cases, case, store, self.progress, replay)
+    }
+}
+
+impl Executor for Tracer {
+    fn check(&self, _: &[&Case]) -> io::Result<()> {
+        world::check()
+    }
+
+    fn run(&self, case: &Case, store: &Store) -> io::Result<StoredRun> {
+        self.replay(case, store, &Replay::default())
+    }
+
+    fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results> {
+        run::run_in(case, directory, self.progress, &Replay::default())
+    }
+
+    /// Repeats the run, so that the results of the new one say whether it was the same. If it ends otherwise, such as at Ctrl-C, the earlier
+    /// run is kept, because its history did happen.
+    fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
+        let results = Results::read(&earlier.results())?;
+        let again = run_again(&self.cases, earlier, store)?;
+        if again.results.verdict == results.verdict {
+            return Ok(again);
+        }
+        remove_run(&again.folder);
+        let directory = store.take(earlier)?;
+        let repetition =
+            again.results.repetition.filter(|repetition| !matches!(repetition, Repetition::Exact { .. }));
+        let results = Results { repetition, ..results };
+        files::write(&directory.results(), files::json(&results)?)?;
+        layout::list(directory.path())?;
+        Ok(StoredRun { folder: directory, results })
+    }
+}
+
+impl Runner for Tracer {
+    fn explore(
+        &mut self,
+        case: &Case,
+        store: &Store,
+        known: &IdentitySet,
+        early_stop: &EarlyStop,
+    ) -> io::Result<Explored> {
+        search::explore(&self.cases, &mut self.snapshots, case, store, known, early_stop)
+    }
+
+    fn fork_for(&mut self, case: &Case, directory: &RunDirectory) -> io::Result<Option<Worker>> {
+        self.snapshots.fork_for(case, &self.cases.load(directory)?, directory)
+    }
+
+    fn futures<'a>(&self, past: Past<'a>) -> Result<Box<dyn Futures + 'a>, CausalityError> {
+        Ok(Box::new(FromSnapshots::new(self.cases.clone(), past)?))
+    }
+
+    fn exact_schedule(&self, case: &Case, directory: &RunDirectory) -> io::Result<Schedule> {
+        Ok(with_exact_schedule(case.clone(), directory)?.schedule)
+    }
+
+    fn cpu_time_of_programs(&mut self) -> Duration {
+        self.snapshots.cpu_time_of_programs()
+    }
+}
