@@ -103,7 +103,9 @@ impl Worker<'_> {
                 Answer::Shrunk(self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s))?)
             }
             Job::Replay { case } => {
-                let case = Case::load(&RunDirectory::open(case), self.registry)?;
+                let directory = RunDirectory::open(case);
+                let mut case = Case::load(&directory, self.registry)?;
+                case.schedule = exact_schedule(&case, &directory)?;
                 let (outcome, valid_run) =
                     outcome_of(trials::run(&case, &self.store, RunOptions::SILENT)?.into())?;
                 valid_run.iter().for_each(|run| _ = remove_run(run));

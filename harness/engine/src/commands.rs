@@ -213,6 +213,11 @@ impl TestCommands {
         had_load.then_some(CommandKind::Eventually)
     }
 
+    /// Records the nodes that have not recovered.
+    pub(crate) fn note_unready_nodes(&mut self) {
+        self.log.unready_nodes = &(&self.initial_nodes() - &self.ready) - &self.finished;
+    }
+
     /// Starts the command of this `kind` that ends the run, or records that none can start.
     pub(crate) fn start_ending(&mut self, kind: CommandKind, world: &mut dyn World) -> io::Result<()> {
         let started_before = self.started;

@@ -7,13 +7,18 @@ use std::fs;
 use std::time::Duration;
 
 use rustix::process::Signal;
+use serde_json::json;
 
+use crate::image_builder::ImageBuilder;
 use crate::program::{Ended, Workdir};
 use crate::runner::Test;
 use crate::wait::await_that;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_broken_system_does_not_pass_in_a_few_ways_to_run", || check(sample().take(SHORT_SAMPLE))),
+    ("a_server_that_never_syncs_fails_with_every_seed", never_syncs),
+    ("a_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("sim")),
+    ("a_real_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("real")),
     ("no_way_to_run_passes_a_broken_system_or_fails_a_correct_one", many),
 ];
 
@@ -24,7 +29,7 @@ const LONG_SAMPLE: usize = 28;
 const STRIDE: usize = 97;
 
 const FLAWS: [Flaw; 4] = [Flaw::Forgets, Flaw::NeverReady, Flaw::FinalCheckFails, Flaw::NeverSyncs];
-const SHAPES: [Shape; 3] = [Shape::Plain, Shape::Roles, Shape::TestCommands];
+const SHAPES: [Shape; 4] = [Shape::Plain, Shape::Roles, Shape::TestCommands, Shape::Image];
 
 #[expect(clippy::type_complexity, reason = "it is a table of names and functions")]
 const WAYS: &[(&str, fn(&Trial) -> Ended)] = &[
@@ -60,6 +65,7 @@ enum Shape {
     Plain,
     Roles,
     TestCommands,
+    Image,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -86,6 +92,28 @@ fn many() {
     } else {
         check(sample().skip(SHORT_SAMPLE).take(LONG_SAMPLE));
     }
+}
+
+/// With some of these seeds, every power loss would keep all unsynced data if the nemesis left that to chance.
+fn never_syncs() {
+    let is_wanted = |it: &Combination| it.is_broken && it.flaw == Flaw::NeverSyncs;
+    let trial = Trial::new(all("sim").into_iter().find(is_wanted).expect("there is one"));
+    let settings = "--system kv.toml --world sim --workload append --rate 20 --time-limit 2s";
+    for seed in 1..=skipped::by_size(3, 12) {
+        trial.workdir.call(&format!("run {settings} --nemesis power --seed {seed}")).exits(1);
+    }
+}
+
+/// The probes that verify the partition are the only packets between these nodes.
+fn idle_partition(world: &str) {
+    let workdir = Workdir::new();
+    workdir.write("two.toml", "nodes = 2\nrun = 'exec sleep 1000'\ntests.a = 'true'");
+    workdir.write("cut.toml", "[[fault]]\nfrom = '0s'\nuntil = '1s'\nfault = 'one'\ntarget = ['n1']");
+    workdir
+        .call(&format!("run --system two.toml --schedule cut.toml --world {world} --time-limit 1200ms"))
+        .exits(2);
+    let fault = &workdir.json("store/latest/results.json")["faults"][0];
+    assert!(fault["no_effect"] == "no-traffic" || world == "real" && fault["skipped"].is_string(), "{fault}");
 }
 
 fn all(world: &'static str) -> Vec<Combination> {
@@ -179,8 +207,19 @@ fn base_at_merge(trial: &Trial) -> Ended {
 impl Trial {
     fn new(combination: Combination) -> Self {
         let workdir = Workdir::new();
+        workdir.write("server.c", include_str!("combinations.c"));
+        workdir.spawn(workdir.command("cc").args(["server.c", "-o", "server"])).end().exits(0);
+        let program = match combination.shape {
+            Shape::Image => {
+                let image = ImageBuilder::with(&["sh"]).program(&workdir.path("server"));
+                workdir.write("server.tar", image.config(json!({ "WorkingDir": "/data" })).archive("server"));
+                "server.tar"
+            }
+            Shape::Plain | Shape::Roles | Shape::TestCommands => "server",
+        };
+        fs::create_dir(workdir.path("base")).expect("it is ours");
+        fs::hard_link(workdir.path(program), workdir.path("base").join(program)).expect("it is ours");
         for (directory, is_broken) in [(".", combination.is_broken), ("base", false)] {
-            workdir.write(&format!("{directory}/server.py"), include_str!("combinations.py"));
             workdir
                 .write(&format!("{directory}/kv.toml"), Combination { is_broken, ..combination }.manifest());
         }
@@ -248,8 +287,9 @@ impl Combination {
             (true, Flaw::NeverReady) => "never-ready",
             (true, Flaw::NeverSyncs) => "never-syncs",
         };
+        let program = if matches!(self.shape, Shape::Image) { "server" } else { "./server" };
         let mut server = format!(
-            "nodes = 1\nrun = 'exec python3 -S server.py {flaw}'\nready = {{ tcp = '{{ip}}:8000' }}\nalarms = ['never logged']\n"
+            "nodes = 1\nrun = ['{program}', '{flaw}']\nready = {{ tcp = '{{ip}}:8000' }}\nalarms = ['never logged']\n"
         );
         if self.flaw == Flaw::FinalCheckFails {
             server += &format!("tests.audit = {{ run = '{}', kind = 'eventually' }}\n", !self.is_broken);
@@ -262,6 +302,9 @@ impl Combination {
             Shape::Roles => format!(
                 "{common}main = 'db'\n[services.db]\n{server}[services.idle]\nnodes = 1\nrun = 'exec sleep 100000'\nfaults = false\n"
             ),
+            Shape::Image => {
+                format!("{common}{server}image = 'server.tar'\nvolumes = [{{ target = '/data' }}]\n")
+            }
             Shape::TestCommands => format!("{common}{server}tests.idle = 'sleep 0.5'\n"),
         }
     }

@@ -32,6 +32,9 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("test_commands_that_show_nothing_are_not_valid", vacuous),
     ("the_first_and_the_last_test_command_run_alone", first_and_last),
     ("test_commands_run_beside_clients", beside_clients),
+    ("a_node_that_is_never_ready_again_is_not_valid_for_lack_of_its_final_check", never_ready),
+    ("a_fault_of_a_schedule_waits_for_a_line_of_one_node_and_has_to_happen", log_trigger),
+    ("the_error_of_a_node_is_quoted_from_the_log_that_has_it", error_on_stdout),
     ("the_program_of_a_node_can_be_the_workload", own_program),
     ("an_assertion_just_before_a_kill_is_not_lost", last_assertion),
 ];
@@ -204,6 +207,42 @@ fn first_and_last() {
     assert_eq!(events(&workdir, "test-started").len(), 1);
 }
 
+fn never_ready() {
+    let workdir = Workdir::new();
+    let keys = "run = 'if [ -e first ]; then rm up; else touch first up; fi; exec sleep 1000'\nready = 'sleep 0.1; test -e up'\ntests.a = 'true'";
+    let check = |keys: &str, reason| {
+        let faults = [("20ms", "60ms", "pause"), ("500ms", "550ms", "kill")];
+        run(&workdir, keys, &faults, "--world sim --time-limit 1s --recovery 1s").exits(2).says(&[reason]);
+    };
+    check(keys, "n1 was not ready again");
+    check(&format!("{keys}\ntests.b = {{ run = 'false', kind = 'eventually' }}"), "the end of `b` (no node");
+}
+
+fn log_trigger() {
+    let workdir = Workdir::new();
+    workdir.write(
+        "two.toml",
+        "nodes = 2\nrun = 'sleep 0.5; echo closed {name}; exec sleep 1000'\ntests.a = 'sleep 0.1'",
+    );
+    let check = |on: &str| {
+        let fault = "[[fault]]\nfrom = '0s'\nuntil = '1s'\nfault = 'pause'";
+        let triggered = format!("{fault}\ntarget = 'that-node'\nlasts = '100ms'\non = '{on}'");
+        let other = "[[fault]]\nfrom = '1s'\nuntil = '1.3s'\nfault = 'pause'\ntarget = ['n1']";
+        workdir.write("faults.toml", format!("{triggered}\n{other}"));
+        workdir.call("run --system two.toml --schedule faults.toml --world sim --time-limit 2s --seed 1")
+    };
+    check("log closed at n2").exits(0);
+    assert_eq!(workdir.json("store/latest/results.json")["faults"][0]["nodes"], json!(["n2"]));
+    check("log closed n1 at n2").exits(2).says(&["fault 1 (pause) of the schedule", "did not happen"]);
+}
+
+fn error_on_stdout() {
+    let keys = r#"run = '''sleep 0.5; echo 'Unrecoverable error: "one'; echo '".'; exit 1'''"#;
+    run(&Workdir::new(), &format!("{keys}\ntests.a = 'true'"), &[], "--world sim --time-limit 1s")
+        .exits(1)
+        .says(&[r#"see n1/stdout.log, which ends with "Unrecoverable error: "one ".""#]);
+}
+
 fn beside_clients() {
     let workdir = Workdir::new();
     workdir.write("echo.toml", "operations.echo.value = 1\nrules = [{ echoes = 'echo' }]");
@@ -215,6 +254,11 @@ fn beside_clients() {
     check(1, 0).exits(0).says(&["commands: 1 held", "operations by 1 client"]);
     check(1, 1).exits(1).says(&["A test command failed"]);
     check(2, 0).exits(1).says(&["A rule of the workload is broken"]);
+    let client = r#"client = '''while read -r line; do echo '{"ok": 1}'; done'''"#;
+    let audit = format!("{client}\ntests.audit = {{ run = 'false', kind = 'eventually' }}");
+    run(&workdir, &audit, &[], "--world sim --workload echo.toml -c 1 -r 20 --time-limit 1s")
+        .exits(1)
+        .says(&["`audit`"]);
     workdir.call("run --system one.toml").exits(254).says(&["--workload is required"]);
     run(&workdir, "tests.a = 'true'", &[], "--workload append").exits(254).says(&["one has no client"]);
 }

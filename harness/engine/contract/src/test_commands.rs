@@ -135,6 +135,9 @@ pub struct CommandLog {
     /// The command that should have ended the run, if no node could start one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub missed_ending: Option<TestCommand>,
+    /// The nodes that were ready when the load began, and not again after its faults.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unready_nodes: BTreeSet<NodeId>,
     /// Whether a program has declared an assertion.
     pub has_declared_assertions: bool,
     /// The nodes that have evaluated an assertion, and the last time of the load at which each was running.

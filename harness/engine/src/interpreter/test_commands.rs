@@ -68,6 +68,7 @@ impl Interpreter<'_> {
         if self.is_interrupted() {
             return Ok(());
         }
+        self.commands.iter_mut().for_each(TestCommands::note_unready_nodes);
         if let Some(commands) = &mut self.commands
             && let Some(kind) =
                 if waits { commands.ending_after_wait() } else { commands.ending_without_wait() }

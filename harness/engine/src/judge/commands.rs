@@ -39,7 +39,7 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     anomalies.sort_by_key(|anomaly| anomaly.at_ns);
     let mut checks = vec![Check::found(Cause::Violation, anomalies)];
     checks.extend(log.runs.iter().find_map(|run| not_started(run, faults)));
-    let gaps = [no_success(facts, log), no_assertion(log), unfinished(log)];
+    let gaps = [no_success(facts, log), no_assertion(log), unfinished(log), unready(log)];
     checks.extend(coverage::report(gaps.into_iter().flatten().collect(), facts, results));
     if !test.has_clients() {
         count(facts, log, results);
@@ -200,6 +200,13 @@ fn unfinished(log: &CommandLog) -> Option<Gap> {
         | CommandEnd::NotStarted(_) => return None,
     };
     Some(gap(&run.command).because(detail))
+}
+
+fn unready(log: &CommandLog) -> Option<Gap> {
+    let node = log.unready_nodes.first()?;
+    let detail =
+        format!("{node} was not ready again after the last fault; see its logs, or raise --recovery");
+    Some(Gap::essential("the recovery of every node".to_owned()).because(detail))
 }
 
 fn injected(Facts { observations, .. }: Facts<'_>) -> impl Iterator<Item = &FaultRecord> {

@@ -1,0 +1,59 @@
+/* Durable lists on one node, served over HTTP, with a flaw that no test may pass. Its argument is one of
+ *   forgets      a restart loses all data
+ *   never-ready  a restart never ends
+ *   never-syncs  nothing is synced
+ * Any other word gives a correct server. */
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum { PORT = 8000, ENTRIES_MAX = 100000 };
+
+/* The log is an array of these. One whose key is empty was not written. */
+static struct entry { char key[32], item[32]; } entries[ENTRIES_MAX];
+static int count;
+
+static int recover(const char *flaw) {
+    if (access("log", F_OK) == 0 && strcmp(flaw, "never-ready") == 0) pause();
+    int log = open("log", O_RDWR | O_CREAT | O_APPEND, 0644);
+    if (strcmp(flaw, "forgets") != 0)
+        while (read(log, &entries[count], sizeof *entries) == sizeof *entries && entries[count].key[0]) count++;
+    if (ftruncate(log, count * sizeof *entries) || fsync(log) || fsync(open(".", O_RDONLY))) _exit(1);
+    return log;
+}
+
+static void answer(int connection, const char *key) {
+    static char body[ENTRIES_MAX * 36];
+    char *end = stpcpy(body, "[");
+    for (int index = 0; index < count; index++)
+        if (strcmp(entries[index].key, key) == 0) end += sprintf(end, "%s\"%s\"", end == body + 1 ? "" : ",", entries[index].item);
+    dprintf(connection, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %td\r\n\r\n%s]", end + 1 - body, body);
+}
+
+int main(int word_count, char **words) {
+    if (word_count != 2) return 1;
+    signal(SIGPIPE, SIG_IGN);
+    int log = recover(words[1]), listener = socket(AF_INET, SOCK_STREAM, 0);
+    dprintf(STDOUT_FILENO, "slow disk\n");
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(PORT)};
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    if (bind(listener, (void *)&address, sizeof address) || listen(listener, 64)) return 1;
+    for (;;) {
+        int connection = accept(listener, NULL, NULL);
+        char request[4096] = "";
+        struct entry entry = {"", ""};
+        int parts = read(connection, request, sizeof request - 1) <= 0 ? 0 : sscanf(request, "%*s /%31[^/ ]/%31s", entry.key, entry.item);
+        if (parts == 2) {
+            if (write(log, &entry, sizeof entry) != sizeof entry) return 1;
+            if (strcmp(words[1], "never-syncs") != 0 && fsync(log)) return 1;
+            entries[count++] = entry;
+        }
+        if (0 < parts) answer(connection, entry.key);
+        close(connection);
+    }
+}
