@@ -139,3 +139,26 @@ fn unknown_operations_can_be_skipped_renamed_or_judged_by_a_file() {
     home.run("check h.edn --workload own.toml").prints(1, &["returned 6 although"]);
     home.run("check h.edn --workload g-set").complains(254, &["has no operation `insert`"]);
 }
+
+#[test]
+fn strings_that_stand_for_numbers_get_a_warning() {
+    let broadcast = |read| edn(&[(0, "broadcast", "0", "0"), (0, "read!", "nil", read)]);
+    let home = Home::with(&[("strings.edn", &broadcast("[\"0\"]")), ("numbers.edn", &broadcast("[0]"))]);
+    home.run("check strings.edn")
+        .prints(0, &["warning: `read` returned the string \"0\" where numbers were sent"]);
+    assert_eq!(home.run("check numbers.edn --json").json()[0]["warnings"], serde_json::json!([]));
+}
+
+#[test]
+fn a_lone_carriage_return_ends_a_line_and_a_log_without_a_model_is_named() {
+    let history = "0\t:invoke\t:txn\t[[:append 1 7]]\r0\t:ok\t:txn\t[[:append 1 7]]\r\
+        1\t:invoke\t:txn\t[[:r 1 nil]]\r1\t:ok\t:txn\t[[:r 1 []]]\r";
+    let home = Home::with(&[
+        ("cr/history.txt", history),
+        ("cr/jepsen.log", &log("--consistency-models serializable").replace('\n', "\r")),
+        ("empty/history.txt", history),
+        ("empty/jepsen.log", ""),
+    ]);
+    home.run("check cr/history.txt").prints(0, &["2 transactions", "the consistency is serializable"]);
+    home.run("check empty/history.txt").prints(1, &["jepsen.log names no consistency model"]);
+}

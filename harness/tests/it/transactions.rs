@@ -175,3 +175,11 @@ fn a_register_that_holds_maps_is_no_bank() {
     let history = [done(0, "write", "{:a 1}"), done(0, "write", "{:a 2}"), done(0, "read", "{:a 1}")];
     check(&history.concat(), "history.edn", "").prints(1, &["register"]);
 }
+
+#[test]
+fn a_history_without_a_commit_keeps_no_level() {
+    let ended = check(&WRITE_SKEW.replace(":ok", ":fail"), "history.edn", "--json");
+    assert!(
+        !ended.prints(2, &["no transaction that committed"]).json()[0].to_string().contains("\"keeps\":[\"")
+    );
+}

@@ -240,6 +240,14 @@ fn a_message_is_unseen_only_if_a_consumer_of_its_log_asked_in_vain() {
 }
 
 #[test]
+fn a_message_that_only_an_aborted_poll_returned_is_unseen() {
+    let aborted = poll(9, json!([[6, 4]])).failed();
+    let reads_all = [assign(1, json!(["a"])), poll(1, json!([]))];
+    let ops = after_three_messages([&[send(0, 6, 4), aborted], &reads_all[..]].concat());
+    check(&ops, &["unseen"]);
+}
+
+#[test]
 fn a_poll_without_a_recorded_result_may_have_returned_anything() {
     let bare = Op::new(9, "poll", json!([["poll"]]), json!([["poll"]]));
     let ops = after_three_messages([send(0, 6, 4), send(0, 7, 5), bare, poll(9, json!([[7, 5]]))]);

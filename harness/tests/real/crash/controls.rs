@@ -105,7 +105,7 @@ fn buffering_processes(workdir: &Workdir) {
 /// The failure needs only the last rename to be lost, but ext4 then loses the earlier ones too.
 fn one_state(workdir: &Workdir) {
     let workload =
-        "cd {data}; for n in 2 3; do echo $n >> log; echo $n > new$n; mv new$n count; echo $n; done";
+        "cd {data}; for n in 2 3 4; do echo $n >> log; echo $n > new$n; mv new$n count; echo $n; done";
     let check = "cd {data}; n=$(cat count) && test \"$n\" -le \"$(wc -l < log)\" && head -n \"$n\" log";
     let options = ["--setup", "echo 1 | tee {data}/log > {data}/count", "--fail-fast", "--jobs", "1"];
     crash(workdir, workload, check, &options)

@@ -175,7 +175,7 @@ fn the_last_log_line_of_a_node_that_exited_is_quoted_in_full() {
     let line = format!("cannot open {}appendonly.aof", "directory/".repeat(12));
     let logs = log("n1", &[(5_400_000_000, json!({"event": "said", "line": line}))]);
     let story = run(Some(&exit), logs).story();
-    let expected = format!("the last thing it had logged was \"{line}\"");
+    let expected = format!("see n1/stdout.log, which ends with \"{line}\"");
     assert!(story.findings[0].sentence.ends_with(&expected), "{story}");
 }
 
