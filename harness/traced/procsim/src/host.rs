@@ -303,6 +303,15 @@ impl Host {
         if let Some(id) = self.scheduler.choose(self.now)? {
             self.run(id, shared)?;
         }
+        if let Some(scheduler::Stall { thread: id, length, address }) = self.scheduler.stall.take()
+            && shared.trace.is_listing(self.now)
+            && let Some(thread) = self.threads.get(&id)
+        {
+            let how =
+                address.map_or_else(|| "stalled".to_owned(), |address| format!("preempted at {address:#x}"));
+            let thread = format!("{} {} {}", self.name, id.0, procfs::name(thread.tracee.tid()));
+            shared.trace.list(self.now, thread, &format!("{how} for {} us", length.as_micros()))?;
+        }
         if !self.scheduler.has_runnable() {
             self.steps_since_idle = 0;
             self.scheduler.poll_descriptors()?;

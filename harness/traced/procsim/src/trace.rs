@@ -200,7 +200,7 @@ impl Trace {
         Ok(self.summary.clone())
     }
 
-    fn list(&mut self, time: Time, thread: String, text: &str) -> io::Result<()> {
+    pub(crate) fn list(&mut self, time: Time, thread: String, text: &str) -> io::Result<()> {
         let Some(CallLog { origin, out, .. }) = &mut self.log else { return Ok(()) };
         let seconds = time.since_start().as_secs_f64() - origin.as_secs_f64();
         writeln!(out, "{seconds:.6} {thread} {text}")?;

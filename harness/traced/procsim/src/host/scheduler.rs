@@ -77,6 +77,15 @@ enum Parked {
     ForChild,
 }
 
+/// A thread has lost its CPU for a while.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Stall {
+    pub(super) thread: ThreadId,
+    pub(super) length: Duration,
+    /// Where it was preempted. `None` if it is at a call.
+    pub(super) address: Option<u64>,
+}
+
 /// At one in so many calls, a thread of a host is switched, stalled or preempted.
 #[derive(Debug, Clone, Copy)]
 struct Odds {
@@ -107,6 +116,8 @@ pub(crate) struct Scheduler {
     polled: Vec<(ThreadId, Rc<Descriptor>, PollFlags)>,
     /// Whether a descriptor may have become ready since the last poll.
     needs_poll: bool,
+    /// That of the current step, for the log of calls.
+    pub(super) stall: Option<Stall>,
 }
 
 impl Wait {
@@ -148,6 +159,7 @@ impl Scheduler {
             deadlines: BTreeSet::new(),
             polled: Vec::new(),
             needs_poll: false,
+            stall: None,
         }
     }
 
@@ -190,7 +202,7 @@ impl Scheduler {
         if let (Some(thread), Some(one_in)) = (self.current, self.odds.stall)
             && self.rng.random_ratio(calls.min(one_in.get()), one_in.get())
         {
-            self.stall(thread, now);
+            self.stall(thread, now, None);
         }
         Ok(self.current)
     }
@@ -249,10 +261,11 @@ impl Scheduler {
         self.draw(self.odds.preempt).then(|| self.rng.random_range(1..=PREEMPT_INSTRUCTIONS_MAX))
     }
 
-    pub(super) fn stall(&mut self, thread: ThreadId, now: Time) {
+    pub(super) fn stall(&mut self, thread: ThreadId, now: Time, address: Option<u64>) {
         let factor = if self.rng.random_ratio(1, LONG_STALL_ONE_IN) { LONG_STALL_FACTOR } else { 1 };
-        let stall = Duration::from_micros(self.rng.random_range(1..=STALL_US_MAX * factor));
-        self.park(thread, Wait::until(now + stall));
+        let length = Duration::from_micros(self.rng.random_range(1..=STALL_US_MAX * factor));
+        self.park(thread, Wait::until(now + length));
+        self.stall = Some(Stall { thread, length, address });
     }
 
     /// Without this, hosts that start together would read the same times. Programs that seed their election timeouts with the time would

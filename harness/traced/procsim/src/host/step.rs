@@ -211,7 +211,8 @@ impl Step<'_> {
             }
         }
         self.account()?;
-        self.host.scheduler.stall(self.thread.id, self.host.now);
+        let address = self.thread.tracee.registers()?.rip;
+        self.host.scheduler.stall(self.thread.id, self.host.now, Some(address));
         Ok(None)
     }
 

@@ -266,6 +266,25 @@ fn a_list_of_calls_has_functions_and_data_and_does_not_change_the_run() {
 }
 
 #[test]
+fn the_log_of_calls_shows_where_a_thread_was_preempted() {
+    let log = tempfile::NamedTempFile::new().unwrap();
+    let Some(mut cluster) = Cluster::new(&config(3, Preemption::OneIn(20.try_into().unwrap()))) else {
+        return;
+    };
+    let out = Box::new(log.reopen().unwrap());
+    cluster.simulation.log_calls(CallLog {
+        period: Duration::ZERO..Duration::MAX,
+        origin: Duration::ZERO,
+        out,
+    });
+    cluster.start(A, &STACKS, &["crash"]);
+    cluster.run_until(2.0);
+    cluster.simulation.finish().unwrap();
+    let text = fs::read_to_string(log.path()).unwrap();
+    assert!(text.lines().any(|line| line.contains(" preempted at 0x") && line.ends_with(" us")), "{text}");
+}
+
+#[test]
 fn a_damaged_program_has_stacks_too() {
     // The kernel and the loader read neither the tables at the end of a program nor its `.eh_frame`.
     let whole = fs::read(&*STACKS).unwrap();
