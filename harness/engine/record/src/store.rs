@@ -5,6 +5,7 @@ pub mod file_list;
 pub mod files;
 pub mod layout;
 pub mod node_output;
+pub mod scratch;
 pub mod tidy;
 
 use std::ffi::OsString;

@@ -11,8 +11,8 @@ use record::causality::Causality;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::results::{Results, VerdictKind};
-use record::store::tidy::remove_store;
-use record::store::{RunDirectory, Store, files};
+use record::store::scratch::Scratch;
+use record::store::{RunDirectory, files};
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::terminal;
@@ -66,21 +66,18 @@ impl ExplainArgs {
         terminal::print(&format!("{goal}\n"))?;
 
         let run = StoredRun { folder: directory, results };
-        let scratch = Store::at(self.store.join(format!("explain-{}", std::process::id())));
-        fs_err::create_dir_all(&self.store)?;
-        // This fails if it exists, so everything in it is from this command.
-        fs_err::create_dir(scratch.root())?;
+        let scratch = Scratch::create(&self.store, "explain")?;
         let jobs = self.jobs.map_or_else(processors, Count::size);
         let question = Question {
             run: &run,
             case: &case,
             failure: &goal.failure,
-            scratch: &scratch,
+            scratch: &scratch.store,
             jobs,
             budget: self.budget,
         };
         let answer = question.answer(show_progress);
-        remove_store(&scratch)?;
+        drop(scratch);
         match answer {
             Ok(causality) => Ok(conclude(&run, &causality)?),
             Err(CausalityError::Io(error)) => Err(error.into()),

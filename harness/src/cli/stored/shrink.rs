@@ -13,14 +13,13 @@ use std::time::Duration;
 
 use campaign::pool::processors;
 use clap::Args;
-use jiff::Timestamp;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::results::Results;
 use record::store::files::optional;
-use record::store::tidy::remove_store;
+use record::store::scratch::Scratch;
 use record::store::{RunDirectory, Store};
 use record::text::quantity::Count;
 use report::shrink::{
@@ -107,19 +106,13 @@ impl ShrinkArgs {
             skipped => format!(", {skipped} of them skipped"),
         };
         terminal::print(&format!("{}{skipped}; {goal}\n", counted(size(&case).faults, "fault")))?;
-        let name = format!("shrink-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
-        let scratch = Store::at(self.store.join(name));
         let original = Original { directory, case, failure: goal.failure };
         if !original.case.test.execution().has_processes() {
-            return Ok(self.simulated(&original, scratch)?);
+            return Ok(self.simulated(&original)?);
         }
         trials::check(slice::from_ref(&original.case), RunOptions::SILENT)?;
-        fs_err::create_dir_all(&self.store)?;
-        // This fails if it exists, so everything in it is from this command.
-        fs_err::create_dir(scratch.root())?;
-        let code = self.real(&original, results, scratch.clone());
-        remove_store(&scratch)?;
-        Ok(code?)
+        let scratch = Scratch::create(&self.store, "shrink")?;
+        Ok(self.real(&original, results, scratch.store.clone())?)
     }
 
     /// Runs a `case` that has no results yet. A real one gets several attempts to fail.
@@ -139,8 +132,9 @@ impl ShrinkArgs {
         Ok(run)
     }
 
-    fn simulated(&self, original: &Original, scratch: Store) -> io::Result<u8> {
-        let mut tries = Attempts { interrupted: interrupt::flag()?, ..Attempts::new(scratch, self.budget) };
+    fn simulated(&self, original: &Original) -> io::Result<u8> {
+        let store = Store::at(&self.store);
+        let mut tries = Attempts { interrupted: interrupt::flag()?, ..Attempts::new(store, self.budget) };
         let shrinker = Shrinker::new(&mut tries, original.failure.clone(), self.runs.unwrap_or(TRIES_SIM));
         let Some(shrunk) = shrinker.shrink(&original.case, show_progress)? else {
             terminal::print(match tries.stop() {

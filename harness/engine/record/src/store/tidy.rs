@@ -46,6 +46,7 @@ pub struct Tidied {
 /// # Errors
 /// When a directory cannot be read. What cannot be removed stays.
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
+    super::scratch::remove_abandoned(root)?;
     let runs = finished_runs(root)?;
     let size = |run: &RunDirectory| match extent {
         Extent::Data => {
@@ -146,7 +147,7 @@ pub fn finished_runs(root: &Path) -> io::Result<Vec<RunDirectory>> {
 }
 
 /// The directories in `directory`, but no links. None if there is no such directory.
-fn directories(directory: &Path) -> io::Result<Vec<PathBuf>> {
+pub(super) fn directories(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let entries =
         optional(fs_err::read_dir(directory))?.into_iter().flatten().collect::<io::Result<Vec<_>>>()?;
     Ok(entries.iter().map(fs_err::DirEntry::path).filter(|path| is_directory(path)).collect())
