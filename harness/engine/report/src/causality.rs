@@ -74,7 +74,13 @@ pub fn faults(Jump { before, after }: Jump, results: &Results) -> Vec<String> {
             fault.is_on(before.at).then(|| format!("since {}: {what}", fault.begin()))
         }
     };
-    results.injected().filter_map(describe).collect()
+    let mut lines = Vec::from_iter(results.injected().filter_map(describe));
+    if results.injected().any(|fault| is_within(fault.begin())) {
+        lines.push(
+            "A future begins no fault, so the bug may be earlier, and only show with this one.".to_owned(),
+        );
+    }
+    lines
 }
 
 /// What each node printed. The lines of the jump are marked with `>`.
@@ -122,7 +128,10 @@ pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
     text += &section("Futures that fail", causality.points.iter().map(row).collect());
     if let Some(jump) = causality.jump {
         text += &section("Faults then", faults(jump, results).iter().map(|fault| plain(fault)).collect());
-        text += &section("What the nodes printed", logs(causality));
+        text += &section(
+            "What the nodes printed then (>), and last before that, however long ago",
+            logs(causality),
+        );
         text += "\n";
         text.extend(
             commands(causality, name).iter().map(|(purpose, command)| format!("  {purpose:<10}{command}\n")),
