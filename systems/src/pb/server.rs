@@ -3,7 +3,7 @@
 //! It keeps nothing on disk. A restarted server is another member without data, and cannot serve until a primary has synchronised it. The
 //! data is part of the status. A server without a role in the view has no data, because it may be out of date.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use crate::node_id::NodeId;
 use crate::pb::event::{Event, Reason};
@@ -36,6 +36,8 @@ pub struct Server {
     status: Status,
     /// The last answer of the view service to this incarnation.
     echo: Option<Stamp>,
+    /// The incarnations of the view service that have answered.
+    services: BTreeSet<Incarnation>,
     /// Whether the view service has not answered the last ping yet. Used only by a flaw.
     awaits_answer: bool,
 }
@@ -62,6 +64,7 @@ impl Server {
             acknowledged: ViewNumber::NONE,
             status: Status::Idle,
             echo: None,
+            services: BTreeSet::new(),
             awaits_answer: false,
         }
     }
@@ -131,15 +134,16 @@ impl Server {
         if let Some(view) = view {
             self.enter(view, out);
         }
-        match self.echo {
+        self.echo = match self.echo {
             // Answers may arrive out of order.
-            Some(echo) if echo.service == stamp.service => self.echo = Some(echo.max(stamp)),
-            // This incarnation of the view service does not know this incarnation of the server yet. It learns it from the next ping, which
-            // echoes this answer.
-            Some(_) | None => {
-                self.echo = Some(stamp);
-                self.ping(out);
-            }
+            Some(echo) if echo.service == stamp.service => Some(echo.max(stamp)),
+            Some(_) | None => Some(stamp),
+        };
+        // A new incarnation of the view service learns of this server from a ping that echoes its answer. One is enough: late answers of
+        // two incarnations can alternate, and a ping for each would cause ever more of them.
+        let is_new = self.services.insert(stamp.service);
+        if is_new {
+            self.ping(out);
         }
     }
 

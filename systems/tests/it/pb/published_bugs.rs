@@ -159,6 +159,18 @@ fn acknowledged(effects: &[Effect<Node>]) -> Vec<u64> {
 }
 
 #[test]
+fn late_answers_of_two_incarnations_of_the_view_service_cause_one_ping_each() {
+    let mut server = Node::recover(&config(3, None), boot(n(1), 7), Vec::new());
+    let mut effects = Vec::new();
+    for at_ns in 1..=10 {
+        let stamp = Stamp { service: Incarnation(at_ns % 2), at_ns };
+        let message = Message::Newest { incarnation: Incarnation(7), view: None, stamp };
+        effects.extend(step(&mut server, Time::ZERO, Input::Message { from: vs(), message }));
+    }
+    assert_eq!(acknowledged(&effects).len(), 2);
+}
+
+#[test]
 fn a_server_without_data_does_not_act_as_primary_even_if_a_view_names_it() {
     let me = Member { node: n(1), incarnation: Incarnation(7) };
     let other_life = Member { incarnation: Incarnation(6), ..me };
