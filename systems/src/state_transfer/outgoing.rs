@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::state_transfer::{Piece, Wanted, Whole};
 use crate::time::Time;
 
-/// Maximum number of states that are kept. A node that needs another one has to ask again later.
+/// Maximum number of states that are kept. A node that needs another one has to wait until one of them is sent.
 const STATES_MAX: usize = 2;
 
 /// A state is dropped if no node has asked for it within this time.
@@ -23,6 +23,8 @@ struct Frozen<P> {
     position: P,
     whole: Whole,
     asked_at: Time,
+    /// Whether the last request for it got its last piece.
+    is_sent: bool,
 }
 
 impl<P> Default for Outgoing<P> {
@@ -49,7 +51,7 @@ impl<P: Copy> Outgoing<P> {
         let has_part = |state: &Frozen<P>| state.whole.digest() == received.digest && helps(state.position);
         let newest = || {
             let (position, whole) = newest();
-            Frozen { position, whole, asked_at: now }
+            Frozen { position, whole, asked_at: now, is_sent: false }
         };
         let has_room = self.states.len() < STATES_MAX;
         if has_room && received.bytes != 0 && !self.states.iter().any(has_part) {
@@ -61,15 +63,20 @@ impl<P: Copy> Outgoing<P> {
         let begun = self.states.iter().position(has_part);
         let index = match begun.or_else(|| self.states.iter().rposition(|state| helps(state.position))) {
             Some(index) => index,
-            None if has_room => {
+            None => {
+                if !has_room {
+                    let sent = self.states.iter().position(|state| state.is_sent)?;
+                    self.states.remove(sent);
+                }
                 self.states.push(newest());
                 self.states.len() - 1
             }
-            None => return None,
         };
         let state = &mut self.states[index];
+        let piece = state.whole.next_piece(received, bytes_max.max(1));
         state.asked_at = now;
-        Some((state.position, state.whole.next_piece(received, bytes_max.max(1))))
+        state.is_sent = piece.offset + piece.bytes.len() as u64 == piece.total;
+        Some((state.position, piece))
     }
 
     /// Drops the states that no longer `help` any node, to make room for newer ones.
@@ -113,9 +120,20 @@ mod tests {
         assert_eq!((position, newer), (1, 2));
         let (position, piece) = ask(&mut outgoing, received, 0, 3).unwrap();
         assert_eq!((position, piece.offset, piece.bytes.len()), (1, 60, 40));
-        assert!(ask(&mut outgoing, received, 3, 3).is_none(), "too many");
         outgoing.drop_unasked(Time::ZERO + SILENCE_MAX);
         assert_eq!(outgoing.positions().count(), 0);
+    }
+
+    #[test]
+    fn a_third_state_takes_the_place_of_one_that_was_sent_to_its_end() {
+        let mut outgoing = Outgoing::default();
+        ask(&mut outgoing, Received::default(), 1, 1).unwrap();
+        let (_, piece) = ask(&mut outgoing, Received::default(), 2, 2).unwrap();
+        assert!(ask(&mut outgoing, Received::default(), 3, 3).is_none(), "both are being fetched");
+
+        ask(&mut outgoing, Received { digest: piece.digest, bytes: 60 }, 2, 3).unwrap();
+        ask(&mut outgoing, Received::default(), 3, 3).unwrap();
+        assert_eq!(outgoing.positions().collect::<Vec<_>>(), [1, 3]);
     }
 
     #[test]
