@@ -1,5 +1,6 @@
 //! `run_service` makes a program of a protocol with operations of its own.
 
+use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::{env, fs};
 
@@ -59,25 +60,29 @@ fn main() -> ExitCode {
     if env::var_os(AS_PROGRAM).is_some() {
         return tribunal_test::run_service::<Ids, IdOp>();
     }
-    let test = Trial::test("a_service_is_run_with_a_workload_file", || {
-        check("pause", 0, "VALID");
-        check("kill", 1, "INVALID");
+    let test = Trial::test("a_service_is_run_with_a_workload_file_and_its_failure_is_explained", || {
+        let directory = tempfile::tempdir()?;
+        fs::write(directory.path().join("ids.toml"), WORKLOAD)?;
+        let expect = |line: &str, code, words| expect(directory.path(), line, code, words);
+        let run =
+            "run --world sim --system ids --nodes 1 --workload ids.toml --seed 1 --time-limit 10s --rate 20";
+        expect(&format!("{run} --nemesis pause"), 0, "VALID");
+        expect(&format!("{run} --nemesis kill"), 1, "INVALID");
+        expect("explain latest", 1, "The failure became ");
+        expect("inspect latest --at 0.1s", 0, "when n1 was: ");
         Ok(())
     });
     libtest_mimic::run(&Arguments::from_args(), vec![test]).exit_code()
 }
 
-fn check(nemesis: &str, code: i32, verdict: &str) {
-    let directory = tempfile::tempdir().expect("there is a temporary directory");
-    fs::write(directory.path().join("ids.toml"), WORKLOAD).expect("it is writable");
+fn expect(directory: &Path, line: &str, code: i32, words: &str) {
     let output = Command::new(env::current_exe().expect("the test has a path"))
         .env(AS_PROGRAM, "1")
-        .current_dir(directory.path())
-        .args(["run", "--world", "sim", "--system", "ids", "--nodes", "1", "--workload", "ids.toml"])
-        .args(["--nemesis", nemesis, "--seed", "1", "--time-limit", "10s", "--rate", "20"])
+        .current_dir(directory)
+        .args(line.split(' '))
         .output()
         .expect("it starts");
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(code), "{text}{}", String::from_utf8_lossy(&output.stderr));
-    assert!(text.contains(verdict), "{text}");
+    assert!(text.contains(words), "{text}");
 }

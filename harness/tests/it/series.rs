@@ -93,4 +93,5 @@ fn explain_finds_the_fault_that_exposes_a_flaw_of_a_built_in_system() {
     home.run("explain latest").prints(1, &["The failure became ", "Faults then"]).omits(&["--stacks"]);
     let jump = &home.json("store/latest/causality.json")["jump"];
     assert!(jump["before"]["failed"].as_u64() < jump["after"]["failed"].as_u64(), "{jump}");
+    home.run("inspect latest --at 0.1s").prints(0, &["when the nodes were:", "  n3   ", "primary in view "]);
 }

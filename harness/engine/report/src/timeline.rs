@@ -36,8 +36,8 @@ pub struct Selection {
 #[derive(Debug)]
 pub struct Timeline {
     around: Moment,
-    /// What the selected node believed then.
-    node: Option<NodeState>,
+    /// What the selected node believed then, or else every node.
+    nodes: Vec<NodeState>,
     lines: Vec<Line>,
     /// Number of lines that were left out.
     hidden: usize,
@@ -78,9 +78,9 @@ impl Timeline {
         let all = lines.len();
         keep_nearest(&mut lines, around, |line| line.at);
         lines.sort_by_key(|line| line.at);
-        let node = selection.node.as_ref();
-        let node = node.and_then(|node| states(run, around).into_iter().find(|state| state.node == *node));
-        Self { around, node, hidden: all - lines.len(), lines }
+        let mut nodes = if selection.wants_nodes() { states(run, around) } else { Vec::new() };
+        nodes.retain(|state| selection.node.as_ref().is_none_or(|node| *node == state.node));
+        Self { around, nodes, hidden: all - lines.len(), lines }
     }
 }
 
@@ -144,9 +144,16 @@ fn faults(run: &Run) -> Vec<Line> {
 impl fmt::Display for Timeline {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Around {}", self.around)?;
-        match &self.node {
-            Some(NodeState { node, state, .. }) => writeln!(f, ", when {node} was: {state}")?,
-            None => writeln!(f)?,
+        match &self.nodes[..] {
+            [] => writeln!(f)?,
+            [NodeState { node, state, .. }] => writeln!(f, ", when {node} was: {state}")?,
+            nodes => {
+                writeln!(f, ", when the nodes were:")?;
+                for NodeState { node, state, .. } in nodes {
+                    writeln!(f, "  {node:<4} {state}")?;
+                }
+                writeln!(f)?;
+            }
         }
         let width = self.lines.iter().map(|line| line.who.len()).max().unwrap_or(0);
         for Line { at, who, what } in &self.lines {
