@@ -188,7 +188,9 @@ fn confinement() {
 
 fn power_loss() {
     let workdir = Workdir::new();
-    workdir.write("power.toml", "[[fault]]\nfrom = '2s'\nuntil = '2.5s'\nfault = 'power'\ntarget = 'all'\n");
+    // With this seed, no unsynced data survives.
+    let fault = "[[fault]]\nfrom = '2s'\nuntil = '2.5s'\nfault = 'power'\ntarget = 'all'\nseed = 7\n";
+    workdir.write("power.toml", fault);
     let options =
         "--world sim --workload txn --schedule power.toml --rate 20 --concurrency 2 --time-limit 5s --seed 1";
     run(&workdir, &format!("--system sqlite {options}")).exits(0);
