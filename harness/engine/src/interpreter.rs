@@ -153,6 +153,7 @@ impl<'run> Interpreter<'run> {
         self.observations.notes = self.context.world.notes();
         self.observations.commands = self.commands.take().map(|it| it.into_log(self.context.world));
         self.observations.drawn = self.faults.take_drawn();
+        self.observations.has_triggered = self.faults.has_triggered();
         self.observations.faults = self.faults.into_records();
         match result {
             Ok(()) => Ok(self.observations),

@@ -132,7 +132,11 @@ impl System for ExternalSystem {
     }
 
     fn may_never_communicate(&self) -> bool {
-        self.package.manifest.protocol.is_some()
+        let manifest = &self.package.manifest;
+        let is_local = |service: &Service| service.ready.is_none() && service.image.is_none();
+        let has_only_commands =
+            !manifest.has_client() && matches!(&manifest.services[..], [only] if is_local(only));
+        manifest.protocol.is_some() || has_only_commands
     }
 
     fn missing_program(&self) -> Option<String> {

@@ -114,6 +114,13 @@ fn idle_partition(world: &str) {
         .exits(2);
     let fault = &workdir.json("store/latest/results.json")["faults"][0];
     assert!(fault["no_effect"] == "no-traffic" || world == "real" && fault["skipped"].is_string(), "{fault}");
+
+    if world == "sim" {
+        let drawn = "run --system two.toml --nemesis partition --world sim --time-limit 3s --seed 1";
+        workdir.call(drawn).exits(0).says(&["not exercised: a fault that touches the system"]);
+        workdir.write("two.toml", "nodes = 2\nrun = 'exec sleep 1000'\nready = 'true'\ntests.a = 'true'");
+        workdir.call(drawn).exits(2);
+    }
 }
 
 fn all(world: &'static str) -> Vec<Combination> {

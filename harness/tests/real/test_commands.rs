@@ -234,6 +234,14 @@ fn log_trigger() {
     check("log closed at n2").exits(0);
     assert_eq!(workdir.json("store/latest/results.json")["faults"][0]["nodes"], json!(["n2"]));
     check("log closed n1 at n2").exits(2).says(&["fault 1 (pause) of the schedule", "did not happen"]);
+
+    let fired = "[[fault]]\nfrom = '0s'\nuntil = '1s'\nfault = 'pause'\ntarget = ['n1']\non = 'log closed'";
+    let missed = "[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'pause'\ntarget = ['n1']\non = 'log opened'";
+    workdir.write("faults.toml", format!("{fired}\n{missed}"));
+    workdir
+        .call("run --system two.toml --schedule faults.toml --world sim --time-limit 3s --seed 1")
+        .exits(0)
+        .says(&["not exercised: fault 2 (pause) of the schedule"]);
 }
 
 fn error_on_stdout() {

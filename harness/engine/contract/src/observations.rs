@@ -150,6 +150,8 @@ pub struct Observations {
     /// Faults, in the order in which they began.
     #[serde(with = "with_actions")]
     pub faults: Vec<FaultRecord>,
+    /// Whether the event of any fault's trigger has happened.
+    pub has_triggered: bool,
     /// A schedule that repeats them, if they were drawn during the run.
     #[serde(skip)]
     pub drawn: Option<nemesis_policy::Schedule>,

@@ -139,7 +139,7 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
-    /// Whether it is a correct answer to partitions that its nodes never talk to each other, as in Maelstrom's challenges.
+    /// Whether its nodes may rightly send nothing, as in Maelstrom's challenges, so that `--nemesis partition` has nothing to stop.
     fn may_never_communicate(&self) -> bool {
         false
     }

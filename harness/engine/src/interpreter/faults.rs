@@ -67,6 +67,7 @@ pub struct Faults {
     last_id: FaultId,
     /// Faults that wait for an event to begin or to end.
     waiting: Vec<Waiting>,
+    has_triggered: bool,
     held: Vec<Held>,
     /// Whether the keys of this run are read before a fault destroys the last copy of the data.
     reads_before_data_loss: bool,
@@ -130,6 +131,7 @@ impl Faults {
             records: Vec::new(),
             last_id,
             waiting: Vec::new(),
+            has_triggered: false,
             held: Vec::new(),
             reads_before_data_loss: test.generator.reads_before_data_loss() && read_function(test).is_some(),
             acknowledgements: Vec::new(),
@@ -320,6 +322,11 @@ impl Faults {
     /// A schedule that repeats the faults, if they were drawn during the load.
     pub(crate) fn take_drawn(&mut self) -> Option<Schedule> {
         self.drawn.take()
+    }
+
+    /// Whether an event has begun a fault.
+    pub(crate) const fn has_triggered(&self) -> bool {
+        self.has_triggered
     }
 
     /// The faults as they happened.

@@ -28,15 +28,19 @@ pub(super) fn gaps(facts @ Facts { test, observations, .. }: Facts<'_>) -> Vec<G
 fn no_effective_fault(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Option<Gap> {
     let why = why_without_effect(injected, injected)?;
     let gap = CoverageGap::NoEffectiveFault(why);
-    let is_expected = why == NoEffect::NoTraffic && test.system.may_never_communicate;
+    let is_drawn = !test.nemesis.is_empty();
+    let is_expected = why == NoEffect::NoTraffic && is_drawn && test.system.may_never_communicate;
     Some(if is_expected { gap.minor() } else { gap.essential() })
 }
 
-/// A user means every fault of a schedule. The triggers of a drawn one are only guesses.
-fn untriggered(Facts { test, observations, .. }: Facts<'_>) -> impl Iterator<Item = Gap> {
-    let is_missed =
-        |fault: &&FaultRecord| test.nemesis.is_empty() && fault.no_effect == Some(NoEffect::NoEvent);
-    observations.faults.iter().filter(is_missed).map(|fault| CoverageGap::UntriggeredFault(fault).essential())
+/// The first fault of a given schedule whose event did not happen. The summary counts the others.
+///
+/// It is essential only if no trigger has fired. The schedule may be one that was drawn for another run, and most of those triggers are
+/// guesses.
+fn untriggered(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
+    let missed = observations.faults.iter().find(|fault| fault.no_effect == Some(NoEffect::NoEvent));
+    let gap = CoverageGap::UntriggeredFault(missed.filter(|_| test.nemesis.is_empty())?);
+    Some(if observations.has_triggered { gap.minor() } else { gap.essential() })
 }
 
 fn unused(nemesis: &Nemesis, injected: &[&FaultRecord]) -> Option<Gap> {
@@ -153,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn every_trigger_of_a_users_schedule_must_fire() {
+    fn a_trigger_of_a_users_schedule_must_fire() {
         let faults = [fault("kill", "kill", None), fault("pause", "pause", Some(NoEvent))];
         check(&[], &faults, &["!fault 0 (pause) of the schedule (no event)"]);
         check(&["kill"], &faults, &[]);

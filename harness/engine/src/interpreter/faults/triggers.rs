@@ -61,6 +61,7 @@ impl Faults {
         for Waiting { mut episode, phase, trigger, .. } in due {
             match phase {
                 Phase::Begin => {
+                    self.has_triggered = true;
                     // The record names the kind of message that was drawn, and not `random`.
                     if let Some(on) = &mut episode.triggers.on
                         && on.event == trigger.event
