@@ -38,8 +38,11 @@ fn no_effective_fault(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) 
 /// It is essential only if no trigger has fired. The schedule may be one that was drawn for another run, and most of those triggers are
 /// guesses.
 fn untriggered(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
-    let missed = observations.faults.iter().find(|fault| fault.no_effect == Some(NoEffect::NoEvent));
-    let gap = CoverageGap::UntriggeredFault(missed.filter(|_| test.nemesis.is_empty())?);
+    if !test.nemesis.is_empty() {
+        return None;
+    }
+    let missed = observations.faults.iter().find(|fault| fault.no_effect == Some(NoEffect::NoEvent))?;
+    let gap = CoverageGap::UntriggeredFault(missed);
     Some(if observations.has_triggered { gap.minor() } else { gap.essential() })
 }
 
