@@ -350,6 +350,8 @@ impl Host {
         shared.profiler.end_step(thread.program);
         let stepped = stepped.and_then(|exit| self.check_async_sockets().map(|()| exit));
         let stepped = stepped.map_err(|error| self.explain(error, &thread));
+        // An `execve` may have changed it.
+        let id = thread.id;
         self.threads.insert(id, thread);
         if let Some(exit) = stepped? {
             self.finish_exit(id, exit, shared);

@@ -56,6 +56,14 @@ pub(crate) fn wait(tid: Pid) -> io::Result<i32> {
     Ok(status)
 }
 
+/// The wait status of a thread, if it has stopped or ended.
+pub(crate) fn try_wait(tid: Pid) -> io::Result<Option<i32>> {
+    let mut status = 0;
+    // SAFETY: `status` outlives the call.
+    let found = check(unsafe { libc::waitpid(tid.as_raw(), &raw mut status, libc::__WALL | libc::WNOHANG) })?;
+    Ok((found != 0).then_some(status))
+}
+
 /// Replaces the signal mask of a stopped thread, and returns the old one.
 pub(crate) fn swap_signal_mask(tid: Pid, mask: u64) -> io::Result<u64> {
     let mut old = 0_u64;

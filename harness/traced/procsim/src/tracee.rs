@@ -229,6 +229,37 @@ impl Tracee {
         self.result()
     }
 
+    /// Makes the pending `execve` of a process with several threads. `leader` is the first of them, and `siblings` are the others.
+    ///
+    /// Returns the result if the call has failed. Otherwise this is the only thread, has the leader's id, and is at [`Stop::Exec`].
+    pub(crate) fn exec_beside(&mut self, leader: Pid, siblings: &[Pid]) -> Result<Option<i64>, StepError> {
+        sys::resume(self.tid, Resume::ToSyscall, 0)?;
+        // The kernel kills the siblings only once the call cannot fail, and then waits until they are reaped. So no wait may block.
+        let stop = loop {
+            siblings.iter().for_each(|sibling| drop(sys::try_wait(*sibling)));
+            let status = match sys::try_wait(self.tid) {
+                Err(error) if error.raw_os_error() == Some(libc::ECHILD) => sys::try_wait(leader)?,
+                status => status?,
+            };
+            match status {
+                Some(status) => break stop_of(status),
+                None => std::thread::yield_now(),
+            }
+        };
+        match stop {
+            Stop::SyscallBoundary => {
+                self.position = Position::AfterCall;
+                self.result().map(Some)
+            }
+            Stop::Exec => {
+                self.tid = leader;
+                self.position = Position::Elsewhere;
+                Ok(None)
+            }
+            stop => Err(io::Error::other(format!("{stop:?} within {}", self.last_name())).into()),
+        }
+    }
+
     pub(crate) fn run_to_syscall_boundary(&mut self) -> Result<(), StepError> {
         loop {
             sys::resume(self.tid, Resume::ToSyscall, 0)?;

@@ -46,15 +46,13 @@ impl Step<'_> {
     }
 
     pub(super) fn exec(&mut self, call: Call) -> Handled {
-        if self.host.threads.values().any(|other| other.process == self.thread.process) {
-            return Err(StepError::unsupported("execve in a process with several threads"));
-        }
         let path =
             self.thread.tracee.read_path(call.args[usize::from(call.kind() == Some(Sysno::execveat))])?;
         self.note_path(&path)?;
         // Our copies must not keep the files open that the kernel closes now, or the program itself open for writing.
         self.process().descriptors.retain(|_, descriptor| descriptor.is_simulated());
-        Ok(Outcome::Pass)
+        let has_siblings = self.host.threads.values().any(|other| other.process == self.thread.process);
+        if has_siblings || !self.thread.is_leader() { self.exec_beside_siblings() } else { Ok(Outcome::Pass) }
     }
 
     /// Whether `call` asks for an ended child of a process that has never had one.

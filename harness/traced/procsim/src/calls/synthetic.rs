@@ -43,6 +43,8 @@ impl Step<'_> {
             // The kernel resolves these, and the file that it opens is looked at again.
             _ if parts.contains(&"..") => Contents::Real,
             ["proc", _, "net", name] if parts[1] != "sys" => self.network_file(name),
+            // Entrypoints expect it in a container.
+            ["proc", _, "cgroup"] if self.is_in_root() => "0::/\n".into(),
             ["proc", "self" | "thread-self", ref rest @ ..] => {
                 self.process_file(self.thread.process, rest)?
             }

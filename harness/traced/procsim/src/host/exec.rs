@@ -7,7 +7,7 @@ use libc::user_regs_struct;
 use rand::Rng;
 use syscalls::Sysno;
 
-use super::Step;
+use super::{Outcome, Step, ThreadId};
 use crate::cpuid::MaskedCpu;
 use crate::error::StepError;
 use crate::hardware_rng::Code;
@@ -28,6 +28,25 @@ impl Step<'_> {
         self.prepare_program()?;
         let trap_counter = Call::new(Sysno::prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64]);
         self.at_entry_point(|step, regs| step.inject(regs, trap_counter).map(drop))
+    }
+
+    /// Makes the pending `execve` of a process with several threads. If it succeeds, the caller takes the place of the first one.
+    pub(crate) fn exec_beside_siblings(&mut self) -> Result<Outcome, StepError> {
+        let process = self.thread.process;
+        let leader = self.process().pid;
+        let others = self.host.threads.values().filter(|other| other.process == process);
+        let (ids, mut tids): (Vec<_>, Vec<_>) = others.map(|other| (other.id, other.tracee.tid())).unzip();
+        tids.retain(|tid| *tid != leader);
+        if let Some(error) = self.thread.tracee.exec_beside(leader, &tids)? {
+            return Ok(Outcome::Return(error));
+        }
+        ids.into_iter().chain([self.thread.id]).for_each(|id| self.host.forget_thread(id));
+        self.thread.id = ThreadId(process.0);
+        self.thread.may_have_signal = true;
+        self.host.scheduler.add(self.thread.id);
+        self.host.wake_robust_futexes();
+        self.prepare_program()?;
+        Ok(Outcome::Pass)
     }
 
     pub(super) fn prepare_program(&mut self) -> Result<(), StepError> {

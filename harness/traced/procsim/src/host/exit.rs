@@ -108,7 +108,7 @@ impl Host {
         }
     }
 
-    fn forget_thread(&mut self, id: ThreadId) {
+    pub(super) fn forget_thread(&mut self, id: ThreadId) {
         self.threads.remove(&id);
         self.scheduler.remove(id);
         self.futexes.remove(id);

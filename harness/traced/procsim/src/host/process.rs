@@ -195,6 +195,7 @@ impl Process {
         self.buffered = buffered::Descriptors::new();
         self.stops_by_site.clear();
         self.has_read_only_mapping = false;
+        self.monitor = None;
     }
 }
 

@@ -41,6 +41,11 @@ fn msg_waitall_returns_when_all_has_arrived_or_nothing_more_can() {
 }
 
 #[test]
+fn execve_ends_the_other_threads_only_if_it_succeeds() {
+    check("exec_beside_threads");
+}
+
+#[test]
 fn fionread_gives_the_size_of_the_next_datagram() {
     check("datagram_size");
 }

@@ -397,7 +397,37 @@ static void missed_wakeups(void) {
     pthread_join(thread, NULL);
 }
 
+static const char *program;
+
+static void *fail_to_exec(void *unused) { return report("missing program", execl("/missing", "missing", NULL)), unused; }
+
+static void *replace_process(void *unused) { return execl(program, program, "replaced", NULL), unused; }
+
+static void *end_main_thread(void *main) { return pthread_join(*(pthread_t *)main, NULL), replace_process(NULL); }
+
+static void replaced(void) { say("first thread %d\n", gettid() == getpid()), missed_wakeups(); }
+
+/* The caller is the first thread, another one, and another one after the first has ended. */
+static void exec_beside_threads(void) {
+    static pthread_t first, thread;
+    for (int caller = 0, status; caller < 3; caller++) {
+        if (fork() != 0) {
+            wait(&status), say("status %d\n", status);
+            continue;
+        }
+        first = pthread_self();
+        for (int count = 0; count < 3; count++) pthread_create(&thread, NULL, sleep_for_ever, NULL);
+        fail_to_exec(NULL);
+        pthread_create(&thread, NULL, fail_to_exec, NULL), pthread_join(thread, NULL);
+        if (caller == 0) replace_process(NULL);
+        if (caller == 1) pthread_create(&thread, NULL, replace_process, NULL), sleep_for_ever(NULL);
+        pthread_create(&thread, NULL, end_main_thread, &first), pthread_exit(NULL);
+    }
+}
+
 int main(int count, char **arguments) {
+    program = arguments[0];
+    PROBE(exec_beside_threads) PROBE(replaced)
     PROBE(orderly_close) PROBE(close_with_unread_data) PROBE(zero_linger) PROBE(write_after_reset) PROBE(write_after_close)
     PROBE(wait_for_all) PROBE(datagram_size) PROBE(inode_numbers) PROBE(two_signalfds) PROBE(robust_mutex)
     PROBE(default_scheduler) PROBE(floating_point_loop) PROBE(main_thread) PROBE(interrupted_calls) PROBE(duplicated_timer)
