@@ -16,6 +16,8 @@ pub(crate) struct Response {
     pub(crate) body: Vec<u8>,
     /// Whether the connection can carry another request.
     pub(crate) keeps_alive: bool,
+    /// Whether only the end of the connection has ended the body. That also happens when the server crashes.
+    pub(crate) may_be_cut: bool,
 }
 
 /// A message at the beginning of the received bytes.
@@ -69,8 +71,10 @@ pub(crate) fn parse(received: &[u8], stream: Stream) -> Result<Option<Parsed<Res
         let Some(body) = body(&head, &received[start..], stream)? else { return Ok(None) };
         let closes = header(&head, "connection").is_some_and(|it| it.to_ascii_lowercase().contains("close"));
         let keeps_alive = stream == Stream::Open && head.version == Some(1) && !closes;
-        let message =
-            Response { status, location: header(&head, "location"), body: body.message, keeps_alive };
+        let may_be_cut =
+            !has_no_body(&head) && !is_chunked(&head) && header(&head, "content-length").is_none();
+        let location = header(&head, "location");
+        let message = Response { status, location, body: body.message, keeps_alive, may_be_cut };
         return Ok(Some(Parsed { message, bytes: start + body.bytes }));
     }
 }
@@ -80,16 +84,23 @@ fn header(head: &httparse::Response<'_, '_>, name: &str) -> Option<String> {
     Some(String::from_utf8_lossy(header.value).trim().to_owned())
 }
 
+const fn has_no_body(head: &httparse::Response<'_, '_>) -> bool {
+    matches!(head.code, Some(NO_CONTENT | NOT_MODIFIED))
+}
+
+fn is_chunked(head: &httparse::Response<'_, '_>) -> bool {
+    header(head, "transfer-encoding").is_some_and(|it| it.to_ascii_lowercase().ends_with("chunked"))
+}
+
 /// The body in the `bytes` that follow `head`.
 fn body(
     head: &httparse::Response<'_, '_>,
     bytes: &[u8],
     stream: Stream,
 ) -> Result<Option<Parsed<Vec<u8>>>, HttpError> {
-    let length = if matches!(head.code, Some(NO_CONTENT | NOT_MODIFIED)) {
+    let length = if has_no_body(head) {
         0
-    } else if header(head, "transfer-encoding").is_some_and(|it| it.to_ascii_lowercase().ends_with("chunked"))
-    {
+    } else if is_chunked(head) {
         return chunked(bytes, stream);
     } else if let Some(length) = header(head, "content-length") {
         length.parse().map_err(|_| HttpError::Length)?

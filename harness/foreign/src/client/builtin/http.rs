@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::Servers;
 use super::attempt::{Access, Attempt, Failure, Scope, excerpt};
-use super::connection::Server;
+use super::connection::{Connection, Server};
 use super::http_connection::{HttpConnection, Request};
 use super::operation::{Operation, stored};
 use crate::http::Response;
@@ -16,6 +16,7 @@ use crate::manifest::{Encoding, HttpOperation, HttpSettings, LOCAL_READ, Matcher
 const REDIRECTS_MAX: usize = 5;
 
 const HTTP_PORT: u16 = 80;
+const ACCEPTED: u16 = 202;
 const UNAUTHORIZED: u16 = 401;
 
 /// The redirects that ask for the same request at another place.
@@ -58,6 +59,9 @@ impl Http {
             let ready = self.connection.connect(server, servers).await?;
             attempt.sends(server, access);
             let response = ready.exchange(&request).await?;
+            if response.may_be_cut {
+                check_alive(server, servers).await?;
+            }
             if let Some(result) = declared(template, &response, object) {
                 return result.map(|value| without_noise(value, operation, template));
             }
@@ -77,6 +81,11 @@ impl Http {
                         summary(&response)
                     )));
                 }
+                _ if status == ACCEPTED => {
+                    let reason =
+                        "HTTP 202 does not say that the operation was performed; if it was, write ok = 202";
+                    return Err(Failure::Unavailable(reason.to_owned()));
+                }
                 _ => return Err(Failure::Unavailable(summary(&response))),
             }
         }
@@ -86,6 +95,12 @@ impl Http {
     pub(super) fn disconnect(&mut self) {
         self.connection.disconnect();
     }
+}
+
+/// A response without a length is whole only if the server has closed the connection on purpose.
+async fn check_alive(server: Server, servers: &Servers) -> Result<(), Failure> {
+    let reason = "the server has gone after a response without Content-Length, which may be incomplete";
+    Connection::open(server, servers).await.map(drop).map_err(|_| Failure::Unavailable(reason.to_owned()))
 }
 
 /// The values of the placeholders for the operation called `name`.
@@ -131,7 +146,9 @@ fn declared(template: &HttpOperation, response: &Response, object: Object) -> Op
         Some(Err(Failure::Aborted(summary(response))))
     } else if is(&template.absent) {
         Some(Ok(Value::Null))
-    } else if is(&template.ok) || template.ok.is_none() && response.is_success() {
+    } else if is(&template.ok)
+        || template.ok.is_none() && response.is_success() && response.status != ACCEPTED
+    {
         let missing =
             || Failure::Rejected(format!("the result is not in the response {}", summary(response)));
         Some(result(template, &body, object).ok_or_else(missing))

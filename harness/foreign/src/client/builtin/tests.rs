@@ -24,6 +24,11 @@ use crate::http::{Parsed, Stream};
 enum Step {
     Reply(Vec<u8>),
     Close,
+    /// It replies, and closes the connection.
+    End {
+        reply: &'static str,
+        is_crash: bool,
+    },
     Hang,
 }
 
@@ -106,6 +111,13 @@ async fn serve(listener: TcpListener, steps: Rc<Mutex<VecDeque<Step>>>) {
                 Some(Step::Reply(bytes)) => {
                     let text = str::from_utf8(&bytes).map(|text| text.replace("PORT", &port).into_bytes());
                     drop(socket.write_all(&text.unwrap_or(bytes)).await);
+                }
+                Some(Step::End { reply, is_crash }) => {
+                    socket.write_all(reply.as_bytes()).await.unwrap();
+                    if is_crash {
+                        return drop(listener);
+                    }
+                    break;
                 }
                 Some(Step::Hang) => {}
                 Some(Step::Close) | None => break,
@@ -284,6 +296,30 @@ fn an_http_response_means_what_the_manifest_says() {
     check(HTTP, Function::Write, &[redirect(307, "http://elsewhere/k")], "fail the server redirects");
     check(HTTP, Function::Write, &[redirect(303, "/k")], "info HTTP 303");
     check(HTTP, Function::Append, &[], "fail not-offered");
+    check(HTTP, Function::Write, &[response(202, "")], "info HTTP 202 does not say");
+    check(&HTTP.replace("fail =", "ok = 202, fail ="), Function::Write, &[response(202, "")], "ok 1");
+}
+
+#[test]
+fn a_response_without_a_length_counts_only_if_its_server_still_runs() {
+    let client = "protocol = 'http'\noperations.read = { path = '/{key}' }";
+    check(
+        client,
+        Function::Read,
+        &[Step::End { reply: "HTTP/1.0 200 OK\r\n\r\n7", is_crash: false }],
+        "ok 7",
+    );
+    check(
+        client,
+        Function::Read,
+        &[Step::End { reply: "HTTP/1.0 200 OK\r\n\r\n", is_crash: true }],
+        "fail the server has gone",
+    );
+}
+
+#[test]
+fn a_proxy_may_close_the_connection_on_role() {
+    check(REDIS, Function::Write, &[Step::Close, Step::Close, raw("+OK\r\n")], "ok 1");
 }
 
 /// Parses damaged copies of `valid`. None may panic, or take more bytes than it has.
@@ -321,7 +357,7 @@ fn damaged_replies_are_parsed_without_a_panic() {
     for payload in [headers, with_header().integer(2, -1).bytes(3, "abc").as_ref()] {
         fuzz(&frame::encode(frame::HEADERS, frame::END_HEADERS, 1, payload), |bytes, stream| {
             let payload = bytes.get(9..).unwrap_or_default();
-            drop((hpack::find(payload, "custom-key"), Fields::parse(payload)));
+            drop((hpack::Decoder::default().decode(payload), Fields::parse(payload)));
             frame::parse(bytes, stream)
         });
     }

@@ -42,7 +42,7 @@ pub(crate) struct HttpOperation {
     pub(crate) result: Option<String>,
     /// Its first group is the result.
     pub(crate) pattern: Option<Pattern>,
-    /// The responses that mean success. By default those with a status of 2xx.
+    /// The responses that mean success. By default those with a status of 2xx, except 202.
     pub(crate) ok: Option<Matcher>,
     /// Those that mean success with the result null.
     pub(crate) absent: Option<Matcher>,

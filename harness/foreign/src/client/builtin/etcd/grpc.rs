@@ -6,7 +6,7 @@ use super::frame::{
     self, ACK, CONTINUATION, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PAYLOAD_BYTES_MAX, PING,
     RST_STREAM, SETTINGS, WINDOW_UPDATE,
 };
-use super::hpack;
+use super::hpack::{self, Decoder, Header};
 use crate::client::builtin::Servers;
 use crate::client::builtin::attempt::{Failure, excerpt};
 use crate::client::builtin::connection::{Connection, REPLY_BYTES_MAX, Server};
@@ -29,6 +29,7 @@ const STREAM_MAX: u32 = (1 << 31) - 1;
 #[derive(Debug)]
 pub(super) struct Channel {
     connection: Connection,
+    decoder: Decoder,
     unsent: Vec<u8>,
     /// That of the current or the next call.
     stream: u32,
@@ -53,7 +54,9 @@ pub(super) enum Reply {
 struct Response {
     data: Vec<u8>,
     /// The last block of headers, which in the end are the trailers.
-    headers: Vec<u8>,
+    block: Vec<u8>,
+    /// The same, once it is complete.
+    headers: Vec<Header>,
     has_last_frame: bool,
     is_complete: bool,
 }
@@ -71,6 +74,7 @@ impl Channel {
         let mut channel = Self {
             connection: Connection::open(server, servers).await?,
             unsent: [PREFACE, &frame::encode(SETTINGS, 0, 0, &settings.concat()), &window].concat(),
+            decoder: Decoder::default(),
             stream: 1,
             connection_window: WINDOW_BYTES_DEFAULT,
             stream_window: 0,
@@ -183,7 +187,7 @@ impl Channel {
                     "the server has reset the stream with the code {number}"
                 )));
             }
-            DATA | HEADERS | CONTINUATION if is_current => response.add(frame)?,
+            DATA | HEADERS | CONTINUATION if is_current => response.add(frame, &mut self.decoder)?,
             _ => {}
         }
         Ok(())
@@ -210,14 +214,21 @@ impl Channel {
 }
 
 impl Response {
-    fn add(&mut self, Frame { kind, flags, payload, .. }: Frame) -> Result<(), Failure> {
+    fn add(
+        &mut self,
+        Frame { kind, flags, payload, .. }: Frame,
+        decoder: &mut Decoder,
+    ) -> Result<(), Failure> {
         match kind {
             DATA => self.data.extend(payload),
-            HEADERS => self.headers = payload,
-            _ => self.headers.extend(payload),
+            HEADERS => self.block = payload,
+            _ => self.block.extend(payload),
         }
-        if REPLY_BYTES_MAX < self.data.len() + self.headers.len() {
+        if REPLY_BYTES_MAX < self.data.len() + self.block.len() {
             return Err(Failure::too_long());
+        }
+        if kind != DATA && flags & END_HEADERS != 0 {
+            self.headers = decoder.decode(&self.block).unwrap_or_default();
         }
         self.has_last_frame |= flags & END_STREAM != 0;
         self.is_complete = self.has_last_frame && (kind == DATA || flags & END_HEADERS != 0);
@@ -225,14 +236,15 @@ impl Response {
     }
 
     fn reply(self, server: Server) -> Result<Reply, Failure> {
-        let Some(status) = hpack::find(&self.headers, "grpc-status") else {
+        let header =
+            |name| self.headers.iter().find(|header| header.name == name).map(|header| header.value.clone());
+        let Some(status) = header(hpack::STATUS) else {
             return Err(Failure::Rejected(format!(
                 "{server} speaks HTTP/2, but does not answer as gRPC does"
             )));
         };
         if status != "0" {
-            let text =
-                hpack::find(&self.headers, "grpc-message").unwrap_or_else(|| format!("status {status}"));
+            let text = header(hpack::MESSAGE).unwrap_or_else(|| format!("status {status}"));
             return Ok(Reply::Error(excerpt(&text.replace("%20", " "))));
         }
         match self.data.split_first_chunk::<5>() {

@@ -1,4 +1,13 @@
-//! The compression of HTTP/2's headers (RFC 7541), without the dynamic table. The client announces a size of 0 for it.
+//! The compression of HTTP/2's headers (RFC 7541). Of the static table, only its length is needed.
+
+use std::collections::VecDeque;
+
+/// The default size of the dynamic table, and the most entries that fit into it.
+const TABLE_BYTES_MAX: usize = 4_096;
+const DYNAMIC_ENTRIES_MAX: usize = TABLE_BYTES_MAX / 32;
+
+pub(super) const STATUS: &str = "grpc-status";
+pub(super) const MESSAGE: &str = "grpc-message";
 
 /// Indexes above this refer to the dynamic table.
 const STATIC_ENTRIES: usize = 61;
@@ -27,6 +36,23 @@ const BY_CODE_LENGTH: [&str; 19] = [
     "\\",
 ];
 
+/// Reads the blocks of headers of one connection, in their order.
+///
+/// The client asks for no dynamic table, but etcd 3.2 uses it anyway. A server refers only to entries that it has not evicted, so it does
+/// no harm to keep too many.
+#[derive(Debug, Default)]
+pub(in crate::client::builtin) struct Decoder {
+    /// The newest first.
+    table: VecDeque<Header>,
+}
+
+/// What comes from the static table is empty.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(in crate::client::builtin) struct Header {
+    pub(super) name: String,
+    pub(super) value: String,
+}
+
 /// Adds a header that is neither indexed nor compressed.
 pub(in crate::client::builtin) fn encode(name: &str, value: &str, block: &mut Vec<u8>) {
     block.push(0);
@@ -45,29 +71,50 @@ pub(in crate::client::builtin) fn encode(name: &str, value: &str, block: &mut Ve
     }
 }
 
-/// The value of the header `wanted`, whose name is not in the static table. `None` also if the block is malformed.
-pub(in crate::client::builtin) fn find(mut block: &[u8], wanted: &str) -> Option<String> {
-    loop {
-        let prefix_bits = match block.first()?.leading_zeros() {
-            // An indexed header.
-            0 => {
-                take_integer(&mut block, 7).filter(|index| *index <= STATIC_ENTRIES)?;
-                continue;
+impl Decoder {
+    /// The headers of gRPC in `block`, each name once. `None` if it is malformed.
+    pub(in crate::client::builtin) fn decode(&mut self, mut block: &[u8]) -> Option<Vec<Header>> {
+        let mut headers: Vec<Header> = Vec::new();
+        while let Some(first) = block.first() {
+            let header = match first.leading_zeros() {
+                0 => self.entry(take_integer(&mut block, 7)?)?,
+                1 => {
+                    let header = self.take_literal(&mut block, 6)?;
+                    self.add(&header);
+                    header
+                }
+                // A new size of the dynamic table.
+                2 => take_integer(&mut block, 5).map(|_| Header::default())?,
+                _ => self.take_literal(&mut block, 4)?,
+            };
+            let is_wanted = [STATUS, MESSAGE].contains(&header.name.as_str());
+            if is_wanted && headers.iter().all(|known| known.name != header.name) {
+                headers.push(header);
             }
-            // A new size of the dynamic table.
-            2 => {
-                take_integer(&mut block, 5)?;
-                continue;
-            }
-            1 => 6,
-            _ => 4,
-        };
-        let index = take_integer(&mut block, prefix_bits).filter(|index| *index <= STATIC_ENTRIES)?;
-        let name = if index == 0 { take_string(&mut block)? } else { String::new() };
-        let value = take_string(&mut block)?;
-        if name == wanted {
-            return Some(value);
         }
+        Some(headers)
+    }
+
+    fn take_literal(&self, block: &mut &[u8], prefix_bits: u32) -> Option<Header> {
+        let name = match take_integer(block, prefix_bits)? {
+            0 => take_string(block)?,
+            index => self.entry(index)?.name,
+        };
+        Some(Header { name, value: take_string(block)? })
+    }
+
+    fn entry(&self, index: usize) -> Option<Header> {
+        index
+            .checked_sub(STATIC_ENTRIES + 1)
+            .map_or(Some(Header::default()), |index| self.table.get(index).cloned())
+    }
+
+    fn add(&mut self, header: &Header) {
+        if TABLE_BYTES_MAX < header.name.len() + header.value.len() {
+            return self.table.clear();
+        }
+        self.table.push_front(header.clone());
+        self.table.truncate(DYNAMIC_ENTRIES_MAX);
     }
 }
 
@@ -121,9 +168,7 @@ mod tests {
 
     #[test]
     fn the_examples_of_rfc_7541_are_decoded() {
-        let block =
-            b"\x82\x87\x85\x40\x88\x25\xa8\x49\xe9\x5b\xa9\x7d\x7f\x89\x25\xa8\x49\xe9\x5b\xb8\xe8\xb4\xbf";
-        assert_eq!(find(block, "custom-key").as_deref(), Some("custom-value"));
+        assert_eq!(decompress(b"\x25\xa8\x49\xe9\x5b\xb8\xe8\xb4\xbf"), "custom-value");
         let date =
             b"\xd0\x7a\xbe\x94\x10\x54\xd4\x44\xa8\x20\x05\x95\x04\x0b\x81\x66\xe0\x82\xa6\x2d\x1b\xff";
         assert_eq!(decompress(date), "Mon, 21 Oct 2013 20:13:21 GMT");
@@ -134,8 +179,21 @@ mod tests {
         for length in [0, 126, 127, 128, 255, 20_000] {
             let mut block = Vec::new();
             encode("other", "x", &mut block);
-            encode("token", &"t".repeat(length), &mut block);
-            assert_eq!(find(&block, "token"), Some("t".repeat(length)));
+            encode(MESSAGE, &"t".repeat(length), &mut block);
+            assert_eq!(values(&mut Decoder::default(), &block), ["t".repeat(length)]);
         }
+    }
+
+    #[test]
+    fn a_later_block_can_refer_to_the_headers_of_an_earlier_one() {
+        let decoder = &mut Decoder::default();
+        assert_eq!(values(decoder, b"\x88\x40\x0bgrpc-status\x010\x40\x0cgrpc-message\x00"), ["0", ""]);
+        assert_eq!(values(decoder, b"\xbf\xbe"), ["0", ""]);
+        assert_eq!(values(decoder, b"\x7f\x00\x0214\xbf"), ["14", ""]);
+        assert_eq!(decoder.decode(b"\xc1"), None);
+    }
+
+    fn values(decoder: &mut Decoder, block: &[u8]) -> Vec<String> {
+        decoder.decode(block).unwrap().into_iter().map(|header| header.value).collect()
     }
 }

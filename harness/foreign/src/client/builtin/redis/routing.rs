@@ -161,7 +161,7 @@ impl Router {
 
     /// The server of which `server` is a replica, if it is one.
     async fn master_of(&mut self, server: Server, servers: &Servers) -> Result<Option<Server>, Failure> {
-        let reply = exchange(self.connect(server, servers).await?, &resp::command(&["ROLE"])).await?;
+        let Some(reply) = self.ask_role(server, servers).await? else { return Ok(None) };
         match &reply {
             Reply::Array(role) => match role.as_slice() {
                 [Reply::Text(role), host, port, ..] if role == "slave" => {
@@ -178,6 +178,17 @@ impl Router {
             Reply::Error(error) => Err(failure(error, server)),
             Reply::Null | Reply::Integer(_) | Reply::Text(_) => Err(Failure::unexpected(&reply)),
         }
+    }
+
+    /// `None` for a proxy that closes the connection on a command that it does not know. A server that has crashed does that only once.
+    async fn ask_role(&mut self, server: Server, servers: &Servers) -> Result<Option<Reply>, Failure> {
+        for _ in 0..2 {
+            match exchange(self.connect(server, servers).await?, &resp::command(&["ROLE"])).await {
+                Err(Failure::Unavailable(_)) => drop(self.connections.remove(&server)),
+                reply => return reply.map(Some),
+            }
+        }
+        Ok(None)
     }
 
     async fn ask_sentinel(
