@@ -11,7 +11,7 @@ use std::time::Duration;
 use contract::rng::{Purpose, stream};
 use contract::test_commands::{
     CommandChannel, CommandEnd, CommandEvent, CommandId, CommandKind, CommandLog, CommandRun,
-    CommandSettings, Order,
+    CommandSettings, Order, TestCommand,
 };
 use contract::{BrokenProgram, World};
 use nemesis_policy::UnknownName;
@@ -109,19 +109,29 @@ impl TestCommands {
     }
 
     /// Runs the other commands of the template one after another, each for at most the time `limit`. Returns all runs.
+    ///
+    /// A serial driver that succeeds runs a second time, as it would under load. Many test suites expect an empty database.
     pub fn run_each_once(mut self, world: &mut dyn World, limit: Duration) -> io::Result<Vec<CommandRun>> {
         let mut commands = Vec::from_iter(self.log.commands.iter().cloned());
         commands.retain(|command| command.kind != CommandKind::First && self.is_prepared());
         commands.sort_by_key(|command| command.kind);
         for command in commands {
-            let scheduler = self.scheduler.as_mut().expect("the commands are those of its template");
-            let placed = scheduler.choose_where(&self.ready, |other| *other == command);
-            self.start(placed, world)?;
-            self.wait(world, limit, Self::is_idle)?;
-            self.kill_all(world)?;
-            self.wait(world, limit, Self::is_idle)?;
+            self.run_alone(&command, world, limit)?;
+            let has_succeeded = self.log.runs.last().is_some_and(|run| run.outcome == CommandEnd::Succeeded);
+            if has_succeeded && command.kind == CommandKind::SerialDriver {
+                self.run_alone(&command, world, limit)?;
+            }
         }
         Ok(self.into_log(world).runs)
+    }
+
+    fn run_alone(&mut self, command: &TestCommand, world: &mut dyn World, limit: Duration) -> io::Result<()> {
+        let scheduler = self.scheduler.as_mut().expect("the command is one of its template");
+        let placed = scheduler.choose_where(&self.ready, |other| other == command);
+        self.start(placed, world)?;
+        self.wait(world, limit, Self::is_idle)?;
+        self.kill_all(world)?;
+        self.wait(world, limit, Self::is_idle).map(drop)
     }
 
     /// The names of the templates that were not chosen.

@@ -140,7 +140,9 @@ impl<'run> Interpreter<'run> {
 
     /// The same, but an error comes with what was observed until then.
     pub(crate) fn run_or_abort(mut self, load: &mut dyn Generator) -> Result<Observations, Aborted> {
+        let traffic_before = (!self.test.services().is_empty()).then(|| self.context.world.traffic());
         let result = self.run_phases(load).and_then(|()| self.context.recorder.flush());
+        self.observations.traffic = traffic_before.map(|before| self.context.world.traffic().since(&before));
         if result.is_err() {
             if self.observations.load.is_zero() {
                 self.observations.load = self.now();

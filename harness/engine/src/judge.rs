@@ -20,6 +20,7 @@ mod own_writes;
 mod quorums;
 pub mod run_log;
 mod served;
+mod services;
 mod starved_clients;
 pub mod transactions;
 mod unread_writes;
@@ -151,6 +152,7 @@ fn analyze_run(
     let mut checks = Vec::from_iter(validity::interruption(observations));
     checks.extend(validity::early_stop(observations));
     checks.extend(validity::no_load(test));
+    results.not_exercised.extend(services::gap(facts));
     if !test.has_clients() {
         checks.extend(without_clients(facts, log, &mut results));
         conclude(checks, &mut results);

@@ -1,17 +1,23 @@
 //! Reads a Compose file, and writes the manifest that says the same.
 //!
 //! Nothing else knows Compose: a run stores the manifest, with variables already replaced. What Docker would do is the rule, and
-//! `docker compose config` is the oracle of the tests. A key that would change the behaviour of the system, and that a manifest cannot
-//! express, is refused.
+//! `docker compose config` is the oracle of the tests. A key that cannot work is refused, and one that only has no effect gets a note.
 
 mod draft;
 mod env_file;
 mod extension;
+mod health_check;
 mod interpolation;
+mod known_servers;
+mod loader;
+mod merge;
+mod network;
 mod project;
+mod purpose;
 mod roles;
 mod service;
 mod starter;
+mod test_service;
 #[cfg(test)]
 mod tests;
 mod volumes;
@@ -21,11 +27,13 @@ mod yaml;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use contract::shell::quoted;
 pub use contract::user_file::is_compose_file;
 
 use self::draft::{Draft, Origin};
-use self::extension::Extension;
+use self::extension::{Extension, Named};
 use self::project::Project;
+use crate::image::Builds;
 use crate::{Manifest, ManifestError};
 
 /// The manifest of a Compose file.
@@ -35,12 +43,15 @@ pub(crate) struct Converted {
     pub(crate) manifest: Manifest,
     /// What was assumed, or is done otherwise than a user may expect.
     pub(crate) notes: Vec<String>,
+    pub(crate) builds: Builds,
 }
 
-/// The two files that describe a system together.
+/// The files that describe a system together.
 #[derive(Debug)]
 pub(crate) struct Files {
     compose: PathBuf,
+    /// The files that are merged into it. `None` for those that Docker would choose.
+    overrides: Option<Vec<PathBuf>>,
     /// The manifest that names the Compose file, and adds to it.
     beside: Option<PathBuf>,
 }
@@ -49,19 +60,32 @@ impl Files {
     /// The Compose file at `path`, with the manifest of the same name if that names it.
     pub(crate) fn of_compose_file(path: &Path) -> Self {
         let candidate = path.with_extension("toml");
-        let named = std::fs::read_to_string(&candidate).ok().and_then(|text| extension::compose_file(&text));
-        let is_for_this_file = named.is_some_and(|name| Path::new(&name).file_name() == path.file_name());
-        Self { compose: path.to_owned(), beside: is_for_this_file.then_some(candidate) }
+        let named =
+            std::fs::read_to_string(&candidate).ok().and_then(|text| Self::of_manifest(&candidate, &text));
+        match named {
+            Some(files) if files.compose.file_name() == path.file_name() => {
+                Self { compose: path.to_owned(), ..files }
+            }
+            Some(_) | None => Self::alone(path),
+        }
     }
 
     /// The manifest at `path`, if its `text` names a Compose file.
     pub(crate) fn of_manifest(path: &Path, text: &str) -> Option<Self> {
-        let compose = path.with_file_name(extension::compose_file(text)?);
-        Some(Self { compose, beside: Some(path.to_owned()) })
+        let beside = |name: &String| path.with_file_name(name);
+        let (compose, overrides) = match extension::compose_files(text)? {
+            Named::WithOverrides(name) => (beside(&name), None),
+            Named::Exactly(names) => (beside(names.first()?), Some(names[1..].iter().map(beside).collect())),
+        };
+        Some(Self { compose, overrides, beside: Some(path.to_owned()) })
     }
 
     pub(crate) fn convert(&self) -> Result<Converted, ManifestError> {
         self.convert_with(&environment())
+    }
+
+    fn alone(path: &Path) -> Self {
+        Self { compose: path.to_owned(), overrides: None, beside: None }
     }
 
     fn convert_with(&self, environment: &BTreeMap<String, String>) -> Result<Converted, ManifestError> {
@@ -70,29 +94,54 @@ impl Files {
                 Origin::file(beside).error("`compose` must name a file in the directory of this manifest")
             );
         }
-        let draft = self.draft(environment)?;
+        let (draft, builds) = self.draft(environment)?;
         let (text, origins) = draft.render();
         let whole_file = Origin::file(&self.compose);
         let manifest = Manifest::parse(&whole_file.file, &text).map_err(|error| {
             let origin = error.line.and_then(|line| origins.get(line - 1)).unwrap_or(&whole_file);
             origin.error(error.message)
         })?;
-        Ok(Converted { text, manifest, notes: draft.notes })
+        Ok(Converted { text, manifest, notes: draft.notes, builds })
     }
 
-    fn draft(&self, environment: &BTreeMap<String, String>) -> Result<Draft, ManifestError> {
-        let Project { mut draft, mut extensions } = Project::read(&self.compose, environment)?;
-        if let Some(path) = &self.beside {
-            extensions.push(Extension::of_manifest(path)?);
-        }
+    fn draft(&self, environment: &BTreeMap<String, String>) -> Result<(Draft, Builds), ManifestError> {
+        let (Project { mut draft, extensions, builds }, paths) = self.project(environment)?;
         roles::complete(&mut draft, &extensions)?;
-        Ok(draft)
+        let option =
+            |path: &PathBuf| format!("-f {}", quoted(path.strip_prefix(self.directory()).unwrap_or(path)));
+        let options = Vec::from_iter(paths.iter().map(option)).join(" ");
+        Ok((draft, Builds { options, services: builds }))
+    }
+
+    /// The project before its services get roles, and its files.
+    fn project(
+        &self,
+        environment: &BTreeMap<String, String>,
+    ) -> Result<(Project, Vec<PathBuf>), ManifestError> {
+        let file = Origin::file(&self.compose);
+        let mut variables = loader::variables(self.directory(), environment)?;
+        let overrides =
+            self.overrides.clone().unwrap_or_else(|| loader::overrides(&self.compose, &variables));
+        let paths = [vec![self.compose.clone()], overrides].concat();
+        let loaded = loader::load(&paths, self.directory(), &mut variables)?;
+        let beside = self.beside.as_deref().map(Extension::of_manifest).transpose()?;
+        let mut project = Project::read(&loaded, &file, variables, beside)?;
+        if self.overrides.is_none() {
+            let note =
+                |path: &PathBuf| file.note(format!("as in Docker, {} is merged into it", path.display()));
+            project.draft.notes.extend(paths[1..].iter().map(note));
+        }
+        Ok((project, paths))
+    }
+
+    fn directory(&self) -> &Path {
+        self.compose.parent().unwrap_or(Path::new(""))
     }
 }
 
 /// The text of the manifest that `tribunal init` writes beside the Compose file at `path`.
 pub fn starter(path: &Path) -> Result<String, ManifestError> {
-    let draft = Files { compose: path.to_owned(), beside: None }.draft(&environment())?;
+    let (draft, _) = Files::alone(path).draft(&environment())?;
     Ok(starter::text(&path.file_name().unwrap_or_default().to_string_lossy(), &draft))
 }
 

@@ -8,7 +8,7 @@ use std::{fs, io};
 use serde::{Deserialize, Serialize};
 
 use crate::image::{Account, Config, Image, ImageError};
-use crate::manifest::{CommandLine, Service, Volume, VolumeContents, check_target};
+use crate::manifest::{CommandLine, Service, Volume, check_target};
 use crate::template::Template;
 
 /// Its name in the node's home.
@@ -68,9 +68,7 @@ impl Container {
             .keys()
             .map(|target| Path::new("/").join(target))
             .filter(|target| !is_taken(target));
-        let of_image =
-            of_image.map(|target| Volume { target, contents: VolumeContents::Image, is_read_only: false });
-        service.volumes.iter().cloned().chain(of_image).collect()
+        service.volumes.iter().cloned().chain(of_image.map(Volume::of_image)).collect()
     }
 
     fn words(&self, service: &Service, fill: impl Fn(&str) -> String) -> Vec<String> {

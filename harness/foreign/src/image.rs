@@ -12,6 +12,7 @@ mod config;
 mod digest;
 mod layer;
 mod locate;
+mod missing;
 mod name;
 #[cfg(test)]
 mod tests;
@@ -29,10 +30,11 @@ use self::cache::{Cache, Entry};
 pub use self::cache::{DIRECTORY_VARIABLE, cache_directory};
 pub(crate) use self::config::Config;
 use self::digest::Digest;
-use self::locate::Found;
+use self::locate::{Found, Miss};
+pub(crate) use self::missing::Builds;
 
 /// The file beside a saved manifest with the ids of its images.
-const PINS: &str = "tribunal-images.json";
+pub(crate) const PINS: &str = "tribunal-images.json";
 
 /// The names in the cache entry of an image.
 const ROOT: &str = "root";
@@ -44,6 +46,7 @@ pub struct Images {
     /// That of the manifest.
     directory: PathBuf,
     references: BTreeSet<String>,
+    builds: Builds,
     pins: OnceLock<Result<BTreeMap<String, Pin>, ImageError>>,
     unpacked: OnceLock<Result<BTreeMap<String, Image>, ImageError>>,
 }
@@ -68,13 +71,21 @@ struct Pin {
     id: Digest,
     /// The archive or layout that had it, relative to the manifest or absolute.
     source: PathBuf,
+    /// See [`Found::lacks_digest`].
+    #[serde(skip)]
+    lacks_digest: bool,
 }
 
 impl Images {
-    pub(crate) fn new<'a>(directory: &Path, references: impl Iterator<Item = &'a str>) -> Self {
+    pub(crate) fn new<'a>(
+        directory: &Path,
+        references: impl Iterator<Item = &'a str>,
+        builds: Builds,
+    ) -> Self {
         Self {
             directory: directory.to_owned(),
             references: references.map(str::to_owned).collect(),
+            builds,
             ..Self::default()
         }
     }
@@ -91,6 +102,15 @@ impl Images {
             .flatten()
             .map(|(reference, pin)| (reference.as_str(), pin.id.to_string()))
             .collect()
+    }
+
+    /// What was assumed to find them.
+    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
+        let unverified = self.pins().into_iter().flatten().filter(|(_, pin)| pin.lacks_digest);
+        unverified.map(|(reference, pin)| {
+            let archive = pin.source.file_name().unwrap_or_default().display();
+            format!("{archive} does not have the digest of {reference}, so the image with its tag is used")
+        })
     }
 
     /// Puts the images into the package that was saved to `directory`, so that it needs no other file.
@@ -121,22 +141,34 @@ impl Images {
     }
 
     fn pins(&self) -> Result<&BTreeMap<String, Pin>, ImageError> {
-        let pin_all = || {
-            self.references.iter().map(|reference| Ok((reference.clone(), self.pin(reference)?))).collect()
-        };
-        self.pins.get_or_init(pin_all).as_ref().map_err(Clone::clone)
+        self.pins.get_or_init(|| self.pin_all()).as_ref().map_err(Clone::clone)
     }
 
-    fn pin(&self, reference: &str) -> Result<Pin, ImageError> {
-        let saved = self
-            .saved_pins()
-            .map_err(|error| ImageError::new(reference, format!("has no id in {PINS}: {error}")));
-        if let Some(Pin { id, source }) = saved?.remove(reference) {
-            return Ok(Pin { id, source: self.directory.join(source) });
+    fn pin_all(&self) -> Result<BTreeMap<String, Pin>, ImageError> {
+        let mut pins = BTreeMap::new();
+        let mut missing = BTreeMap::new();
+        for reference in &self.references {
+            match self.pin(reference) {
+                Ok(pin) => drop(pins.insert(reference.clone(), pin)),
+                Err(Miss::Absent(problems)) => drop(missing.insert(reference.as_str(), problems)),
+                Err(Miss::Unusable(problem)) => return Err(ImageError::new(reference, problem)),
+            }
         }
-        let found = locate::by_reference(&self.directory, reference)
-            .map_err(|problem| ImageError::new(reference, problem))?;
-        Ok(Pin { id: found.image.id, source: found.source })
+        if missing.is_empty() {
+            Ok(pins)
+        } else {
+            Err(missing::error(&missing, &self.builds, &self.directory))
+        }
+    }
+
+    fn pin(&self, reference: &str) -> Result<Pin, Miss> {
+        let saved =
+            self.saved_pins().map_err(|error| Miss::Unusable(format!("has no id in {PINS}: {error}")));
+        if let Some(pin) = saved?.remove(reference) {
+            return Ok(Pin { source: self.directory.join(pin.source), ..pin });
+        }
+        let found = locate::by_reference(&self.directory, reference)?;
+        Ok(Pin { id: found.image.id, source: found.source, lacks_digest: found.lacks_digest })
     }
 
     fn saved_pins(&self) -> io::Result<BTreeMap<String, Pin>> {
@@ -180,6 +212,13 @@ impl ImageError {
     pub(crate) fn new(reference: &str, problem: String) -> Self {
         Self { reference: reference.to_owned(), problem: histories::plain(&problem) }
     }
+}
+
+/// The archives and layouts in `directory` that have images.
+pub(crate) fn archives_in(directory: &Path) -> Vec<PathBuf> {
+    let mut paths = locate::archives_in(directory);
+    paths.retain(|path| locate::has_image(path));
+    paths
 }
 
 fn write_pins(pins: &BTreeMap<String, Pin>, directory: &Path) -> io::Result<()> {

@@ -6,6 +6,7 @@ mod client;
 mod command_line;
 mod container;
 mod document;
+mod health_check;
 mod invariant;
 mod naming;
 mod probe;
@@ -40,6 +41,7 @@ pub(crate) use self::container::{HOME_IN_ROOT, check_target};
 pub use self::container::{Ulimit, Ulimits, Volume, VolumeContents};
 use self::document::Document;
 pub(crate) use self::document::is_key_of_service;
+pub use self::health_check::{HealthCheck, HealthSettings};
 pub use self::invariant::{Condition, Invariant, InvariantError, NodeValue, Rule, Survives};
 pub use self::probe::{Check, Probe};
 pub(crate) use self::request::Prepared;
@@ -88,6 +90,9 @@ pub struct Manifest {
     /// Further files and directories that the server or the client needs.
     #[serde(default)]
     pub include: Vec<PathBuf>,
+    /// The variables of a Compose file whose values are in this manifest. `pack` names them.
+    #[serde(default)]
+    pub replaced_variables: Vec<String>,
     /// What must hold for the values that nodes report.
     #[serde(default)]
     pub invariants: Vec<Invariant>,
@@ -214,6 +219,12 @@ impl Manifest {
     pub(crate) fn keyed_commands(&self) -> impl Iterator<Item = (&'static str, &String)> {
         let client = self.client_command().map(|command| ("client", command));
         self.services.iter().flat_map(Service::keyed_commands).chain(client)
+    }
+
+    /// How long all nodes may take to be ready. The waits for first health checks do not count against `starts-within`.
+    pub(crate) fn startup_limit(&self) -> Duration {
+        let intervals = self.services.iter().filter_map(|service| service.healthcheck.settings()?.interval);
+        intervals.fold(self.starts_within.0, |sum, Time(interval)| sum + interval)
     }
 
     /// The names of all values that nodes report.

@@ -12,6 +12,7 @@ pub(crate) mod output;
 mod probe;
 mod probes;
 mod query;
+pub(crate) mod round_robin;
 mod server;
 mod test_commands;
 mod wakeup;
@@ -39,6 +40,7 @@ use self::assertions::Assertions;
 use self::launcher::Launcher;
 use self::output::{Output, catch_up};
 use self::probes::{Context, Handshake, Probes};
+use self::round_robin::RoundRobin;
 use self::server::{Server, Start};
 use self::test_commands::{Catalogue, SdkFiles, TestCommands};
 use self::wakeup::{Wakeup, Watcher, Woken, Written};
@@ -66,7 +68,7 @@ const PROTOCOL_ERROR: u8 = 76;
 /// Runs `node` until its last process ends. Returns the exit code of its command. The parent of its data directory is its home, with its
 /// logs.
 pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8> {
-    let package = Package::load(manifest).map_err(io::Error::other)?;
+    let package = Package::load_without_mounts(manifest).map_err(io::Error::other)?;
     let manifest = &package.manifest;
     let service = manifest.service_of(node);
     let data = &config.data;
@@ -76,7 +78,8 @@ pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8>
     let named = if service.image.is_some() { HOME_IN_ROOT.into() } else { without_quotes(home)? };
     let named_data = named.join(data.file_name().unwrap_or_default());
     let template = Template::new(manifest, node, &config.addresses).with_paths(&named, &named_data);
-    let launcher = Launcher::new(service, &template, data)?;
+    let sdk_directory = manifest.may_have_tests().then(|| named.join(assertions::DIRECTORY));
+    let launcher = Launcher::new(service, &template, data, sdk_directory)?;
     set_up(&package, service, &template.for_commands_of(service), launcher.data())?;
     let user = find_user(service)?;
     if let Some(user) = &user {
@@ -165,7 +168,10 @@ impl Node<'_> {
             let catalogue = Catalogue { service, package, launcher, user: self.user.as_ref() };
             tests = Some(TestCommands::open(catalogue, sdk, home, records, watcher.as_ref())?);
         }
-        let wakeup = Wakeup::new(watcher, output::spacing(service))?;
+        // The next program may truncate what this one has written, so assertions are read at once.
+        let expects_assertions = tests.as_ref().is_some_and(TestCommands::expects_assertions);
+        let spacing = if expects_assertions { Duration::ZERO } else { output::spacing(service) };
+        let wakeup = Wakeup::new(watcher, spacing)?;
         let context = Context {
             template: self.template,
             launcher,
@@ -174,21 +180,18 @@ impl Node<'_> {
             starts_within: manifest.starts_within.0,
         };
         let probes = Probes::new(service, &context)?;
-        let mut command = self.as_user(launcher.server());
-        if manifest.protocol.is_some() {
-            command.stdin(Stdio::piped()).stdout(Stdio::piped());
-        }
-        // Only the server gets the file, because another program with the same SDK could truncate it.
-        if !service.env.contains_key(antithesis::OUTPUT_VARIABLE) {
-            command.env(antithesis::OUTPUT_VARIABLE, Assertions::path(named, log.incarnation()));
-        }
+        let mut command = self.server_command(&log);
         log.write(Event::Started)?;
         if let Some(tests) = &mut tests {
             tests.prepare_server(&mut command, config.seed, &mut log)?;
         }
         let start = Start {
             command,
-            hooks: service.post_start.iter().map(|hook| self.as_user(launcher.command(hook))).collect(),
+            hooks: service
+                .post_start
+                .iter()
+                .map(|hook| self.with_sdk_file(launcher.command(hook), &log))
+                .collect(),
             stop_signal: launcher.stop_signal()?,
             is_stopping: Arc::clone(&self.is_stopping),
             records,
@@ -206,12 +209,29 @@ impl Node<'_> {
             probes,
             tests,
             output,
+            round_robin: RoundRobin::of(manifest, self.id, &config.addresses),
+            records,
             wakeup,
             log,
         })
     }
 
-    fn as_user(&self, mut command: Command) -> Command {
+    fn server_command(&self, log: &EventLog) -> Command {
+        let mut command = self.with_sdk_file(self.launcher.server(), log);
+        if self.package.manifest.protocol.is_some() {
+            command.stdin(Stdio::piped()).stdout(Stdio::piped());
+        }
+        if self.service.stdin_open {
+            command.stdin(Stdio::piped());
+        }
+        command
+    }
+
+    /// Prepares the server or a hook. Probes do not get the file, because some SDKs would truncate it each time.
+    fn with_sdk_file(&self, mut command: Command, log: &EventLog) -> Command {
+        if self.service.env.get(antithesis::OUTPUT_VARIABLE).is_none_or(|path| path != "/dev/null") {
+            command.env(antithesis::OUTPUT_VARIABLE, Assertions::path(&self.named, log.incarnation()));
+        }
         if let Some(user) = &self.user {
             command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
         }
@@ -311,6 +331,9 @@ struct Watch<'a> {
     probes: Probes<'a>,
     tests: Option<TestCommands<'a>>,
     output: Output<'a>,
+    round_robin: Option<RoundRobin>,
+    /// The node's home, writable.
+    records: &'a Path,
     wakeup: Wakeup,
     log: EventLog,
 }
@@ -327,6 +350,8 @@ impl Watch<'_> {
                 woken.has_signal = true;
                 self.output.save_cursor(&self.log)?;
             }
+            self.round_robin.iter_mut().for_each(|round_robin| round_robin.poll(self.records));
+            self.output.note_writers(&woken, &mut self.log)?;
             self.output.read(woken.written, &mut self.log)?;
             if let Some(tests) = &mut self.tests {
                 tests.poll(&woken, &mut self.log)?;
@@ -358,11 +383,12 @@ impl Watch<'_> {
             }
             self.probes.poll(&woken, self.handshake(), &mut self.log)?;
             let output_due = self.output.is_behind().then(Instant::now);
-            if self.server.is_done() {
+            if self.server.has_succeeded() {
                 self.tests.iter_mut().try_for_each(|tests| tests.note_finish(&mut self.log))?;
             }
             let tests_due = self.tests.as_ref().and_then(TestCommands::due);
-            let due = [next_check, self.server.due(), output_due, tests_due, self.probes.due()];
+            let rotation_due = self.round_robin.as_ref().map(RoundRobin::due);
+            let due = [next_check, rotation_due, self.server.due(), output_due, tests_due, self.probes.due()];
             let mut sockets = self.probes.sockets();
             sockets.extend(self.tests.as_ref().map(TestCommands::socket));
             woken = self.wakeup.wait(due.into_iter().flatten().min(), sockets);

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use contract::observer::CommandObserver;
 use contract::{ClusterObserver, EventObserver, Health};
+use histories::plain;
 use nemesis::layout::Role;
 use nemesis::{ClusterState, Roster};
 use replication::NodeId;
@@ -55,6 +56,10 @@ pub struct ExternalObserver {
     /// The last value of each name. Sources are kept apart, because one may lag behind another.
     values: BTreeMap<(NodeId, Source, String), String>,
     changed_values: Vec<String>,
+    /// The last line that each node has printed.
+    last_lines: BTreeMap<NodeId, String>,
+    /// How each node that `restart` has started again had ended last.
+    exits: BTreeMap<NodeId, String>,
     tests: Option<TestObserver>,
 }
 
@@ -75,6 +80,8 @@ impl ExternalObserver {
             running: BTreeSet::new(),
             values: BTreeMap::new(),
             changed_values: Vec::new(),
+            last_lines: BTreeMap::new(),
+            exits: BTreeMap::new(),
             tests: None,
         }
     }
@@ -148,16 +155,20 @@ impl EventObserver for ExternalObserver {
             {
                 self.changed_values.push(format!("assertion {}", assertion.message));
             }
+            Event::Said(line) => drop(self.last_lines.insert(node, line.clone())),
+            Event::Restarted { code, .. } => {
+                let line =
+                    self.last_lines.get(&node).map(|line| format!("; its last log line: {}", plain(line)));
+                self.exits.insert(node, format!("with code {code}{}", line.unwrap_or_default()));
+            }
             Event::Assertion(_)
             | Event::AssertionFailed(_)
             | Event::Warning(_)
             | Event::UnreadAssertions(_)
             | Event::Alarm(_)
-            | Event::Said(_)
             | Event::Version(_)
             | Event::SetupComplete
             | Event::Finished
-            | Event::Restarted { .. }
             | Event::FoundTemplates(_)
             | Event::ListedTests(_)
             | Event::TestStarted { .. }
@@ -199,6 +210,9 @@ impl ClusterObserver for ExternalObserver {
 
     fn missing(&self) -> Option<String> {
         let waiting = self.nodes.difference(&self.ready).filter(|node| self.may_start(**node));
+        if let Some((node, exit)) = waiting.clone().find_map(|node| self.exits.get_key_value(node)) {
+            return Some(format!("{node} keeps exiting {exit}"));
+        }
         let waiting: Vec<&str> = waiting.map(NodeId::as_str).collect();
         match waiting[..] {
             _ if self.formed() || self.leadership == Leadership::Announced => None,
@@ -219,6 +233,7 @@ impl ClusterObserver for ExternalObserver {
     fn cluster_state(&self, health: &Health) -> ClusterState {
         let (candidates, role) = match self.leadership {
             Leadership::Known | Leadership::Announced => (&self.primaries, "primary"),
+            Leadership::Unknown if self.replicas.len() == 1 => (&self.replicas, "the only node under test"),
             Leadership::Unknown => (&self.replicas, "a peer in a leaderless cluster"),
         };
         let running = &self.replicas & &health.running;

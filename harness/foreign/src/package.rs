@@ -1,9 +1,12 @@
 //! A manifest with the files that it names: everything that is needed to repeat a run elsewhere.
 
-use std::collections::BTreeMap;
+mod mounted;
+
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -12,8 +15,9 @@ use contract::program_files::{SEPARATORS, copy_file, create_parent, inside};
 use nemesis::programs::program_directories;
 use nemesis::toml_error;
 
+use self::mounted::Mounted;
 use crate::compose::{self, Converted};
-use crate::image::Images;
+use crate::image::{Builds, Images};
 use crate::manifest::{CommandLine, Service};
 use crate::{Manifest, ManifestError};
 
@@ -37,11 +41,14 @@ pub struct Package {
     files: BTreeMap<PathBuf, Content>,
 }
 
-/// Where the content of a file is stored.
+/// What a package has under a name.
 #[derive(Debug, Clone)]
 enum Content {
     Disk(PathBuf),
     Program(&'static str),
+    Link(PathBuf),
+    /// An empty one.
+    Directory,
 }
 
 /// A shipped system: its manifest, and its other files by name.
@@ -55,36 +62,64 @@ pub struct Shipped {
 impl Package {
     /// Reads the manifest or the Compose file at `path`, and finds the files that it names.
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
+        let mut package = Self::load_without_mounts(path)?;
+        let refuse = |message| ManifestError { file: path.display().to_string(), line: None, message };
+        package.add_mounted_files().map_err(refuse)?;
+        Ok(package)
+    }
+
+    /// The same without the files that are mounted in images, which can be many.
+    pub(crate) fn load_without_mounts(path: &Path) -> Result<Self, ManifestError> {
         let file = path.display().to_string();
         let refuse = |message: String| ManifestError { file: file.clone(), line: None, message };
-        let Converted { text, manifest, notes } = if compose::is_compose_file(path) {
+        let Converted { text, manifest, notes, builds } = if compose::is_compose_file(path) {
             compose::Files::of_compose_file(path).convert()?
         } else {
             let text = toml_error::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;
             match compose::Files::of_manifest(path, &text) {
                 Some(files) => files.convert()?,
-                None => Converted { manifest: Manifest::parse(&file, &text)?, text, notes: Vec::new() },
+                None => Converted {
+                    manifest: Manifest::parse(&file, &text)?,
+                    text,
+                    notes: Vec::new(),
+                    builds: Builds::default(),
+                },
             }
         };
         let path = path.canonicalize().map_err(|error| refuse(error.to_string()))?;
         let directory = path.parent().unwrap_or(Path::new("/")).to_owned();
-        // A missing source stands for an empty directory, which is also all that a saved package keeps of one.
-        let sources = manifest
-            .services
-            .iter()
-            .flat_map(Service::bind_sources)
-            .filter(|source| directory.join(source).exists());
-        let included = Vec::from_iter(manifest.included().into_iter().chain(sources.cloned()));
-        let images = Arc::new(Images::new(
-            &directory,
-            manifest.services.iter().filter_map(|service| service.image.as_deref()),
-        ));
-        let found = needed_files(manifest.texts(), &included, &directory)
+        let references = manifest.services.iter().filter_map(|service| service.image.as_deref());
+        let images = Arc::new(Images::new(&directory, references, builds));
+        let found = needed_files(manifest.texts(), &manifest.included(), &directory)
             .map_err(|error| refuse(error.to_string()))?;
         let files =
             found.into_iter().map(|file| (file.clone(), Content::Disk(directory.join(file)))).collect();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         Ok(Self { name, manifest, path: Some(path), directory: Some(directory), images, notes, text, files })
+    }
+
+    fn add_mounted_files(&mut self) -> Result<(), String> {
+        let directory = self.directory.as_deref().expect("it was loaded from a file");
+        let manifest = PathBuf::from(format!("{}.toml", self.name));
+        let with_images = || self.manifest.services.iter().filter(|service| service.image.is_some());
+        // A missing source stands for an empty directory.
+        let sources =
+            with_images().flat_map(Service::bind_sources).filter(|source| directory.join(source).exists());
+        let sources: BTreeSet<&PathBuf> =
+            sources.chain(with_images().flat_map(|service| &service.templates)).collect();
+        let mut mounted = Mounted::default();
+        for source in sources {
+            let name = inside(source).unwrap_or_default();
+            let added = mounted.add(directory, &name, &manifest);
+            added.map_err(|error| format!("./{} cannot be mounted: {error}", name.display()))?;
+        }
+        if !mounted.left_out.is_empty() {
+            self.notes
+                .push(format!("the mount of the whole directory leaves out {}", mounted.left_out.join(", ")));
+        }
+        mounted.files.append(&mut self.files);
+        self.files = mounted.files;
+        Ok(())
     }
 
     /// The system `shipped`, which is part of this program.
@@ -120,6 +155,8 @@ impl Package {
             match content {
                 Content::Disk(path) => fs::read(path).ok().hash(&mut hasher),
                 Content::Program(text) => text.hash(&mut hasher),
+                Content::Link(target) => target.hash(&mut hasher),
+                Content::Directory => {}
             }
         }
         self.images.ids().values().for_each(|id| id.hash(&mut hasher));
@@ -154,12 +191,22 @@ impl Package {
             match content {
                 Content::Disk(source) => copy_file(source, &create_parent(directory, name)?)?,
                 Content::Program(text) => fs::write(create_parent(directory, name)?, text)?,
+                Content::Directory => fs::create_dir_all(directory.join(name))?,
+                Content::Link(_) => drop(create_parent(directory, name)?),
             }
         }
         self.images.save(directory)?;
         // Not with_extension, which would make kv-1.toml of kv-1.2.
         let path = directory.join(format!("{}.toml", self.name));
         fs::write(&path, &self.text)?;
+        // Last, so that nothing is written through a link. A name that is taken has the files to which its link leads.
+        for (name, content) in &self.files {
+            if let Content::Link(target) = content
+                && directory.join(name).symlink_metadata().is_err()
+            {
+                symlink(target, directory.join(name))?;
+            }
+        }
         Ok(path)
     }
 }
@@ -208,6 +255,36 @@ mod tests {
         assert_eq!(digest(), before);
         write(directory.path(), "server", "another");
         assert_ne!(digest(), before);
+    }
+
+    #[test]
+    fn a_mount_keeps_links_and_empty_directories_and_leaves_out_runs() {
+        let outside = tempfile::tempdir().unwrap();
+        let key = write(outside.path(), "key", "secret");
+        let source = tempfile::tempdir().unwrap();
+        let manifest = |mounted: &str| {
+            let text =
+                format!("image = 'a'\nclient = 'b'\nvolumes = [{{ target = '/app', source = '{mounted}' }}]");
+            write(source.path(), "kv.toml", &text)
+        };
+        for name in [
+            "app.py",
+            ".git/HEAD",
+            "store/kv/20300101T000000.000Z-1/results.json",
+            "store/try/tribunal-try.txt",
+        ] {
+            write(source.path(), name, name);
+        }
+        fs::create_dir(source.path().join("logs")).unwrap();
+        symlink(&key, source.path().join("key")).unwrap();
+        let mut package = Package::load(&manifest(".")).unwrap();
+        assert_eq!(Vec::from_iter(package.files()), ["app.py", "key", "logs"].map(Path::new));
+        package.images = Arc::default();
+        let saved = outside.path().join("saved");
+        package.save(&saved).unwrap();
+        assert_eq!(saved.join("key").read_link().unwrap(), key);
+        assert!(saved.join("logs").is_dir());
+        assert!(Package::load(&manifest("key")).unwrap_err().message.contains("outside the directory"));
     }
 
     #[test]

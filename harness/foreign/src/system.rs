@@ -11,7 +11,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 #[cfg(feature = "maelstrom")]
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use contract::{Delivery, FlawNote, System};
@@ -46,6 +47,8 @@ const SURVIVES: &[Survival] = &[
 pub struct ExternalSystem {
     package: Package,
     claims: Claims,
+    /// Those of the package and of its images, which are looked for only when they are needed.
+    notes: OnceLock<Vec<String>>,
     /// Connects clients with programs that speak a protocol. Opened when a cluster starts.
     #[cfg(feature = "maelstrom")]
     router: OnceLock<Arc<Router>>,
@@ -71,6 +74,7 @@ impl ExternalSystem {
         Self {
             package,
             claims,
+            notes: OnceLock::new(),
             #[cfg(feature = "maelstrom")]
             router: OnceLock::new(),
         }
@@ -162,7 +166,8 @@ impl System for ExternalSystem {
     }
 
     fn notes(&self) -> &[String] {
-        &self.package.notes
+        self.notes
+            .get_or_init(|| self.package.notes.iter().cloned().chain(self.package.images.notes()).collect())
     }
 
     fn detector(&self) -> Duration {

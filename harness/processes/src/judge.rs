@@ -63,6 +63,10 @@ pub fn judge(
 ) -> io::Result<AnalyzedRun> {
     let unreached = nodes_without_disk(case);
     let case = with_drawn_faults(case, directory, observations)?;
+    let services = case.test.service_summaries(observations);
+    if !services.is_empty() {
+        files::write(&directory.services(), files::json(&services)?)?;
+    }
     let record = RunRecord::read(fs_err::read(directory.journal())?)?;
     let traces = NodeOutput::read(directory.path())?;
     let mut artifacts = Artifacts {
@@ -86,7 +90,7 @@ fn nodes_without_disk(case: &Case) -> Option<String> {
     nodes.retain(|node| !roster.layout.excluded.contains(node) && !system.uses_disk(*node));
     let names = Vec::from_iter(nodes.iter().map(ToString::to_string)).join(", ");
     (case.schedule.needs_disks() && !nodes.is_empty())
-        .then(|| format!("power losses and disk faults reach only volumes, and there is none on {names}"))
+        .then(|| format!("power losses and disk faults reach only volumes and mounted files, and there is no volume on {names}"))
 }
 
 /// The run in `directory`, which `error` has ended after these `observations`.

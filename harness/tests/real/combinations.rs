@@ -29,7 +29,12 @@ const LONG_SAMPLE: usize = 28;
 const STRIDE: usize = 97;
 
 const FLAWS: [Flaw; 4] = [Flaw::Forgets, Flaw::NeverReady, Flaw::FinalCheckFails, Flaw::NeverSyncs];
-const SHAPES: [Shape; 4] = [Shape::Plain, Shape::Roles, Shape::TestCommands, Shape::Image];
+const SHAPES: [Shape; 5] = [Shape::Plain, Shape::Roles, Shape::TestCommands, Shape::Image, Shape::Compose];
+
+const COMPOSE_FILE: &str = "services:
+  db: { image: server, volumes: [data:/data] }
+  cache: { image: server, command: sleep 100000 }
+volumes: { data: }";
 
 #[expect(clippy::type_complexity, reason = "it is a table of names and functions")]
 const WAYS: &[(&str, fn(&Trial) -> Ended)] = &[
@@ -66,6 +71,8 @@ enum Shape {
     Roles,
     TestCommands,
     Image,
+    /// The server is a service of a Compose file, beside another one.
+    Compose,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -217,8 +224,8 @@ impl Trial {
         workdir.write("server.c", include_str!("combinations.c"));
         workdir.spawn(workdir.command("cc").args(["server.c", "-o", "server"])).end().exits(0);
         let program = match combination.shape {
-            Shape::Image => {
-                let image = ImageBuilder::with(&["sh"]).program(&workdir.path("server"));
+            Shape::Image | Shape::Compose => {
+                let image = ImageBuilder::with(&["sh", "sleep"]).program(&workdir.path("server"));
                 workdir.write("server.tar", image.config(json!({ "WorkingDir": "/data" })).archive("server"));
                 "server.tar"
             }
@@ -229,6 +236,7 @@ impl Trial {
         for (directory, is_broken) in [(".", combination.is_broken), ("base", false)] {
             workdir
                 .write(&format!("{directory}/kv.toml"), Combination { is_broken, ..combination }.manifest());
+            workdir.write(&format!("{directory}/compose.yaml"), COMPOSE_FILE);
         }
         Self { combination, workdir }
     }
@@ -294,7 +302,7 @@ impl Combination {
             (true, Flaw::NeverReady) => "never-ready",
             (true, Flaw::NeverSyncs) => "never-syncs",
         };
-        let program = if matches!(self.shape, Shape::Image) { "server" } else { "./server" };
+        let program = if matches!(self.shape, Shape::Image | Shape::Compose) { "server" } else { "./server" };
         let mut server = format!(
             "nodes = 1\nrun = ['{program}', '{flaw}']\nready = {{ tcp = '{{ip}}:8000' }}\nalarms = ['never logged']\n"
         );
@@ -312,6 +320,7 @@ impl Combination {
             Shape::Image => {
                 format!("{common}{server}image = 'server.tar'\nvolumes = [{{ target = '/data' }}]\n")
             }
+            Shape::Compose => format!("compose = 'compose.yaml'\n{common}main = 'db'\n{server}"),
             Shape::TestCommands => format!("{common}{server}tests.idle = 'sleep 0.5'\n"),
         }
     }

@@ -1,20 +1,28 @@
 //! Compose files, from `init` to a verdict.
 
+use std::fs;
+use std::os::unix::fs::symlink;
+
 use nemesis::programs::is_installed;
+use serde_json::json;
 
 use crate::foreign::block;
 use crate::image_builder::ImageBuilder;
-use crate::program::Workdir;
+use crate::program::{Ended, Workdir};
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("the_compose_file_of_the_tutorial_is_valid_and_loses_writes_without_fsync", tutorial),
+    ("a_node_with_a_host_name_can_be_tried_twice", tried_twice),
     ("a_compose_file_with_a_job_and_a_shared_volume_runs_real", || job_and_volume("real")),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
     ("a_compose_file_with_a_job_and_a_shared_volume_runs_simulated", || job_and_volume("sim")),
     ("the_restart_policy_of_a_compose_file_hides_no_crash", restart_policy),
+    ("a_service_of_a_compose_file_starts_as_in_docker", as_in_docker),
+    ("a_name_of_several_nodes_spreads_its_connections", spread_connections),
+    ("a_service_that_keeps_exiting_is_quoted", crash_loop),
 ];
 
 /// Does what `docs/tutorial/compose-file.md` says, with less load, and with an image of this machine's etcd.
@@ -94,4 +102,94 @@ fn restart_policy() {
     run("", fails_to_start).exits(0).says(&["was restarted"]);
     run("", crashes).exits(1).says(&["exit code 3", "restart = "]);
     run("restart: always", crashes).exits(0).says(&["was restarted"]);
+}
+
+/// A directory with this Compose file, and with the image `app`.
+fn project(compose: &str) -> Workdir {
+    let workdir = Workdir::new();
+    let image =
+        ImageBuilder::with(&["sh", "bash", "sleep", "cat", "rm", "getent"]).file("/etc/conf.d/default", "");
+    let config = json!({ "Cmd": ["sleep", "1000"], "Env": ["MODE=alone"], "Shell": ["/bin/bash", "-c"] });
+    workdir.write("app.tar", image.config(config).archive("app:latest"));
+    workdir.write("compose.yaml", compose);
+    workdir
+}
+
+fn simulate(workdir: &Workdir) -> Ended {
+    workdir.call("run --system compose.yaml --time-limit 1s --world sim --seed 1 --progress none")
+}
+
+/// `db` looks healthy for a moment while it initialises, and its check is slow and needs the shell of the image.
+fn as_in_docker() {
+    let workdir = project(
+        r#"
+name: shop
+services:
+  db:
+    image: app
+    command: [sh, -c, ": >/run/db/up; sleep 1; rm /run/db/up; sleep 1; : >/run/db/up; : >/run/db/done; exec cat"]
+    stdin_open: true
+    healthcheck: { test: "[[ -e /run/db/up ]] && sleep 6", interval: 3s }
+    volumes: [socket:/run/db]
+  tests:
+    image: app
+    command: sh -ex check
+    working_dir: /app
+    environment: [MODE]
+    depends_on: { db: { condition: service_healthy } }
+    volumes: [.:/app, socket:/run/db, ./empty:/etc/conf.d]
+    secrets: [token]
+volumes: { socket: }
+secrets: { token: { environment: TOKEN } }
+"#,
+    );
+    workdir.write(".env", "TOKEN=hunter2");
+    workdir.write(
+        "check",
+        "test -e /run/db/done\ntest -z \"$MODE\"\ntest ! -e /etc/conf.d/default\ntest -d logs\ntest ! -e key\ntest ! -e store\n\
+         test $(cat /run/secrets/token) = hunter2\ngetent hosts shop-db-1\n",
+    );
+    let outside = Workdir::new();
+    symlink(outside.write("key", "secret"), workdir.path("key")).expect("it is ours");
+    fs::create_dir(workdir.path("logs")).expect("it is ours");
+    simulate(&workdir).exits(0).says(&[
+        "tests: the workload",
+        "db: under test",
+        "not exercised: a request to db1",
+    ]);
+    workdir.call("pack latest --output packed").exits(0).says(&[".env", "/run/secrets/token", "secrets"]);
+    assert!(workdir.path("packed/system/key").is_symlink());
+    simulate(&workdir).exits(0);
+}
+
+fn spread_connections() {
+    let workdir = project(
+        "services:
+  api: { image: app, deploy: { replicas: 3 } }
+  tests: { image: app, depends_on: [api], command: sh -c 'getent hosts api >>/tribunal/data/found; cat /tribunal/data/found' }",
+    );
+    simulate(&workdir).exits(0);
+    let found = workdir.read("store/latest/tests1/tests/tests.log");
+    assert!(["10.0.0.1 ", "10.0.0.2 ", "10.0.0.3 "].iter().all(|address| found.contains(address)), "{found}");
+}
+
+fn crash_loop() {
+    let workdir = project(
+        "x-tribunal: { starts-within: 2s, tests: { a: 'true' } }
+services:
+  api: { image: app, restart: always, healthcheck: { test: 'false' }, command: sh -c 'echo no such module; exit 3' }",
+    );
+    simulate(&workdir).exits(2).says(&["api1 keeps exiting with code 3; its last log line: no such module"]);
+}
+
+fn tried_twice() {
+    let workdir = project(
+        "services: { db: { image: app }, tests: { image: app, hostname: shop-tests, command: sleep 0, links: [db] } }",
+    );
+    for _ in 0..2 {
+        workdir
+            .call("try compose.yaml")
+            .exits(0)
+            .says(&["tests on tests1 succeeded", "db: under test, gets faults"]);
+    }
 }

@@ -37,7 +37,29 @@ impl ImageBuilder {
     }
 
     /// Puts a program into `/usr/bin`, and its libraries where they are on this machine.
-    pub(crate) fn program(mut self, path: &Path) -> Self {
+    pub(crate) fn program(self, path: &Path) -> Self {
+        self.libraries_of(path)
+            .copy(path, &format!("/usr/bin/{}", path.file_name().unwrap_or_default().display()))
+    }
+
+    /// Adds the files below a `directory` of this machine at the same place. Those whose paths contain one of `linked` get their libraries.
+    pub(crate) fn tree(mut self, directory: &Path, linked: &[&str]) -> Self {
+        for entry in fs::read_dir(directory).expect("it is installed").flatten() {
+            let path = entry.path();
+            let name = path.to_string_lossy();
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                self = self.tree(&path, linked);
+            } else if path.is_file() {
+                if linked.iter().any(|part| name.contains(part)) {
+                    self = self.libraries_of(&path);
+                }
+                self = self.copy(&path, &name);
+            }
+        }
+        self
+    }
+
+    fn libraries_of(mut self, path: &Path) -> Self {
         let listed = Command::new("ldd").arg(path).output().expect("ldd is installed").stdout;
         for library in
             String::from_utf8_lossy(&listed).split_whitespace().filter(|word| word.starts_with('/'))
@@ -47,7 +69,7 @@ impl ImageBuilder {
                 self = self.copy(library.as_ref(), library);
             }
         }
-        self.copy(path, &format!("/usr/bin/{}", path.file_name().unwrap_or_default().display()))
+        self
     }
 
     /// Adds a file of this machine as `path`.

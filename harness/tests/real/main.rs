@@ -49,6 +49,7 @@ mod runner;
 mod runs;
 mod scenario;
 mod series;
+mod shop;
 mod stale_reads;
 mod test_commands;
 mod traced;

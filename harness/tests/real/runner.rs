@@ -11,7 +11,7 @@ use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
     images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, roles, runs,
-    scenario, series, stale_reads, test_commands, traced,
+    scenario, series, shop, stale_reads, test_commands, traced,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -19,6 +19,7 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "the_shop_of_the_tutorial_charges_twice_until_it_is_fixed",
     "a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start",
     "a_series_reports_a_failure_while_it_goes_on",
     "a_branch_follows_an_assertion_that_is_reached_for_the_first_time",
@@ -176,6 +177,7 @@ const WAITING: &[&[Test]] = &[
     library::TESTS,
     roles::TESTS,
     compose::TESTS,
+    shop::TESTS,
     test_commands::TESTS,
 ];
 

@@ -36,6 +36,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("a_fault_of_a_schedule_waits_for_a_line_of_one_node_and_has_to_happen", log_trigger),
     ("the_error_of_a_node_is_quoted_from_the_log_that_has_it", error_on_stdout),
     ("the_program_of_a_node_can_be_the_workload", own_program),
+    ("no_assertion_is_lost_to_a_second_program_a_hook_or_a_variable", other_writers),
+    ("a_failed_command_is_shown_with_all_its_faults_and_its_output", long_command),
     ("an_assertion_just_before_a_kill_is_not_lost", last_assertion),
 ];
 
@@ -190,14 +192,14 @@ fn first_and_last() {
         test("finally", "finally", "flock -n lock true"),
     ]
     .concat();
-    let last = |keys: &str, fault: &str| {
-        run(&workdir, keys, &[("500ms", "600ms", fault)], "--world sim --time-limit 1500ms").exits(0);
+    let last = |keys: &str, fault: &str, code| {
+        run(&workdir, keys, &[("500ms", "600ms", fault)], "--world sim --time-limit 1500ms").exits(code);
         events(&workdir, "test-started").pop().expect("a command has started")["name"].clone()
     };
-    assert_eq!(last(&keys, "pause"), "finally");
-    assert_eq!(last(&keys, "kill"), "drive", "not every command has ended by itself");
+    assert_eq!(last(&keys, "pause", 0), "finally");
+    assert_eq!(last(&keys, "kill", 2), "drive", "not every command has ended by itself");
     assert_eq!(
-        last(&(keys.clone() + &test("eventually", "eventually", "flock -w 1 lock true")), "kill"),
+        last(&(keys.clone() + &test("eventually", "eventually", "flock -w 1 lock true")), "kill", 0),
         "eventually"
     );
     let late = keys.replace("setup-complete = true", "").replace("test -e up && sleep 3", "sleep 6");
@@ -305,6 +307,43 @@ fn last_assertion() {
     }
 }
 
+fn other_writers() {
+    let workdir = Workdir::new();
+    let to_sdk =
+        |message, condition| format!("{} >$ANTITHESIS_SDK_LOCAL_OUTPUT", assertion(message, condition));
+    let check = |keys: String| {
+        let keys = format!("{keys}\ntests.idle = 'sleep 0.1'");
+        run(&workdir, &keys, &[("100ms", "200ms", "pause")], "--world sim --time-limit 1s")
+    };
+    let [fails, passes] = [to_sdk("a", false), to_sdk("longer", true)];
+    let in_turn = |first: &str, between: &str, second: &str| {
+        format!("tests.both = {{ kind = 'anytime', run = '''{first}; {between}; {second}''' }}")
+    };
+    assert!(!check(in_turn(&fails, "true", &passes)).is_valid());
+    check(in_turn(&passes, "sleep 0.01", &to_sdk("a much longer one", false))).exits(1);
+    check(in_turn(&passes, "sleep 0.01", &passes)).exits(0);
+    check(format!("post-start = ['''{} >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl''']", assertion("a", false)))
+        .exits(1);
+    check(format!("run = '''{fails}; exec sleep 1000'''\nenv.ANTITHESIS_SDK_LOCAL_OUTPUT = '/tmp/own'"))
+        .exits(1);
+}
+
+fn long_command() {
+    let workdir = Workdir::new();
+    let keys = "tests.suite = 'echo \"expected <41>\"; seq 20; sleep 5; exit 1'";
+    run(
+        &workdir,
+        keys,
+        &[("100ms", "200ms", "pause"), ("4s", "4100ms", "pause")],
+        "--world sim --time-limit 5s",
+    )
+    .exits(1)
+    .says(&["n1 was paused from 0.100 s"])
+    .omits(&["test commands"]);
+    let page = workdir.read("store/latest/report.html");
+    assert!(page.contains("<pre>expected &lt;41&gt;\n1\n") && page.contains(r#""commands":{"suite":[["#));
+}
+
 fn tried() {
     let workdir = bank(0);
     workdir.call("try bank.toml").exits(0).says(&[
@@ -315,6 +354,8 @@ fn tried() {
     ]);
     workdir.write("bank/anytime_check", "#!/bin/sh\necho no such table\nexit 4");
     workdir.call("try bank.toml").exits(254).says(&["bank/anytime_check on n1 exited with 4: no such table"]);
+    workdir.write("once.toml", "nodes = 1\nrun = 'exec sleep 1000'\ntests.create = 'mkdir table'");
+    workdir.call("try once.toml").exits(254).says(&["failed when it ran again"]);
 }
 
 /// Fails an assertion through the library, with a random number as its message, after it has stopped the faults.

@@ -28,6 +28,7 @@ use contract::log_checker::Shortage;
 use contract::observations::UnexpectedExit;
 use contract::system::EVENT_LOG;
 use contract::test_commands::CommandChannel;
+use contract::world::Traffic;
 use contract::{BrokenProgram, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
@@ -394,6 +395,10 @@ impl World for TracedWorld {
         let mut notes = std::mem::take(&mut self.notes);
         notes.extend(self.logs.take_warnings());
         notes
+    }
+
+    fn traffic(&self) -> Traffic {
+        self.cluster.traffic()
     }
 
     fn excuse(&mut self) -> Option<String> {

@@ -67,12 +67,21 @@ impl Layout {
     pub fn names(&self, node: NodeId) -> Vec<String> {
         let mut names = vec![self.hostname(node)];
         let aliases = self.hosts.get(&node).into_iter().flat_map(|host| host.aliases.iter().cloned());
-        for name in aliases.chain([node.to_string()]) {
+        let own = if self.is_name_of_other(node) { None } else { Some(node.to_string()) };
+        for name in aliases.chain(own) {
             if !names.contains(&name) {
                 names.push(name);
             }
         }
         names
+    }
+
+    /// Whether the name of `node` is a host name of another node.
+    pub fn is_name_of_other(&self, node: NodeId) -> bool {
+        let others = self.hosts.iter().filter(|(other, _)| **other != node);
+        others
+            .flat_map(|(_, host)| host.hostname.iter().chain(&host.aliases))
+            .any(|name| name == node.as_str())
     }
 
     /// The address of each of `hosts`, in the same order.

@@ -70,6 +70,12 @@ impl EventLog {
         self.position
     }
 
+    /// Continues at the beginning of the file.
+    pub fn rewind(&mut self) {
+        self.position = 0;
+        self.partial.clear();
+    }
+
     /// Passes the lines up to the current end of the file to `consume`, also a last one that has no newline.
     pub fn drain(&mut self, mut consume: impl FnMut(Vec<String>) -> io::Result<()>) -> io::Result<()> {
         self.drain_complete(&mut consume)?;

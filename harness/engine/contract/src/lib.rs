@@ -23,7 +23,7 @@ pub mod observations;
 pub mod observer;
 pub mod oracle;
 mod os;
-mod process_system;
+pub mod process_system;
 pub mod program_files;
 pub mod replica_states;
 pub mod rng;

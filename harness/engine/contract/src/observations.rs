@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use histories::Key;
 use record::fault::{FaultRecord, with_actions};
+use record::services::Traffic;
 use record::text::duration::{nanoseconds, optional_nanoseconds};
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
@@ -152,6 +153,9 @@ pub struct Observations {
     pub faults: Vec<FaultRecord>,
     /// Whether the event of any fault's trigger has happened.
     pub has_triggered: bool,
+    /// What the nodes of a system with several services got after the load had begun.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub traffic: Option<Traffic>,
     /// A schedule that repeats them, if they were drawn during the run.
     #[serde(skip)]
     pub drawn: Option<nemesis_policy::Schedule>,

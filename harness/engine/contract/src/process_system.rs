@@ -1,5 +1,6 @@
 //! A system whose nodes are processes, real or simulated.
 
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io;
 use std::num::NonZeroU32;
@@ -8,6 +9,7 @@ use std::time::Duration;
 
 use nemesis_policy::Roster;
 use nemesis_policy::node_files::Files;
+pub use record::services::{Part, ServiceNodes};
 use replication_core::NodeId;
 
 use crate::log_checker::LogChecker;
@@ -18,6 +20,14 @@ use crate::{
 
 /// How long a real cluster may take to be formed, unless its system says otherwise.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// What the saved copy of a system has, and may give away.
+#[derive(Debug, Clone, Default)]
+pub struct Contents {
+    /// The names of the variables whose values it has.
+    pub variables: BTreeSet<String>,
+    pub files: BTreeSet<PathBuf>,
+}
 
 /// How the nodes of a system are started, how clients reach them, and how their event logs are read.
 pub trait ProcessSystem: System {
@@ -57,6 +67,15 @@ pub trait ProcessSystem: System {
     /// Whether power losses and disk faults can reach any file of `node`.
     fn uses_disk(&self, _node: NodeId) -> bool {
         true
+    }
+
+    /// Its services, if it has several.
+    fn services(&self, _roster: &Roster) -> Vec<ServiceNodes> {
+        Vec::new()
+    }
+
+    fn contents(&self) -> Contents {
+        Contents::default()
     }
 
     /// Puts its images into the copy of the system that was saved to `directory`.

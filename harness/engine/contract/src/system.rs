@@ -14,6 +14,8 @@ use serde::Serialize;
 
 use crate::{ClientsConfig, Delivery, FlawSettings, NodeConfig, NodeOptions, ProcessSystem, SimulatedSystem};
 
+pub use record::store::layout::is_own_output;
+
 pub use crate::process_system::NodeProgram;
 
 /// The largest cluster.

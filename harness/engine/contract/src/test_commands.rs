@@ -110,6 +110,9 @@ pub struct CommandFailure {
     pub status: String,
     /// The last lines that it printed.
     pub output: Vec<String>,
+    /// More of it, for the page. Empty without a `log`.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub excerpt: String,
     /// The file with all of its output, relative to the directory of its node. `None` if too many have been kept.
     pub log: Option<String>,
 }

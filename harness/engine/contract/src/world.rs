@@ -7,6 +7,7 @@ use std::time::Duration;
 use histories::{Completion, Invocation, Key, Process};
 use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Cluster, Verification};
+pub use record::services::Traffic;
 use replication_core::NodeId;
 
 use crate::log_checker::Shortage;
@@ -65,6 +66,11 @@ pub trait World {
     /// What else people should know of the run, since the last call.
     fn notes(&mut self) -> Vec<String> {
         Vec::new()
+    }
+
+    /// What the hosts have sent to each other so far. Empty if this world cannot tell.
+    fn traffic(&self) -> Traffic {
+        Traffic::default()
     }
 
     /// From now on, the choices of a simulation follow `seed`.

@@ -13,6 +13,7 @@ pub mod fault;
 pub mod message;
 pub mod moment;
 pub mod results;
+pub mod services;
 pub mod shrink;
 pub mod store;
 pub mod story;

@@ -219,6 +219,11 @@ impl RunDirectory {
         self.path.join("causality.json")
     }
 
+    /// `services.json`: what reached each service, if the system has several.
+    pub fn services(&self) -> PathBuf {
+        self.path.join("services.json")
+    }
+
     /// `messages.jsonl`: the messages around the first thing that went wrong.
     pub fn messages(&self) -> PathBuf {
         self.path.join("messages.jsonl")

@@ -249,11 +249,41 @@ function drawRoles() {
   });
 }
 
+const COMMAND_OUTCOMES = ["succeeded", "failed", "had no result"];
+
+function drawCommands() {
+  const commands = Object.entries(run.commands);
+  if (commands.length === 0) return;
+  if (commands.length > ROWS_MAX) document.getElementById("commands").classList.add("scrolling");
+  // Failures are drawn last, over the copies that ran beside them.
+  const rows = commands.map(([, executions]) => executions.toSorted((a, b) => (a[3] === 1) - (b[3] === 1)));
+  new Lanes(document.getElementById("commands"), {
+    label: "Test commands over time",
+    rows: commands.map(([name]) => name.split("/").at(-1).replace(/^(\w+_driver|first|anytime|eventually|finally)_/, "")),
+    height: 19,
+    paint: (lanes, row, y) => {
+      for (const [from, to, , outcome] of rows[row]) lanes.bar(from, to, y, colour(OUTCOME_COLOURS[outcome]), [COMMAND_OUTCOMES[outcome]]);
+    },
+    hit: (row, time, tolerance) => {
+      const execution = rows[row].findLast(([from, to]) => from - tolerance <= time && time <= to + tolerance);
+      if (!execution) return null;
+      const [from, to, node, outcome] = execution;
+      const text = `${commands[row][0]} ${COMMAND_OUTCOMES[outcome]} on ${node}, ${seconds(from)} to ${seconds(to)}`;
+      return { text, pick: () => view.show(from - (to - from) * 0.3, to + (to - from) * 0.3) };
+    },
+  });
+}
+
 function drawOverview() {
+  if (ops.count > 0) drawOperationCharts();
+  drawCommands();
+  drawFaults();
+  drawRoles();
+}
+
+function drawOperationCharts() {
   const outcomes = [series("ok", "ok"), series("failed", "fail", [2, 3]), series("unknown", "unknown", [6, 3])];
   new Chart("rate", "Operations per second", outcomes, SCALES.fromZero, () => [buckets().times, ...buckets().rates]);
   const quantiles = [series("p50", "ok"), series("p95", "unknown", [6, 3]), series("p99", "fail", [2, 3])];
   new Chart("latency", "Latency of successful operations in ms", quantiles, SCALES.logarithmic, () => [buckets().times, ...buckets().latencies]);
-  drawFaults();
-  drawRoles();
 }

@@ -21,10 +21,11 @@ for (const button of document.querySelectorAll("button.show")) {
   });
 }
 
-// Without operations there is nothing to draw over time.
-for (const id of ["range", "overview", "clients", "history"]) document.getElementById(id).hidden = ops.count === 0;
+const hasTimeline = ops.count > 0 || run.faults.length > 0 || Object.keys(run.commands).length > 0;
+for (const id of ["range", "overview"]) document.getElementById(id).hidden = !hasTimeline;
+for (const id of ["clients", "history"]) document.getElementById(id).hidden = ops.count === 0;
+if (hasTimeline) drawOverview();
 if (ops.count > 0) {
-  drawOverview();
   drawClients();
   drawKey();
 }

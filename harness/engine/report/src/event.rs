@@ -130,21 +130,23 @@ impl Event {
         Some(format!("request {number} of client {}", fields.get("client")?.as_u64()?))
     }
 
-    /// An event about test commands in words: `test 7 ended: main/anytime_check succeeded`.
+    /// What the start or the end of a test command has recorded.
+    pub(crate) fn test_command(&self) -> Option<&Value> {
+        if ["test-started", "test-ended"].contains(&self.name.as_str()) {
+            self.fields.get("line")
+        } else {
+            None
+        }
+    }
+
+    /// The same in words: `main/anytime_check succeeded`.
     fn of_test_command(&self) -> Option<String> {
-        let test = self.fields.get("line")?;
-        let id = &test["id"];
-        let name = || brief(&test["name"]);
-        let outcome = &test["outcome"];
-        Some(match self.name.as_str() {
-            "test-started" => format!("test {id} started: {}", name()),
-            "test-ended" => {
-                let how = outcome["failed"].get("status").unwrap_or(outcome);
-                format!("test {id} ended: {} {}", name(), brief(how))
-            }
-            "listed-tests" | "found-templates" => format!("has {} test commands", test.as_array()?.len()),
-            _ => return None,
-        })
+        let test = self.test_command()?;
+        let how = match test.get("outcome") {
+            Some(outcome) => brief(outcome["failed"].get("status").unwrap_or(outcome)),
+            None => "started".to_owned(),
+        };
+        Some(format!("`{}` {how}", brief(&test["name"])))
     }
 
     /// The event in words: `view installed: view 6 (primary n2, backup n1), role backup`.

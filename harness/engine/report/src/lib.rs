@@ -29,6 +29,7 @@ pub mod power_losses;
 #[cfg(feature = "terminal")]
 pub mod progress_bar;
 pub mod run;
+mod services;
 #[cfg(feature = "terminal")]
 pub mod shrink;
 pub mod story;
@@ -36,6 +37,7 @@ pub mod story;
 pub mod summary;
 #[cfg(feature = "terminal")]
 pub mod terminal;
+mod test_commands;
 #[cfg(feature = "terminal")]
 pub mod timeline;
 pub mod wording;

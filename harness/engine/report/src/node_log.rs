@@ -16,8 +16,8 @@ const SAID: &[u8] = b"said";
 /// Reports of the values that a manifest names have this name.
 const REPORTED: &[u8] = b"reported";
 
-/// Assertions that did not fail have this name.
-const ASSERTION: &[u8] = b"assertion";
+/// Assertions that did not fail, and the lists of a node's test commands.
+const ALWAYS_ROUTINE: [&[u8]; 3] = [b"assertion", b"listed-tests", b"found-templates"];
 
 /// At most this many lines are searched for the state of a node.
 const LOOK_BACK_MAX: usize = 4_000;
@@ -126,6 +126,14 @@ impl NodeLog {
         events.find(|event| event.name == "started").map(|event| event.at)
     }
 
+    /// The starts and ends of test commands, in chronological order.
+    pub(crate) fn of_test_commands(&self) -> impl Iterator<Item = Event> {
+        let found = memmem::find_iter(&self.text, b"\"event\":{\"test-");
+        let positions =
+            found.filter_map(|at| self.lines.partition_point(|line| line.begin <= at).checked_sub(1));
+        positions.filter_map(|position| self.parse(&self.lines[position]))
+    }
+
     /// All reports of values, in chronological order.
     pub(crate) fn reports(&self) -> impl Iterator<Item = Event> {
         self.lines.iter().filter(|line| line.kind == Kind::Report).filter_map(|line| self.parse(line))
@@ -174,8 +182,7 @@ fn lines(text: &[u8]) -> Vec<Line> {
     let kind = |name| match name {
         SAID => Kind::Said,
         REPORTED if has_values => Kind::Report,
-        ASSERTION => Kind::Routine,
-        _ if ROUTINE_MIN < counts[name] => Kind::Routine,
+        _ if ALWAYS_ROUTINE.contains(&name) || ROUTINE_MIN < counts[name] => Kind::Routine,
         _ => Kind::Notable,
     };
     named.into_iter().map(|(begin, name)| Line { begin, kind: kind(name) }).collect()

@@ -6,6 +6,7 @@ mod causality;
 mod crash_test;
 mod cycles;
 mod data;
+mod failed_commands;
 mod losses;
 mod numbers;
 mod properties;
@@ -58,6 +59,10 @@ pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> Strin
         // Right after the headline and the first finding.
         page = page.replacen("</dl>\n", &format!("</dl>\n{section}"), 1);
     }
+    let services = crate::services::sentences(&run_directory);
+    let services: String =
+        services.iter().map(|service| format!("<dt>Service</dt><dd>{}</dd>\n", escaped(service))).collect();
+    page = page.replacen("<dt>Faults</dt>", &format!("{services}<dt>Faults</dt>"), 1);
     let link = |name: &str, text: &str| {
         let is_there = directory.join(name).exists();
         is_there.then(|| format!("<p><a href=\"{name}/report.html\">{text}</a></p>\n"))
@@ -82,13 +87,14 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     // Within a script only `</script` and `<!--` could end it.
     let data = data.replace('<', "\\u003c");
     let story = story::html(story, &cycles::html(&results.cycles));
+    let commands = failed_commands::html(run);
     let facts = facts(results, again);
     let latencies = latencies(results);
     let losses = losses::html(results);
     let scripts = SCRIPTS.concat();
     let properties = properties::html(&results.properties);
     format!(
-        "{head}<main>\n{story}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
+        "{head}<main>\n{story}{commands}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
          <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
          <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
     )

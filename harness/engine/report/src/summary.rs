@@ -9,6 +9,7 @@ use record::text::quantity::Rate;
 use record::text::quoting::path;
 use record::{Moment, counted};
 
+use crate::services;
 use crate::terminal::{self, REPORT_LINES_MAX, banner, coloured};
 
 mod shortfall;
@@ -75,7 +76,8 @@ pub fn text(
     directory: Option<&RunDirectory>,
     next: Option<&str>,
 ) -> String {
-    let mut facts = format!("{}\n", what_was_done(test, results));
+    let services = directory.map(services::sentences).unwrap_or_default();
+    let mut facts = format!("{}\n", what_was_done(test, &services, results));
     if let Some(directory) = directory {
         facts.extend([row("record", path(directory.path())), row("report", path(&directory.report()))]);
     }
@@ -95,8 +97,9 @@ fn head(results: &Results) -> String {
     format!("{}{cause}\n{reason}", banner(results.verdict))
 }
 
-fn what_was_done(test: &TestFacts, results: &Results) -> String {
-    let mut text = row("system", system(test));
+fn what_was_done(test: &TestFacts, services: &[String], results: &Results) -> String {
+    let mut text = row("system", system(test, services.len()));
+    text.extend(services.iter().map(|service| row("service", service)));
     text += &row("workload", format!("{}: {}", test.workload, operations(test, results)));
     let warnings = [refusals(results).or_else(|| shortfall(test, results)), hidden_flaw(test, results)];
     let warnings = warnings.iter().flatten().chain(&results.notes);
@@ -122,7 +125,9 @@ fn what_was_done(test: &TestFacts, results: &Results) -> String {
     }
     text.extend(results.net.map(|net| row("messages", net)));
     text.extend(results.stable_latencies.map(|latencies| row("stable", format!("latencies: {latencies}"))));
-    text.extend(results.checkers.iter().map(|checker| row("checked", checker)));
+    let checkers =
+        results.checkers.iter().filter(|checker| test.pace != Pace::Commands || 0 < checker.checked_keys);
+    text.extend(checkers.map(|checker| row("checked", checker)));
     text.extend(Property::summaries(&results.properties).iter().map(|summary| row("checked", summary)));
     text.extend(
         results.stopped_early_ns.map(|ns| {
@@ -134,11 +139,16 @@ fn what_was_done(test: &TestFacts, results: &Results) -> String {
     text + &row("time", format!("{}; seed {}", time(results, test.clock), test.seed))
 }
 
-fn system(test: &TestFacts) -> String {
+fn system(test: &TestFacts, services: usize) -> String {
     let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", with the flaw {flaw}"));
     let reads = test.reads.as_ref().map_or_else(String::new, |reads| format!(", reads by {reads}"));
     let commit = test.system_commit.as_ref().map_or_else(String::new, |commit| format!(", commit {commit}"));
-    format!("{} with {}{reads}{flaw}{commit}", test.system, counted(test.replicas, "replica"))
+    let size = if test.replicas == 1 && 0 < services {
+        counted(services as u64, "service")
+    } else {
+        counted(test.replicas, "replica")
+    };
+    format!("{} with {size}{reads}{flaw}{commit}", test.system)
 }
 
 /// Says with which workload the injected flaw shows, if that is another one.

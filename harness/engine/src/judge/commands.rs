@@ -72,7 +72,7 @@ fn anomaly(run: &CommandRun, faults: &[FaultRecord]) -> Option<Anomaly> {
     let CommandRun { command, node, begin, end, outcome: CommandEnd::Failed(failure) } = run else {
         return None;
     };
-    let CommandFailure { status, output, log } = failure;
+    let CommandFailure { status, output, log, .. } = failure;
     let mut labels = Vec::from_iter(during(run, faults).map(FaultRecord::label));
     labels.drain(..labels.len().saturating_sub(FAULTS_MAX));
     let under = if labels.is_empty() { "no fault".to_owned() } else { labels.join(", ") };
@@ -190,7 +190,13 @@ fn unfinished(log: &CommandLog) -> Option<Gap> {
     }
     let is_last =
         |run: &&CommandRun| matches!(run.command.kind, CommandKind::Eventually | CommandKind::Finally);
-    let run = log.runs.iter().find(is_last)?;
+    let Some(run) = log.runs.iter().find(is_last) else {
+        let skipped = log.commands.iter().find(|command| command.kind == CommandKind::Finally)?;
+        return Some(
+            gap(skipped)
+                .because("it runs only if no other command was killed; use `eventually` together with kills"),
+        );
+    };
     let detail = match run.outcome {
         CommandEnd::Killed => format!("it was killed after {}; raise --recovery", run.end.minus(run.begin.0)),
         CommandEnd::Lost => format!("{} stopped before it had ended", run.node),

@@ -12,6 +12,9 @@ use crate::ManifestError;
 /// The largest Compose file, and the largest file of variables.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 
+/// The most errors that one message lists.
+const ERRORS_MAX: usize = 30;
+
 #[derive(Debug)]
 pub(super) struct Draft {
     pub(super) system: Keys,
@@ -43,6 +46,8 @@ pub(super) struct Key {
 pub(super) struct Origin {
     pub(super) file: Rc<str>,
     pub(super) line: Option<usize>,
+    /// The directory from which relative paths count.
+    pub(super) directory: Rc<Path>,
 }
 
 impl Draft {
@@ -69,6 +74,11 @@ impl ServiceDraft {
         self.keys.text("role").unwrap_or(&self.name)
     }
 
+    /// The number of its nodes.
+    pub(super) fn count(&self) -> i64 {
+        self.keys.get("nodes").and_then(Value::as_integer).unwrap_or(1)
+    }
+
     /// The names of the services that it starts after.
     pub(super) fn dependencies(&self) -> Vec<&str> {
         match self.keys.get("after") {
@@ -88,20 +98,33 @@ impl Keys {
         self.get(name)?.as_str()
     }
 
+    pub(super) fn get_mut(&mut self, name: &str) -> Option<&mut Value> {
+        self.0.iter_mut().find(|key| key.name == name).map(|key| &mut key.value)
+    }
+
+    pub(super) fn has(&self, name: &str) -> bool {
+        self.get(name).is_some()
+    }
+
+    /// The items of the list with this name.
+    pub(super) fn items(&self, name: &str) -> &[Value] {
+        self.get(name).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+    }
+
     pub(super) fn set(&mut self, name: &str, value: impl Into<Value>, origin: &Origin) {
         self.0.retain(|key| key.name != name);
         self.0.push(Key { name: name.to_owned(), value: value.into(), origin: origin.clone() });
     }
 
     pub(super) fn set_default(&mut self, name: &str, value: impl Into<Value>, origin: &Origin) {
-        if self.get(name).is_none() {
+        if !self.has(name) {
             self.set(name, value, origin);
         }
     }
 
     /// Adds `item` to the list with this name.
     pub(super) fn push(&mut self, name: &str, item: impl Into<Value>, origin: &Origin) {
-        let mut items = self.get(name).and_then(Value::as_array).cloned().unwrap_or_default();
+        let mut items = self.items(name).to_vec();
         items.push(item.into());
         self.set(name, items, origin);
     }
@@ -126,11 +149,15 @@ impl Key {
 
 impl Origin {
     pub(super) fn file(path: &Path) -> Self {
-        Self { file: path.display().to_string().into(), line: None }
+        Self {
+            file: path.display().to_string().into(),
+            line: None,
+            directory: path.parent().unwrap_or(path).into(),
+        }
     }
 
     pub(super) fn at(&self, line: usize) -> Self {
-        Self { file: Rc::clone(&self.file), line: Some(line) }
+        Self { line: Some(line), ..self.clone() }
     }
 
     pub(super) fn error(&self, message: impl Into<String>) -> ManifestError {
@@ -141,6 +168,25 @@ impl Origin {
     pub(super) fn note(&self, message: impl Into<String>) -> String {
         self.error(message).to_string()
     }
+}
+
+/// One error that lists all of `errors`, if there are any.
+pub(super) fn refuse_all(errors: impl IntoIterator<Item = ManifestError>) -> Result<(), ManifestError> {
+    let mut errors = errors.into_iter();
+    let Some(first) = errors.next() else { return Ok(()) };
+    let mut listed = vec![first.to_string()];
+    let mut message = first.message.clone();
+    for error in errors.by_ref().take(ERRORS_MAX).map(|error| error.to_string()) {
+        // Services can share a key through an anchor.
+        if !listed.contains(&error) {
+            message += &format!("; {}", error.strip_prefix(&format!("{}, ", first.file)).unwrap_or(&error));
+            listed.push(error);
+        }
+    }
+    if let more @ 1.. = errors.count() {
+        message += &format!("; and {more} more");
+    }
+    Err(ManifestError { message, ..first })
 }
 
 /// `name` as a key of TOML, in quotes if it needs them.

@@ -38,7 +38,7 @@ impl Extension {
     pub(super) fn of_project(node: &Node) -> Result<Self, ManifestError> {
         let mut extension = Self { keys: keys(node)?, sections: Vec::new() };
         extension.keys.retain(|key| key.name != SERVICES);
-        for entry in node.get(SERVICES).map_or(Ok(&[][..]), Node::entries)? {
+        for entry in node.entries_of(SERVICES)? {
             extension.sections.push(Section::of(&entry.key, &entry.node)?);
         }
         Ok(extension)
@@ -91,10 +91,23 @@ impl Section {
     }
 }
 
-/// The Compose file that the manifest `text` names, even if it has an error elsewhere.
-pub(super) fn compose_file(text: &str) -> Option<String> {
+/// The Compose files that a manifest names.
+pub(super) enum Named {
+    /// With the files that Docker merges into it.
+    WithOverrides(String),
+    Exactly(Vec<String>),
+}
+
+/// The files that the manifest `text` names, even if it has an error elsewhere.
+pub(super) fn compose_files(text: &str) -> Option<Named> {
     let (table, _) = DeTable::parse_recoverable(text);
-    table.get_ref().get(COMPOSE)?.get_ref().as_str().map(str::to_owned)
+    let value = table.get_ref().get(COMPOSE)?.get_ref();
+    let Some(items) = value.as_array() else { return Some(Named::WithOverrides(value.as_str()?.to_owned())) };
+    items
+        .iter()
+        .map(|item| item.get_ref().as_str().map(str::to_owned))
+        .collect::<Option<_>>()
+        .map(Named::Exactly)
 }
 
 /// Where the key at the end of `path` stands.

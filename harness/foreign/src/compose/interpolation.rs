@@ -18,12 +18,14 @@ pub(super) struct Variables {
     values: BTreeMap<String, String>,
     /// Those that were used without a value and without a default.
     unset: BTreeSet<String>,
+    /// Those whose values went into the project.
+    used: BTreeSet<String>,
     inserted_bytes: usize,
 }
 
 impl Variables {
     pub(super) const fn new(values: BTreeMap<String, String>) -> Self {
-        Self { values, unset: BTreeSet::new(), inserted_bytes: 0 }
+        Self { values, unset: BTreeSet::new(), used: BTreeSet::new(), inserted_bytes: 0 }
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&String> {
@@ -35,6 +37,24 @@ impl Variables {
         for (name, value) in values {
             self.values.entry(name).or_insert(value);
         }
+    }
+
+    /// The same, but only during `work`.
+    pub(super) fn with_defaults<T>(
+        &mut self,
+        values: BTreeMap<String, String>,
+        work: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let before = self.values.clone();
+        self.add_defaults(values);
+        let result = work(self);
+        self.values = before;
+        result
+    }
+
+    /// The names of the variables that have been replaced by their values.
+    pub(super) fn used(&self) -> Vec<String> {
+        self.used.iter().cloned().collect()
     }
 
     pub(super) fn note(&self, file: &Origin) -> Option<String> {
@@ -105,6 +125,9 @@ impl Variables {
             return Err(invalid());
         }
         let mut value = self.values.get(name).or_else(|| local.get(name)).cloned();
+        if self.values.contains_key(name) {
+            self.used.insert(name.to_owned());
+        }
         self.inserted_bytes += value.as_ref().map_or(0, String::len);
         if INSERTED_BYTES_MAX < self.inserted_bytes {
             return Err(format!("variables add more than the limit of {} MiB", INSERTED_BYTES_MAX >> 20));

@@ -1,129 +1,132 @@
-//! The top level of a Compose file: its variables, its active services, and what they need of each other.
+//! The top level of a Compose project: its active services, and what they need of each other.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use super::draft::{Draft, Keys, Origin, read_text};
+use super::draft::{Draft, Keys, Origin, ServiceDraft, refuse_all};
 use super::extension::{self, Extension, Section};
 use super::interpolation::Variables;
-use super::service::{self, Context};
-use super::yaml::{self, Entry, Node};
-use super::{env_file, volumes};
+use super::loader::Loaded;
+use super::yaml::{Entry, Node};
+use super::{network, service, test_service, volumes};
 use crate::ManifestError;
 use crate::manifest::NODES_MAX;
 
-const KEYS: [&str; 5] = ["version", "name", "services", "networks", "volumes"];
+const KEYS: [&str; 7] = ["version", "name", "services", "networks", "volumes", "secrets", "configs"];
 
-/// All services are in one network, so these have no effect.
-const NETWORK_KEYS: [&str; 8] =
-    ["name", "driver", "driver_opts", "ipam", "external", "internal", "attachable", "labels"];
-
-const VOLUME_KEYS: [&str; 3] = ["name", "driver", "labels"];
-
-/// What a Compose file says.
+/// What a Compose project says.
 pub(super) struct Project {
     pub(super) draft: Draft,
     pub(super) extensions: Vec<Extension>,
+    /// A service that builds it, by the name of an image.
+    pub(super) builds: BTreeMap<String, String>,
+}
+
+/// What the services of a project share.
+pub(super) struct Context<'a> {
+    pub(super) project: &'a str,
+    pub(super) root: &'a Node,
+    /// That of the first Compose file.
+    pub(super) directory: &'a Path,
+    pub(super) variables: Variables,
+    pub(super) active: &'a [&'a Entry],
+    /// The services that others wait for: until they have succeeded, and until they are healthy.
+    pub(super) jobs: BTreeSet<String>,
+    pub(super) awaited: BTreeSet<String>,
+    /// The keys that would change something in Docker, and do not here.
+    pub(super) without_effect: BTreeSet<String>,
+    pub(super) notes: Vec<String>,
+    /// They are collected, so that one message names all.
+    pub(super) refusals: Vec<ManifestError>,
 }
 
 impl Project {
-    pub(super) fn read(path: &Path, environment: &BTreeMap<String, String>) -> Result<Self, ManifestError> {
-        let file = Origin::file(path);
-        let directory = path.parent().unwrap_or(Path::new(""));
-        let mut root = yaml::parse(&read_text(path)?, &file)?;
-        root.only_keys(&KEYS)?;
-        let mut variables = variables(directory, environment)?;
-        let name = project_name(&root, directory, &mut variables)?;
-        variables.fill_tree(&mut root)?;
-        check_definitions(&root)?;
-        let all = root.get("services").map_or(Ok(&[][..]), Node::entries)?;
-        let active = active_services(all, &variables, &file)?;
+    /// `file` is its first file, and `beside` what a manifest adds.
+    pub(super) fn read(
+        Loaded { name, root }: &Loaded,
+        file: &Origin,
+        variables: Variables,
+        beside: Option<Extension>,
+    ) -> Result<Self, ManifestError> {
+        let all = root.entries_of("services")?;
+        let mut of_project = Vec::from_iter(root.get(extension::KEY).map(Extension::of_project).transpose()?);
+        let tests = test_service::choose(all, of_project.iter().chain(&beside))?;
+        let active = active_services(all, &tests.names, &variables, file)?;
         let mut context = Context {
-            project: &name,
-            directory,
+            project: name,
+            root,
+            directory: &file.directory,
             variables,
             active: &active,
             jobs: BTreeSet::new(),
-            notes: Vec::new(),
+            awaited: BTreeSet::new(),
+            without_effect: BTreeSet::new(),
+            notes: Vec::from_iter(tests.note),
+            refusals: Vec::from_iter(root.only_keys(&KEYS).err()),
         };
-        let mut services = Vec::new();
-        let mut extensions = Vec::from_iter(root.get(extension::KEY).map(Extension::of_project).transpose()?);
-        for entry in &active {
-            services.push(service::convert(entry, &mut context)?);
+        let mut services = Vec::from_iter(active.iter().map(|entry| service::convert(entry, &mut context)));
+        for (draft, entry) in services.iter_mut().zip(&active) {
+            service::complete(draft, &entry.node, &tests.names, &mut context);
             if let Some(node) = entry.node.get(extension::KEY) {
-                extensions
+                of_project
                     .push(Extension { keys: Vec::new(), sections: vec![Section::of(&entry.key, node)?] });
             }
         }
-        for service in services.iter_mut().filter(|service| context.jobs.contains(&service.name)) {
-            service.keys.set("lifetime", "job", &service.origin);
-        }
-        volumes::convert(&root, &mut services, &mut context)?;
-        context.notes.extend(context.variables.note(&file));
-        Ok(Self { draft: Draft { system: Keys::default(), services, notes: context.notes }, extensions })
+        let connected = network::connect(&mut services, &mut context);
+        context.refusals.extend(connected.err());
+        volumes::convert(&mut services, &mut context);
+        let builds = builds(&services, &active);
+        let extensions = of_project.into_iter().chain(beside).collect();
+        Ok(Self { draft: context.finish(services, file)?, extensions, builds })
     }
 }
 
-/// Those of the `environment`, and then those of the file `.env`.
-fn variables(directory: &Path, environment: &BTreeMap<String, String>) -> Result<Variables, ManifestError> {
-    let mut variables = Variables::new(environment.clone());
-    let path = directory.join(".env");
-    if path.is_file() {
-        let mut values = BTreeMap::new();
-        env_file::read(&path, &mut variables, &mut values)?;
-        variables.add_defaults(values);
+impl Context<'_> {
+    fn finish(mut self, services: Vec<ServiceDraft>, file: &Origin) -> Result<Draft, ManifestError> {
+        self.refusals.sort_by_key(|error| (error.file.clone(), error.line));
+        let with_advice = |error: ManifestError| ManifestError {
+            message: error.message + " (tribunal help compose)",
+            ..error
+        };
+        refuse_all(self.refusals).map_err(with_advice)?;
+        if !self.without_effect.is_empty() {
+            let keys = Vec::from_iter(self.without_effect).join(", ");
+            self.notes.push(file.note(format!("these have no effect here: {keys}")));
+        }
+        self.notes.extend(self.variables.note(file));
+        let mut system = Keys::default();
+        let used = self.variables.used();
+        if !used.is_empty() {
+            system.set("replaced-variables", used, file);
+        }
+        Ok(Draft { system, services, notes: self.notes })
     }
-    Ok(variables)
 }
 
-/// Finds the name, and makes it a variable.
-fn project_name(root: &Node, directory: &Path, variables: &mut Variables) -> Result<String, ManifestError> {
-    const VARIABLE: &str = "COMPOSE_PROJECT_NAME";
-    let name = match (variables.get(VARIABLE).cloned(), root.get("name")) {
-        (Some(name), _) => name,
-        (None, Some(name)) => {
-            variables.fill(&name.text()?, &BTreeMap::new()).map_err(|message| name.origin.error(message))?
-        }
-        (None, None) => {
-            let absolute = directory.join(".").canonicalize().unwrap_or_default();
-            absolute.file_name().unwrap_or_default().to_string_lossy().into_owned()
-        }
-    };
-    let mut name = name.to_lowercase();
-    name.retain(|char| char.is_ascii_alphanumeric() || matches!(char, '-' | '_'));
-    let name = name.trim_start_matches(['-', '_']).to_owned();
-    variables.add_defaults(BTreeMap::from([(VARIABLE.to_owned(), name.clone())]));
-    Ok(name)
+fn builds(services: &[ServiceDraft], entries: &[&Entry]) -> BTreeMap<String, String> {
+    let built = services.iter().zip(entries).filter(|(_, entry)| entry.node.get("build").is_some());
+    built
+        .filter_map(|(service, _)| Some((service.keys.text("image")?.to_owned(), service.name.clone())))
+        .collect()
 }
 
-fn check_definitions(root: &Node) -> Result<(), ManifestError> {
-    for network in root.get("networks").map_or(Ok(&[][..]), Node::entries)? {
-        network.node.only_keys(&NETWORK_KEYS)?;
-    }
-    for volume in root.get("volumes").map_or(Ok(&[][..]), Node::entries)? {
-        volume.node.only_keys(&VOLUME_KEYS)?;
-        if let Some(driver) = volume.node.get("driver")
-            && driver.text()? != "local"
-        {
-            return Err(driver.origin.error("the only supported `driver` of volumes is \"local\""));
-        }
-    }
-    Ok(())
-}
-
-/// The services without profiles, and those with one that `COMPOSE_PROFILES` names.
+/// The services that `docker compose up` would start, and those that `docker compose run` would start for the `tests`.
 fn active_services<'a>(
     all: &'a [Entry],
+    tests: &BTreeSet<String>,
     variables: &Variables,
     file: &Origin,
 ) -> Result<Vec<&'a Entry>, ManifestError> {
     let chosen = variables.get("COMPOSE_PROFILES").map_or("", String::as_str);
     let is_chosen =
         |profile: &String| chosen.split(',').map(str::trim).any(|name| name == profile || name == "*");
+    let needed = with_dependencies(all, tests)?;
     let mut active = Vec::new();
     for service in all {
         let profiles = service.node.get("profiles").map(Node::texts).transpose()?.unwrap_or_default();
-        if profiles.is_empty() || profiles.iter().any(is_chosen) {
+        let is_enabled =
+            profiles.is_empty() || profiles.iter().any(is_chosen) || needed.contains(service.key.as_str());
+        if tests.contains(&service.key) || is_enabled && service::replicas(&service.node)? != Some(0) {
             active.push(service);
         }
     }
@@ -135,4 +138,22 @@ fn active_services<'a>(
         }
         _ => Ok(active),
     }
+}
+
+fn with_dependencies<'a>(
+    all: &'a [Entry],
+    names: &'a BTreeSet<String>,
+) -> Result<BTreeSet<&'a str>, ManifestError> {
+    let by_name: BTreeMap<&str, &Node> =
+        all.iter().map(|service| (service.key.as_str(), &service.node)).collect();
+    let mut found = BTreeSet::new();
+    let mut pending = Vec::from_iter(names.iter().map(String::as_str));
+    while let Some(name) = pending.pop() {
+        let is_new = found.insert(name);
+        if is_new && let Some(service) = by_name.get(name) {
+            pending
+                .extend(service.entries_of("depends_on")?.iter().map(|dependency| dependency.key.as_str()));
+        }
+    }
+    Ok(found)
 }

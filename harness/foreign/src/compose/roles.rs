@@ -1,30 +1,62 @@
 //! Gives the services of a Compose file their roles, and adds what the user says about them.
 //!
-//! A Compose file does not say which services are peers, or which are under test. The defaults are cautious: a service that may only
-//! set up or drive the others gets no faults, and may exit.
+//! A Compose file does not say which services are peers, or which are under test. Every server gets faults. A service that only sets up
+//! or drives the others gets none.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use nemesis::UnknownName;
+use toml::Value;
 
-use super::draft::{Draft, Key, ServiceDraft};
+use super::draft::{Draft, Key, Keys, ServiceDraft};
 use super::extension::{Extension, Section};
+use super::purpose::{self, Load};
+use super::{known_servers, test_service};
 use crate::ManifestError;
 use crate::manifest::is_key_of_service;
 
+const SEPARATORS: [char; 3] = ['-', '_', '.'];
+
+/// How likely a role is the one under test. The first field weighs most.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    is_more_than_coordinator: bool,
+    nodes: i64,
+    speaks_protocol_of_client: bool,
+    is_called_primary: bool,
+    /// With a client, the role under test must be one that it can talk to, so this does not count.
+    keeps_state: bool,
+    is_used_by_no_cluster: bool,
+    /// Unlike a proxy in front of the others. With a client, this does not count either.
+    is_used_by_server: bool,
+}
+
 pub(super) fn complete(draft: &mut Draft, extensions: &[Extension]) -> Result<(), ManifestError> {
     let sections = || extensions.iter().flat_map(|extension| &extension.sections);
-    let keys = extensions.iter().flat_map(|extension| &extension.keys);
+    let keys =
+        extensions.iter().flat_map(|extension| &extension.keys).filter(|key| key.name != test_service::KEY);
     let (of_main_role, of_system): (Vec<&Key>, Vec<&Key>) =
         keys.partition(|key| is_key_of_service(&key.name));
     of_system.into_iter().for_each(|key| draft.system.overlay(key));
-    group_peers(&mut draft.services);
+    group_peers(&mut draft.services, stem);
+    // `main` and `via` may name a service that would now get a role.
+    let named = ["main", "via"].map(|key| draft.system.text(key).map(stem_without_numbers));
+    group_peers(&mut draft.services, |name| {
+        let stem = stem_without_numbers(name);
+        if named.contains(&Some(stem.clone())) && draft.system.text("main") != Some(&stem) {
+            String::new()
+        } else {
+            stem
+        }
+    });
     // Twice, because the sections decide which role is the main one, and they also override its keys.
     for section in sections() {
         check_name(section, &draft.services)?;
         apply(section, &mut draft.services);
     }
-    let main = main_role(draft)?;
+    let servers = server_roles(draft);
+    let is_main_stated = draft.system.has("main");
+    let main = main_role(draft, &servers)?;
     for service in draft.services.iter_mut().filter(|service| service.role() == main) {
         // In production a restart hides a crash, which a test must report.
         if service.keys.text("restart").is_some_and(|restart| restart != "never") {
@@ -33,33 +65,52 @@ pub(super) fn complete(draft: &mut Draft, extensions: &[Extension]) -> Result<()
         of_main_role.iter().for_each(|key| service.keys.overlay(key));
     }
     sections().for_each(|section| apply(section, &mut draft.services));
-    let tested = tested_roles(&draft.services, &main);
-    for service in draft.services.iter_mut().filter(|service| service.role() != main) {
-        service.keys.set_default("lifetime", "any", &service.origin);
-        let gets_faults = tested.contains(service.role()) && !is_job(service);
-        service.keys.set_default("faults", gets_faults, &service.origin);
+    for service in &mut draft.services {
+        let is_server = servers.contains(service.role()) && !purpose::must_end(service);
+        if service.role() != main {
+            service.keys.set_default("lifetime", "any", &service.origin);
+            let is_durable = service.keys.get("durable") != Some(&false.into());
+            service.keys.set_default("faults", is_server && is_durable, &service.origin);
+        }
+        if is_server {
+            service.keys.set_default("ports", Value::Array(Vec::new()), &service.origin);
+        }
     }
+    if !is_main_stated {
+        draft.notes.extend(note(&draft.services, &main));
+    }
+    add_credentials(draft, &main);
     Ok(())
 }
 
-/// Services whose names differ only in a number, or in a last single letter, get the rest of the name as their role.
-fn group_peers(services: &mut [ServiceDraft]) {
-    let stems: Vec<String> = services.iter().map(|service| stem(&service.name)).collect();
-    for (service, stem) in services.iter_mut().zip(&stems) {
+/// Services without a role whose names have the same `stem` get that as their role.
+fn group_peers(services: &mut [ServiceDraft], stem: impl Fn(&str) -> String) {
+    let mut alone = Vec::from_iter(
+        services.iter_mut().filter(|service| !service.keys.has("role") && !purpose::must_end(service)),
+    );
+    let stems: Vec<String> = alone.iter().map(|service| stem(&service.name)).collect();
+    for (service, stem) in alone.iter_mut().zip(&stems) {
         if !stem.is_empty() && 1 < stems.iter().filter(|other| *other == stem).count() {
             service.keys.set("role", stem.as_str(), &service.origin);
         }
     }
 }
 
+/// `name` without a number or a single letter at its end.
 fn stem(name: &str) -> String {
-    const SEPARATORS: [char; 3] = ['-', '_', '.'];
     let without_number = name.trim_end_matches(|char: char| char.is_ascii_digit());
     let stem = match name.rsplit_once(SEPARATORS) {
         Some((stem, letter)) if letter.len() == 1 => stem,
         _ => without_number,
     };
     stem.trim_end_matches(SEPARATORS).to_owned()
+}
+
+/// `name` without any number or single letter: `node-db` for `node1-db`, and `worker` for `worker1a`.
+fn stem_without_numbers(name: &str) -> String {
+    let words = name.split(|char: char| char.is_ascii_digit() || SEPARATORS.contains(&char));
+    let words = words.enumerate().filter(|(position, word)| usize::from(0 < *position) < word.len());
+    Vec::from_iter(words.map(|(_, word)| word)).join("-")
 }
 
 fn check_name(section: &Section, services: &[ServiceDraft]) -> Result<(), ManifestError> {
@@ -82,52 +133,104 @@ fn is_about(section: &Section, service: &ServiceDraft) -> bool {
     service.name == section.name || service.role() == section.name
 }
 
-/// The role that `main` names, or else the first of the largest.
-fn main_role(draft: &mut Draft) -> Result<String, ManifestError> {
+/// The roles in which a service is a server.
+fn server_roles(draft: &Draft) -> BTreeSet<String> {
+    let load = if draft.system.has("client") { Load::Clients } else { Load::Services };
+    let is_server = |service: &&ServiceDraft| {
+        draft.system.text("via") == Some(service.role()) || purpose::is_server(service, &draft.services, load)
+    };
+    draft.services.iter().filter(is_server).map(|service| service.role().to_owned()).collect()
+}
+
+/// The role that `main` names, or else the first with the highest [`Rank`].
+fn main_role(draft: &mut Draft, servers: &BTreeSet<String>) -> Result<String, ManifestError> {
     if let Some(main) = draft.system.get("main") {
         return Ok(main.as_str().unwrap_or_default().to_owned());
     }
-    let is_excluded = |service: &ServiceDraft| {
-        service.keys.get("faults").is_some_and(|faults| faults.as_bool() == Some(false))
+    let may_get_faults = |service: &&ServiceDraft| {
+        !purpose::must_end(service) && service.keys.get("faults") != Some(&false.into())
     };
-    let candidates = draft.services.iter().filter(|service| !is_job(service) && !is_excluded(service));
-    let sizes = role_sizes(candidates.clone());
-    let Some(first) = candidates.rev().max_by_key(|service| sizes[service.role()]) else {
+    let mut candidates = Vec::from_iter(draft.services.iter().filter(may_get_faults));
+    if candidates.iter().any(|service| servers.contains(service.role())) {
+        candidates.retain(|service| servers.contains(service.role()));
+    }
+    let ranks = Vec::from_iter(candidates.iter().map(|service| rank(service, &candidates, &draft.system)));
+    let highest = ranks.iter().max();
+    let mut best =
+        candidates.iter().zip(&ranks).filter(|(_, rank)| Some(*rank) == highest).map(|(service, _)| *service);
+    let Some(first) = best.next() else {
         return Err(draft.services[0]
             .origin
             .error("every service is a job or excluded from faults, so none can be tested"));
     };
-    let main = first.role().to_owned();
-    if 1 < sizes.len() {
-        draft.notes.push(format!("the role under test is {main:?}; `main` names another"));
+    let is_twin = |other: &&ServiceDraft| {
+        other.role() != first.role() && other.keys.get("image") == first.keys.get("image")
+    };
+    if draft.system.has("client")
+        && !draft.system.has("via")
+        && let Some(twin) = best.find(is_twin)
+    {
+        return Err(twin.origin.error(format!(
+            "{:?} and {:?} run the same image, and clients would talk to only one; give them the same `role` if they are peers, or \
+             else name the one under test in `main`",
+            first.name, twin.name
+        )));
     }
-    draft.system.set("main", main.as_str(), &first.origin);
+    let main = first.role().to_owned();
+    let origin = first.origin.clone();
+    draft.system.set("main", main.as_str(), &origin);
     Ok(main)
 }
 
-/// The roles with several services, and those that the `main` role depends on.
-fn tested_roles(services: &[ServiceDraft], main: &str) -> BTreeSet<String> {
-    let mut needed: BTreeSet<&str> = BTreeSet::new();
-    let mut pending: Vec<&ServiceDraft> = services.iter().filter(|service| service.role() == main).collect();
-    while let Some(service) = pending.pop() {
-        if needed.insert(&service.name) {
-            pending.extend(
-                services.iter().filter(|other| service.dependencies().contains(&other.name.as_str())),
-            );
-        }
+fn rank(service: &ServiceDraft, candidates: &[&ServiceDraft], system: &Keys) -> Rank {
+    let nodes_of =
+        |role: &str| candidates.iter().filter(|other| other.role() == role).map(|other| other.count()).sum();
+    let mut clusters =
+        candidates.iter().filter(|other| other.role() != service.role() && 1 < nodes_of(other.role()));
+    let known = known_servers::of(service).map(|known| known.protocol);
+    let speaks_protocol_of_client =
+        match system.get("client").and_then(|client| client.get("protocol")?.as_str()) {
+            Some("http") => known.is_none(),
+            Some(protocol) => known == Some(protocol),
+            None => false,
+        };
+    let is_tested_itself = speaks_protocol_of_client && known == Some("etcd");
+    let coordinates =
+        purpose::is_coordinator(service) && clusters.clone().any(|other| !purpose::is_coordinator(other));
+    Rank {
+        is_more_than_coordinator: is_tested_itself || !coordinates,
+        nodes: nodes_of(service.role()),
+        speaks_protocol_of_client,
+        is_called_primary: purpose::is_called_primary(service),
+        keeps_state: !system.has("client") && purpose::keeps_state(service),
+        is_used_by_no_cluster: !clusters.any(|other| purpose::uses(other, service)),
+        is_used_by_server: !system.has("client")
+            && candidates.iter().any(|other| other.role() != service.role() && purpose::uses(other, service)),
     }
-    let sizes = role_sizes(services.iter());
-    let is_tested =
-        |service: &&ServiceDraft| needed.contains(service.name.as_str()) || 1 < sizes[service.role()];
-    services.iter().filter(is_tested).map(|service| service.role().to_owned()).collect()
 }
 
-fn role_sizes<'a>(services: impl Iterator<Item = &'a ServiceDraft>) -> BTreeMap<&'a str, usize> {
-    let mut sizes = BTreeMap::new();
-    services.for_each(|service| *sizes.entry(service.role()).or_default() += 1);
-    sizes
+/// Says what was guessed, if there was a choice.
+fn note(services: &[ServiceDraft], main: &str) -> Option<String> {
+    let others = services.iter().filter(|service| service.role() != main);
+    let roles = |faults: bool| {
+        let matching = others.clone().filter(|service| service.keys.get("faults") == Some(&faults.into()));
+        Vec::from_iter(matching.map(ServiceDraft::role).collect::<BTreeSet<_>>()).join(", ")
+    };
+    others.clone().next()?;
+    let lists = [("faults also go to", roles(true)), ("no faults go to", roles(false))];
+    let lists = lists
+        .iter()
+        .filter(|(_, roles)| !roles.is_empty())
+        .map(|(words, roles)| format!("; {words} {roles}"));
+    Some(format!(
+        "the role under test is {main}{}; `main` and `faults` change that",
+        String::from_iter(lists)
+    ))
 }
 
-fn is_job(service: &ServiceDraft) -> bool {
-    service.keys.text("lifetime") == Some("job")
+fn add_credentials(draft: &mut Draft, main: &str) {
+    let Some(server) = draft.services.iter().find(|service| service.role() == main) else { return };
+    if let Some(Value::Table(client)) = draft.system.get_mut("client") {
+        known_servers::add_credentials(client, server);
+    }
 }

@@ -1,19 +1,19 @@
 //! Turns the keys of a service in a Compose file into those of a manifest. Its volumes depend on other services, and come later.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use nemesis::UnknownName;
 use toml::Table;
 
-use super::draft::{Keys, ServiceDraft};
-use super::env_file;
-use super::interpolation::Variables;
+use super::draft::{Keys, Origin, ServiceDraft};
+use super::health_check::{self, Waiting};
+use super::project::Context;
 use super::words::{self, Split};
 use super::yaml::{Entry, Node, Value};
+use super::{env_file, loader, network};
 use crate::ManifestError;
 
-const CONVERTED: [&str; 22] = [
+const CONVERTED: [&str; 32] = [
     "image",
     "command",
     "entrypoint",
@@ -25,85 +25,182 @@ const CONVERTED: [&str; 22] = [
     "hostname",
     "container_name",
     "networks",
+    "network_mode",
+    "extra_hosts",
+    "ports",
+    "expose",
     "depends_on",
     "links",
     "healthcheck",
     "restart",
     "post_start",
     "stop_signal",
+    "stdin_open",
     "tmpfs",
     "ulimits",
+    "cap_add",
     "volumes",
+    "secrets",
+    "configs",
+    "deploy",
+    "scale",
     "profiles",
     "build",
 ];
 
 /// These change nothing in a test. Every node has an init process, and the nemesis decides how long a node may take to stop.
-const IGNORED: [&str; 9] = [
-    "ports",
-    "expose",
+const IGNORED: [&str; 12] = [
     "labels",
+    "label_file",
     "annotations",
     "platform",
     "pull_policy",
+    "pull_refresh_after",
     "init",
     "stop_grace_period",
     "logging",
+    "attach",
+    "develop",
+    "shm_size",
 ];
 
-/// What the services of a project share.
-pub(super) struct Context<'a> {
-    pub(super) project: &'a str,
-    /// That of the Compose file.
-    pub(super) directory: &'a Path,
-    pub(super) variables: Variables,
-    pub(super) active: &'a [&'a Entry],
-    /// The services whose success another one waits for.
-    pub(super) jobs: BTreeSet<String>,
-    pub(super) notes: Vec<String>,
+/// A service runs without these, although it may notice the difference. So they get a note.
+const WITHOUT_EFFECT: [&str; 27] = [
+    "blkio_config",
+    "cap_drop",
+    "cgroup_parent",
+    "cpu_count",
+    "cpu_percent",
+    "cpu_period",
+    "cpu_quota",
+    "cpu_shares",
+    "cpus",
+    "cpuset",
+    "dns",
+    "dns_opt",
+    "dns_search",
+    "domainname",
+    "mac_address",
+    "mem_limit",
+    "mem_reservation",
+    "mem_swappiness",
+    "memswap_limit",
+    "oom_kill_disable",
+    "oom_score_adj",
+    "pids_limit",
+    "pre_stop",
+    "read_only",
+    "security_opt",
+    "sysctls",
+    "tty",
+];
+
+/// A service that asks for one of these mounts file systems or changes the kernel.
+const REFUSED_CAPABILITIES: [&str; 3] = ["ALL", "SYS_ADMIN", "SYS_MODULE"];
+
+/// What cannot be converted is added to the refusals of the `context`.
+pub(super) fn convert(service: &Entry, context: &mut Context<'_>) -> ServiceDraft {
+    let Entry { key: name, origin, node } = service;
+    let mut keys = Keys::default();
+    let mut results = vec![
+        node.only_keys(&[&CONVERTED[..], &IGNORED, &WITHOUT_EFFECT].concat()),
+        image(service, context).map(|image| keys.set("image", image, origin)),
+    ];
+    keys.set("placeholders", false, origin);
+    for Entry { key, origin, .. } in node.entries().unwrap_or_default() {
+        results.extend(node.get(key).map(|value| convert_key(key, value, origin, &mut keys, context)));
+    }
+    results.push(add_links(node, &mut keys, context));
+    results.push(environment(node, &mut keys, context));
+    context.refusals.extend(results.into_iter().filter_map(Result::err));
+    if node.get("container_name").is_none() && !context.project.is_empty() {
+        keys.push("aliases", format!("{}-{name}-{{number}}", context.project), origin);
+    }
+    ServiceDraft { name: name.clone(), origin: origin.clone(), keys }
 }
 
-pub(super) fn convert(service: &Entry, context: &mut Context<'_>) -> Result<ServiceDraft, ManifestError> {
-    let Entry { key: name, origin, node } = service;
-    node.only_keys(&[&CONVERTED[..], &IGNORED].concat())?;
-    let mut keys = Keys::default();
+/// Adds the keys that depend on what other services expect of this one. `tests` are the services whose command is the workload.
+pub(super) fn complete(
+    service: &mut ServiceDraft,
+    node: &Node,
+    tests: &BTreeSet<String>,
+    context: &mut Context<'_>,
+) {
+    let ServiceDraft { name, origin, keys } = service;
+    if tests.contains(name) {
+        keys.set("lifetime", "test", origin);
+        return;
+    }
+    if let Ok(Some(count @ 2..)) = replicas(node) {
+        keys.set("nodes", count, origin);
+    }
+    if context.jobs.contains(name) {
+        keys.set("lifetime", "job", origin);
+        return;
+    }
+    let waiting = if context.awaited.contains(name) { Waiting::OtherServices } else { Waiting::OnlyTheLoad };
+    let of_image = Node::new(origin, Value::Null);
+    let check = node.get("healthcheck").unwrap_or(&of_image);
+    match health_check::convert(check, waiting) {
+        Ok(toml::Value::Table(settings)) if settings.is_empty() => {}
+        Ok(value) => keys.set("healthcheck", value, &check.origin),
+        Err(error) => context.refusals.push(error),
+    }
+}
+
+/// The number of containers, if the service states it.
+pub(super) fn replicas(service: &Node) -> Result<Option<i64>, ManifestError> {
+    let stated =
+        service.get("deploy").and_then(|deploy| deploy.get("replicas")).or_else(|| service.get("scale"));
+    let count = |node: &Node| {
+        node.text()?.parse::<u32>().map_err(|_| node.origin.error("the number of replicas is a whole number"))
+    };
+    Ok(stated.map(count).transpose()?.map(i64::from))
+}
+
+fn image(Entry { key: name, origin, node }: &Entry, context: &Context<'_>) -> Result<String, ManifestError> {
     match (node.get("image"), node.get("build")) {
-        (Some(image), _) => keys.set("image", image.text()?, &image.origin),
+        (Some(image), _) => image.text(),
         // The name that `docker compose build` gives it.
-        (None, Some(build)) => keys.set("image", format!("{}-{name}", context.project), &build.origin),
-        (None, None) => return Err(origin.error(format!("the service {name:?} has no `image`"))),
+        (None, Some(_)) => Ok(format!("{}-{}", context.project, name.to_lowercase())),
+        (None, None) => Err(origin.error(format!("the service {name:?} has no `image`"))),
     }
-    keys.set("placeholders", false, origin);
-    for Entry { key, origin, .. } in node.entries()? {
-        let Some(value) = node.get(key) else { continue };
-        match key.as_str() {
-            "command" => keys.set("run", command(value, context)?, origin),
-            "entrypoint" => keys.set("entrypoint", command(value, context)?, origin),
-            "working_dir" => keys.set("workdir", value.text()?, origin),
-            "user" if value.text()?.is_empty() => {}
-            "user" => keys.set("user", value.text()?, origin),
-            "group_add" => keys.set("groups", value.texts()?, origin),
-            "hostname" => keys.set("hostname", value.text()?, origin),
-            "container_name" => keys.push("aliases", value.text()?, origin),
-            "networks" => networks(value, &mut keys)?,
-            "depends_on" => keys.set("after", dependencies(value, context)?, origin),
-            "healthcheck" => healthcheck(value, &mut keys)?,
-            "restart" => keys.set("restart", restart(value)?, origin),
-            "post_start" => post_start(value, &mut keys, context)?,
-            "stop_signal" => keys.set("stop-signal", value.text()?, origin),
-            "tmpfs" => tmpfs(value, &mut keys)?,
-            "ulimits" => keys.set("ulimits", ulimits(value)?, origin),
-            _ => {}
+}
+
+fn convert_key(
+    key: &str,
+    value: &Node,
+    origin: &Origin,
+    keys: &mut Keys,
+    context: &mut Context<'_>,
+) -> Result<(), ManifestError> {
+    match key {
+        "command" => keys.set("run", command(value, context)?, origin),
+        "entrypoint" => keys.set("entrypoint", command(value, context)?, origin),
+        "working_dir" => keys.set("workdir", value.text()?, origin),
+        "user" if value.text()?.is_empty() => {}
+        "user" => keys.set("user", value.text()?, origin),
+        "group_add" => keys.set("groups", value.texts()?, origin),
+        "hostname" => keys.set("hostname", value.text()?, origin),
+        "container_name" => keys.push("aliases", value.text()?, origin),
+        "networks" => network::join(value, keys)?,
+        "network_mode" => network::check_mode(value, context)?,
+        "ports" | "expose" => network::add_ports(value, keys)?,
+        "depends_on" => keys.set("after", dependencies(value, context)?, origin),
+        "restart" => keys.set("restart", restart(value)?, origin),
+        "deploy" => deploy(value, keys, context)?,
+        "post_start" => post_start(value, keys, context)?,
+        "stop_signal" => keys.set("stop-signal", value.text()?, origin),
+        "stdin_open" if value.flag()? => keys.set("stdin-open", true, origin),
+        "tmpfs" => tmpfs(value, keys)?,
+        "ulimits" => ulimits(value, keys, context)?,
+        "cap_add" => capabilities(value, context)?,
+        _ if WITHOUT_EFFECT.contains(&key) && !matches!(value.value, Value::Bool(false)) => {
+            context.without_effect.insert(key.to_owned());
         }
+        _ => {}
     }
-    if let Some(links) = node.get("links") {
-        add_links(links, &mut keys, context)?;
-    }
-    let env = environment(node, context)?;
-    if !env.is_empty() {
-        keys.set("env", env, node.get("environment").map_or(origin, |environment| &environment.origin));
-    }
-    Ok(ServiceDraft { name: name.clone(), origin: origin.clone(), keys })
+    Ok(())
 }
 
 /// The words of a list, or of a string.
@@ -121,94 +218,70 @@ fn command(node: &Node, context: &mut Context<'_>) -> Result<Vec<String>, Manife
     Ok(words)
 }
 
-/// The variables of `env_file`, and then those of `environment`.
-fn environment(service: &Node, context: &mut Context<'_>) -> Result<BTreeMap<String, String>, ManifestError> {
+/// The variables of `env_file`, and then those of `environment`. One without a value takes that of the project, or is unset.
+fn environment(service: &Node, keys: &mut Keys, context: &mut Context<'_>) -> Result<(), ManifestError> {
+    let mut stated = BTreeMap::new();
+    let mut unset = Vec::new();
+    for Entry { key: name, node, .. } in service.entries_of("environment")? {
+        let value = if let Value::Null = node.value {
+            context.variables.get(name).cloned()
+        } else {
+            Some(node.text()?)
+        };
+        match value {
+            Some(value) => drop(stated.insert(name.clone(), value)),
+            None => unset.push(name.clone()),
+        }
+    }
     let mut values = BTreeMap::new();
-    for file in service.get("env_file").map_or(&[][..], Node::one_or_more) {
+    for file in service.items_of("env_file")? {
         let mut path = file;
         if let Value::Map(_) = file.value {
             file.only_keys(&["path", "required"])?;
             path = file.required("path")?;
         }
-        let path = context.directory.join(path.text()?);
+        let path = loader::path(path)?;
         if path.is_file() {
-            env_file::read(&path, &mut context.variables, &mut values)?;
+            context
+                .variables
+                .with_defaults(stated.clone(), |variables| env_file::read(&path, variables, &mut values))?;
         } else if file.get("required").map_or(Ok(true), Node::flag)? {
             return Err(file.origin.error(format!("there is no file {}", path.display())));
         }
     }
-    for (name, value) in service.get("environment").map(assignments).transpose()?.unwrap_or_default() {
-        match value.or_else(|| context.variables.get(&name).cloned()) {
-            Some(value) => values.insert(name, value),
-            None => values.remove(&name),
-        };
+    values.retain(|name, _| !unset.contains(name));
+    values.extend(stated);
+    let origin = &service.get("environment").unwrap_or(service).origin;
+    if !values.is_empty() {
+        keys.set("env", values, origin);
     }
-    Ok(values)
-}
-
-/// The variables of a map, or of a list of `NAME=value`. One without a value takes that of the project.
-fn assignments(node: &Node) -> Result<BTreeMap<String, Option<String>>, ManifestError> {
-    if let Value::List(_) = node.value {
-        let split = |text: String| match text.split_once('=') {
-            Some((name, value)) => (name.to_owned(), Some(value.to_owned())),
-            None => (text, None),
-        };
-        return Ok(node.texts()?.into_iter().map(split).collect());
-    }
-    let assignment = |entry: &Entry| match entry.node.value {
-        Value::Null => Ok((entry.key.clone(), None)),
-        _ => Ok((entry.key.clone(), Some(entry.node.text()?))),
-    };
-    node.entries()?.iter().map(assignment).collect()
-}
-
-fn networks(node: &Node, keys: &mut Keys) -> Result<(), ManifestError> {
-    if let Value::List(_) = node.value {
-        return Ok(());
-    }
-    for Entry { node: network, .. } in node.entries()? {
-        network.only_keys(&["ipv4_address", "aliases"])?;
-        for alias in network.get("aliases").map_or(Ok(&[][..]), Node::items)? {
-            keys.push("aliases", alias.text()?, &alias.origin);
-        }
-        if let Some(address) = network.get("ipv4_address") {
-            if keys.get("address").is_some() {
-                return Err(address
-                    .origin
-                    .error("a second `ipv4_address` is not supported: a node has one address"));
-            }
-            keys.set("address", address.text()?, &address.origin);
-        }
+    if !unset.is_empty() {
+        unset.sort();
+        keys.set("unset-env", unset, origin);
     }
     Ok(())
 }
 
 /// The stage that each service must reach first.
 fn dependencies(node: &Node, context: &mut Context<'_>) -> Result<Table, ManifestError> {
-    let without_options = |item: &Node| {
-        Ok(Entry {
-            key: item.text()?,
-            origin: item.origin.clone(),
-            node: Node { origin: item.origin.clone(), value: Value::Null },
-        })
-    };
-    let entries: Vec<Entry> = match &node.value {
-        Value::List(items) => items.iter().map(without_options).collect::<Result<_, ManifestError>>()?,
-        _ => node.entries()?.to_vec(),
-    };
     let mut stages = Table::new();
-    for Entry { key: name, origin, node: options } in entries {
+    for Entry { key: name, origin, node: options } in node.entries()? {
         options.only_keys(&["condition", "required", "restart"])?;
-        if !context.active.iter().any(|service| service.key == name) {
-            if options.get("required").map_or(Ok(true), Node::flag)? {
+        if !context.active.iter().any(|service| service.key == *name) {
+            let service = context.root.get("services").and_then(|services| services.get(name));
+            let has_no_replica = service.map(replicas).transpose()?.flatten() == Some(0);
+            if !has_no_replica && options.get("required").map_or(Ok(true), Node::flag)? {
                 let names = context.active.iter().map(|service| service.key.as_str());
-                return Err(origin.error(UnknownName::new("service", &name, names).to_string()));
+                return Err(origin.error(UnknownName::new("service", name, names).to_string()));
             }
             continue;
         }
         let stage = match options.get("condition").map(Node::text).transpose()?.as_deref() {
             None | Some("service_started") => "started",
-            Some("service_healthy") => "ready",
+            Some("service_healthy") => {
+                context.awaited.insert(name.clone());
+                "ready"
+            }
             Some("service_completed_successfully") => {
                 context.jobs.insert(name.clone());
                 "ready"
@@ -218,56 +291,24 @@ fn dependencies(node: &Node, context: &mut Context<'_>) -> Result<Table, Manifes
                 return Err(origin.error(UnknownName::new("condition", other, known).to_string()));
             }
         };
-        stages.insert(name, stage.into());
+        stages.insert(name.clone(), stage.into());
     }
     Ok(stages)
 }
 
-/// Every service can reach all others, so a link only orders the starts.
-fn add_links(links: &Node, keys: &mut Keys, context: &Context<'_>) -> Result<(), ManifestError> {
-    let mut stages = keys.get("after").and_then(toml::Value::as_table).cloned().unwrap_or_default();
-    for link in links.items()? {
+/// Every service can reach all others, so a link orders the starts.
+fn add_links(service: &Node, keys: &mut Keys, context: &Context<'_>) -> Result<(), ManifestError> {
+    for link in service.items_of("links")? {
         let text = link.text()?;
-        let (name, alias) = text.split_once(':').unwrap_or((&text, &text));
-        if alias != name {
-            let message =
-                format!("a link with an alias is not supported; add {alias:?} to the `aliases` of {name:?}");
-            return Err(link.origin.error(message));
-        }
+        let name = text.split(':').next().unwrap_or_default();
         let names = context.active.iter().map(|service| service.key.as_str());
         if !names.clone().any(|known| known == name) {
             return Err(link.origin.error(UnknownName::new("service", name, names).to_string()));
         }
+        let mut stages = keys.get("after").and_then(toml::Value::as_table).cloned().unwrap_or_default();
         stages.entry(name).or_insert("started".into());
+        keys.set("after", stages, &link.origin);
     }
-    keys.set("after", stages, &links.origin);
-    Ok(())
-}
-
-/// The times of a health check are not used: a node is probed often, until it is ready or `starts-within` has passed.
-fn healthcheck(node: &Node, keys: &mut Keys) -> Result<(), ManifestError> {
-    node.only_keys(&["test", "disable", "interval", "timeout", "retries", "start_period", "start_interval"])?;
-    if node.get("disable").map_or(Ok(false), Node::flag)? {
-        keys.set("healthcheck", false, &node.origin);
-        return Ok(());
-    }
-    let Some(test) = node.get("test") else { return Ok(()) };
-    let words = match test.value {
-        Value::List(_) => test.texts()?,
-        _ => vec!["CMD-SHELL".to_owned(), test.text()?],
-    };
-    let command = match words.split_first().map(|(kind, rest)| (kind.as_str(), rest)) {
-        Some(("NONE", _)) => {
-            keys.set("healthcheck", false, &test.origin);
-            return Ok(());
-        }
-        Some(("CMD", words @ [_, ..])) => words.to_vec(),
-        Some(("CMD-SHELL", words @ [_, ..])) => [&["/bin/sh".to_owned(), "-c".to_owned()], words].concat(),
-        _ => {
-            return Err(test.origin.error("`test` is a string, or a list of CMD or CMD-SHELL and a command"));
-        }
-    };
-    keys.set("ready", Table::from_iter([("command".to_owned(), command.into())]), &test.origin);
     Ok(())
 }
 
@@ -283,6 +324,38 @@ fn restart(node: &Node) -> Result<&'static str, ManifestError> {
             Err(node.origin.error(UnknownName::new("restart policy", &policy, known).to_string()))
         }
     }
+}
+
+/// Most of its keys are for Swarm, and Compose ignores them too.
+fn deploy(node: &Node, keys: &mut Keys, context: &mut Context<'_>) -> Result<(), ManifestError> {
+    let for_swarm = ["mode", "labels", "placement", "update_config", "rollback_config", "endpoint_mode"];
+    node.only_keys(&[&["replicas", "resources", "restart_policy"][..], &for_swarm].concat())?;
+    if let Some(policy) = node.get("restart_policy") {
+        let restart = match policy.get("condition").map(Node::text).transpose()?.as_deref() {
+            Some("none") => "never",
+            Some("on-failure") => "on-failure",
+            Some(_) | None => "always",
+        };
+        keys.set("restart", restart, &policy.origin);
+    }
+    let Some(resources) = node.get("resources") else { return Ok(()) };
+    if let Some(devices) = resources.get("reservations").and_then(|reservations| reservations.get("devices"))
+    {
+        return Err(devices.origin.error("`devices` are not supported"));
+    }
+    context.without_effect.insert("deploy.resources".to_owned());
+    Ok(())
+}
+
+fn capabilities(node: &Node, context: &mut Context<'_>) -> Result<(), ManifestError> {
+    for item in node.items()? {
+        let name = item.text()?.to_uppercase();
+        if REFUSED_CAPABILITIES.contains(&name.trim_start_matches("CAP_")) {
+            return Err(item.origin.error(format!("a node cannot have the capability {name}")));
+        }
+        context.without_effect.insert(format!("the capability {name}"));
+    }
+    Ok(())
 }
 
 /// One user owns all files of a node, so a hook needs no other.
@@ -302,21 +375,20 @@ fn tmpfs(node: &Node, keys: &mut Keys) -> Result<(), ManifestError> {
     Ok(())
 }
 
-fn ulimits(node: &Node) -> Result<Table, ManifestError> {
-    let number = |node: &Node| -> Result<toml::Value, ManifestError> {
-        let number =
-            node.text()?.parse::<i64>().map_err(|_| node.origin.error("a limit is a whole number"))?;
-        Ok(number.into())
-    };
-    let limit = |Entry { key, node, .. }: &Entry| {
-        let bound = |name: &str| match node.value {
-            Value::Map(_) => Ok((name.to_owned(), number(node.required(name)?)?)),
-            _ => Ok((name.to_owned(), number(node)?)),
+/// Only a finite limit on open files is applied.
+fn ulimits(node: &Node, keys: &mut Keys, context: &mut Context<'_>) -> Result<(), ManifestError> {
+    for Entry { key: name, origin, node: limit } in node.entries()? {
+        let bound = |key: &str| {
+            let node = if let Value::Map(_) = limit.value { limit.required(key)? } else { limit };
+            node.text()?.parse::<i64>().map_err(|_| node.origin.error("a limit is a whole number"))
         };
-        Ok((
-            key.clone(),
-            ["soft", "hard"].into_iter().map(bound).collect::<Result<Table, ManifestError>>()?.into(),
-        ))
-    };
-    node.entries()?.iter().map(limit).collect()
+        let soft = bound("soft")?;
+        let hard = bound("hard")?;
+        if name == "nofile" && 0 <= soft.min(hard) {
+            keys.set("ulimits", toml::toml! { nofile = { soft = soft, hard = hard } }, origin);
+        } else {
+            context.without_effect.insert(format!("ulimits.{name}"));
+        }
+    }
+    Ok(())
 }

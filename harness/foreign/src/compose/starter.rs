@@ -4,47 +4,13 @@ use std::fmt::Write;
 
 use toml::Value;
 
-use super::draft::{Draft, ServiceDraft, toml_key};
-
-/// A server that is recognised by the name of its image.
-struct Known {
-    /// One of these is a word of the name.
-    images: &'static [&'static str],
-    protocol: &'static str,
-    /// The keys of the client that variables of the service give.
-    credentials: &'static [(&'static str, &'static str)],
-    /// Lines of the manifest.
-    keys: &'static str,
-}
-
-const KNOWN: [Known; 3] = [
-    Known {
-        images: &["etcd"],
-        protocol: "etcd",
-        credentials: &[],
-        keys: "primary = { gained = \"became leader at term\", lost = \"became (follower|candidate) at term\" }\n\
-               election = \"is starting a new election at term\"\n",
-    },
-    Known {
-        images: &["redis", "valkey", "keydb"],
-        protocol: "redis",
-        credentials: &[("password", "REDIS_PASSWORD")],
-        keys: "primary = { tcp = \"{ip}:6379\", send = \"role\\r\\nquit\\r\\n\", pattern = \"master\" }\n",
-    },
-    Known {
-        images: &["postgres", "postgresql", "patroni", "spilo", "citus", "timescaledb"],
-        protocol: "postgres",
-        credentials: &[
-            ("user", "POSTGRES_USER"),
-            ("password", "POSTGRES_PASSWORD"),
-            ("database", "POSTGRES_DB"),
-        ],
-        keys: "",
-    },
-];
+use super::draft::{Draft, toml_key};
+use super::{known_servers, test_service};
 
 const UNKNOWN_SERVER: &str = "\
-# Test templates in the images need no client. For the other workloads, name one (tribunal help clients):
+# Test templates in the images need no client, and neither does a service that runs your tests:
+# test-service = \"tests\"
+# For the other workloads, name a client (tribunal help clients):
 # client = { protocol = \"redis\", port = 6379 }
 # client = \"python3 client.py {ip}\"
 # For --nemesis primaries, say how to find the primary:
@@ -57,11 +23,12 @@ pub(super) fn text(compose_file: &str, draft: &Draft) -> String {
         "# What tribunal needs beyond the Compose file: tribunal help compose\ncompose = {}\n\n",
         Value::from(compose_file)
     );
-    let _ = writeln!(text, "# The role under test. Clients talk to its nodes.\nmain = {}", Value::from(main));
-    if draft.system.get("client").is_none() {
-        let server = draft.services.iter().find(|service| service.role() == main).and_then(known_server);
-        text.push_str(server.as_deref().unwrap_or(UNKNOWN_SERVER));
-    }
+    let _ = writeln!(
+        text,
+        "# The role under test. It gets most faults, and clients talk to its nodes.\nmain = {}",
+        Value::from(main)
+    );
+    text.push_str(&workload(draft, main));
     text.push_str("\n# Services with the same role are peers.\n[services]\n");
     for service in &draft.services {
         let faults =
@@ -76,18 +43,22 @@ pub(super) fn text(compose_file: &str, draft: &Draft) -> String {
     text
 }
 
-/// The client and the other keys for the server of `service`.
-fn known_server(service: &ServiceDraft) -> Option<String> {
-    let image = service.keys.text("image")?.rsplit('/').next()?.to_lowercase();
-    let words: Vec<&str> = image.split(|char: char| !char.is_ascii_alphabetic()).collect();
-    let known = KNOWN.iter().find(|known| known.images.iter().any(|name| words.contains(name)))?;
-    let variable = |name: &str| service.keys.get("env")?.get(name);
-    let credentials =
-        known.credentials.iter().filter_map(|(key, name)| Some(format!(", {key} = {}", variable(name)?)));
-    Some(format!(
-        "client = {{ protocol = \"{}\"{} }}\n{}",
-        known.protocol,
-        String::from_iter(credentials),
-        known.keys
-    ))
+/// The lines that name the test services, or a client. They have no password, because this file is committed.
+fn workload(draft: &Draft, main: &str) -> String {
+    let tests = draft.services.iter().filter(|service| service.keys.text("lifetime") == Some("test"));
+    let tests = Vec::from_iter(tests.map(|service| service.name.as_str()));
+    if !tests.is_empty() {
+        let names = if let [only] = tests[..] { Value::from(only) } else { tests.into() };
+        return format!(
+            "# The command of this service is the workload. It runs repeatedly.\n{} = {names}\n",
+            test_service::KEY
+        );
+    }
+    if draft.system.has("client") {
+        return String::new();
+    }
+    match draft.services.iter().find(|service| service.role() == main).and_then(known_servers::of) {
+        Some(known) => format!("client = {{ protocol = \"{}\" }}\n{}", known.protocol, known.keys),
+        None => UNKNOWN_SERVER.to_owned(),
+    }
 }

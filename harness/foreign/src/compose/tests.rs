@@ -4,6 +4,8 @@
 //!
 //!     env -i docker compose -f NAME.yaml config --format json
 //!
+//! `merged/compose.json` is written without `-f`, so that it has the override file.
+//!
 //! To compare other files, put both forms in a directory tree, and name that in `COMPOSE_EXAMPLES`.
 
 use std::fs;
@@ -21,7 +23,8 @@ const TWO_PEERS: &str = "services:\n  kv1: { image: kv }\n  kv2: { image: kv }\n
 
 /// The services that the file at `path` has before they get roles.
 fn services(path: &Path) -> Result<Value, ManifestError> {
-    let (text, _) = Project::read(path, &BTreeMap::new())?.draft.render();
+    let (project, _) = Files::alone(path).project(&BTreeMap::new())?;
+    let (text, _) = project.draft.render();
     Ok(text.parse::<Table>().unwrap().remove("services").unwrap())
 }
 
@@ -60,7 +63,7 @@ fn names(nodes: &[replication::NodeId]) -> String {
 #[test]
 fn files_mean_the_same_as_their_canonical_form() {
     let own = examples(Path::new(TESTDATA));
-    assert_eq!(own.len(), 2);
+    assert_eq!(own.len(), 3);
     for path in &own {
         assert_eq!(services(path).unwrap(), services(&path.with_extension("json")).unwrap(), "{path:?}");
     }
@@ -75,15 +78,154 @@ fn files_mean_the_same_as_their_canonical_form() {
     }
 }
 
+/// The value of `key` for the service `kv`, which has these further `keys`. `rest` follows it in the file.
+fn check_key(keys: &str, rest: &str, key: &str, expected: &str) {
+    let text =
+        convert(format!("name: shop\nservices:\n  kv: {{ image: kv, {keys} }}\n{rest}"), None).unwrap().text;
+    let table: Table = text.parse().unwrap();
+    assert_eq!(
+        table["services"]["kv"].get(key).map(ToString::to_string).unwrap_or_default(),
+        expected,
+        "{keys}"
+    );
+}
+
+/// `expected` is the main role, and then the other roles, with `!` before those without faults.
+#[track_caller]
+fn check_roles(compose: &str, expected: &str) {
+    let manifest = convert(compose, None).unwrap().manifest;
+    let mut roles = vec![manifest.main_role().to_owned()];
+    for service in &manifest.services {
+        let role = format!("{}{}", if service.gets_faults() { "" } else { "!" }, service.role());
+        if !roles.contains(&role) {
+            roles.push(role);
+        }
+    }
+    assert_eq!(roles.join(" "), expected, "{compose}");
+}
+
 #[test]
-fn a_link_orders_the_starts_and_has_no_alias() {
-    let compose = |link: &str| {
-        format!("x-tribunal: {{ client: x }}\n{TWO_PEERS}  web: {{ image: web, links: [{link}] }}\n")
+fn names_and_ports_are_those_of_docker() {
+    check_key("", "", "aliases", r#"["shop-kv-{number}"]"#);
+    check_key("container_name: a", "  web: { image: web, links: ['kv:db'] }", "aliases", r#"["a", "db"]"#);
+    check_key("links: ['web:db']", "  web: { image: web }", "after", r#"{ web = "started" }"#);
+    check_key(
+        "ports: ['127.0.0.1:8080:80', '53:53/udp', { target: 443 }], expose: [80, 9000-9009]",
+        "",
+        "ports",
+        "[80, 443, 9000]",
+    );
+    check_key("deploy: { replicas: 3 }", "", "nodes", "3");
+    let manifest = convert("services: { app: { image: a }, peer: { image: a, hostname: app1 } }", None)
+        .unwrap()
+        .manifest;
+    let roster = manifest.roster(1);
+    let owners =
+        roster.all_nodes().into_iter().filter(|node| roster.layout.names(*node).contains(&"app1".to_owned()));
+    assert_eq!(names(&Vec::from_iter(owners)), "peer1");
+}
+
+#[test]
+fn a_health_check_keeps_the_interval_that_protects_other_services() {
+    let awaited = "  web: { image: web, depends_on: { kv: { condition: service_healthy } } }";
+    let check = |times: &str, rest, expected| {
+        check_key(&format!("healthcheck: {{ {times} }}"), rest, "healthcheck", expected)
     };
-    let converted = convert(compose("kv2"), None).unwrap();
-    assert!(converted.text.contains("after = { kv2 = \"started\" }"), "{}", converted.text);
-    check_refusal(&compose("'kv2:db'"), None, "compose.yaml, line 5: a link with an alias");
-    check_refusal(&compose("kv3"), None, "compose.yaml, line 5: unknown service");
+    check("interval: 1m30s, timeout: 0.5s", awaited, r#"{ interval = "90s", timeout = "500ms" }"#);
+    check("interval: 1m30s", "", r#"{ interval = "5s" }"#);
+    check("interval: 30s, start_period: 1m, start_interval: 1s", awaited, r#"{ interval = "1s" }"#);
+    check("", awaited, r#"{ interval = "5s" }"#);
+    check("test: ping", "", r#"{ test = ["CMD-SHELL", "ping"] }"#);
+    check("test: [NONE]", awaited, "false");
+    check(
+        "test: ping",
+        &awaited.replace("healthy", "completed_successfully").replace("web: {", "web: { ports: [1],"),
+        "",
+    );
+}
+
+#[test]
+fn variables_and_volumes_begin_as_in_docker() {
+    check_key("environment: [MODE]", "", "unset-env", r#"["MODE"]"#);
+    check_key("volumes: ['./conf.d:/c']", "", "volumes", r#"[{ empty = true, target = "/c" }]"#);
+    check_key("volumes: ['.:/app']", "", "volumes", r#"[{ source = "./", target = "/app" }]"#);
+    check_key(
+        "scale: 2, volumes: ['a:/a']",
+        "volumes: { a: }",
+        "volumes",
+        r#"[{ shared = "a", target = "/a" }]"#,
+    );
+    let expected = r#"[{ content = "b", read-only = true, target = "/a" }]"#;
+    check_key("configs: [a]", "configs: { a: { content: b } }", "volumes", expected);
+}
+
+#[test]
+fn servers_get_faults_and_drivers_do_not() {
+    check_roles(
+        "services:
+           proxy: { image: nginx, ports: ['80:80'], depends_on: [web] }
+           web: { image: shop, environment: [DB=postgres://db/shop], depends_on: [migrate] }
+           db: { image: 'postgres:17' }
+           cache: { image: memcached }
+           migrate: { image: shop, depends_on: [db] }
+           shopper: { image: shop, command: [browse, proxy] }",
+        "db proxy web cache !migrate !shopper",
+    );
+    check_roles(
+        "services: { player-1: { image: p, depends_on: [arena] }, player-2: { image: p, depends_on: [arena] }, arena: { image: a } }",
+        "arena !player",
+    );
+    check_roles(
+        "services: { db-test: { image: postgres }, db-init: { image: postgres, command: psql } }",
+        "db-test !db-init",
+    );
+}
+
+#[test]
+fn the_role_under_test_is_no_coordinator_and_has_all_peers() {
+    let compose = |extension: &str, services: &str| {
+        let service = |name: &str| {
+            format!("  {name}: {{ image: {}, expose: [1] }}\n", name.split_once('=').map_or("x", |it| it.1))
+        };
+        let services = String::from_iter(services.split(' ').map(service));
+        format!(
+            "x-tribunal: {{ {extension} }}\nservices:\n{}",
+            services.replace("=zookeeper", "").replace("=redis", "")
+        )
+    };
+    check_roles(&compose("", "a1=zookeeper a2=zookeeper a3=zookeeper kafka1 kafka2"), "kafka a");
+    check_roles(&compose("", "etcd1 etcd2 etcd3 ui"), "etcd ui");
+    check_roles(&compose("client: x", "node1-db node2-db worker1a worker2a worker2b"), "worker node-db");
+    check_roles(&compose("client: x, main: node1-db", "node1-db node2-db"), "node1-db node2-db");
+    check_roles(&compose("client: x", "mysql_slave mysql_master"), "mysql_master mysql_slave");
+    check_roles(&compose("client: { protocol: redis }", "web cache=redis"), "cache web");
+    check_refusal(
+        &compose("client: x", "alpha beta"),
+        None,
+        "compose.yaml, line 4: \"alpha\" and \"beta\" run the same image",
+    );
+}
+
+#[test]
+fn a_service_that_runs_tests_is_the_workload() {
+    let check = |extension: &str, service: &str, expected: bool| {
+        let compose = format!(
+            "x-tribunal: {{ {extension} }}\nservices:\n  db: {{ image: db, profiles: [] }}\n  {service}\n"
+        );
+        let manifest = convert(compose, None).unwrap().manifest;
+        assert_eq!(manifest.services.iter().any(|service| !service.tests.is_empty()), expected, "{service}");
+    };
+    check("", "check: { image: a, command: python -m pytest -x, profiles: [ci] }", true);
+    check("", "check: { image: a, command: [sh, -c, 'cd /src && go test ./...'] }", true);
+    check("", "e2e: { build: ., depends_on: [db], scale: 0 }", true);
+    check("", "tests: { image: a, depends_on: [db], command: sh -c 'sleep 5 && ./check' }", true);
+    check("test-service: check", "check: { image: a }", true);
+    check("", "check: { image: a }", false);
+    check("", "test-api: { image: a, depends_on: [db], ports: ['80:80'] }", false);
+    check("", "test: { image: a, depends_on: [db], command: sleep infinity }", false);
+    check("client: x", "check: { image: a, command: pytest }", false);
+    check("test-service: []", "check: { image: a, command: pytest }", false);
+    check_refusal(TWO_PEERS, Some("test-service = 'kv'"), "compose.toml, line 2: unknown service \"kv\"");
 }
 
 #[test]
@@ -98,21 +240,22 @@ fn each_key_becomes_that_of_a_manifest() {
         user = "1000:1000"
         groups = ["staff", "20"]
         stop-signal = "SIGINT"
+        ports = [5432]
         restart = "always"
         after = { coordinator = "ready", migrate = "ready" }
         volumes = [
             { target = "/data" },
             { target = "/run/db", shared = "socket" },
             { target = "/etc/server.conf", source = "./conf/server.conf", read-only = true },
-            { target = "/var/log/db" },
+            { target = "/var/log/db", empty = true },
             { target = "/cache" },
         ]
     };
     let services = services(&Path::new(TESTDATA).join("cluster.yaml")).unwrap();
     assert_eq!(services["db-1"], Value::Table(expected));
     assert_eq!(
-        services["coordinator"]["ready"]["command"],
-        Value::from(vec!["/bin/sh", "-c", "ping -c1 localhost"])
+        services["coordinator"]["healthcheck"]["test"],
+        Value::from(vec!["CMD-SHELL", "ping -c1 localhost"])
     );
     assert_eq!(services["migrate"]["image"].as_str(), Some("cluster-migrate"));
     assert!(services.get("debugger").is_none());
@@ -130,7 +273,9 @@ fn peers_and_what_they_need_get_faults_and_other_services_do_not() {
         roster.layout.names(roster.replicas[0]),
         ["first.db", "db-1", "cluster-db-1", "primary", "db1"]
     );
-    assert_eq!(notes, ["the role under test is \"db\"; `main` names another"]);
+    let expected =
+        "the role under test is db; faults also go to coordinator; no faults go to driver, migrate";
+    assert!(notes.iter().any(|note| note.starts_with(expected)), "{notes:?}");
 }
 
 #[test]
@@ -153,10 +298,9 @@ fn what_init_writes_names_the_client_of_a_known_server() {
     for (image, expected) in [
         ("quay.io/coreos/etcd:v3.5", "\nclient = { protocol = \"etcd\" }"),
         ("redis:7-alpine", "\nclient = { protocol = \"redis\" }"),
-        (
-            "postgres, environment: [POSTGRES_PASSWORD=a\"b]",
-            "\nclient = { protocol = \"postgres\", password = 'a\"b' }",
-        ),
+        ("postgres, environment: [POSTGRES_PASSWORD=secret]", "\nclient = { protocol = \"postgres\" }"),
+        ("flask-redis-web", "\n# client ="),
+        ("redis-commander", "\n# client ="),
         ("kv", "\n# client ="),
     ] {
         let directory = tempfile::tempdir().unwrap();
@@ -172,10 +316,44 @@ fn what_init_writes_names_the_client_of_a_known_server() {
 }
 
 #[test]
+fn a_client_gets_the_password_of_its_server() {
+    let check = |protocol: &str, keys: &str, expected: &str| {
+        let compose =
+            format!("services: {{ db: {{ image: db, {keys} }} }}\nsecrets: {{ a: {{ content: \"b\\n\" }} }}");
+        let text = convert(compose, Some(&format!("client.protocol = '{protocol}'"))).unwrap().text;
+        assert_eq!(
+            text.parse::<Table>().unwrap()["client"]
+                .get("password")
+                .and_then(Value::as_str)
+                .unwrap_or_default(),
+            expected
+        );
+    };
+    check("postgres", "environment: [POSTGRES_PASSWORD=a]", "a");
+    check("postgres", "environment: [POSTGRES_PASSWORD_FILE=/run/secrets/a], secrets: [a]", "b");
+    check("redis", "command: redis-server --requirepass c", "c");
+    check("redis", "environment: [REDIS_PASSWORD=unused]", "");
+}
+
+#[test]
+fn one_message_names_everything_that_cannot_work() {
+    let compose = "services:\n  a:\n    image: a\n    privileged: true\n    pid: host\n  b:\n    image: b\n    volumes: [x:/x]\n";
+    let message = convert(compose, None).unwrap_err();
+    for part in ["line 4: the key \"privileged\"", "line 5: the key \"pid\"", "line 8: unknown volume"] {
+        assert!(message.contains(part), "{message}");
+    }
+}
+
+#[test]
 fn a_key_that_is_not_supported_is_refused_by_name_and_line() {
     for (line, expected) in [
         ("privileged: true", "the key \"privileged\" is not supported"),
-        ("network_mode: host", "the key \"network_mode\" is not supported"),
+        ("network_mode: none", "the `network_mode` \"none\" is not supported"),
+        ("cap_add: [SYS_ADMIN]", "a node cannot have the capability SYS_ADMIN"),
+        ("secrets: [key]", "unknown secret \"key\""),
+        ("extends: kv", "this leads back to itself"),
+        ("extends: { file: compose.yaml, service: db }", "unknown service \"db\""),
+        ("healthcheck: { interval: 5 }", "\"5\" is not a duration"),
         ("enviroment: {}", "the key \"enviroment\" is not supported; did you mean \"environment\"?"),
         ("networks: { a: { ipv6_address: '::2' } }", "the key \"ipv6_address\" is not supported"),
         ("networks: { a: { ipv4_address: 10.1.1 } }", "invalid IPv4 address"),
@@ -185,7 +363,7 @@ fn a_key_that_is_not_supported_is_refused_by_name_and_line() {
         ("depends_on: [db]", "unknown service \"db\""),
         ("depends_on: [kv]", "\"kv\" would wait for itself"),
         ("image: other", "the key \"image\" appears twice"),
-        ("command: !reset []", "the tag !reset is not supported"),
+        ("command: !other []", "the tag !other is not supported"),
         ("command: sh -c 'a", "the command cannot be split into words"),
         ("command: ${A:?the port}", "the variable A needs a value: the port"),
         ("command: ${A/b/c}", "${A/b/c} is not a variable of Compose"),
@@ -197,12 +375,8 @@ fn a_key_that_is_not_supported_is_refused_by_name_and_line() {
         let compose = format!("services:\n  kv:\n    image: kv\n    {line}\n");
         check_refusal(&compose, None, &format!("compose.yaml, line 4: {expected}"));
     }
-    check_refusal(&format!("{TWO_PEERS}secrets: {{}}"), None, "compose.yaml, line 4: the key \"secrets\"");
-    check_refusal(
-        &format!("{TWO_PEERS}volumes: {{ a: {{ external: true }} }}"),
-        None,
-        "compose.yaml, line 4: the key \"external\"",
-    );
+    check_refusal(&format!("{TWO_PEERS}models: {{}}"), None, "compose.yaml, line 4: the key \"models\"");
+    check_refusal("include: [compose.yaml]", None, "compose.yaml, line 1: this leads back to itself");
     check_refusal(TWO_PEERS, Some("\ntimeout = 'x'"), "compose.toml, line 3: \"x\" is not a time");
     check_refusal(TWO_PEERS, Some("[services.db]"), "compose.toml, line 2: unknown service or role \"db\"");
     check_refusal("", None, "compose.yaml: it is empty");
@@ -210,7 +384,7 @@ fn a_key_that_is_not_supported_is_refused_by_name_and_line() {
 
 #[test]
 fn a_file_from_windows_gives_the_same_manifest_or_says_what_is_wrong() {
-    let clean = "services:\n  kv:\n    image: kv\n    command:\n      - |\n        a\n        b\n";
+    let clean = "name: a\nservices:\n  kv:\n    image: kv\n    command:\n      - |\n        a\n        b\n";
     let saved = format!("\u{feff}{}", clean.replace('\n', "\r\n"));
     assert_eq!(convert(&saved, None).unwrap().text, convert(clean, None).unwrap().text);
     let utf16: Vec<u8> = saved.encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -219,12 +393,16 @@ fn a_file_from_windows_gives_the_same_manifest_or_says_what_is_wrong() {
 
 #[test]
 fn what_docker_does_without_an_error_gets_a_note() {
-    let notes = convert("services:\n  kv: { image: kv, command: a $B && c }", None).unwrap().notes;
+    let notes =
+        convert("services:\n  kv: { image: kv, command: a $B && c, tty: true, cap_add: [IPC_LOCK] }", None)
+            .unwrap()
+            .notes;
     assert!(
         notes[0].ends_with("line 2: as in Docker, no shell runs this command, and it ends before `&`"),
         "{notes:?}"
     );
-    assert!(notes[1].ends_with("not set, and count as empty: B"), "{notes:?}");
+    assert!(notes[1].ends_with("no effect here: the capability IPC_LOCK, tty"), "{notes:?}");
+    assert!(notes[2].ends_with("not set, and count as empty: B"), "{notes:?}");
 }
 
 #[test]

@@ -10,20 +10,26 @@ use nemesis::UnknownName;
 use toml::Table;
 
 use super::draft::{Origin, ServiceDraft};
-use super::service::Context;
+use super::project::Context;
 use super::yaml::{Node, Value};
 use crate::ManifestError;
 
 /// The options of the short syntax that change nothing here.
-const IGNORED_OPTIONS: [&str; 6] = ["rw", "z", "Z", "cached", "delegated", "consistent"];
+const IGNORED_OPTIONS: [&str; 7] = ["rw", "z", "Z", "cached", "delegated", "consistent", "rprivate"];
+
+/// Files of the machine that are mounted to give a container its time zone.
+const TIME_ZONE: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
+
+/// The keys that mount single files, each with the directory of their targets.
+const FILE_KEYS: [(&str, &str); 2] = [("secrets", "/run/secrets"), ("configs", "/")];
 
 struct Mount {
-    /// The index of its service.
-    service: usize,
     origin: Origin,
     source: Source,
     target: String,
     is_read_only: bool,
+    /// Whether a volume begins without the files of the image.
+    is_empty: bool,
 }
 
 #[derive(PartialEq, Eq)]
@@ -34,65 +40,90 @@ enum Source {
     Empty(PathBuf),
     /// Relative to the Compose file.
     Files(PathBuf),
+    Text(String),
     Tmpfs,
+    TimeZone,
 }
 
-pub(super) fn convert(
-    root: &Node,
-    services: &mut [ServiceDraft],
-    context: &mut Context<'_>,
-) -> Result<(), ManifestError> {
-    let defined = root.get("volumes").map_or(Ok(&[][..]), Node::entries)?;
-    let defined: Vec<&str> = defined.iter().map(|volume| volume.key.as_str()).collect();
-    let mut mounts = Vec::new();
-    for (index, service) in context.active.iter().enumerate() {
-        for node in service.node.get("volumes").map_or(Ok(&[][..]), Node::items)? {
-            let mount = Mount::read(index, node, context.directory)?;
-            if let Source::Named(name) = &mount.source
-                && !defined.contains(&name.as_str())
-            {
-                return Err(node.origin.error(UnknownName::new("volume", name, defined).to_string()));
+/// A mount, and the index of its service.
+struct Placed {
+    service: usize,
+    mount: Mount,
+}
+
+/// What cannot be converted is added to the refusals of the `context`.
+pub(super) fn convert(services: &mut [ServiceDraft], context: &mut Context<'_>) {
+    let mut all = Vec::new();
+    for (service, entry) in context.active.iter().enumerate() {
+        for mount in mounts_of(&entry.node, context) {
+            match mount {
+                Ok(mount) => all.push(Placed { service, mount }),
+                Err(error) => context.refusals.push(error),
             }
-            mounts.push(mount);
         }
     }
-    let empty_directories: BTreeSet<&PathBuf> = mounts.iter().filter_map(Mount::empty_directory).collect();
-    for (index, mount) in mounts.iter().enumerate() {
-        let first = mounts.iter().position(|other| other.source == mount.source).unwrap_or(index);
-        let users: Vec<&Mount> = mounts.iter().filter(|other| other.source == mount.source).collect();
-        let is_shared = 1 < users.len() && users.iter().any(|user| !user.is_read_only);
-        let keys = &mut services[mount.service].keys;
+    let empty_directories: BTreeSet<&PathBuf> =
+        all.iter().filter_map(|placed| placed.mount.empty_directory()).collect();
+    for Placed { service, mount } in &all {
+        let users = Vec::from_iter(all.iter().filter(|other| other.mount.source == mount.source));
+        let nodes: i64 = users.iter().map(|user| services[user.service].count()).sum();
+        let is_shared = 1 < nodes && users.iter().any(|user| !user.mount.is_read_only);
+        let keys = &mut services[*service].keys;
         let mut volume = Table::from_iter([("target".to_owned(), mount.target.as_str().into())]);
+        let mut add = |key: &str, value: toml::Value| drop(volume.insert(key.to_owned(), value));
         match &mount.source {
             Source::Tmpfs => {
                 keys.push("tmpfs", mount.target.as_str(), &mount.origin);
                 continue;
             }
-            Source::Named(name) if is_shared => {
-                drop(volume.insert("shared".to_owned(), name.as_str().into()))
+            Source::TimeZone => {
+                context.without_effect.insert("the time zone of the machine".to_owned());
+                continue;
             }
+            Source::Named(name) if is_shared => add("shared", name.as_str().into()),
             Source::Empty(path) if is_shared => {
                 let number = empty_directories.iter().take_while(|other| **other < path).count() + 1;
-                volume.insert("shared".to_owned(), format!("bind-{number}").into());
+                add("shared", format!("bind-{number}").into());
             }
             Source::Anonymous | Source::Named(_) | Source::Empty(_) => {}
+            Source::Text(text) => add("content", text.as_str().into()),
             Source::Files(path) => {
-                volume.insert("source".to_owned(), path.display().to_string().into());
-                if is_shared && index == first && context.directory.join(path).is_dir() {
+                add("source", path.display().to_string().into());
+                if is_shared && std::ptr::eq(mount, &users[0].mount) && context.directory.join(path).is_dir()
+                {
+                    let path = path.display();
                     let note = format!(
-                        "each service gets its own copy of {}, and does not see what others write there",
-                        path.display()
+                        "each node gets its own copy of {path}, and does not see what others write there"
                     );
                     context.notes.push(mount.origin.note(note));
                 }
             }
         }
         if mount.is_read_only {
-            volume.insert("read-only".to_owned(), true.into());
+            add("read-only", true.into());
+        }
+        if mount.is_empty || mount.empty_directory().is_some() {
+            add("empty", true.into());
         }
         keys.push("volumes", volume, &mount.origin);
     }
-    Ok(())
+}
+
+fn mounts_of(service: &Node, context: &mut Context<'_>) -> Vec<Result<Mount, ManifestError>> {
+    let mut mounts = Vec::new();
+    match service.items_of("volumes") {
+        Ok(items) => mounts.extend(items.iter().map(|item| Mount::of_volume(item, context))),
+        Err(error) => mounts.push(Err(error)),
+    }
+    for (key, directory) in FILE_KEYS {
+        match service.items_of(key) {
+            Ok(items) => {
+                mounts.extend(items.iter().map(|item| Mount::of_file(item, key, directory, context)))
+            }
+            Err(error) => mounts.push(Err(error)),
+        }
+    }
+    mounts
 }
 
 impl Mount {
@@ -100,82 +131,161 @@ impl Mount {
         if let Source::Empty(path) = &self.source { Some(path) } else { None }
     }
 
-    fn read(service: usize, node: &Node, directory: &Path) -> Result<Self, ManifestError> {
-        let origin = node.origin.clone();
-        let bind =
-            |path: &str| Source::of_bind(path, directory).map_err(|message| node.origin.error(message));
+    fn of_volume(node: &Node, context: &mut Context<'_>) -> Result<Self, ManifestError> {
         if let Value::Map(_) = node.value {
-            node.only_keys(&[
-                "type",
-                "source",
-                "target",
-                "read_only",
-                "consistency",
-                "bind",
-                "volume",
-                "tmpfs",
-            ])?;
-            node.get("bind").map_or(Ok(()), |options| options.only_keys(&["create_host_path", "selinux"]))?;
-            node.get("volume").map_or(Ok(()), |options| options.only_keys(&[]))?;
-            let source = match (
-                node.required("type")?.text()?.as_str(),
-                node.get("source").map(Node::text).transpose()?,
-            ) {
-                ("volume", Some(name)) => Source::Named(name),
-                ("volume", None) => Source::Anonymous,
-                ("bind", _) => bind(&node.required("source")?.text()?)?,
-                ("tmpfs", _) => Source::Tmpfs,
-                (other, _) => {
-                    return Err(origin.error(format!("a mount of the type {other:?} is not supported")));
-                }
-            };
-            let is_read_only = node.get("read_only").map_or(Ok(false), Node::flag)?;
-            return Ok(Self {
-                service,
-                origin,
-                source,
-                target: node.required("target")?.text()?,
-                is_read_only,
-            });
+            return Self::of_long_syntax(node, context);
         }
         let text = node.text()?;
         let mut parts = text.splitn(3, ':');
         let (source, target) = match (parts.next().unwrap_or_default(), parts.next()) {
             (target, None) => (Source::Anonymous, target),
-            (path, Some(target)) if path.starts_with(['.', '/', '~']) => (bind(path)?, target),
-            (name, Some(target)) => (Source::Named(name.to_owned()), target),
+            (path, Some(target)) if path.starts_with(['.', '/', '~']) => {
+                (Source::of_bind(path, &node.origin, context)?, target)
+            }
+            (name, Some(target)) => (Source::of_name(name, &node.origin, context)?, target),
         };
         let options: Vec<&str> = parts.flat_map(|options| options.split(',')).collect();
-        if let Some(option) =
-            options.iter().find(|option| **option != "ro" && !IGNORED_OPTIONS.contains(option))
-        {
-            return Err(origin.error(format!("the option {option:?} of a mount is not supported")));
+        let is_known = |option: &&&str| ["ro", "nocopy"].contains(option) || IGNORED_OPTIONS.contains(option);
+        if let Some(option) = options.iter().find(|option| !is_known(option)) {
+            return Err(node.origin.error(format!("the option {option:?} of a mount is not supported")));
         }
-        Ok(Self { service, origin, source, target: target.to_owned(), is_read_only: options.contains(&"ro") })
+        Ok(Self {
+            origin: node.origin.clone(),
+            source,
+            target: absolute(target),
+            is_read_only: options.contains(&"ro"),
+            is_empty: options.contains(&"nocopy"),
+        })
+    }
+
+    fn of_long_syntax(node: &Node, context: &mut Context<'_>) -> Result<Self, ManifestError> {
+        let origin = node.origin.clone();
+        node.only_keys(&["type", "source", "target", "read_only", "consistency", "bind", "volume", "tmpfs"])?;
+        node.get("bind").map_or(Ok(()), |options| options.only_keys(&["create_host_path", "selinux"]))?;
+        node.get("volume").map_or(Ok(()), |options| options.only_keys(&["nocopy", "labels"]))?;
+        let source = match (node.required("type")?.text()?.as_str(), node.get("source")) {
+            ("volume", Some(name)) => Source::of_name(&name.text()?, &origin, context)?,
+            ("volume", None) => Source::Anonymous,
+            ("bind", _) => Source::of_bind(&node.required("source")?.text()?, &origin, context)?,
+            ("tmpfs", _) => Source::Tmpfs,
+            (other, _) => return Err(origin.error(format!("a mount of the type {other:?} is not supported"))),
+        };
+        Ok(Self {
+            origin,
+            source,
+            target: absolute(&node.required("target")?.text()?),
+            is_read_only: node.get("read_only").map_or(Ok(false), Node::flag)?,
+            is_empty: node
+                .get("volume")
+                .and_then(|options| options.get("nocopy"))
+                .map_or(Ok(false), Node::flag)?,
+        })
+    }
+
+    /// An item of `secrets` or `configs`, which is the `key`. Every file seems to belong to its reader, so it needs no owner.
+    fn of_file(
+        node: &Node,
+        key: &str,
+        directory: &str,
+        context: &Context<'_>,
+    ) -> Result<Self, ManifestError> {
+        let is_long = matches!(node.value, Value::Map(_));
+        if is_long {
+            node.only_keys(&["source", "target", "uid", "gid", "mode"])?;
+        }
+        let name = if is_long { node.required("source")? } else { node }.text()?;
+        let kind = if key == "secrets" { "secret" } else { "config" };
+        let source = Source::of_definition(definition(kind, key, &name, &node.origin, context)?, context)?;
+        let target = Path::new(directory).join(node.get("target").map_or(Ok(name), Node::text)?);
+        let target = target.display().to_string();
+        Ok(Self { origin: node.origin.clone(), source, target, is_read_only: true, is_empty: false })
     }
 }
 
 impl Source {
-    fn of_bind(written: &str, directory: &Path) -> Result<Self, String> {
+    fn of_name(name: &str, origin: &Origin, context: &mut Context<'_>) -> Result<Self, ManifestError> {
+        let volume = definition("volume", "volumes", name, origin, context)?;
+        volume.only_keys(&["name", "driver", "labels", "external"])?;
+        if let Some(driver) = volume.get("driver")
+            && driver.text()? != "local"
+        {
+            return Err(driver.origin.error("the only supported `driver` of volumes is \"local\""));
+        }
+        if volume.get("external").is_some_and(|external| external.flag().unwrap_or(true)) {
+            context.without_effect.insert(format!("the data in the external volume {name}"));
+        }
+        Ok(Self::Named(name.to_owned()))
+    }
+
+    /// The contents of a secret or a config.
+    fn of_definition(node: &Node, context: &Context<'_>) -> Result<Self, ManifestError> {
+        node.only_keys(&["name", "labels", "file", "environment", "content"])?;
+        if let Some(content) = node.get("content") {
+            return content.text().map(Self::Text);
+        }
+        if let Some(variable) = node.get("environment") {
+            let name = variable.text()?;
+            let value = context.variables.get(&name).cloned();
+            return value
+                .map(Self::Text)
+                .ok_or_else(|| variable.origin.error(format!("the variable {name} is not set")));
+        }
+        let file = node.required("file")?;
+        match Self::of_bind(&file.text()?, &file.origin, context)? {
+            Self::Empty(path) => Err(file.origin.error(format!("there is no file {}", path.display()))),
+            source => Ok(source),
+        }
+    }
+
+    fn of_bind(written: &str, origin: &Origin, context: &Context<'_>) -> Result<Self, ManifestError> {
         if written.ends_with(".sock") {
-            return Err(format!("{written} is a socket of the machine, which a node cannot reach"));
+            return Err(
+                origin.error(format!("{written} is a socket of the machine, which a node cannot reach"))
+            );
         }
-        if written.starts_with('~') {
-            return Err(format!("{written} is in a home directory; copy it beside the Compose file"));
+        if TIME_ZONE.contains(&written) {
+            return Ok(Self::TimeZone);
         }
-        let directory = directory.join(".").canonicalize().map_err(|error| error.to_string())?;
-        let path = normalized(&directory.join(written));
+        let canonical = |directory: &Path| {
+            directory.join(".").canonicalize().map_err(|error| origin.error(error.to_string()))
+        };
+        let path = normalized(&match written.strip_prefix('~') {
+            Some(rest) => PathBuf::from(format!(
+                "{}/{rest}",
+                context.variables.get("HOME").map_or("/~", String::as_str)
+            )),
+            None => canonical(&origin.directory)?.join(written),
+        });
         let is_empty = fs::read_dir(&path).is_ok_and(|mut entries| entries.next().is_none());
         if is_empty || !path.exists() {
             return Ok(Self::Empty(path));
         }
-        match path.strip_prefix(&directory) {
+        match path.strip_prefix(canonical(context.directory)?) {
             Ok(inside) => Ok(Self::Files(Path::new(".").join(inside))),
-            Err(_) => Err(format!(
+            Err(_) => Err(origin.error(format!(
                 "{written} is outside the directory of the Compose file, so a run could not keep it; copy it there"
-            )),
+            ))),
         }
     }
+}
+
+/// What the top-level `key` says about the `kind` of thing with this `name`.
+fn definition<'a>(
+    kind: &'static str,
+    key: &str,
+    name: &str,
+    origin: &Origin,
+    context: &Context<'a>,
+) -> Result<&'a Node, ManifestError> {
+    let all = context.root.entries_of(key)?;
+    let unknown =
+        || origin.error(UnknownName::new(kind, name, all.iter().map(|entry| entry.key.as_str())).to_string());
+    all.iter().find(|entry| entry.key == name).map(|entry| &entry.node).ok_or_else(unknown)
+}
+
+/// Docker takes a relative target for an absolute one, and removes `.` and `..`.
+fn absolute(target: &str) -> String {
+    normalized(&Path::new("/").join(target)).display().to_string()
 }
 
 /// `path` without `.` and `..`.

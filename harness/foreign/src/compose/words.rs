@@ -48,10 +48,6 @@ pub(super) fn split(command: &str) -> Result<Split, &'static str> {
                 words.extend(word.take());
                 continue;
             }
-            (None, '#') if word.is_none() => {
-                chars.find(|char| *char == '\n');
-                continue;
-            }
             (None, '`') => {
                 enclosure = Some(Enclosure::Substitution('`'));
                 char

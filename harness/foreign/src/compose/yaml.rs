@@ -6,20 +6,31 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use granit_parser::{Event, Parser, ScalarStyle, Span, StrInput, Tag};
 
-use super::draft::Origin;
+use super::draft::{Origin, refuse_all};
 use crate::ManifestError;
 
 /// The deepest nesting.
 const DEPTH_MAX: usize = 64;
 
 /// The largest tree with all aliases expanded, counted in bytes of text and [`NODE_SIZE`] for each node.
-const SIZE_MAX: usize = 32 << 20;
+pub(super) const SIZE_MAX: usize = 32 << 20;
 const NODE_SIZE: usize = 64;
 
 #[derive(Debug, Clone)]
 pub(super) struct Node {
     pub(super) origin: Origin,
     pub(super) value: Value,
+    pub(super) merging: Merging,
+}
+
+/// What a node does to the one with the same path in an earlier file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Merging {
+    Add,
+    /// It has the tag `!override`.
+    Replace,
+    /// It has the tag `!reset`.
+    Remove,
 }
 
 #[derive(Debug, Clone)]
@@ -99,25 +110,19 @@ impl<'a> Reader<'a> {
     fn node(&mut self, event: Event<'a>, origin: Origin, depth: usize) -> Result<Node, ManifestError> {
         let size_before = self.size;
         self.grow(NODE_SIZE, depth, &origin)?;
-        let (anchor, value) = match event {
+        let (anchor, tag, value) = match event {
             Event::Alias { anchor_id, .. } => return self.alias(anchor_id, &origin, depth),
             Event::Scalar { value, style, anchor_id, tag, .. } => {
                 self.grow(value.len(), depth, &origin)?;
-                let is_string = is_string_tag(tag.as_deref(), &origin)?;
+                let is_string = tag.as_deref().is_some_and(|tag| tag.is_yaml_core_schema_tag("str"));
                 let is_plain = matches!(style, ScalarStyle::Plain { .. }) && !is_string;
-                (anchor_id, if is_plain { plain(&value) } else { Value::Text(value.into_owned()) })
+                (anchor_id, tag, if is_plain { plain(&value) } else { Value::Text(value.into_owned()) })
             }
-            Event::SequenceStart { anchor_id, tag, .. } => {
-                is_string_tag(tag.as_deref(), &origin)?;
-                (anchor_id, Value::List(self.items(depth)?))
-            }
-            Event::MappingStart { anchor_id, tag, .. } => {
-                is_string_tag(tag.as_deref(), &origin)?;
-                (anchor_id, Value::Map(self.entries(depth)?))
-            }
+            Event::SequenceStart { anchor_id, tag, .. } => (anchor_id, tag, Value::List(self.items(depth)?)),
+            Event::MappingStart { anchor_id, tag, .. } => (anchor_id, tag, Value::Map(self.entries(depth)?)),
             _ => return Err(origin.error("this is not valid YAML")),
         };
-        let node = Node { origin, value };
+        let node = Node { merging: merging(tag.as_deref(), &origin)?, origin, value };
         if anchor != 0 {
             let size = self.size - size_before;
             self.grow(size, depth, &node.origin)?;
@@ -191,6 +196,10 @@ impl<'a> Reader<'a> {
 }
 
 impl Node {
+    pub(super) fn new(origin: &Origin, value: Value) -> Self {
+        Self { origin: origin.clone(), value, merging: Merging::Add }
+    }
+
     /// A scalar as Docker turns it into a string.
     pub(super) fn text(&self) -> Result<String, ManifestError> {
         match &self.value {
@@ -243,18 +252,52 @@ impl Node {
         if matches!(entry.node.value, Value::Null) { None } else { Some(&entry.node) }
     }
 
+    /// The entries of the map that is the value of `key`.
+    pub(super) fn entries_of(&self, key: &str) -> Result<&[Entry], ManifestError> {
+        self.get(key).map_or(Ok(&[]), Self::entries)
+    }
+
+    /// The items of the list that is the value of `key`.
+    pub(super) fn items_of(&self, key: &str) -> Result<&[Self], ManifestError> {
+        self.get(key).map_or(Ok(&[]), Self::items)
+    }
+
+    pub(super) fn entries_mut(&mut self) -> &mut [Entry] {
+        if let Value::Map(entries) = &mut self.value { entries } else { &mut [] }
+    }
+
+    pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut Self> {
+        self.entries_mut().iter_mut().find(|entry| entry.key == key).map(|entry| &mut entry.node)
+    }
+
+    /// Takes `key` out of a map.
+    pub(super) fn remove(&mut self, key: &str) -> Option<Self> {
+        let Value::Map(entries) = &mut self.value else { return None };
+        let position = entries.iter().position(|entry| entry.key == key)?;
+        Some(entries.remove(position).node)
+    }
+
     pub(super) fn required(&self, key: &str) -> Result<&Self, ManifestError> {
         self.get(key).ok_or_else(|| self.origin.error(format!("the key {key:?} is missing")))
     }
 
-    /// Refuses a map with another key than the `supported` ones and extensions.
+    /// Refuses all keys of a map except the `supported` ones and extensions.
     pub(super) fn only_keys(&self, supported: &[&str]) -> Result<(), ManifestError> {
         let is_supported =
             |entry: &&Entry| entry.key.starts_with("x-") || supported.contains(&entry.key.as_str());
-        self.entries()?
-            .iter()
-            .find(|entry| !is_supported(entry))
-            .map_or(Ok(()), |entry| Err(entry.unsupported(supported)))
+        let unsupported = self.entries()?.iter().filter(|entry| !is_supported(entry));
+        refuse_all(unsupported.map(|entry| entry.unsupported(supported)))
+    }
+
+    /// As counted for [`SIZE_MAX`].
+    pub(super) fn size(&self) -> usize {
+        let contents = match &self.value {
+            Value::List(items) => items.iter().map(Self::size).sum(),
+            Value::Map(entries) => entries.iter().map(|entry| entry.key.len() + entry.node.size()).sum(),
+            Value::Text(text) => text.len(),
+            Value::Null | Value::Bool(_) | Value::Integer(_) | Value::Float(_) => 0,
+        };
+        NODE_SIZE + contents
     }
 
     fn is_not(&self, expected: &str) -> ManifestError {
@@ -280,21 +323,23 @@ impl Node {
 }
 
 impl Entry {
+    pub(super) fn new(key: &str, origin: &Origin, value: Value) -> Self {
+        Self { key: key.to_owned(), origin: origin.clone(), node: Node::new(origin, value) }
+    }
+
     pub(super) fn unsupported(&self, supported: &[&str]) -> ManifestError {
         let similar = supported.iter().find(|known| strsim::damerau_levenshtein(known, &self.key) == 1);
-        let advice = match similar {
-            Some(similar) => format!("did you mean {similar:?}?"),
-            None => "for those that are, see: tribunal help compose".to_owned(),
-        };
-        self.origin.error(format!("the key {:?} is not supported; {advice}", self.key))
+        let advice = similar.map(|similar| format!("; did you mean {similar:?}?")).unwrap_or_default();
+        self.origin.error(format!("the key {:?} is not supported{advice}", self.key))
     }
 }
 
-/// Whether there is the tag `!!str`. Others, such as Compose's `!reset`, are refused.
-fn is_string_tag(tag: Option<&Tag>, origin: &Origin) -> Result<bool, ManifestError> {
+fn merging(tag: Option<&Tag>, origin: &Origin) -> Result<Merging, ManifestError> {
     match tag {
-        None => Ok(false),
-        Some(tag) if tag.is_yaml_core_schema_tag("str") => Ok(true),
+        None => Ok(Merging::Add),
+        Some(tag) if tag.is_yaml_core_schema_tag("str") => Ok(Merging::Add),
+        Some(tag) if tag.suffix() == "override" => Ok(Merging::Replace),
+        Some(tag) if tag.suffix() == "reset" => Ok(Merging::Remove),
         Some(tag) => Err(origin.error(format!("the tag !{} is not supported", tag.suffix()))),
     }
 }

@@ -17,6 +17,22 @@ pub(super) const OCI_INDEX: &str = "index.json";
 const DOCUMENTS_MAX: usize = 1_000;
 const DEPTH_MAX: usize = 4;
 
+/// The limit on their total size, because the configurations stay in memory.
+const DOCUMENTS_BYTES_MAX: usize = 64 << 20;
+
+/// Registries accept names of 255 characters, and tags of 128.
+const NAME_BYTES_MAX: usize = 1_024;
+
+/// What an index may list beside artifacts, and the configurations of images.
+const MEDIA_TYPES: [&str; 6] = [
+    "application/vnd.oci.image.index.v1+json",
+    "application/vnd.oci.image.manifest.v1+json",
+    "application/vnd.oci.image.config.v1+json",
+    "application/vnd.docker.distribution.manifest.list.v2+json",
+    "application/vnd.docker.distribution.manifest.v2+json",
+    "application/vnd.docker.container.image.v1+json",
+];
+
 /// Docker allows 127.
 const LAYERS_MAX: usize = 1_000;
 
@@ -63,7 +79,9 @@ struct Document {
 }
 
 #[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
 struct Descriptor {
+    media_type: Option<String>,
     digest: Digest,
     platform: Option<Platform>,
     annotations: Option<BTreeMap<String, String>>,
@@ -93,7 +111,10 @@ struct Catalog<'a> {
     archive: &'a Archive,
     images: Vec<Listed>,
     other_platforms: BTreeSet<String>,
+    /// A manifest that an index lists, and that the archive lacks. Docker saves only the platforms that it has pulled.
+    missing: Option<String>,
     documents: usize,
+    documents_bytes: usize,
 }
 
 /// The names and digests by which an image was reached.
@@ -105,7 +126,14 @@ struct Route {
 
 /// The result is not empty.
 pub(super) fn list(archive: &Archive) -> io::Result<Vec<Listed>> {
-    let mut catalog = Catalog { archive, images: Vec::new(), other_platforms: BTreeSet::new(), documents: 0 };
+    let mut catalog = Catalog {
+        archive,
+        images: Vec::new(),
+        other_platforms: BTreeSet::new(),
+        missing: None,
+        documents: 0,
+        documents_bytes: 0,
+    };
     let has = |name| archive.file(name).is_ok();
     if !has(DOCKER_MANIFEST) && !has(OCI_INDEX) {
         return Err(invalid(format!(
@@ -120,6 +148,11 @@ pub(super) fn list(archive: &Archive) -> io::Result<Vec<Listed>> {
         catalog.add_document(parse(OCI_INDEX, &archive.document(OCI_INDEX)?)?, &Route::default())?;
     }
     if catalog.images.is_empty() {
+        if let Some(name) = catalog.missing
+            && catalog.other_platforms.is_empty()
+        {
+            return Err(invalid(format!("{name} is missing")));
+        }
         let others = catalog.other_platforms.iter().map(|platform| format!(", only for {platform}")).next();
         return Err(invalid(format!(
             "it has no image for linux/{ARCHITECTURE}{}",
@@ -142,8 +175,11 @@ impl Catalog<'_> {
     }
 
     fn add_document(&mut self, document: Document, route: &Route) -> io::Result<()> {
-        if let Some(Descriptor { digest, .. }) = document.config {
-            let config = self.read(&blob(digest), Some(digest))?;
+        if let Some(descriptor @ Descriptor { digest, .. }) = &document.config {
+            if descriptor.is_artifact() {
+                return Ok(());
+            }
+            let config = self.read(&blob(*digest), Some(*digest))?;
             let layers =
                 document.layers.into_iter().flatten().map(|layer| (blob(layer.digest), Some(layer.digest)));
             return self.add(config, layers.collect(), route.clone());
@@ -151,15 +187,18 @@ impl Catalog<'_> {
         if DEPTH_MAX <= route.digests.len() {
             return Err(invalid(format!("its indexes are nested more than {DEPTH_MAX} deep")));
         }
-        for Descriptor { digest, platform, annotations } in document.manifests.into_iter().flatten() {
-            if platform.as_ref().is_some_and(|platform| !self.accepts(platform)) {
+        for descriptor in document.manifests.iter().flatten().filter(|descriptor| !descriptor.is_artifact()) {
+            let digest = descriptor.digest;
+            if self.archive.file(&blob(digest)).is_err() {
+                self.missing = Some(blob(digest));
+                continue;
+            }
+            if descriptor.platform.as_ref().is_some_and(|platform| !self.accepts(platform)) {
                 continue;
             }
             let mut route = route.clone();
             route.digests.push(digest);
-            route
-                .names
-                .extend(NAME_ANNOTATIONS.iter().filter_map(|key| annotations.as_ref()?.get(*key).cloned()));
+            route.names.extend(descriptor.names().cloned());
             let known = self.images.len();
             let bytes = self.read(&blob(digest), Some(digest))?;
             self.add_document(parse(&blob(digest), &bytes)?, &route)?;
@@ -221,8 +260,25 @@ impl Catalog<'_> {
             return Err(invalid(format!("it has more than {DOCUMENTS_MAX} manifests and configurations")));
         }
         let bytes = self.archive.document(name)?;
+        self.documents_bytes += bytes.len();
+        if DOCUMENTS_BYTES_MAX < self.documents_bytes {
+            let mib = DOCUMENTS_BYTES_MAX >> 20;
+            return Err(invalid(format!("its manifests and configurations have more than {mib} MiB")));
+        }
         let verified = digest.map_or(Ok(()), |digest| digest.verify(Digest::of(&bytes)));
         verified.map(|()| bytes).map_err(|error| invalid(format!("{name}: {error}")))
+    }
+}
+
+impl Descriptor {
+    /// Whether it is something other than a part of an image, such as a signature.
+    fn is_artifact(&self) -> bool {
+        self.media_type.as_deref().is_some_and(|media_type| !MEDIA_TYPES.contains(&media_type))
+    }
+
+    fn names(&self) -> impl Iterator<Item = &String> {
+        let names = NAME_ANNOTATIONS.iter().filter_map(|key| self.annotations.as_ref()?.get(*key));
+        names.filter(|name| name.len() <= NAME_BYTES_MAX)
     }
 }
 

@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::invalid;
+use crate::container::SHELL;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
@@ -28,6 +30,12 @@ pub(crate) struct Config {
     pub(crate) stop_signal: String,
     #[serde(deserialize_with = "or_default")]
     healthcheck: Healthcheck,
+    /// What runs a health check of the form `CMD-SHELL`.
+    #[serde(deserialize_with = "or_default")]
+    shell: Vec<String>,
+    /// Each key is like `5432/tcp`. The values mean nothing.
+    #[serde(deserialize_with = "or_default")]
+    exposed_ports: BTreeMap<String, serde_json::Value>,
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -35,6 +43,9 @@ pub(crate) struct Config {
 struct Healthcheck {
     #[serde(deserialize_with = "or_default")]
     test: Vec<String>,
+    /// In nanoseconds. 0 stands for the default.
+    #[serde(deserialize_with = "or_default")]
+    timeout: i64,
 }
 
 #[derive(Deserialize)]
@@ -49,16 +60,25 @@ impl Config {
         Ok(file.config.unwrap_or_default())
     }
 
-    /// The program and the arguments of its health check.
-    pub(crate) fn health_check(&self) -> Option<Vec<String>> {
-        match self.healthcheck.test.split_first()? {
+    /// The program and the arguments of the health check `test`, or else of its own.
+    pub(crate) fn health_check(&self, test: Option<&[String]>) -> Option<Vec<String>> {
+        let default_shell = [SHELL, "-c"].map(str::to_owned);
+        let shell = if self.shell.is_empty() { &default_shell[..] } else { &self.shell };
+        match test.unwrap_or(&self.healthcheck.test).split_first()? {
             (_, []) => None,
             (form, words) if form == "CMD" => Some(words.to_vec()),
-            (form, words) if form == "CMD-SHELL" => {
-                Some(vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")])
-            }
+            (form, words) if form == "CMD-SHELL" => Some([shell, words].concat()),
             _ => None,
         }
+    }
+
+    pub(crate) fn health_timeout(&self) -> Option<Duration> {
+        let nanoseconds = self.healthcheck.timeout;
+        (0 < nanoseconds).then(|| Duration::from_nanos(nanoseconds.unsigned_abs()))
+    }
+
+    pub(crate) fn tcp_ports(&self) -> impl Iterator<Item = u16> {
+        self.exposed_ports.keys().filter_map(|port| port.trim_end_matches("/tcp").parse().ok())
     }
 }
 

@@ -19,11 +19,14 @@ use tar::EntryType;
 use super::archive::Archive;
 use super::catalog::Layer;
 use super::compression::{IMAGE_BYTES_MAX, Limited, decompressed, excess, expanded_bytes_max};
-use super::digest::Hashing;
+use super::digest::{Digest, Hashing};
 use super::invalid;
 
 /// The limit on the entries in all layers of an image.
 const ENTRIES_MAX: u64 = 2_000_000;
+
+/// The limit on the directories that have no entry of their own. Tools write one for nearly every directory.
+const IMPLICIT_DIRECTORIES_MAX: u64 = 50_000;
 
 /// The limit on the headers of one entry, which are kept in memory.
 const HEADER_BYTES_MAX: u64 = 1 << 20;
@@ -42,23 +45,25 @@ const KEPT_MODE: u32 = 0o1777;
 struct Unpacker<'a> {
     root: &'a Path,
     entries: u64,
+    implicit_directories: u64,
     /// Of the files in all layers so far.
     bytes: u64,
-    /// What the current layer has written, with all parents. Its whiteouts spare these.
-    written: BTreeSet<PathBuf>,
+    /// What the current layer has written, with all parents. Its whiteouts spare these. A path can be a hundred times as long as its digest.
+    written: BTreeSet<Digest>,
 }
 
 /// Creates `root` from `layers`. Returns about how many bytes it takes.
 pub(super) fn unpack_all(archive: &Archive, layers: &[Layer], root: &Path) -> io::Result<u64> {
     create_directory(root, 0o755)?;
-    let mut unpacker = Unpacker { root, entries: 0, bytes: 0, written: BTreeSet::new() };
+    let mut unpacker =
+        Unpacker { root, entries: 0, implicit_directories: 0, bytes: 0, written: BTreeSet::new() };
     for (layer, number) in layers.iter().zip(1..) {
         let unpacked = unpacker.unpack(archive, layer);
         unpacked.map_err(|error| {
             io::Error::new(error.kind(), format!("layer {number} of {}: {error}", layers.len()))
         })?;
     }
-    Ok(unpacker.bytes + ENTRY_BYTES * unpacker.entries)
+    Ok(unpacker.bytes + ENTRY_BYTES * (unpacker.entries + unpacker.implicit_directories))
 }
 
 impl Unpacker<'_> {
@@ -121,7 +126,7 @@ impl Unpacker<'_> {
             return self.remove_lower(&parent.join(OsStr::from_bytes(hidden)));
         }
         let mode = entry.header().mode()? & KEPT_MODE;
-        self.written.insert(path.clone());
+        self.written.insert(digest_of(&path));
         if kind.is_dir() && is_directory(&path) {
             return fs::set_permissions(&path, Permissions::from_mode(mode | 0o700));
         }
@@ -157,22 +162,30 @@ impl Unpacker<'_> {
     }
 
     fn create_parents(&mut self, directory: &Path) -> io::Result<()> {
-        let missing =
-            directory.ancestors().take_while(|path| *path != self.root && !self.written.contains(*path));
+        let missing = directory
+            .ancestors()
+            .take_while(|path| *path != self.root && !self.written.contains(&digest_of(path)));
         for path in Vec::from_iter(missing).into_iter().rev() {
             if !is_directory(path) {
+                self.implicit_directories += 1;
+                if IMPLICIT_DIRECTORIES_MAX < self.implicit_directories {
+                    let limit = IMPLICIT_DIRECTORIES_MAX;
+                    return Err(invalid(format!(
+                        "the image has more than {limit} directories without an entry"
+                    )));
+                }
                 // It replaces a file of a lower layer.
                 remove(path)?;
                 create_directory(path, 0o755)?;
             }
-            self.written.insert(path.to_owned());
+            self.written.insert(digest_of(path));
         }
         Ok(())
     }
 
     /// Removes what lower layers have at `path`.
     fn remove_lower(&self, path: &Path) -> io::Result<()> {
-        if !self.written.contains(path) {
+        if !self.written.contains(&digest_of(path)) {
             remove(path)
         } else if is_directory(path) {
             self.remove_lower_entries(path)
@@ -186,6 +199,11 @@ impl Unpacker<'_> {
             fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
         paths.iter().try_for_each(|path| self.remove_lower(path))
     }
+}
+
+fn digest_of(path: &Path) -> Digest {
+    // Equal paths can differ in their slashes.
+    Digest::of(PathBuf::from_iter(path).as_os_str().as_bytes())
 }
 
 fn write_file(contents: &mut impl Read, path: &Path, mode: u32) -> io::Result<()> {

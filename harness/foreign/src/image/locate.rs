@@ -21,6 +21,8 @@ pub(super) struct Found {
     pub(super) image: Listed,
     pub(super) archive: Archive,
     pub(super) source: PathBuf,
+    /// Whether only its tag has identified it, although the manifest gives a digest too.
+    pub(super) lacks_digest: bool,
     /// Keeps an archive that a tool has exported.
     export: Option<Entry>,
 }
@@ -31,33 +33,37 @@ struct Search {
     problems: Vec<String>,
 }
 
+/// Why a reference leads to no image.
+#[derive(Debug)]
+pub(super) enum Miss {
+    /// Nothing has an image of this name. The string lists what went wrong on the way, if anything.
+    Absent(String),
+    Unusable(String),
+}
+
 /// The image that a manifest in `directory` calls `reference`.
-pub(super) fn by_reference(directory: &Path, reference: &str) -> Result<Found, String> {
+pub(super) fn by_reference(directory: &Path, reference: &str) -> Result<Found, Miss> {
     let path = directory.join(reference);
     let has_extension = EXTENSIONS.iter().any(|extension| reference.ends_with(extension));
     // A directory with the name of the image often has its sources.
     if has_extension || is_archive(&path) {
-        return at_path(&path);
+        return at_path(&path).map_err(Miss::Unusable);
     }
-    let Some(name) = Name::parse(reference) else { return at_path(&path) };
+    let Some(name) = Name::parse(reference) else { return at_path(&path).map_err(Miss::Unusable) };
     let mut search = Search::default();
-    let mut all = archives_in(directory)
-        .into_iter()
-        .filter_map(|path| search.archive(&path, |image| name.matches(image, &path)));
-    if let Some(first) = all.next() {
-        return match all.find(|other| other.image.id != first.image.id) {
-            Some(other) => Err(format!(
-                "is ambiguous: {} and {} have different images of that name",
-                first.source.display(),
-                other.source.display()
-            )),
-            None => Ok(first),
-        };
+    if let Some(found) = search.archives(directory, name)? {
+        return Ok(found);
     }
-    search.tools(reference, |_| true).ok_or_else(|| {
-        let command = format!("docker save -o {}.tar {reference}", name.short());
-        format!("was not found{}; in {}, export it with: {command}", search.summary(), directory.display())
-    })
+    if let Some(found) = search.tools(reference, |_| true) {
+        return Ok(found);
+    }
+    // Docker's classic image store does not save the digest under which a registry knows an image.
+    if name.has_digest()
+        && let Some(found) = Search::default().archives(directory, name.without_digest())?
+    {
+        return Ok(Found { lacks_digest: true, ..found });
+    }
+    Err(Miss::Absent(search.summary()))
 }
 
 /// The image `id`, which was at `source` when it was pinned.
@@ -79,7 +85,9 @@ fn at_path(path: &Path) -> Result<Found, String> {
     let unreadable = |error| format!("cannot be read from {}: {error}", path.display());
     let archive = Archive::open(path).map_err(unreadable)?;
     match <[Listed; 1]>::try_from(catalog::list(&archive).map_err(unreadable)?) {
-        Ok([image]) => Ok(Found { image, archive, source: path.to_owned(), export: None }),
+        Ok([image]) => {
+            Ok(Found { image, archive, source: path.to_owned(), lacks_digest: false, export: None })
+        }
         Err(several) => {
             let names = Vec::from_iter(several.iter().filter_map(|image| image.names.first().cloned()));
             Err(format!(
@@ -91,7 +99,8 @@ fn at_path(path: &Path) -> Result<Found, String> {
     }
 }
 
-fn archives_in(directory: &Path) -> Vec<PathBuf> {
+/// The archives and layouts in `directory`.
+pub(super) fn archives_in(directory: &Path) -> Vec<PathBuf> {
     let mut paths =
         Vec::from_iter(fs::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path()));
     let has_extension =
@@ -101,18 +110,43 @@ fn archives_in(directory: &Path) -> Vec<PathBuf> {
     paths
 }
 
+/// Whether `path` is an archive or a layout that has an image.
+pub(super) fn has_image(path: &Path) -> bool {
+    Archive::open(path).and_then(|archive| catalog::list(&archive)).is_ok()
+}
+
 fn is_archive(path: &Path) -> bool {
     path.is_file() || [OCI_INDEX, DOCKER_MANIFEST].iter().any(|name| path.join(name).is_file())
 }
 
 impl Search {
+    fn archives(&mut self, directory: &Path, name: Name<'_>) -> Result<Option<Found>, Miss> {
+        let paths = archives_in(directory);
+        let mut all = paths.iter().filter_map(|path| self.archive(path, |image| name.matches(image, path)));
+        let Some(first) = all.next() else { return Ok(None) };
+        match all.find(|other| other.image.id != first.image.id) {
+            Some(other) => Err(Miss::Unusable(format!(
+                "is ambiguous: {} and {} have different images of that name",
+                first.source.display(),
+                other.source.display()
+            ))),
+            None => Ok(Some(first)),
+        }
+    }
+
     fn archive(&mut self, path: &Path, is_wanted: impl Fn(&Listed) -> bool) -> Option<Found> {
         let listed = Archive::open(path).and_then(|archive| Ok((catalog::list(&archive)?, archive)));
         let name = path.file_name().unwrap_or_default().display();
         let (images, archive) =
             listed.map_err(|error| self.problems.push(format!("{name}: {error}"))).ok()?;
         let source = std::path::absolute(path).ok()?;
-        Some(Found { image: images.into_iter().find(is_wanted)?, archive, source, export: None })
+        Some(Found {
+            image: images.into_iter().find(is_wanted)?,
+            archive,
+            source,
+            lacks_digest: false,
+            export: None,
+        })
     }
 
     fn tools(&mut self, name: &str, is_wanted: impl Fn(&Listed) -> bool) -> Option<Found> {

@@ -42,12 +42,22 @@ impl<'a> Name<'a> {
         if let Some(digest) = self.digest {
             return image.digests.contains(&digest);
         }
+        let (full_names, tags): (Vec<_>, Vec<_>) =
+            image.names.iter().partition(|name| name.contains([':', '/']));
+        if !full_names.is_empty() {
+            return full_names.iter().any(|name| Name::parse(name) == Some(self));
+        }
         let file = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let stem = EXTENSIONS.iter().find_map(|extension| file.strip_suffix(extension)).unwrap_or(file);
-        image
-            .names
-            .iter()
-            .any(|name| Name::parse(name) == Some(self) || name == self.tag && stem == self.short())
+        stem == self.short() && tags.iter().any(|tag| *tag == self.tag || Name::parse(tag) == Some(self))
+    }
+
+    pub(super) const fn has_digest(self) -> bool {
+        self.digest.is_some()
+    }
+
+    pub(super) const fn without_digest(self) -> Self {
+        Self { digest: None, ..self }
     }
 
     /// The last part of its repository.

@@ -276,3 +276,52 @@ fn random_layers_and_damaged_archives_change_nothing_outside_the_root() {
     }
     assert!((30..270).contains(&unpacked), "{unpacked}");
 }
+
+/// Whether `reference` finds an image in the layout called `directory`, whose index has these `annotations` for it.
+fn is_found(reference: &str, directory: &str, annotations: Value) -> bool {
+    let layout = Layout::new();
+    let mut image = layout.image(ARCHITECTURE, &[], <[u8]>::to_vec);
+    image["annotations"] = annotations;
+    layout.index(&[image]);
+    let listed = catalog::list(&Archive::open(layout.0.path()).unwrap()).unwrap();
+    Name::parse(reference).unwrap().matches(&listed[0], directory.as_ref())
+}
+
+#[test]
+fn a_tag_is_not_the_name_of_an_image() {
+    let tag = |tag: &str| json!({ "org.opencontainers.image.ref.name": tag });
+    let saved = |tag: &str| json!({ "io.containerd.image.name": format!("redis:{tag}"), "org.opencontainers.image.ref.name": tag });
+    assert!(
+        is_found("redis:alpine", "images", saved("alpine"))
+            && is_found("redis:alpine", "redis", tag("alpine"))
+    );
+    assert!(!is_found("alpine", "images", saved("alpine")) && !is_found("alpine", "redis", tag("alpine")));
+    assert!(!is_found("alpine", "alpine", saved("latest")));
+}
+
+#[test]
+fn an_index_may_list_artifacts_and_platforms_that_were_not_saved() {
+    let layout = Layout::new();
+    let mut artifact = layout.blob(b"<component/>");
+    artifact["mediaType"] = "application/xml".into();
+    let absent = json!({ "digest": Digest::of(b"absent") });
+    layout.index(&[artifact, absent.clone(), layout.image(ARCHITECTURE, &[layer("a=1")], <[u8]>::to_vec)]);
+    assert_eq!(unpack(layout.0.path()).unwrap(), "a=1");
+    layout.index(&[absent, layout.image("riscv64", &[], <[u8]>::to_vec)]);
+    assert!(unpack(layout.0.path()).unwrap_err().to_string().ends_with("only for linux/riscv64"));
+}
+
+#[test]
+fn one_message_has_the_commands_for_all_missing_images() {
+    let builds = Builds {
+        options: "-f compose.yaml".to_owned(),
+        services: [("shop-web".to_owned(), "web".to_owned())].into(),
+    };
+    let missing = ["db:1@sha256:ab", "cache", "shop-web"].map(|reference| (reference, String::new())).into();
+    assert_eq!(
+        missing::error(&missing, &builds, "shop".as_ref()).to_string(),
+        "the image \"cache\" was not found, nor were \"db:1@sha256:ab\", \"shop-web\"; in shop, run: docker compose -f compose.yaml \
+         build web && docker pull cache && docker pull db:1@sha256:ab && docker tag db:1@sha256:ab db:1 && docker save -o cache.tar \
+         cache db:1 shop-web"
+    );
+}

@@ -5,7 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use contract::program_files::inside;
 use serde::Deserialize;
 
-use super::{CommandLine, Service, missing};
+use super::{CommandLine, HealthSettings, Service, missing};
 
 /// Where the programs in an image find `{data}`, their logs and their assertions.
 pub(crate) const HOME_IN_ROOT: &str = "/tribunal";
@@ -21,6 +21,8 @@ pub struct Volume {
     pub target: PathBuf,
     pub contents: VolumeContents,
     pub is_read_only: bool,
+    /// Whether it begins without the files that the image has there.
+    pub is_empty: bool,
 }
 
 /// What a [`Volume`] has at the first start.
@@ -33,6 +35,8 @@ pub enum VolumeContents {
     Bind(PathBuf),
     /// The same directory as in all volumes with this name.
     Shared(String),
+    /// A file with this text.
+    Text(String),
 }
 
 /// Resource limits of the programs in an image.
@@ -57,8 +61,11 @@ struct VolumeTable {
     target: PathBuf,
     source: Option<PathBuf>,
     shared: Option<String>,
+    content: Option<String>,
     #[serde(default)]
     read_only: bool,
+    #[serde(default)]
+    empty: bool,
 }
 
 impl<'de> Deserialize<'de> for Volume {
@@ -68,28 +75,37 @@ impl<'de> Deserialize<'de> for Volume {
 }
 
 impl Volume {
-    fn of_table(VolumeTable { target, source, shared, read_only }: VolumeTable) -> Result<Self, String> {
+    fn of_table(
+        VolumeTable { target, source, shared, content, read_only, empty }: VolumeTable,
+    ) -> Result<Self, String> {
         check_target(&target)?;
         let is_name = |name: &str| {
             name.starts_with(|char: char| char.is_ascii_alphanumeric())
                 && name.chars().all(|char| char.is_ascii_alphanumeric() || "._-".contains(char))
         };
-        let contents = match (source, shared) {
-            (None, None) => VolumeContents::Image,
-            (Some(source), None) => VolumeContents::Bind(inside(&source).ok_or_else(|| {
+        let contents = match (source, shared, content) {
+            (None, None, None) => VolumeContents::Image,
+            (Some(source), None, None) if source == Path::new(".") => VolumeContents::Bind(PathBuf::new()),
+            (Some(source), None, None) => VolumeContents::Bind(inside(&source).ok_or_else(|| {
                 format!(
                     "{source:?} is not below the directory of the manifest; a run keeps a copy of each source"
                 )
             })?),
-            (None, Some(name)) if is_name(&name) => VolumeContents::Shared(name),
-            (None, Some(name)) => {
+            (None, Some(name), None) if is_name(&name) => VolumeContents::Shared(name),
+            (None, Some(name), None) => {
                 return Err(format!(
                     "{name:?} is not a name for a volume: use letters, digits, `.`, `_` and `-`"
                 ));
             }
-            (Some(_), Some(_)) => return Err("a volume has either `source` or `shared`".to_owned()),
+            (None, None, Some(text)) => VolumeContents::Text(text),
+            _ => return Err("a volume has either `source` or `shared` or `content`".to_owned()),
         };
-        Ok(Self { target, contents, is_read_only: read_only })
+        Ok(Self { target, contents, is_read_only: read_only, is_empty: empty })
+    }
+
+    /// One that begins with the files of the image.
+    pub(crate) const fn of_image(target: PathBuf) -> Self {
+        Self { target, contents: VolumeContents::Image, is_read_only: false, is_empty: false }
     }
 }
 
@@ -98,7 +114,7 @@ impl Service {
     pub(crate) fn bind_sources(&self) -> impl Iterator<Item = &PathBuf> {
         self.volumes.iter().filter_map(|volume| match &volume.contents {
             VolumeContents::Bind(source) => Some(source),
-            VolumeContents::Image | VolumeContents::Shared(_) => None,
+            VolumeContents::Image | VolumeContents::Shared(_) | VolumeContents::Text(_) => None,
         })
     }
 
@@ -127,7 +143,7 @@ impl Service {
             ("volumes", !self.volumes.is_empty()),
             ("tmpfs", !self.tmpfs.is_empty()),
             ("ulimits", self.ulimits.nofile.is_some()),
-            ("healthcheck", !self.healthcheck),
+            ("healthcheck", self.healthcheck.settings() != Some(&HealthSettings::default())),
         ]);
         match (of_image, &self.run) {
             (Some(key), _) => Some((key, format!("`{key}` needs an `image`"))),

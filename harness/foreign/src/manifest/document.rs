@@ -92,8 +92,10 @@ impl Source<'_> {
         for (name, table) in tables {
             let table = self.table(table)?;
             self.check_keys(Some(name.get_ref()), &table, &KEYS.of_service)?;
-            let service: Service = self.deserialize(Some(name.get_ref()), table)?;
-            services.push(Service { name: Some(name.into_inner().into_owned()), ..service });
+            let mut service: Service = self.deserialize(Some(name.get_ref()), table)?;
+            service.name = Some(name.into_inner().into_owned());
+            service.list_own_test();
+            services.push(service);
         }
         naming::assign(&mut services);
         Ok(services)
@@ -198,10 +200,9 @@ mod tests {
     #[test]
     fn every_key_is_known_and_described_to_editors() {
         assert_eq!(fields::<Service>(), KEYS.of_service.iter().cloned().collect());
-        let of_system = KEYS
-            .of_top_level
-            .iter()
-            .filter(|key| !KEYS.of_service.contains(key) && ![SERVICES, "compose"].contains(&key.as_str()));
+        let of_system = KEYS.of_top_level.iter().filter(|key| {
+            !KEYS.of_service.contains(key) && ![SERVICES, "compose", "test-service"].contains(&key.as_str())
+        });
         assert_eq!(fields::<Manifest>(), of_system.cloned().collect());
     }
 }

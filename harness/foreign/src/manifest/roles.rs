@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use contract::Addresses;
+use contract::process_system::{Part, ServiceNodes};
 use nemesis::layout::{Host, Role, StopScope};
 use nemesis::{Layout, Roster, UnknownName};
 use replication::NodeId;
@@ -115,6 +116,12 @@ impl Manifest {
                 roles.entry(service.role()).or_default().extend(nodes);
             }
         }
+        // Another service may be called like a node, which then needs a host name that resolves to it.
+        let is_taken = |node: &&NodeId| layout.is_name_of_other(**node);
+        for node in Vec::from_iter(layout.hosts.keys().filter(is_taken).copied()) {
+            let host = layout.hosts.entry(node).or_default();
+            host.hostname = host.hostname.take().or_else(|| host.aliases.first().cloned());
+        }
         for (name, nodes) in roles {
             // The nodes of the role that get no faults keep running.
             let spares = self.spares_of(name, self.services_of(name).map(Service::count).sum());
@@ -127,6 +134,28 @@ impl Manifest {
     pub fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
         let role = self.via.as_deref().unwrap_or(self.main_role());
         roster.all_nodes().into_iter().filter(|node| self.service_of(*node).role() == role).collect()
+    }
+
+    /// Its services with their nodes in `roster`. Empty if it has only one.
+    pub(crate) fn service_nodes(&self, roster: &Roster) -> Vec<ServiceNodes> {
+        let describe = |service: &Service| {
+            let mut nodes = roster.all_nodes();
+            nodes.retain(|node| self.service_of(*node).name == service.name);
+            let part = match service.lifetime {
+                _ if service.role() == self.main_role() => Part::UnderTest,
+                Lifetime::Job => Part::Job,
+                Lifetime::Test => Part::Workload,
+                Lifetime::Server | Lifetime::Any if service.gets_faults() => Part::Server,
+                Lifetime::Server | Lifetime::Any => Part::WithoutFaults,
+            };
+            ServiceNodes {
+                name: service.name.clone().unwrap_or_default(),
+                role: service.role().to_owned(),
+                part,
+                nodes,
+            }
+        };
+        if self.services.len() == 1 { Vec::new() } else { self.services.iter().map(describe).collect() }
     }
 
     /// The node of `service` that sets the cluster up.
@@ -209,8 +238,8 @@ impl Manifest {
             ("spares", format!("at most {} of {nodes} nodes can be spared", nodes - 1))
         } else if service.spares.is_some() && service.spares != self.stated_spares(role) {
             ("spares", format!("the services of the role {role:?} have different `spares`"))
-        } else if is_main && service.lifetime == Lifetime::Job {
-            ("lifetime", format!("a job cannot have the main role, {role:?}"))
+        } else if is_main && service.lifetime.must_end() {
+            ("lifetime", format!("a job or a test cannot have the main role, {role:?}"))
         } else if is_main && !service.gets_faults() {
             let advice = "if clients talk to a proxy, name its role in `via`";
             ("faults", format!("the main role, {role:?}, is under test and always gets faults; {advice}"))

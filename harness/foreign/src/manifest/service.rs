@@ -3,6 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::num::NonZeroU16;
 use std::path::PathBuf;
 
 use serde::de::value::MapAccessDeserializer;
@@ -11,8 +12,8 @@ use serde::{Deserialize, Deserializer};
 
 use super::naming::Naming;
 use super::{
-    Check, CommandLine, Manifest, NODES_MAX, Pattern, Primary, Probe, Request, StopSignal, TestEntry,
-    Ulimits, ValueProbe, ValueSource, Volume,
+    Check, CommandLine, HealthCheck, Manifest, NODES_MAX, Pattern, Primary, Probe, Request, StopSignal,
+    TestEntry, Ulimits, ValueProbe, ValueSource, Volume,
 };
 use crate::template::Template;
 
@@ -77,9 +78,13 @@ pub struct Service {
     pub tmpfs: Vec<PathBuf>,
     #[serde(default)]
     pub ulimits: Ulimits,
-    /// Whether the health check of the image is the default for `ready`.
-    #[serde(default = "yes")]
-    pub healthcheck: bool,
+    #[serde(default)]
+    pub healthcheck: HealthCheck,
+    /// Without a check, its first start is ready once one of these accepts a connection. An empty list stands for those of the image.
+    pub ports: Option<Vec<NonZeroU16>>,
+    /// Whether its standard input is a pipe that stays open, instead of an empty file.
+    #[serde(default)]
+    pub stdin_open: bool,
     /// Files by name, written to the node's data directory before its first start.
     #[serde(default)]
     pub files: BTreeMap<String, String>,
@@ -89,6 +94,9 @@ pub struct Service {
     /// Environment variables of the node.
     #[serde(default)]
     pub env: BTreeMap<String, String>,
+    /// Variables that it does not inherit.
+    #[serde(default)]
+    pub unset_env: Vec<String>,
     /// User that runs the node: one of the image, or one of the machine if tribunal was started by root.
     pub user: Option<String>,
     /// Directories of the machine that are replaced by a private one on each node.
@@ -138,6 +146,15 @@ pub enum Lifetime {
     Job,
     /// It may succeed at any time, and is not started again after that.
     Any,
+    /// It is a test command, and runs only as that.
+    Test,
+}
+
+impl Lifetime {
+    /// Whether a node has no server that could be probed, or be hit by a fault.
+    pub(crate) const fn must_end(self) -> bool {
+        matches!(self, Self::Job | Self::Test)
+    }
 }
 
 /// Whether a command that has ended by itself is started again.
@@ -155,7 +172,7 @@ pub enum Restart {
 impl Service {
     /// Whether the nemesis may touch its nodes.
     pub fn gets_faults(&self) -> bool {
-        self.faults.unwrap_or(self.lifetime != Lifetime::Job)
+        self.faults.unwrap_or(!self.lifetime.must_end())
     }
 
     /// Whether only the process that `run` started is signalled when a node is asked to stop, as in a container.
@@ -180,7 +197,9 @@ impl Service {
         let optional = [("run", &self.run), ("setup", &self.setup), ("version", &self.version)];
         let optional = optional.into_iter().filter_map(|(key, command)| Some((key, command.as_ref()?)));
         let of_probes = self.probes().filter_map(|(key, probe)| Some((key, probe.command()?)));
-        let tests = self.tests.values().map(|entry| ("tests", &entry.run));
+        let tests = self.tests.values().filter_map(|entry| Some(("tests", entry.run.as_ref()?)));
+        let health_check = self.healthcheck.settings().and_then(|settings| settings.test.as_ref());
+        let tests = tests.chain(health_check.into_iter().flatten().map(|word| ("healthcheck", word)));
         let texts = optional
             .chain(self.post_start.iter().map(|hook| ("post-start", hook)))
             .chain(of_probes)

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use contract::program_files::inside;
 
-use super::{Manifest, Service};
+use super::{Lifetime, Manifest, Service, TestEntry};
 
 impl Manifest {
     /// Whether operations can be sent to the system.
@@ -17,18 +17,31 @@ impl Manifest {
         self.setup_complete.is_some() || self.services.iter().any(Service::may_have_tests)
     }
 
-    /// The files and directories beside the manifest that are needed, although no command names them.
+    /// The files and directories beside the manifest that programs of the machine need, although no command names them.
     pub(crate) fn included(&self) -> Vec<PathBuf> {
-        let templates = self.services.iter().flat_map(|service| &service.templates);
+        let on_machine = self.services.iter().filter(|service| service.image.is_none());
+        let templates = on_machine.flat_map(|service| &service.templates);
         self.include.iter().chain(templates).cloned().collect()
     }
 }
 
 impl Service {
+    /// Makes the command of a test service one of its `tests`, unless an entry there already stands for it.
+    pub(super) fn list_own_test(&mut self) {
+        if self.lifetime == Lifetime::Test && self.tests.values().all(|entry| entry.run.is_some()) {
+            self.tests.entry(self.name.clone().unwrap_or_default()).or_insert(TestEntry::OF_SERVICE);
+        }
+    }
+
     /// The first test or template that is not allowed: its key, and a sentence that says why.
     pub(super) fn first_invalid_test(&self) -> Option<(&'static str, String)> {
         if let Some(error) = self.tests.iter().find_map(|(name, entry)| entry.first_error(name)) {
             return Some(("tests", error));
+        }
+        if self.lifetime != Lifetime::Test
+            && let Some((name, _)) = self.tests.iter().find(|(_, entry)| entry.run.is_none())
+        {
+            return Some(("tests", format!("the test {name} has no `run`")));
         }
         self.templates.iter().enumerate().find_map(|(index, path)| {
             let message = if inside(path).is_none() {

@@ -11,7 +11,8 @@ use serde::{Deserialize, Deserializer};
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields, remote = "Self")]
 pub struct TestEntry {
-    pub run: String,
+    /// `None` for the command of a service whose `lifetime` is `test`.
+    pub run: Option<String>,
     #[serde(default = "serial_driver")]
     pub kind: CommandKind,
     /// The exit codes with which it says that it could not test anything, for example because a server was down.
@@ -20,6 +21,9 @@ pub struct TestEntry {
 }
 
 impl TestEntry {
+    /// Runs the command of its service.
+    pub(super) const OF_SERVICE: Self = Self { run: None, kind: serial_driver(), inconclusive: Vec::new() };
+
     /// Why it is not allowed under this `name`.
     pub(super) fn first_error(&self, name: &str) -> Option<String> {
         let is_plain = |char: char| char.is_alphanumeric() || "._-".contains(char);
@@ -27,7 +31,7 @@ impl TestEntry {
             Some(format!(
                 "{name:?} is not a name for a test: use up to {NAME_BYTES_MAX} letters, digits, `.`, `_` and `-`"
             ))
-        } else if self.run.trim().is_empty() {
+        } else if self.run.as_ref().is_some_and(|run| run.trim().is_empty()) {
             Some(format!("the command of the test {name} is empty"))
         } else if self.inconclusive.contains(&0) {
             Some(format!("the exit code 0 of the test {name} cannot be inconclusive: it means success"))
@@ -60,7 +64,7 @@ impl<'de> Visitor<'de> for CommandOrTable {
     }
 
     fn visit_str<E: Error>(self, run: &str) -> Result<TestEntry, E> {
-        Ok(TestEntry { run: run.to_owned(), kind: serial_driver(), inconclusive: Vec::new() })
+        Ok(TestEntry { run: Some(run.to_owned()), ..TestEntry::OF_SERVICE })
     }
 
     fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<TestEntry, A::Error> {

@@ -11,6 +11,7 @@ use contract::event_log::EventLog as Tail;
 use nemesis::safe_open;
 use replication::replica::Incarnation;
 
+use super::wakeup::{Reopened, Woken};
 use crate::antithesis::{self, Assertion, LOST, Malformed, Outcome};
 use crate::event::Event;
 
@@ -19,6 +20,9 @@ pub(crate) const DIRECTORY: &str = "assertions";
 
 /// The prefix of the files in it that belong to a test command.
 pub(super) const COMMAND_PREFIX: &str = "command-";
+
+/// What a file has before any program writes to it. A file that begins otherwise has been truncated.
+pub(super) const FIRST_LINE: &[u8] = b"\n";
 
 /// Reading ends when this much of a file has been read. From then on the file is truncated.
 const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -65,6 +69,11 @@ impl Assertions {
         if self.file.is_too_long { FILE_BYTES_MAX } else { self.file.tail.offset() }
     }
 
+    /// See [`SdkFile::note_writers`].
+    pub(super) fn note_writers(&mut self, woken: &Woken) -> Option<Event> {
+        self.file.note_writers(woken)
+    }
+
     /// The events of the complete lines that were written since the last call.
     pub(super) fn read(&mut self) -> Vec<Event> {
         self.file.read(&mut self.filter)
@@ -92,6 +101,17 @@ impl SdkFile {
         Self { path, tail, is_too_long: FILE_BYTES_MAX <= offset }
     }
 
+    /// Begins again if another program has truncated the file. The event says that this may have erased unread lines.
+    pub(super) fn note_writers(&mut self, woken: &Woken) -> Option<Event> {
+        let reopened = woken.reopened.get(self.path.file_name()?.to_str()?)?;
+        if self.is_too_long || safe_open::read_begin(&self.path, 1).is_ok_and(|begin| begin == FIRST_LINE) {
+            return None;
+        }
+        self.tail.rewind();
+        let reason = "a program truncated their file just after another had written to it; let them append";
+        (*reopened == Reopened::BeforeRead).then(|| Event::UnreadAssertions(reason.to_owned()))
+    }
+
     /// The events of the complete lines that were written since the last call.
     pub(super) fn read(&mut self, filter: &mut Filter) -> Vec<Event> {
         if self.is_too_long {
@@ -104,6 +124,10 @@ impl SdkFile {
         }
         // Without a free file descriptor, the lines are read later.
         let lines = self.tail.fresh_lines().unwrap_or_default();
+        // The first writer may still truncate the file.
+        if self.tail.position() == FIRST_LINE.len() as u64 {
+            self.tail.rewind();
+        }
         let mut events = Vec::new();
         lines.iter().for_each(|line| filter.parse(line, &mut events));
         if FILE_BYTES_MAX <= self.tail.position() {

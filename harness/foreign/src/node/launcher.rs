@@ -3,6 +3,7 @@
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 use std::{fs, io};
 
 use contract::system::SIMULATED_VARIABLE;
@@ -11,13 +12,17 @@ use nemesis::lab::{OpenFiles, RootEntry};
 use nemesis::node_files::ROOT;
 use rustix::process::Signal;
 
+use crate::antithesis::DIRECTORY_VARIABLE;
 use crate::container::{Container, SHELL};
 use crate::is_simulated;
-use crate::manifest::{CommandLine, HOME_IN_ROOT, Lifetime, Service, StopSignal};
+use crate::manifest::{CommandLine, HOME_IN_ROOT, Service, StopSignal, Time};
 use crate::template::Template;
 
 /// The `PATH` of an image that sets none.
 const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+
+/// Docker's.
+const HEALTH_TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 
 pub(super) struct Launcher<'a> {
     service: &'a Service,
@@ -26,6 +31,8 @@ pub(super) struct Launcher<'a> {
     optional_template: Template,
     /// The node's data directory, for this process.
     data: PathBuf,
+    /// Where programs see the directory for their assertions. `None` if the system cannot have test commands.
+    sdk_directory: Option<PathBuf>,
     root: Option<Root>,
 }
 
@@ -36,10 +43,22 @@ struct Root {
 
 impl<'a> Launcher<'a> {
     /// For the node with the data directory `data`. No other program may have been started.
-    pub(super) fn new(service: &'a Service, template: &'a Template, data: &Path) -> io::Result<Self> {
+    pub(super) fn new(
+        service: &'a Service,
+        template: &'a Template,
+        data: &Path,
+        sdk_directory: Option<PathBuf>,
+    ) -> io::Result<Self> {
         let optional_template = template.for_commands_of(service);
         if service.image.is_none() {
-            return Ok(Self { service, template, optional_template, data: data.to_owned(), root: None });
+            return Ok(Self {
+                service,
+                template,
+                optional_template,
+                data: data.to_owned(),
+                sdk_directory,
+                root: None,
+            });
         }
         let container = Container::read(data.parent().unwrap_or(data))?;
         let workdir = container.workdir(service);
@@ -56,6 +75,7 @@ impl<'a> Launcher<'a> {
                 ROOT.as_ref(),
                 &Path::new(HOME_IN_ROOT).join(data.file_name().unwrap_or_default()),
             )?,
+            sdk_directory,
             root: Some(Root { container, entry }),
         })
     }
@@ -85,10 +105,28 @@ impl<'a> Launcher<'a> {
         }
     }
 
-    /// The health check of the node's image, unless the node has no use for it.
-    pub(super) fn health_check(&self) -> Option<Command> {
-        let words = self.root.as_ref()?.container.config.health_check()?;
-        (self.service.healthcheck && self.service.lifetime != Lifetime::Job).then(|| self.words(&words))
+    /// The command and the timeout of the node's health check, unless the node has no use for one.
+    pub(super) fn health_check(&self) -> Option<(Command, Duration)> {
+        let config = &self.root.as_ref()?.container.config;
+        let settings = self.service.healthcheck.settings()?;
+        let words = config.health_check(settings.test.as_deref())?;
+        let timeout = settings.timeout.map(|Time(timeout)| timeout).or_else(|| config.health_timeout());
+        (!self.service.lifetime.must_end())
+            .then(|| (self.words(&words), timeout.unwrap_or(HEALTH_TIMEOUT_DEFAULT)))
+    }
+
+    /// The ports on which the server is expected to listen. Those of the image say little about another command.
+    pub(super) fn ports(&self) -> Vec<u16> {
+        let service = self.service;
+        match (&service.ports, &self.root) {
+            _ if service.lifetime.must_end() => Vec::new(),
+            (Some(ports), Some(root))
+                if ports.is_empty() && service.run.is_none() && service.entrypoint.is_none() =>
+            {
+                root.container.config.tcp_ports().collect()
+            }
+            (ports, _) => ports.iter().flatten().map(|port| port.get()).collect(),
+        }
     }
 
     /// A command of the manifest.
@@ -113,7 +151,13 @@ impl<'a> Launcher<'a> {
             Some(root) => root.prepare(&mut command),
             None => _ = command.current_dir(&self.data).env("HOME", &self.data),
         }
+        for name in &self.service.unset_env {
+            command.env_remove(name);
+        }
         command.envs(self.service.env.iter().map(|(name, value)| (name, self.optional_template.fill(value))));
+        if let Some(directory) = &self.sdk_directory {
+            command.env(DIRECTORY_VARIABLE, directory);
+        }
         command
     }
 

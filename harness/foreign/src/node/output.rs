@@ -14,7 +14,7 @@ use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
 
 use super::assertions::Assertions;
-use super::wakeup::Written;
+use super::wakeup::{Woken, Written};
 use crate::event::{Event, EventLog, REPORTS_MAX, machine_ns};
 use crate::manifest::{Primary, Service};
 use crate::printed::Printed;
@@ -117,6 +117,11 @@ impl<'a> Output<'a> {
     /// Whether [`Self::read`] has more to do, although nothing has been written since.
     pub(super) const fn is_behind(&self) -> bool {
         self.is_behind
+    }
+
+    /// Notices that a second program writes to the file of assertions.
+    pub(super) fn note_writers(&mut self, woken: &Woken, log: &mut EventLog) -> io::Result<()> {
+        log.write_changes(self.assertions.note_writers(woken))
     }
 
     /// Logs the events of the complete lines that were `written` since the last call.

@@ -95,6 +95,11 @@ impl Prober {
         Self { method, pattern, pace, pause: pace.every, result: None, state }
     }
 
+    /// The same, but its first run comes after one pause.
+    pub(super) fn delayed(self) -> Self {
+        Self { state: State::Waiting { until: Instant::now() + self.pause }, ..self }
+    }
+
     /// Returns to the shortest time between two runs, because the result may have changed.
     pub(super) fn reset_interval(&mut self) {
         self.pause = self.pace.every;

@@ -12,20 +12,30 @@ use super::probe::{Method, Pace, Prober, Reply, Requester, Shell};
 use super::query::Query;
 use super::wakeup::Woken;
 use crate::event::{Event, EventLog};
-use crate::manifest::{Check, CommandLine, Probe, Request, Service, ValueProbe};
+use crate::manifest::{Check, CommandLine, Probe, Request, Service, Time, ValueProbe};
 use crate::template::Template;
 
 /// Time limit for one run of a probe of `ready`, `primary` or `values`.
 const TIME_MAX: Duration = Duration::from_secs(5);
 
-const READY: Pace = Pace::steady(Duration::from_millis(100), TIME_MAX);
+const READY_INTERVAL: Duration = Duration::from_millis(100);
+const READY: Pace = Pace::steady(READY_INTERVAL, TIME_MAX);
 const PRIMARY: Pace = Pace::steady(Duration::from_millis(300), TIME_MAX);
+
+/// The longest interval of a health check after a restart. The data is initialised by then, and the next fault may wait for the node.
+const RESTART_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Time between two attempts of `setup`.
 const SETUP_INTERVAL: Duration = Duration::from_millis(250);
 
 /// The file in a node's home that says that `setup` has succeeded.
 const SETUP_DONE: &str = "setup.done";
+
+/// The same for the node's first start, if that is probed in another way than later ones.
+const READY_DONE: &str = "ready.done";
+
+/// The most ports that are probed.
+const PORTS_MAX: usize = 8;
 
 /// The same for the end of `version`.
 const VERSION_DONE: &str = "version.done";
@@ -36,8 +46,12 @@ const VALUES: &str = "values";
 pub(super) struct Probes<'a> {
     /// Runs until it has succeeded once, before `ready`.
     setup: Option<Prober>,
-    /// Runs until it has succeeded once.
-    ready: Option<Prober>,
+    /// Run until one has succeeded.
+    ready: Vec<Prober>,
+    /// When the node counts as ready although they fail. A port in a Compose file may have no server.
+    ports_deadline: Option<Instant>,
+    /// `None` if all starts are probed alike.
+    ready_done: Option<PathBuf>,
     /// Runs once the node is ready.
     primary: Option<Prober>,
     /// Run once the node is ready. A server that is still starting may show values that it has not loaded yet.
@@ -83,9 +97,27 @@ impl<'a> Probes<'a> {
         let version_done = context.records.join(VERSION_DONE);
         let version = if version_done.exists() { None } else { service.version.as_ref() };
         let queries = service.value_probes().zip(1..).map(|(values, number)| context.query(values, number));
+        let interval = service.healthcheck.settings().and_then(|settings| settings.interval);
+        let ready_done =
+            (interval.is_some() || service.ports.is_some()).then(|| context.records.join(READY_DONE));
+        let is_first_start = ready_done.as_ref().is_some_and(|done| !done.exists());
+        let health_check = || {
+            context.health_check(
+                interval.map(|Time(it)| if is_first_start { it } else { it.min(RESTART_INTERVAL) }),
+            )
+        };
+        let mut ready =
+            Vec::from_iter(check(service.ready.as_ref(), "ready.log", READY)?.or_else(health_check));
+        let mut ports_deadline = None;
+        if ready.is_empty() && is_first_start {
+            ready = context.ports()?;
+            ports_deadline = Some(Instant::now() + context.starts_within / 2);
+        }
         Ok(Self {
             setup: on_first(setup, "setup.log", Pace::steady(SETUP_INTERVAL, context.starts_within)),
-            ready: check(service.ready.as_ref(), "ready.log", READY)?.or_else(|| context.health_check()),
+            ready,
+            ports_deadline,
+            ready_done,
             primary: check(service.primary_check(), "primary.log", PRIMARY)?,
             queries: queries.collect::<io::Result<_>>()?,
             version: on_first(version, "version.log", READY),
@@ -104,10 +136,11 @@ impl<'a> Probes<'a> {
         }
         self.note_version(woken, log)?;
         if !self.is_ready {
-            self.is_ready = self.has_become_ready(woken, handshake)?;
+            self.is_ready = self.has_become_ready(woken, handshake, log)?;
             if !self.is_ready {
                 return Ok(());
             }
+            self.ready_done.iter().try_for_each(|done| fs::write(done, ""))?;
             log.write(Event::Ready)?;
         }
         if let Some(primary) = &mut self.primary
@@ -121,7 +154,7 @@ impl<'a> Probes<'a> {
     /// Ends all probes, because there is no server any more.
     pub(super) fn end(&mut self) {
         self.setup = None;
-        self.ready = None;
+        self.ready.clear();
         self.primary = None;
         self.queries.clear();
     }
@@ -138,14 +171,21 @@ impl<'a> Probes<'a> {
     fn active(&self) -> impl Iterator<Item = &Prober> {
         let probers: Vec<&Prober> = if self.is_ready {
             self.primary.iter().chain(self.queries.iter().map(|query| &query.prober)).collect()
+        } else if let Some(setup) = &self.setup {
+            vec![setup]
         } else {
-            self.setup.iter().chain(&self.ready).take(1).collect()
+            self.ready.iter().collect()
         };
         probers.into_iter().chain(&self.version)
     }
 
-    fn has_become_ready(&mut self, woken: &Woken, handshake: Handshake) -> io::Result<bool> {
-        if self.setup.is_none() && self.ready.is_none() {
+    fn has_become_ready(
+        &mut self,
+        woken: &Woken,
+        handshake: Handshake,
+        log: &mut EventLog,
+    ) -> io::Result<bool> {
+        if self.setup.is_none() && self.ready.is_empty() {
             return Ok(handshake == Handshake::Done);
         }
         if let Some(setup) = &mut self.setup {
@@ -155,7 +195,19 @@ impl<'a> Probes<'a> {
             self.setup = None;
             fs::write(&self.setup_done, "")?;
         }
-        self.ready.as_mut().map_or(Ok(true), |ready| Ok(ready.poll(woken)? == Some(true)))
+        for ready in &mut self.ready {
+            let result = ready.poll(woken)?;
+            if result == Some(true) {
+                self.ready.clear();
+                return Ok(true);
+            }
+        }
+        if !self.ready.is_empty() && self.ports_deadline.is_some_and(|deadline| deadline <= Instant::now()) {
+            self.ready.clear();
+            let warning = "it accepted no connection on its ports; give it a health check, or `ready`";
+            log.write(Event::Warning(warning.to_owned()))?;
+        }
+        Ok(self.ready.is_empty())
     }
 
     /// Logs the first line that the version command prints.
@@ -186,9 +238,22 @@ impl Context<'_> {
         Ok(Prober::new(method, pattern, pace))
     }
 
-    fn health_check(&self) -> Option<Prober> {
-        let shell = Shell::new(self.launcher.health_check()?, &self.records.join("ready.log"));
-        Some(Prober::new(Box::new(shell), None, READY.slowing()))
+    /// With an `interval`, it runs as in Docker.
+    fn health_check(&self, interval: Option<Duration>) -> Option<Prober> {
+        let (command, timeout) = self.launcher.health_check()?;
+        let shell = Box::new(Shell::new(command, &self.records.join("ready.log")));
+        Some(match interval {
+            Some(interval) => Prober::new(shell, None, Pace::steady(interval, timeout)).delayed(),
+            None => Prober::new(shell, None, Pace::steady(READY_INTERVAL, timeout).slowing()),
+        })
+    }
+
+    fn ports(&self) -> io::Result<Vec<Prober>> {
+        let connect = |port: u16| {
+            let probe = Probe::Request(Request::Tcp { address: format!("{{ip}}:{port}"), send: None });
+            self.check(&Check { probe, pattern: None }, "ready.log", READY.slowing())
+        };
+        self.launcher.ports().into_iter().take(PORTS_MAX).map(connect).collect()
     }
 
     fn query<'a>(&self, values: &'a ValueProbe, number: usize) -> io::Result<Query<'a>> {

@@ -65,7 +65,8 @@ impl<'a> Server<'a> {
             stop_signal,
             done,
         };
-        if service.lifetime != Lifetime::Server && server.done.exists() {
+        if service.lifetime == Lifetime::Test || service.lifetime != Lifetime::Server && server.done.exists()
+        {
             return Ok(server);
         }
         if service.restart != Restart::Never {
@@ -88,6 +89,11 @@ impl<'a> Server<'a> {
     /// Whether the node can be ready. A job is only after its end.
     pub(super) fn may_be_ready(&self) -> bool {
         self.service.lifetime != Lifetime::Job || self.is_done()
+    }
+
+    /// Whether its command has run and succeeded.
+    pub(super) fn has_succeeded(&self) -> bool {
+        self.is_done() && self.service.lifetime != Lifetime::Test
     }
 
     pub(super) const fn is_done(&self) -> bool {
@@ -116,7 +122,7 @@ impl<'a> Server<'a> {
                 }
                 let is_done = match self.service.lifetime {
                     Lifetime::Server => false,
-                    Lifetime::Job => true,
+                    Lifetime::Job | Lifetime::Test => true,
                     Lifetime::Any => self.service.restart != Restart::Always,
                 };
                 if is_done && status.success() && !self.is_stopping() {

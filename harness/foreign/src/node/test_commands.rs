@@ -43,6 +43,7 @@ pub(super) struct TestCommands<'a> {
     /// Thousands of commands evaluate the same assertions, so they share this.
     filter: Filter,
     has_logged_finish: bool,
+    expects_assertions: bool,
 }
 
 impl<'a> TestCommands<'a> {
@@ -56,8 +57,12 @@ impl<'a> TestCommands<'a> {
     ) -> io::Result<Self> {
         fs::create_dir_all(records.join(LOGS))?;
         safe_open::open_with(&records.join(ORDERS), OpenOptions::new().create(true).append(true))?;
+        let expects_assertions = !catalogue.service.tests.is_empty() || catalogue.found_templates().is_some();
         if let Some(watcher) = watcher {
             watcher.watch_orders(&home.join(ORDERS), &home.join(DIRECTORY))?;
+            if expects_assertions {
+                watcher.watch_writers(&home.join(DIRECTORY))?;
+            }
         }
         Ok(Self {
             catalogue,
@@ -68,7 +73,13 @@ impl<'a> TestCommands<'a> {
             kept_logs: KeptLogs::default(),
             filter: Filter::default(),
             has_logged_finish: false,
+            expects_assertions,
         })
+    }
+
+    /// Whether the node has test commands, or was prepared for Antithesis.
+    pub(super) const fn expects_assertions(&self) -> bool {
+        self.expects_assertions
     }
 
     /// Gives the server its variables, and logs whether the node was prepared for Antithesis.
@@ -89,7 +100,10 @@ impl<'a> TestCommands<'a> {
             self.sdk.read_fifo(&mut self.filter, &mut events);
         }
         if woken.written.assertions {
-            self.running.values_mut().for_each(|it| events.extend(it.assertions.read(&mut self.filter)));
+            for Running { assertions, .. } in self.running.values_mut() {
+                events.extend(assertions.note_writers(woken));
+                events.extend(assertions.read(&mut self.filter));
+            }
             // Without a free file descriptor, the orders are read later.
             for line in self.orders.fresh_lines().unwrap_or_default() {
                 self.execute(serde_json::from_str(&line)?, &mut events);

@@ -1,6 +1,7 @@
 //! Waits until a server prints something, a child process ends or a probe gets a reply. So a fault can follow at once, and an idle node
 //! costs nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::mem::MaybeUninit;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
@@ -9,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use rustix::fs::inotify::{self, CreateFlags, WatchFlags};
+use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use signal_hook::consts::{SIGCHLD, SIGTERM};
 use signal_hook::low_level::pipe;
 
@@ -36,6 +37,16 @@ pub(super) struct Watcher {
     inotify: OwnedFd,
     /// The watch descriptors of its logs.
     logs: Vec<i32>,
+    /// The files of assertions that a writer has closed, and that nobody has written to since.
+    closed: BTreeSet<String>,
+}
+
+/// When a file was written again, after a writer had closed it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reopened {
+    AfterRead,
+    /// The last lines of the earlier writer may not have been read yet.
+    BeforeRead,
 }
 
 /// What has happened during a wait.
@@ -44,6 +55,8 @@ pub(super) struct Woken {
     pub(super) written: Written,
     /// Whether a child process may have ended.
     pub(super) has_signal: bool,
+    /// By the names of the files.
+    pub(super) reopened: BTreeMap<String, Reopened>,
     sockets: Vec<RawFd>,
 }
 
@@ -91,9 +104,9 @@ impl Wakeup {
             let _ = rustix::io::read(&self.signals, &mut [0; 256]);
             woken.has_signal = true;
         }
-        match &self.watcher {
+        match &mut self.watcher {
             Some(watcher) if woken.is_ready(&watcher.inotify) => {
-                woken.written = watcher.read();
+                watcher.read(&mut woken);
                 self.quiet_until = Instant::now() + self.spacing;
             }
             Some(_) => {}
@@ -117,7 +130,7 @@ impl Watcher {
         let inotify = inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?;
         inotify::add_watch(&inotify, assertions, WatchFlags::MODIFY | WatchFlags::MOVED_TO)?;
         let logs = logs.iter().map(|log| inotify::add_watch(&inotify, log, WatchFlags::MODIFY));
-        Ok(Self { logs: logs.collect::<Result<_, _>>()?, inotify })
+        Ok(Self { logs: logs.collect::<Result<_, _>>()?, inotify, closed: BTreeSet::new() })
     }
 
     /// Also watches the file with the `orders` of test commands, and new links in the directory `assertions`.
@@ -128,23 +141,42 @@ impl Watcher {
         Ok(())
     }
 
+    /// Also reports which files in the directory `assertions` get another writer.
+    pub(super) fn watch_writers(&self, assertions: &Path) -> io::Result<()> {
+        let flags = WatchFlags::MODIFY | WatchFlags::MOVED_TO | WatchFlags::CREATE | WatchFlags::CLOSE_WRITE;
+        inotify::add_watch(&self.inotify, assertions, flags)?;
+        Ok(())
+    }
+
     /// Takes the events that one read returns.
-    fn read(&self) -> Written {
+    fn read(&mut self, woken: &mut Woken) {
         let mut buffer = [MaybeUninit::uninit(); 4096];
         let mut events = inotify::Reader::new(&self.inotify, &mut buffer);
-        let mut written = Written::default();
+        let mut just_closed = BTreeSet::new();
         while let Ok(event) = events.next() {
             if self.logs.contains(&event.wd()) {
-                written.logs = true;
+                woken.written.logs = true;
             } else {
                 // This may also be the event that says that others were lost.
-                written = Written::ALL;
+                woken.written = Written::ALL;
+            }
+            if let Some(name) = event.file_name().and_then(|name| name.to_str().ok())
+                && name.ends_with(".jsonl")
+            {
+                let was_closed = self.closed.remove(name);
+                if event.events().contains(ReadFlags::CLOSE_WRITE) {
+                    just_closed.insert(name.to_owned());
+                } else if just_closed.contains(name) {
+                    woken.reopened.insert(name.to_owned(), Reopened::BeforeRead);
+                } else if was_closed {
+                    woken.reopened.insert(name.to_owned(), Reopened::AfterRead);
+                }
             }
             if events.is_buffer_empty() {
                 break;
             }
         }
-        written
+        self.closed.append(&mut just_closed);
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::log_checker::LogChecker;
+use contract::process_system::{Contents, ServiceNodes};
 use contract::system::EVENT_LOG;
 use contract::test_commands::CommandSettings;
 use contract::{
@@ -51,13 +52,13 @@ impl ExternalSystem {
         }
         let Some(reference) = &service.image else { return Ok(Files::Isolated(directories)) };
         let image = self.package.images.get(reference).map_err(io::Error::other)?;
-        Ok(Files::WithRoot(directories, self.root(node, image, &config.data)?))
+        Ok(Files::WithRoot(directories, self.root(node, image, config)?))
     }
 }
 
 impl ProcessSystem for ExternalSystem {
     fn forms_within(&self) -> Duration {
-        self.package.manifest.starts_within.0
+        self.package.manifest.startup_limit()
     }
 
     /// Makes the names of all nodes resolve, for nodes and clients alike.
@@ -100,10 +101,26 @@ impl ProcessSystem for ExternalSystem {
     fn uses_disk(&self, node: NodeId) -> bool {
         let service = self.package.manifest.service_of(node);
         let Some(Ok(container)) = self.container(service) else { return true };
-        let is_on_disk =
-            |volume: &Volume| !volume.is_read_only && !matches!(volume.contents, VolumeContents::Shared(_));
-        container.volumes(service).iter().any(is_on_disk)
+        // Mounted files of the user are on the disk too, but are more often configuration than data.
+        let is_for_data = |volume: &Volume| !volume.is_read_only && volume.contents == VolumeContents::Image;
+        container.volumes(service).iter().any(is_for_data)
             || service.texts().any(|text| text.contains("{data}"))
+    }
+
+    fn services(&self, roster: &Roster) -> Vec<ServiceNodes> {
+        self.package.manifest.service_nodes(roster)
+    }
+
+    fn contents(&self) -> Contents {
+        let manifest = &self.package.manifest;
+        let of_services = manifest.services.iter().flat_map(|service| service.env.keys());
+        let volumes = manifest.services.iter().flat_map(|service| &service.volumes);
+        let texts = volumes.filter(|volume| matches!(volume.contents, VolumeContents::Text(_)));
+        let files = self.package.files().chain(texts.map(|volume| volume.target.as_path()));
+        Contents {
+            variables: of_services.chain(&manifest.replaced_variables).cloned().collect(),
+            files: files.map(Path::to_owned).collect(),
+        }
     }
 
     fn embed_images(&self, directory: &Path) -> io::Result<()> {

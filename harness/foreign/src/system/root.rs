@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
+use contract::NodeConfig;
 use contract::system::SHARED_VOLUMES;
 use nemesis::in_root::resolve;
 use nemesis::node_files::{Root, RootMount, Source};
@@ -14,10 +15,13 @@ use super::{ExternalSystem, antithesis};
 use crate::container::Container;
 use crate::image::Image;
 use crate::manifest::{HOME_IN_ROOT, NODES_MAX, Volume, VolumeContents};
+use crate::node::round_robin::RoundRobin;
 use crate::node::{assertions, output};
 
 /// What the programs in an image see of the node's own view.
-const OF_NODE: [&str; 4] = ["/proc", "/sys", "/dev", "/etc/hosts"];
+const OF_NODE: [&str; 3] = ["/proc", "/sys", "/dev"];
+
+const HOSTS: &str = "/etc/hosts";
 
 // Names in the node's home.
 const HOSTNAME: &str = "hostname";
@@ -34,8 +38,9 @@ struct Volumes<'a> {
 }
 
 impl ExternalSystem {
-    /// The root of `node`, which has the data directory `data`. Call it once, before the node's first start.
-    pub(super) fn root(&self, node: NodeId, image: &Image, data: &Path) -> io::Result<Root> {
+    /// The root of `node`, which has this `config`. Call it once, before the node's first start.
+    pub(super) fn root(&self, node: NodeId, image: &Image, config: &NodeConfig) -> io::Result<Root> {
+        let data = config.data.as_path();
         let manifest = &self.package.manifest;
         let service = manifest.service_of(node);
         let home = data.parent().unwrap_or(data);
@@ -45,6 +50,11 @@ impl ExternalSystem {
         let in_home = |path: &Path| Path::new(HOME_IN_ROOT).join(path.file_name().unwrap_or_default());
         let mount = |target: &Path, source| RootMount { target: target.to_owned(), source };
         let mut mounts = Vec::from(OF_NODE.map(|path| mount(path.as_ref(), Source::OfNode(path.into()))));
+        let hosts = match RoundRobin::of(manifest, node, &config.addresses) {
+            Some(round_robin) => Source::ReadOnly(round_robin.create(home)?),
+            None => Source::OfNode(HOSTS.into()),
+        };
+        mounts.push(mount(HOSTS.as_ref(), hosts));
         mounts.push(mount("/etc/hostname".as_ref(), Source::ReadOnly(home.join(HOSTNAME))));
         mounts.extend(output::logs(home).map(|log| mount(&in_home(&log), Source::ReadOnly(log.clone()))));
         let assertions = home.join(assertions::DIRECTORY);
@@ -53,7 +63,7 @@ impl ExternalSystem {
         mounts.extend(service.tmpfs.iter().map(|target| mount(target, Source::Tmpfs)));
         let volumes =
             Volumes { image, system: self.directory(), data, shared: home.with_file_name(SHARED_VOLUMES) };
-        let of_data = Volume { target: in_home(data), contents: VolumeContents::Image, is_read_only: false };
+        let of_data = Volume::of_image(in_home(data));
         for volume in container.volumes(service).iter().chain([&of_data]) {
             let source = volumes.create(volume).map_err(|error| {
                 io::Error::new(
@@ -85,11 +95,21 @@ impl Volumes<'_> {
                 self.system.join(source)
             }
             VolumeContents::Bind(source) => self.copy_to_disk(&self.system.join(source), &volume.target)?,
+            VolumeContents::Text(text) => {
+                let path = self.place_on_disk(&volume.target);
+                fs::write(&path, text)?;
+                path
+            }
+            VolumeContents::Image if volume.is_empty => {
+                let path = self.place_on_disk(&volume.target);
+                fs::create_dir(&path)?;
+                path
+            }
             VolumeContents::Image => self.copy_to_disk(&of_image, &volume.target)?,
             VolumeContents::Shared(name) => {
                 let path = self.shared.join(name);
                 fs::create_dir_all(&path)?;
-                if of_image.is_dir() && fs::read_dir(&path)?.next().is_none() {
+                if !volume.is_empty && of_image.is_dir() && fs::read_dir(&path)?.next().is_none() {
                     copy(&of_image, &path)?;
                 }
                 path
@@ -99,12 +119,16 @@ impl Volumes<'_> {
     }
 
     /// Each volume lies directly in the data directory, where no program can replace it with a link.
-    fn copy_to_disk(&self, original: &Path, target: &Path) -> io::Result<PathBuf> {
+    fn place_on_disk(&self, target: &Path) -> PathBuf {
         let mut name = Vec::from_iter(target.iter().skip(1).map(|name| name.to_string_lossy())).join("-");
         while self.data.join(&name).exists() {
             name.push('-');
         }
-        let path = self.data.join(name);
+        self.data.join(name)
+    }
+
+    fn copy_to_disk(&self, original: &Path, target: &Path) -> io::Result<PathBuf> {
+        let path = self.place_on_disk(target);
         match original.canonicalize() {
             Ok(original) => copy(&original, &path)?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => fs::create_dir(&path)?,

@@ -11,8 +11,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use contract::{BrokenProgram, ClusterConfig, NodeOptions, Object, ReplicaStates, World};
+use contract::{BrokenProgram, ClusterConfig, NodeOptions, Object, ProcessSystem, ReplicaStates, World};
 use nemesis::lab::{self, EngineCommand};
+use record::services::{ServiceSummary, Traffic};
 use record::store::layout;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
@@ -106,35 +107,31 @@ impl TryInsideArgs {
         let directory = self.directory.clone();
         let config = RealConfig { cluster_config, seed: 1, directory, disks, clocks, tcp_rto_max: None };
         let begin = machine_time();
-        let refuse = |error: io::Error| {
-            let sentence = format!("{error}; logs are in {}", self.directory.display());
-            if BrokenProgram::caused(&error) {
-                CliError::arguments(sentence)
-            } else {
-                CliError::harness(sentence)
-            }
-        };
+        let refuse = |error| self.refusal(&error);
         let processes = system.processes().map_err(refuse)?;
         let mut world = RealWorld::open_without_warm_up(processes, &config).map_err(refuse)?;
         let took = machine_time().saturating_sub(begin);
-        let mut text =
-            format!("{}: {} nodes serve after {:.1} s\n", system.name(), self.nodes, took.as_secs_f64());
-        text += &nodes(&mut world);
+        let mut text = format!("{}: {}", system.name(), nodes(&mut world, took));
+        let traffic_before = world.traffic();
+        let observed = |world: &mut RealWorld| {
+            let values = values::of(processes, world, &self.directory, begin).map_err(refuse);
+            values.map(|values| values + &self.services(processes, &world.traffic().since(&traffic_before)))
+        };
         let commands = TriedCommands::of(system, &mut world).map_err(refuse)?;
         text += &commands.rows();
         if commands.has_failure() {
             print(&text)?;
-            return Err(refuse(BrokenProgram::error("a test command failed without any fault")));
+            return Err(refuse(BrokenProgram::error(commands.failure())));
         }
         if !system.has_clients() || custom.as_ref().is_some_and(|custom| !custom.file().has_clients()) {
-            text += &values::of(processes, &mut world, &self.directory, begin).map_err(refuse)?;
+            text += &observed(&mut world)?;
             print(&(text + &self.next_without_clients(system, &commands)))?;
             return Ok(0);
         }
         if let Some((custom, file)) = custom.zip(self.workload.as_ref()) {
             let tried = smoke_test::of_workload(&custom, processes, &mut world).map_err(refuse)?;
             let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
-            let tried = tried + &values::of(processes, &mut world, &self.directory, begin).map_err(refuse)?;
+            let tried = tried + &observed(&mut world)?;
             print(&format!("{text}{tried}next: {next}\n"))?;
             return Ok(0);
         }
@@ -149,10 +146,21 @@ impl TryInsideArgs {
                 .map(|smoke_test| row(smoke_test.object.name(), &smoke_test.outcomes.join(", "))),
         );
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
-        text += &values::of(processes, &mut world, &self.directory, begin).map_err(refuse)?;
+        text += &observed(&mut world)?;
         text += &self.next(&smoke_tests);
         print(&text)?;
         Ok(0)
+    }
+
+    fn refusal(&self, error: &io::Error) -> CliError {
+        let sentence = format!("{error}; logs are in {}", self.directory.display());
+        if BrokenProgram::caused(error) { CliError::arguments(sentence) } else { CliError::harness(sentence) }
+    }
+
+    /// A row for each service, if there are several.
+    fn services(&self, system: &dyn ProcessSystem, traffic: &Traffic) -> String {
+        let services = ServiceSummary::of_all(&system.services(&system.roster(self.nodes)), traffic, None);
+        services.iter().map(|service| row("service", &service.to_string())).collect()
     }
 
     /// What the user can do next with test commands.
@@ -190,13 +198,16 @@ fn row(name: &str, message: &str) -> String {
     format!("  {name:<9} {message}\n")
 }
 
-fn nodes(world: &mut RealWorld) -> String {
+/// How long the nodes `took` to start, and a row for each.
+fn nodes(world: &mut RealWorld, took: Duration) -> String {
     let primaries = world.cluster().cluster_state().primaries;
     let role = |node| primaries.get(node).map_or("", String::as_str);
-    let addresses = world.addresses().0.iter();
-    addresses
-        .map(|(node, address)| row(node.as_str(), &format!("{}  {}", address.ip(), role(node))))
-        .collect()
+    let addresses = &world.addresses().0;
+    let serve = if addresses.len() == 1 { "node serves" } else { "nodes serve" };
+    let rows = addresses
+        .iter()
+        .map(|(node, address)| row(node.as_str(), &format!("{}  {}", address.ip(), role(node))));
+    format!("{} {serve} after {:.1} s\n{}", addresses.len(), took.as_secs_f64(), String::from_iter(rows))
 }
 
 /// Every replica's own copy of the key that was tried. `None` if the system does not show them.

@@ -1,10 +1,14 @@
 //! `tribunal pack`: copies a run and its images to a directory that can be replayed elsewhere.
 
 use std::io;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use contract::process_system::Contents;
 use contract::system::SHARED_VOLUMES;
+use histories::plain;
 use record::exit_code::VALID;
 use record::store::RunDirectory;
 use record::store::layout::BEFORE_RECOVERY;
@@ -18,6 +22,9 @@ use crate::cli::CliError;
 
 /// The directories of a node with its data, which a replay writes again.
 const DATA: [&str; 3] = ["data", "private", BEFORE_RECOVERY];
+
+/// The most files of the system that are named.
+const FILES_MAX: usize = 30;
 
 /// Which run to pack, and where.
 #[derive(Debug, Args)]
@@ -57,8 +64,9 @@ impl PackArgs {
             Some(_) | None => "",
         };
         let images = if self.no_images { ", the images" } else { "" };
+        let contents = system.map(|system| contents(&system.contents())).unwrap_or_default();
         terminal::print(&format!(
-            "  packed      {}\n  needs       this build of tribunal{images}{needs}\n  next        tribunal replay {}\n",
+            "  packed      {}\n{contents}  needs       this build of tribunal{images}{needs}\n  next        tribunal replay {}\n",
             path(&output),
             shell(&output)
         ))?;
@@ -72,7 +80,7 @@ impl PackArgs {
         let nodes = case.test.roster().all_nodes().into_iter().map(|node| run.node(node));
         let mut left_out = Vec::from_iter(nodes.flat_map(|node| DATA.map(|name| node.join(name))));
         left_out.push(run.path().join(SHARED_VOLUMES));
-        copy(run.path(), pack.path(), &left_out)?;
+        copy(run.path(), pack.path(), &left_out, &run.system())?;
         // A replay would prefer whatever manifest lies at that path.
         let mut test = TestFile::read(run)?.test;
         test.origin = None;
@@ -84,8 +92,30 @@ impl PackArgs {
     }
 }
 
-/// Copies the files and directories in `from`. Programs have written some of them, so links are left out.
-fn copy(from: &Path, to: &Path, left_out: &[PathBuf]) -> io::Result<()> {
+/// The rows that say what a pack gives away beside the run.
+fn contents(Contents { variables, files }: &Contents) -> String {
+    // Hidden files and those at the top first, because secrets are usually among them.
+    let mut files = Vec::from_iter(files);
+    files.sort_by_key(|file| {
+        (!file.file_name().unwrap_or_default().as_bytes().starts_with(b"."), file.iter().count())
+    });
+    let mut names = Vec::from_iter(files.iter().take(FILES_MAX).map(|file| path(file).to_string()));
+    if FILES_MAX < files.len() {
+        names.push(format!("and {} more in system/", files.len() - FILES_MAX));
+    }
+    let variables = Vec::from_iter(variables.iter().map(|name| plain(name)));
+    let rows =
+        [("variables", variables), ("files", names)].into_iter().filter(|(_, items)| !items.is_empty());
+    let rows: String = rows.map(|(name, items)| format!("  {name:<11} {}\n", items.join(", "))).collect();
+    if rows.is_empty() {
+        rows
+    } else {
+        rows + "              Their contents are in the pack. Look for secrets before you share it.\n"
+    }
+}
+
+/// Copies the files and directories in `from`. Programs may have written links, so only those below `system` are kept, as links.
+fn copy(from: &Path, to: &Path, left_out: &[PathBuf], system: &Path) -> io::Result<()> {
     for entry in fs_err::read_dir(from)? {
         let entry = entry?;
         let kind = entry.file_type()?;
@@ -94,7 +124,9 @@ fn copy(from: &Path, to: &Path, left_out: &[PathBuf]) -> io::Result<()> {
             fs_err::copy(entry.path(), copied)?;
         } else if kind.is_dir() && !left_out.contains(&entry.path()) {
             fs_err::create_dir(&copied)?;
-            copy(&entry.path(), &copied, left_out)?;
+            copy(&entry.path(), &copied, left_out, system)?;
+        } else if kind.is_symlink() && from.starts_with(system) {
+            symlink(fs_err::read_link(entry.path())?, copied)?;
         }
     }
     Ok(())

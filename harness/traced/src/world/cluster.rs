@@ -10,6 +10,7 @@ use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
 use contract::system::{EVENT_LOG, SUPERVISOR_ERROR};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
+use contract::world::Traffic;
 use contract::{BrokenProgram, ClusterObserver, ProcessSystem};
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::layout::StopScope;
@@ -221,6 +222,14 @@ impl TracedCluster {
             let (from, to) = self.ends(*link);
             self.simulation.set_conditions(from, to, conditions(&impairment(&self.desired.faults, *link)));
         }
+    }
+
+    pub(super) fn traffic(&self) -> Traffic {
+        let hosts = [self.roster.all_nodes(), vec![self.roster.clients]].concat();
+        Traffic::among(&hosts, |from, to| {
+            let sent = self.simulation.traffic(self.hosts.id(from), self.hosts.id(to));
+            sent.segments + sent.datagrams
+        })
     }
 }
 

@@ -20,6 +20,7 @@ use std::time::{Duration, Instant};
 use contract::log_checker::Shortage;
 use contract::observations::{Starvation, UnexpectedExit};
 use contract::test_commands::CommandChannel;
+use contract::world::Traffic;
 use contract::{Addresses, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
 use nemesis::machine::Machine;
@@ -226,6 +227,10 @@ impl World for RealWorld {
     fn notes(&mut self) -> Vec<String> {
         self.notes.extend(self.cluster.emptied_logs());
         std::mem::take(&mut self.notes)
+    }
+
+    fn traffic(&self) -> Traffic {
+        self.cluster.traffic()
     }
 
     fn interrupted(&self) -> bool {

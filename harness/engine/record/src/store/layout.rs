@@ -20,7 +20,7 @@ use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 15] = [
+const FILES: [&str; 16] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -34,6 +34,7 @@ const FILES: [&str; 15] = [
     "calls.bin",
     "calls.log",
     "causality.json",
+    "services.json",
     SHRUNK,
     ORIGINAL,
 ];
@@ -44,6 +45,9 @@ const TREES: [&str; 4] = ["system", "workload", "clients", "shared-volumes"];
 /// The store of the branches of a run, while it is in progress. They have lists of their own.
 pub const BRANCHES: &str = "branches";
 
+/// A file that shows that a directory is from `tribunal try`.
+pub const TRY_MARK: &str = "tribunal-try.txt";
+
 /// The files in the directory of a node.
 const NODE_FILES: &[&str] = &[
     "orders.jsonl",
@@ -53,13 +57,16 @@ const NODE_FILES: &[&str] = &[
     "events.jsonl",
     "setup.log",
     "setup.done",
+    "run.done",
     "ready.log",
+    "ready.done",
     "primary.log",
     "version.done",
     "version.log",
     "net.log",
     "container.json",
     "hostname",
+    "hosts",
     "cursor.json",
     "lifetime.json",
     "supervisor.error",
@@ -73,7 +80,7 @@ pub const BEFORE_RECOVERY: &str = "before-recovery";
 const NODE_TREES: &[&str] = &["data", "private", "layer", "assertions", "tests", "values", BEFORE_RECOVERY];
 
 /// More than the `hosts` file of the largest cluster has.
-const HOSTS_BYTES_MAX: u64 = 16 << 10;
+const HOSTS_BYTES_MAX: u64 = 256 << 10;
 
 /// The longest time between naming the directory of a run and creating it.
 const CREATION_WINDOW: Duration = Duration::from_secs(1);
@@ -124,7 +131,11 @@ pub fn list(directory: &Path) -> io::Result<()> {
 pub(crate) fn named_nodes(directory: &Path) -> Vec<NodeId> {
     let hosts = safe_open::read_begin(&directory.join("hosts"), HOSTS_BYTES_MAX).unwrap_or_default();
     let hosts = String::from_utf8_lossy(&hosts);
-    hosts.lines().filter_map(|line| line.split_whitespace().nth(1)?.parse().ok()).collect()
+    // The host name comes first. If it is not the name of the node, that follows, and ends with a number.
+    let names = hosts.lines().flat_map(|line| line.split_whitespace().skip(1).enumerate());
+    let names =
+        names.filter(|(position, name)| *position == 0 || name.ends_with(|char: char| char.is_ascii_digit()));
+    names.filter_map(|(_, name)| name.parse().ok()).collect()
 }
 
 /// What `run` has written.
@@ -166,4 +177,15 @@ fn changed(found: &Metadata) -> (i64, i64) {
 /// Whether a directory is called like a node: `n1`, or `vs` for a view service.
 fn is_node(name: &str) -> bool {
     name == "vs" || name.strip_prefix('n').is_some_and(|number| number.parse::<u16>().is_ok())
+}
+
+/// Whether `path` is a store, a run, a pack or the directory of `tribunal try`.
+pub fn is_own_output(path: &Path) -> bool {
+    let is_named_after_time = |path: &Path| {
+        let name = path.file_name().and_then(|name| name.to_str()?.split('-').next());
+        name.is_some_and(|time| DateTime::strptime(NAME_TIME, time).is_ok())
+    };
+    let is_store = || path.join("latest").read_link().is_ok_and(|run| is_named_after_time(&run));
+    let is_run = || SETTINGS.iter().all(|name| path.join(name).exists());
+    path.is_dir() && (is_named_after_time(path) || is_store() || is_run() || path.join(TRY_MARK).exists())
 }

@@ -19,6 +19,7 @@ use crate::event::Event;
 use crate::explanation::Explanation;
 use crate::node_log::NodeLog;
 use crate::run::Run;
+use crate::test_commands::{Execution, Outcome};
 
 /// Maximum number of operations on a page. Of a longer run it shows a sample, with all operations that prove a finding.
 const OPERATIONS_MAX: usize = 120_000;
@@ -57,6 +58,8 @@ pub(super) struct Data<'a> {
     /// Why operations failed, by their index.
     errors: BTreeMap<usize, &'a str>,
     nodes: Vec<Node>,
+    /// The executions of each test command.
+    commands: BTreeMap<String, Vec<CommandRow>>,
     messages: &'a [Message],
     explanations: BTreeMap<&'a str, Explained>,
 }
@@ -122,6 +125,10 @@ struct Node {
 #[derive(Debug, Serialize)]
 struct PositionRow(i64, Option<String>, Option<String>, Option<u64>);
 
+/// Begin, end and node of an execution of a test command, and its outcome as in [`Columns::kind`].
+#[derive(Debug, Serialize)]
+struct CommandRow(i64, i64, String, u8);
+
 /// Indexes of operations in the columns.
 #[derive(Debug, Serialize)]
 struct Explained {
@@ -166,6 +173,7 @@ impl<'a> Data<'a> {
             operations,
             errors,
             nodes: run.logs.iter().map(|log| Node::of(run, log, story.at.unwrap_or_default())).collect(),
+            commands: commands(run),
             messages: &run.messages,
             explanations: explanations(run, story, &shown),
         }
@@ -243,6 +251,25 @@ impl Node {
             stderr: run.stderr.get(&log.name).cloned(),
         }
     }
+}
+
+/// Of many executions a sample, with all that have failed.
+fn commands(run: &Run) -> BTreeMap<String, Vec<CommandRow>> {
+    let executions = run.executions();
+    let step = executions.len().div_ceil(EVENTS_MAX).max(1);
+    let mut rows: BTreeMap<String, Vec<CommandRow>> = BTreeMap::new();
+    for (position, Execution { node, name, begin, end, outcome }) in executions.into_iter().enumerate() {
+        let has_failed = matches!(outcome, Outcome::Failed { .. });
+        let outcome = match outcome {
+            Outcome::Succeeded => 0,
+            Outcome::Failed { .. } => 1,
+            Outcome::Unknown => 2,
+        };
+        if has_failed || position.is_multiple_of(step) {
+            rows.entry(name).or_default().push(CommandRow(micros(begin), micros(end), node, outcome));
+        }
+    }
+    rows
 }
 
 fn changes_of_values(log: &NodeLog) -> BTreeMap<String, Vec<(i64, String)>> {

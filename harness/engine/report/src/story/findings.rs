@@ -14,6 +14,7 @@ use record::story::{EvidenceSource, Finding};
 use super::loss::{Loss, Reads};
 use crate::exit_message::output_before;
 use crate::run::Run;
+use crate::test_commands::Execution;
 
 /// For this many anomalies of one kind, the time of the loss is looked for.
 const LOSSES_MAX: usize = 200;
@@ -39,6 +40,14 @@ impl Found {
     /// Whether it is the exit status of a test command, whose name is then its key.
     pub(super) fn is_failed_command(&self) -> bool {
         self.anomaly.kind == AnomalyKind::FailedAssertion && self.anomaly.key.is_some()
+    }
+
+    /// The execution of a test command whose failure it is.
+    pub(super) fn failed_execution(&self, run: &Run) -> Option<Execution> {
+        if !self.is_failed_command() {
+            return None;
+        }
+        run.failed_execution(self.anomaly.key.as_ref()?, self.at().unwrap_or_default())
     }
 
     /// Whether it shows that something is wrong at a node, but not what clients will see: a crash, an alarm, or a check that a user wrote.

@@ -22,7 +22,10 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
     let Some(at) = found.at() else { return Vec::new() };
     let earlier: Vec<&FaultRecord> =
         run.results.applied_faults().filter(|fault| fault.begin() <= at).collect();
+    let mut during_command = during_command(run, &earlier, found);
+    during_command.sort_by_key(|fault| (!destroys_data(fault), !is_disruptive(fault)));
     let mut ranked = match (found.loss, found.finding.seen) {
+        _ if !during_command.is_empty() => during_command,
         (Some(loss), _) if is_permanent(found.finding.kind) => of_loss(&earlier, loss),
         (Some(loss), _) => nearest(&earlier, loss.from),
         (None, EvidenceSource::ByClients) => of_proof(run, &earlier, found, at),
@@ -45,6 +48,12 @@ pub(super) fn is_disruptive(fault: &FaultRecord) -> bool {
 
 fn destroys_data(fault: &FaultRecord) -> bool {
     fault.is_kill() || fault.is_of(Family::Disk)
+}
+
+/// The faults in effect at any time of the test command that has failed, the latest first. It may report a problem long after it met it.
+fn during_command<'a>(run: &Run, earlier: &[&'a FaultRecord], found: &Found) -> Vec<&'a FaultRecord> {
+    let Some(execution) = found.failed_execution(run) else { return Vec::new() };
+    earlier.iter().rev().copied().filter(|fault| execution.overlaps(fault)).collect()
 }
 
 /// The faults in effect while the write was acknowledged or disappeared. A write is most at risk while it is new, so earlier ones come

@@ -70,11 +70,10 @@ impl Catalogue<'_> {
     /// The process that executes `command`.
     pub(super) fn process(&self, TestCommand { template, name, .. }: &TestCommand) -> io::Result<Command> {
         let process = match template {
-            None => self
-                .service
-                .tests
-                .get(name)
-                .map(|entry| self.launcher.command(&CommandLine::Shell(entry.run.clone()))),
+            None => self.service.tests.get(name).map(|entry| match &entry.run {
+                Some(run) => self.launcher.command(&CommandLine::Shell(run.clone())),
+                None => self.launcher.server(),
+            }),
             Some(template) => {
                 let directory = self.templates(&mut Vec::new()).remove(template);
                 directory.map(|directory| self.launcher.program(directory.join(name)))

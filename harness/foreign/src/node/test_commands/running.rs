@@ -21,6 +21,9 @@ use crate::printed::Printed;
 const TAIL_BYTES: u64 = 16 << 10;
 const TAIL_LINES: usize = 3;
 
+/// How much of its beginning a page shows beside that.
+const HEAD_BYTES: u64 = 16 << 10;
+
 /// The output of so many failures of each command is kept for each start of a node.
 const KEPT_LOGS_MAX: usize = 10;
 
@@ -102,6 +105,7 @@ impl Running {
                 CommandEnd::Failed(CommandFailure {
                     status: in_words(status),
                     output: last_lines(&path),
+                    excerpt: if log.is_some() { excerpt(&path) } else { String::new() },
                     log,
                 })
             }
@@ -138,4 +142,19 @@ fn last_lines(path: &Path) -> Vec<String> {
     let lines = tail.lines().map(|line| shortened(Printed::new(line).visible().trim()));
     let mut lines = Vec::from_iter(lines.filter(|line| !line.is_empty()));
     lines.split_off(lines.len().saturating_sub(TAIL_LINES))
+}
+
+/// The output without colours, and without its middle if it is long.
+fn excerpt(path: &Path) -> String {
+    let text = |bytes: io::Result<Vec<u8>>| {
+        let text = String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned();
+        Vec::from_iter(text.lines().map(|line| Printed::new(line).visible().to_owned())).join("\n")
+    };
+    let length = path.metadata().map_or(0, |file| file.len());
+    if length <= HEAD_BYTES + TAIL_BYTES {
+        return text(safe_open::read_begin(path, length));
+    }
+    let head = text(safe_open::read_begin(path, HEAD_BYTES));
+    let tail = text(safe_open::read_end(path, TAIL_BYTES));
+    format!("{head}\n[{} bytes are left out]\n{tail}", length - HEAD_BYTES - TAIL_BYTES)
 }

@@ -14,12 +14,10 @@ use contract::test_commands::{CommandId, SDK_FIFO};
 use replication::replica::Incarnation;
 use rustix::fs::{CWD, FileType, Mode, OFlags, mknodat};
 
-use crate::antithesis::{
-    DIRECTORY_VARIABLE, LIBRARY_RECORDS, OUTPUT_VARIABLE, QUIET_REQUEST, RANDOM_VARIABLE,
-};
+use crate::antithesis::{LIBRARY_RECORDS, OUTPUT_VARIABLE, QUIET_REQUEST, RANDOM_VARIABLE};
 use crate::event::Event;
 use crate::is_simulated;
-use crate::node::assertions::{self, Assertions, COMMAND_PREFIX, DIRECTORY, Filter, SdkFile};
+use crate::node::assertions::{self, Assertions, COMMAND_PREFIX, DIRECTORY, FIRST_LINE, Filter, SdkFile};
 
 /// The longest quiet period.
 const QUIET_PERIOD_MAX: Duration = Duration::from_hours(24);
@@ -54,7 +52,7 @@ impl SdkFiles {
             }
         }
         let records = Assertions::path(home, incarnation);
-        create(&records, b"", 0o666)?;
+        create(&records, FIRST_LINE, 0o666)?;
         symlink(records.file_name().unwrap_or_default(), directory.join(LIBRARY_RECORDS))?;
         let fifo_path = home.join(SDK_FIFO);
         let fifo = open_fifo(&fifo_path)?;
@@ -77,7 +75,11 @@ impl SdkFiles {
         let name = command_name(id);
         self.prepare(process, &name, seed)?;
         process.env(OUTPUT_VARIABLE, self.view.join(&name).with_extension("jsonl"));
-        Ok(SdkFile::at(self.directory.join(name).with_extension("jsonl"), 0))
+        // Under another name, so that this process does not count as one of its writers.
+        let new = self.directory.join(name).with_extension("new");
+        create(&new, FIRST_LINE, 0o666)?;
+        fs::rename(&new, new.with_extension("jsonl"))?;
+        Ok(SdkFile::at(new.with_extension("jsonl"), 0))
     }
 
     pub(super) fn remove_command(&self, id: CommandId) {
@@ -149,7 +151,6 @@ impl SdkFiles {
     }
 
     fn prepare(&self, process: &mut Command, name: &str, seed: u64) -> io::Result<()> {
-        process.env(DIRECTORY_VARIABLE, &self.view);
         #[cfg(target_arch = "x86_64")]
         process.env(crate::antithesis::STOP_FAULTS_VARIABLE, self.view.join(crate::antithesis::LIBRARY));
         // In a simulation the kernel's random numbers follow the seed, and also that of a branch.

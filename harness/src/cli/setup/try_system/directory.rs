@@ -6,14 +6,11 @@ use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use record::store::file_list::FileList;
-use record::store::layout::Role;
+use record::store::layout::{Role, TRY_MARK};
 use record::text::quoting::path;
 use report::terminal::print;
 
 use crate::cli::CliError;
-
-/// A file that shows that a directory is from `tribunal try`.
-const MARK: &str = "tribunal-try.txt";
 
 /// Creates `directory`, and keeps other tries out of it while the returned file is open.
 pub(super) fn lock(directory: &Path) -> Result<File, CliError> {
@@ -31,7 +28,7 @@ pub(super) fn lock(directory: &Path) -> Result<File, CliError> {
 
 /// Removes what an earlier try has written into `directory`. Returns its absolute path.
 pub(super) fn prepare(directory: &Path) -> Result<PathBuf, CliError> {
-    let mark = directory.join(MARK);
+    let mark = directory.join(TRY_MARK);
     if mark.symlink_metadata().is_ok_and(|found| found.is_file()) {
         clear(directory)?;
         let checked = refuse_any(directory, |name| Role::of(name).is_some());

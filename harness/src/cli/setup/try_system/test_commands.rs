@@ -1,4 +1,4 @@
-//! Runs each test command of a tried system once, and says how it ended.
+//! Runs each test command of a tried system, and says how it ended.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -46,8 +46,22 @@ impl TriedCommands {
         self.runs.iter().any(|run| matches!(run.outcome, CommandEnd::Failed(_) | CommandEnd::NotStarted(_)))
     }
 
+    /// Says why the system cannot be tested, if [`Self::has_failure`].
+    pub(super) fn failure(&self) -> &'static str {
+        let is_second = |[first, second]: &[CommandRun; 2]| {
+            first.command == second.command && first.outcome != second.outcome
+        };
+        if self.runs.array_windows().any(is_second) {
+            "a test command failed when it ran again; let it use new data each time, or give it kind = \"singleton-driver\""
+        } else {
+            "a test command failed without any fault"
+        }
+    }
+
     pub(super) fn rows(&self) -> String {
-        let mut text: String = self.runs.iter().map(|run| row("command", &plain(&describe(run)))).collect();
+        let mut runs = Vec::from_iter(&self.runs);
+        runs.dedup_by(|second, first| first.command == second.command && first.outcome == second.outcome);
+        let mut text: String = runs.into_iter().map(|run| row("command", &plain(&describe(run)))).collect();
         if !self.other_templates.is_empty() {
             let names = Vec::from_iter(self.other_templates.iter().map(String::as_str)).join(", ");
             text += &row("not tried", &plain(&format!("{names}; choose one with `only-templates`")));

@@ -15,6 +15,7 @@ use contract::observations::{self, UnexpectedExit};
 use contract::rng::{Purpose, stream};
 use contract::system::EVENT_LOG;
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
+use contract::world::Traffic;
 use contract::{Addresses, BrokenProgram, ClusterObserver, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::lab::{
     Capture, CpuWaits, Evidence, FeatureUse, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit,
@@ -319,6 +320,13 @@ impl RealCluster {
         let set =
             |link: &Link| self.lab.set_impairment(*link, &impairment(&self.desired_state.faults, *link));
         links.iter().try_for_each(set).map_err(io::Error::other)
+    }
+
+    pub(super) fn traffic(&self) -> Traffic {
+        let hosts = [self.roster.all_nodes(), vec![self.roster.clients]].concat();
+        Traffic::among(&hosts, |from, to| {
+            self.lab.sent(Link { from, to }).map_or(0, |sent| sent.segments + sent.datagrams)
+        })
     }
 }
 
