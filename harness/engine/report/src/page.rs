@@ -88,7 +88,7 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let data = data.replace('<', "\\u003c");
     let story = story::html(story, &cycles::html(&results.cycles));
     let commands = failed_commands::html(run);
-    let facts = facts(results, again);
+    let facts = facts(run, again);
     let latencies = latencies(results);
     let losses = losses::html(results);
     let scripts = SCRIPTS.concat();
@@ -123,17 +123,21 @@ pub fn with_code(sentence: &str) -> String {
     sentence.split('`').enumerate().map(part).collect()
 }
 
-fn facts(results: &Results, again: &str) -> String {
+fn facts(Run { results, history, .. }: &Run, again: &str) -> String {
+    let has_clients = !history.operations().is_empty();
     let OpCounts { invoked, ok, fail, info } = results.ops;
     let Results { checkers, commit, system_commit, world, .. } = results;
-    let checked: Vec<_> =
-        checkers.iter().map(|checker| format!("{} {}", checker.name, checker.verdict)).collect();
+    let checkers = checkers.iter().filter(|checker| has_clients || 0 < checker.checked_keys);
+    let checked: Vec<_> = checkers.map(|checker| format!("{} {}", checker.name, checker.verdict)).collect();
     let of_system =
         system_commit.as_ref().map_or_else(String::new, |commit| format!("{commit} of the system, "));
     let program = format!("commit {of_system}{commit} of tribunal, {world} world");
     let facts = definitions(&[
-        ("Operations", Some(format!("{invoked}: {ok} ok, {fail} failed, {info} with unknown outcome"))),
-        ("Faults", Some(faults(results))),
+        (
+            if has_clients || invoked == 0 { "Operations" } else { "Test commands" },
+            Some(format!("{invoked}: {ok} ok, {fail} failed, {info} with unknown outcome")),
+        ),
+        ("Faults", Some(if has_clients { faults(results) } else { results.injected().count().to_string() })),
         ("Messages", results.net.map(|net| net.to_string())),
         ("Repeated", results.repetition.as_ref().map(|repetition| format!("It {repetition}."))),
         ("Stable latencies", results.stable_latencies.map(|latencies| latencies.to_string())),

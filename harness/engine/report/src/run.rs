@@ -161,8 +161,11 @@ impl Run {
         (0..).map(OperationId).zip(self.history.operations())
     }
 
-    /// When the last operation ended.
+    /// When the last operation ended. Without operations, when the run did.
     pub(crate) fn end(&self) -> Moment {
+        if self.history.operations().is_empty() {
+            return Moment::after_begin(record::text::duration::nanos(self.results.duration()));
+        }
         let last = self.history.operations().iter().filter_map(|operation| operation.completed).max();
         last.unwrap_or_default().into()
     }

@@ -46,6 +46,7 @@ const COORDINATORS: [&str; 11] = [
 ];
 
 const PRIMARIES: [&str; 3] = ["primary", "master", "leader"];
+const BACKUPS: [&str; 5] = ["replica", "slave", "secondary", "standby", "follower"];
 
 /// What puts load on a system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,6 +102,10 @@ pub(super) fn is_coordinator(service: &ServiceDraft) -> bool {
 
 pub(super) fn is_called_primary(service: &ServiceDraft) -> bool {
     is_called(service, &PRIMARIES)
+}
+
+pub(super) fn is_called_backup(service: &ServiceDraft) -> bool {
+    is_called(service, &BACKUPS)
 }
 
 /// Whether `user` starts after `service`, or has one of its host names in a command or a variable.

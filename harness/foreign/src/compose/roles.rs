@@ -21,6 +21,8 @@ const SEPARATORS: [char; 3] = ['-', '_', '.'];
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
     is_more_than_coordinator: bool,
+    /// Backups have a role of their own if their primary is called so. They refuse writes.
+    is_more_than_backup: bool,
     nodes: i64,
     speaks_protocol_of_client: bool,
     is_called_primary: bool,
@@ -199,6 +201,8 @@ fn rank(service: &ServiceDraft, candidates: &[&ServiceDraft], system: &Keys) -> 
         purpose::is_coordinator(service) && clusters.clone().any(|other| !purpose::is_coordinator(other));
     Rank {
         is_more_than_coordinator: is_tested_itself || !coordinates,
+        is_more_than_backup: !purpose::is_called_backup(service)
+            || !candidates.iter().any(|other| purpose::is_called_primary(other)),
         nodes: nodes_of(service.role()),
         speaks_protocol_of_client,
         is_called_primary: purpose::is_called_primary(service),

@@ -197,7 +197,7 @@ fn the_role_under_test_is_no_coordinator_and_has_all_peers() {
     check_roles(&compose("", "etcd1 etcd2 etcd3 ui"), "etcd ui");
     check_roles(&compose("client: x", "node1-db node2-db worker1a worker2a worker2b"), "worker node-db");
     check_roles(&compose("client: x, main: node1-db", "node1-db node2-db"), "node1-db node2-db");
-    check_roles(&compose("client: x", "mysql_slave mysql_master"), "mysql_master mysql_slave");
+    check_roles(&compose("client: x", "mysql_slave1 mysql_slave2 mysql_master"), "mysql_master mysql_slave");
     check_roles(&compose("client: { protocol: redis }", "web cache=redis"), "cache web");
     check_refusal(
         &compose("client: x", "alpha beta"),
