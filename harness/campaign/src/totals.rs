@@ -102,6 +102,7 @@ impl Totals {
             self.snapshot_refusal.as_ref().map_or_else(String::new, |reason| {
                 format!("  snapshots   some runs began at the start instead: {}\n", plain(reason))
             }),
+            self.services(),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             format!("  done        {}, {}\n", counted(operations, "operation"), counted(faults, "fault")),
             format!("  time        {took_s:.1} s"),
@@ -114,6 +115,19 @@ impl Totals {
             "\n\n".to_owned(),
         ]
         .concat()
+    }
+
+    /// What each service got in the last run that was kept.
+    fn services(&self) -> String {
+        let services = self
+            .latest()
+            .map(|run| report::services::sentences(&RunDirectory::open(run)))
+            .unwrap_or_default();
+        if services.is_empty() {
+            String::new()
+        } else {
+            format!("  last run    {}\n", services.join("\n              "))
+        }
     }
 
     /// The output of `tribunal run --json` for several runs.

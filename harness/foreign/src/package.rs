@@ -64,6 +64,7 @@ impl Package {
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
         let mut package = Self::load_without_mounts(path)?;
         let refuse = |message| ManifestError { file: path.display().to_string(), line: None, message };
+        package.notes.extend(package.note_on_links());
         package.add_mounted_files().map_err(refuse)?;
         Ok(package)
     }
@@ -96,6 +97,22 @@ impl Package {
             found.into_iter().map(|file| (file.clone(), Content::Disk(directory.join(file)))).collect();
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         Ok(Self { name, manifest, path: Some(path), directory: Some(directory), images, notes, text, files })
+    }
+
+    /// Programs of the machine follow links, so a run needs what they lead to.
+    fn note_on_links(&self) -> Option<String> {
+        let directory = self.directory.as_deref()?;
+        let is_outside =
+            |name: &&Path| directory.join(name).canonicalize().is_ok_and(|path| !path.starts_with(directory));
+        let mut outside = self.files().filter(is_outside);
+        let first = outside.next()?.display();
+        let others = match outside.count() {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+        Some(format!(
+            "runs and packs get a copy of files from outside the directory, through links: {first}{others}"
+        ))
     }
 
     fn add_mounted_files(&mut self) -> Result<(), String> {
@@ -284,6 +301,9 @@ mod tests {
         package.save(&saved).unwrap();
         assert_eq!(saved.join("key").read_link().unwrap(), key);
         assert!(saved.join("logs").is_dir());
+        let on_machine =
+            Package::load(&write(source.path(), "kv.toml", "run = 'a key'\nclient = 'b'")).unwrap();
+        assert!(matches!(&on_machine.notes[..], [note] if note.ends_with("through links: key")));
         assert!(Package::load(&manifest("key")).unwrap_err().message.contains("outside the directory"));
     }
 

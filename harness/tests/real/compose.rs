@@ -22,6 +22,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("the_restart_policy_of_a_compose_file_hides_no_crash", restart_policy),
     ("a_service_of_a_compose_file_starts_as_in_docker", as_in_docker),
     ("a_name_of_several_nodes_spreads_its_connections", spread_connections),
+    ("a_campaign_in_a_mounted_directory_does_not_mount_its_own_files", mounted_store),
     ("a_service_that_keeps_exiting_is_quoted", crash_loop),
 ];
 
@@ -173,6 +174,18 @@ fn spread_connections() {
     assert!(["10.0.0.1 ", "10.0.0.2 ", "10.0.0.3 "].iter().all(|address| found.contains(address)), "{found}");
 }
 
+fn mounted_store() {
+    let workdir = project(
+        "services:
+  db: { image: app }
+  tests: { image: app, depends_on: [db], volumes: [.:/app], command: sh -c 'sleep 0.5; test ! -e /app/runs' }",
+    );
+    let options =
+        "--system compose.yaml --world sim --nemesis kill --time-limit 2s --runs 2 --seed 1 --store runs";
+    workdir.call(&format!("campaign {options}")).exits(0);
+    workdir.call(&format!("run {options}")).exits(0).says(&["last run    db: under test"]);
+}
+
 fn crash_loop() {
     let workdir = project(
         "x-tribunal: { starts-within: 2s, tests: { a: 'true' } }
@@ -184,7 +197,7 @@ services:
 
 fn tried_twice() {
     let workdir = project(
-        "services: { db: { image: app }, tests: { image: app, hostname: shop-tests, command: sleep 0, links: [db] } }",
+        "services: { db: { image: app }, tests: { image: app, hostname: shop-tests, command: sh -c true, links: [db] } }",
     );
     for _ in 0..2 {
         workdir

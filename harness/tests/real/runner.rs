@@ -19,6 +19,10 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_service_of_a_compose_file_starts_as_in_docker",
+    "a_campaign_in_a_mounted_directory_does_not_mount_its_own_files",
+    "a_name_of_several_nodes_spreads_its_connections",
+    "no_assertion_is_lost_to_a_second_program_a_hook_or_a_variable",
     "the_shop_of_the_tutorial_charges_twice_until_it_is_fixed",
     "a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start",
     "a_series_reports_a_failure_while_it_goes_on",

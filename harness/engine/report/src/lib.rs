@@ -29,7 +29,7 @@ pub mod power_losses;
 #[cfg(feature = "terminal")]
 pub mod progress_bar;
 pub mod run;
-mod services;
+pub mod services;
 #[cfg(feature = "terminal")]
 pub mod shrink;
 pub mod story;

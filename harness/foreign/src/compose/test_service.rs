@@ -120,12 +120,12 @@ fn is_test_suite(Entry { key: name, node: service, .. }: &Entry) -> bool {
     let words = command.split([' ', '\n', '"', '\'', ';']);
     let words = Vec::from_iter(words.filter_map(|word| word.rsplit('/').next()));
     let has_any = |programs: &[&str]| words.iter().any(|word| programs.contains(word));
-    if has_any(&RUNNERS) || has_any(&BUILD_TOOLS) && words.contains(&"test") {
+    let serves = service.get("ports").is_some() || service.get("expose").is_some();
+    if has_any(&RUNNERS) || has_any(&BUILD_TOOLS) && words.contains(&"test") && !serves {
         return true;
     }
     let is_called_so = name.to_lowercase().split(['-', '_', '.']).any(|word| NAMES.contains(&word));
     let uses_others = service.get("depends_on").is_some() || service.get("links").is_some();
-    let serves = service.get("ports").is_some() || service.get("expose").is_some();
     let only_waits = matches!(words[..], ["sleep", _] | ["tail", ..]) || has_any(&["infinity"]);
     is_called_so && uses_others && !serves && !only_waits
 }

@@ -221,6 +221,7 @@ fn a_service_that_runs_tests_is_the_workload() {
     check("", "tests: { image: a, depends_on: [db], command: sh -c 'sleep 5 && ./check' }", true);
     check("test-service: check", "check: { image: a }", true);
     check("", "check: { image: a }", false);
+    check("", "api: { image: a, command: go run . --env test, expose: [80] }", false);
     check("", "test-api: { image: a, depends_on: [db], ports: ['80:80'] }", false);
     check("", "test: { image: a, depends_on: [db], command: sleep infinity }", false);
     check("client: x", "check: { image: a, command: pytest }", false);

@@ -325,3 +325,17 @@ fn one_message_has_the_commands_for_all_missing_images() {
          cache db:1 shop-web"
     );
 }
+
+#[test]
+fn a_name_that_no_registry_accepts_is_not_kept() {
+    let name = "a".repeat(2_000) + ":1";
+    assert!(!is_found(&name, "images", json!({ "io.containerd.image.name": name })));
+}
+
+#[test]
+#[ignore = "long"]
+fn directories_without_an_entry_have_a_limit() {
+    let entries = Vec::from_iter((0..1_300).map(|number| format!("{number}/{}f=", "d/".repeat(40))));
+    let refusal = unpack(Layout::of(&[layer(&entries.join(" "))]).0.path()).unwrap_err();
+    assert!(refusal.to_string().ends_with("directories without an entry"), "{refusal}");
+}
