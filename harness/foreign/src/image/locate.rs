@@ -45,8 +45,8 @@ pub(super) enum Miss {
 pub(super) fn by_reference(directory: &Path, reference: &str) -> Result<Found, Miss> {
     let path = directory.join(reference);
     let has_extension = EXTENSIONS.iter().any(|extension| reference.ends_with(extension));
-    // A directory with the name of the image often has its sources.
-    if has_extension || is_archive(&path) {
+    // A directory or a program with the name of the image is often what it was built from.
+    if has_extension || is_archive(&path) && (path.is_dir() || has_image(&path)) {
         return at_path(&path).map_err(Miss::Unusable);
     }
     let Some(name) = Name::parse(reference) else { return at_path(&path).map_err(Miss::Unusable) };
@@ -62,6 +62,9 @@ pub(super) fn by_reference(directory: &Path, reference: &str) -> Result<Found, M
         && let Some(found) = Search::default().archives(directory, name.without_digest())?
     {
         return Ok(Found { lacks_digest: true, ..found });
+    }
+    if path.is_file() {
+        search.problems.push(format!("the file {reference} has no image"));
     }
     Err(Miss::Absent(search.summary()))
 }
