@@ -153,7 +153,7 @@ fn power_loss(world: &str) {
     if world == "sim" {
         run(&workdir, "nodes = 1\nimage = 'app'\nrun = ['sleep', '99']", simulated)
             .exits(0)
-            .says(&["there is none on n1"]);
+            .says(&["there is no volume on n1"]);
     }
 }
 
