@@ -152,7 +152,7 @@ fn analyze_run(
     let mut checks = Vec::from_iter(validity::interruption(observations));
     checks.extend(validity::early_stop(observations));
     checks.extend(validity::no_load(test));
-    results.not_exercised.extend(services::gap(facts));
+    checks.extend(coverage::report(Vec::from_iter(services::gap(facts)), facts, &mut results));
     if !test.has_clients() {
         checks.extend(without_clients(facts, log, &mut results));
         conclude(checks, &mut results);

@@ -211,7 +211,7 @@ impl ClusterObserver for ExternalObserver {
     fn missing(&self) -> Option<String> {
         let waiting = self.nodes.difference(&self.ready).filter(|node| self.may_start(**node));
         if let Some((node, exit)) = waiting.clone().find_map(|node| self.exits.get_key_value(node)) {
-            return Some(format!("{node} keeps exiting {exit}"));
+            return Some(format!("{node} is not ready, and last exited {exit}"));
         }
         let waiting: Vec<&str> = waiting.map(NodeId::as_str).collect();
         match waiting[..] {

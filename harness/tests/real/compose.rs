@@ -23,6 +23,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("a_service_of_a_compose_file_starts_as_in_docker", as_in_docker),
     ("a_name_of_several_nodes_spreads_its_connections", spread_connections),
     ("a_campaign_in_a_mounted_directory_does_not_mount_its_own_files", mounted_store),
+    ("tests_that_contact_no_server_are_not_valid_under_faults", no_contact),
     ("a_service_that_keeps_exiting_is_quoted", crash_loop),
 ];
 
@@ -181,9 +182,19 @@ fn mounted_store() {
   tests: { image: app, depends_on: [db], volumes: [.:/app], command: sh -c 'sleep 0.5; test ! -e /app/runs' }",
     );
     let options =
-        "--system compose.yaml --world sim --nemesis kill --time-limit 2s --runs 2 --seed 1 --store runs";
+        "--system compose.yaml --world sim --nemesis none --time-limit 2s --runs 2 --seed 1 --store runs";
     workdir.call(&format!("campaign {options}")).exits(0);
     workdir.call(&format!("run {options}")).exits(0).says(&["last run    db: under test"]);
+}
+
+fn no_contact() {
+    let workdir = project(
+        "services: { db: { image: app }, tests: { image: app, links: [db], command: sh -c 'sleep 0.3' } }",
+    );
+    workdir
+        .call("run --system compose.yaml --world sim --nemesis kill --time-limit 3s --seed 1")
+        .exits(2)
+        .says(&["a request to db1 (the test commands contacted no server"]);
 }
 
 fn crash_loop() {
@@ -192,7 +203,9 @@ fn crash_loop() {
 services:
   api: { image: app, restart: always, healthcheck: { test: 'false' }, command: sh -c 'echo no such module; exit 3' }",
     );
-    simulate(&workdir).exits(2).says(&["api1 keeps exiting with code 3; its last log line: no such module"]);
+    simulate(&workdir)
+        .exits(2)
+        .says(&["api1 is not ready, and last exited with code 3; its last log line: no such module"]);
 }
 
 fn tried_twice() {

@@ -20,12 +20,24 @@ impl Test {
     }
 }
 
-/// The servers to which nothing was sent. Their faults have tested little.
+/// The servers to which nothing was sent. If no test command could have noticed a fault, the gap is essential.
 pub(super) fn gap(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
     let traffic = observations.traffic.as_ref()?;
     let roster = &test.system.roster;
-    let servers = roster.replicas.iter().chain(&roster.services);
-    let idle = servers.filter(|node| traffic.0.get(node).is_some_and(|senders| senders.is_empty()));
+    let servers = Vec::from_iter(roster.replicas.iter().chain(&roster.services));
+    let idle = servers.iter().filter(|node| traffic.0.get(node).is_some_and(|senders| senders.is_empty()));
     let idle = Vec::from_iter(idle.map(ToString::to_string));
-    (!idle.is_empty()).then(|| Gap::minor(format!("a request to {}", idle.join(" or "))))
+    if idle.is_empty() {
+        return None;
+    }
+    let situation = format!("a request to {}", idle.join(" or "));
+    // A command on a server reaches it without a packet.
+    let runs = observations.commands.as_ref().map_or(&[][..], |log| &log.runs);
+    let ran_only_elsewhere = !runs.is_empty() && runs.iter().all(|run| !servers.contains(&&run.node));
+    let has_faults = observations.faults.iter().any(|fault| fault.skipped.is_none());
+    Some(if idle.len() == servers.len() && ran_only_elsewhere && has_faults && !test.has_clients() {
+        Gap::essential(situation).because("the test commands contacted no server that gets faults")
+    } else {
+        Gap::minor(situation)
+    })
 }

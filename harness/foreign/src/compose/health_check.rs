@@ -13,10 +13,6 @@ use crate::ManifestError;
 /// Docker's default for `start_interval`. Its default for `interval` would delay every run by 30 s.
 const INTERVAL_DEFAULT: Duration = Duration::from_secs(5);
 
-/// The units of Go's durations, with their seconds.
-const UNITS: [(&str, f64); 7] =
-    [("ns", 1e-9), ("us", 1e-6), ("µs", 1e-6), ("ms", 1e-3), ("s", 1.0), ("m", 60.0), ("h", 3_600.0)];
-
 /// Who waits until a service is healthy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Waiting {
@@ -72,22 +68,10 @@ fn test(node: &Node) -> Result<Vec<String>, ManifestError> {
 fn time(check: &Node, key: &str) -> Result<Option<Duration>, ManifestError> {
     let Some(node) = check.get(key) else { return Ok(None) };
     let text = node.text()?;
-    let time = duration(&text)
-        .ok_or_else(|| node.origin.error(format!("{text:?} is not a duration, such as 1m30s")))?;
-    Ok(if time.is_zero() { None } else { Some(time) })
-}
-
-fn duration(text: &str) -> Option<Duration> {
-    let is_numeric = |char: char| char.is_ascii_digit() || char == '.';
-    let mut seconds = 0.0;
-    let mut rest = if text == "0" { "" } else { text };
-    while !rest.is_empty() {
-        let (number, after_number) = rest.split_at(rest.find(|char| !is_numeric(char))?);
-        let (unit, after_unit) =
-            after_number.split_at(after_number.find(is_numeric).unwrap_or(after_number.len()));
-        let (_, unit_seconds) = UNITS.iter().find(|(name, _)| *name == unit)?;
-        seconds += number.parse::<f64>().ok()? * unit_seconds;
-        rest = after_unit;
+    if text == "0" {
+        return Ok(None);
     }
-    Duration::try_from_secs_f64(seconds).ok()
+    let Span(time) =
+        text.parse().map_err(|_| node.origin.error(format!("{text:?} is not a duration, such as 1m30s")))?;
+    Ok(if time.is_zero() { None } else { Some(time) })
 }

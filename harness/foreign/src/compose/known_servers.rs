@@ -9,7 +9,7 @@ pub(super) struct Known {
     images: &'static [&'static str],
     pub(super) protocol: &'static str,
     /// Lines of a manifest.
-    pub(super) keys: &'static str,
+    keys: &'static str,
 }
 
 const KNOWN: [Known; 3] = [
@@ -43,6 +43,13 @@ const KNOWN: [Known; 3] = [
 /// Words that may follow the name of a server. Any other suggests a program that only uses it, as in `redis-commander`.
 const VARIANTS: [&str; 9] =
     ["server", "node", "cluster", "stack", "ha", "repmgr", "alpine", "master", "primary"];
+
+impl Known {
+    /// The lines of a manifest for `server`. The probe for the primary of Redis does not log in, so it needs a server without a password.
+    pub(super) fn keys_for(&self, server: &ServiceDraft) -> &'static str {
+        if self.protocol == "redis" && redis_password(server).is_some() { "" } else { self.keys }
+    }
+}
 
 /// The server that `service` runs.
 pub(super) fn of(service: &ServiceDraft) -> Option<&'static Known> {

@@ -129,6 +129,12 @@ pub(super) fn complete(
     let ServiceDraft { name, origin, keys } = service;
     if tests.contains(name) {
         keys.set("lifetime", "test", origin);
+        if node.get("post_start").is_some() {
+            context.without_effect.insert(format!("the post_start of {name}"));
+        }
+        if let Ok(Some(2..)) = replicas(node) {
+            context.without_effect.insert(format!("the replicas of {name}"));
+        }
         return;
     }
     if let Ok(Some(count @ 2..)) = replicas(node) {

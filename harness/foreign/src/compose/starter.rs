@@ -57,8 +57,11 @@ fn workload(draft: &Draft, main: &str) -> String {
     if draft.system.has("client") {
         return String::new();
     }
-    match draft.services.iter().find(|service| service.role() == main).and_then(known_servers::of) {
-        Some(known) => format!("client = {{ protocol = \"{}\" }}\n{}", known.protocol, known.keys),
+    let server = draft.services.iter().find(|service| service.role() == main);
+    match server.zip(server.and_then(known_servers::of)) {
+        Some((server, known)) => {
+            format!("client = {{ protocol = \"{}\" }}\n{}", known.protocol, known.keys_for(server))
+        }
         None => UNKNOWN_SERVER.to_owned(),
     }
 }

@@ -298,7 +298,8 @@ services:
 fn what_init_writes_names_the_client_of_a_known_server() {
     for (image, expected) in [
         ("quay.io/coreos/etcd:v3.5", "\nclient = { protocol = \"etcd\" }"),
-        ("redis:7-alpine", "\nclient = { protocol = \"redis\" }"),
+        ("redis:7-alpine", "\nclient = { protocol = \"redis\" }\nprimary ="),
+        ("redis, command: --requirepass secret", "\nclient = { protocol = \"redis\" }\n\n"),
         ("postgres, environment: [POSTGRES_PASSWORD=secret]", "\nclient = { protocol = \"postgres\" }"),
         ("flask-redis-web", "\n# client ="),
         ("redis-commander", "\n# client ="),
@@ -314,6 +315,13 @@ fn what_init_writes_names_the_client_of_a_known_server() {
             assert_eq!(Package::load(&path).unwrap().manifest.replica_count(), 2);
         }
     }
+}
+
+#[test]
+fn a_note_names_what_a_test_service_does_not_get() {
+    let compose = "services: { db: { image: a }, tests: { image: a, command: pytest, scale: 2, post_start: [{ command: a }] } }";
+    let notes = convert(compose, None).unwrap().notes.join("\n");
+    assert!(notes.contains("no effect here: the post_start of tests, the replicas of tests"), "{notes}");
 }
 
 #[test]
