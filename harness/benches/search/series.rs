@@ -56,7 +56,10 @@ impl Search {
 pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Error>> {
     let mut cases: Vec<Case> = real_bugs::ALL.iter().flat_map(|bug| cases_of(bug, options)).collect();
     fs::create_dir_all(store)?;
-    for subject in Subject::all().into_iter().filter(|subject| matches!(subject, Subject::Raft(_))) {
+    for subject in Subject::all()
+        .into_iter()
+        .filter(|subject| matches!(subject, Subject::Raft(_) | Subject::OperatedRaft))
+    {
         let manifest = store.join(format!("{}.toml", subject.name()));
         fs::write(&manifest, subject.manifest(&std::env::current_exe()?, &options.program))?;
         cases.push(Case {

@@ -24,6 +24,8 @@ const TUNED: [Bug; 10] = [
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Subject {
     Raft(Option<Bug>),
+    /// The correct Raft server, with changes of members and upgrades.
+    OperatedRaft,
     BuiltIn(Flaw),
 }
 
@@ -40,7 +42,10 @@ impl Subject {
     /// In the order of their groups.
     pub(crate) fn all() -> Vec<Self> {
         let raft = [None].into_iter().chain(Bug::ALL.iter().copied().map(Some)).map(Self::Raft);
-        let mut all: Vec<Self> = raft.chain(built_in::flaws().into_iter().map(Self::BuiltIn)).collect();
+        let mut all: Vec<Self> = raft
+            .chain([Self::OperatedRaft])
+            .chain(built_in::flaws().into_iter().map(Self::BuiltIn))
+            .collect();
         all.sort_by_key(|subject| subject.group());
         all
     }
@@ -48,6 +53,7 @@ impl Subject {
     pub(crate) fn name(self) -> String {
         match self {
             Self::Raft(None) => "raft-correct".to_owned(),
+            Self::OperatedRaft => "raft-correct-operated".to_owned(),
             Self::Raft(Some(bug)) => format!("raft-{bug}"),
             Self::BuiltIn(flaw) => flaw.name.to_owned(),
         }
@@ -55,7 +61,7 @@ impl Subject {
 
     pub(crate) fn group(self) -> Group {
         match self {
-            Self::Raft(None) => Group::Correct,
+            Self::Raft(None) | Self::OperatedRaft => Group::Correct,
             Self::Raft(Some(bug)) if TUNED.contains(&bug) => Group::Tuned,
             Self::Raft(Some(_)) => Group::HeldOut,
             Self::BuiltIn(_) => Group::BuiltIn,
@@ -66,6 +72,7 @@ impl Subject {
     pub(crate) fn manifest(self, benchmark: &Path, tribunal: &Path) -> String {
         match self {
             Self::Raft(bug) => buggy_raft::manifest(benchmark, bug),
+            Self::OperatedRaft => buggy_raft::operated_manifest(benchmark, None),
             Self::BuiltIn(flaw) => built_in::manifest(benchmark, tribunal, flaw),
         }
     }

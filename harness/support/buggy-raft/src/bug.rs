@@ -1,5 +1,5 @@
 //! The bugs. Section numbers are those of "In Search of an Understandable Consensus Algorithm (Extended Version)" by Ongaro and
-//! Ousterhout. "The guide" is Gjengset's "Students' Guide to Raft".
+//! Ousterhout. "The guide" is Gjengset's "Students' Guide to Raft", and "the thesis" is Ongaro's.
 
 use strum::{Display, EnumString, IntoStaticStr, VariantArray};
 
@@ -35,6 +35,12 @@ pub enum Bug {
     DuplicateVote,
     /// A follower truncates its log behind every request, also an outdated one (the guide: step 3).
     AlwaysTruncate,
+    /// A leader confirms a change of members, and accepts the next one, before it is committed (the thesis, 4.1).
+    OverlappingChanges,
+    /// A node that rejoins with an empty disk keeps its id, so it votes in its former groups without their entries (the thesis, 3.8).
+    VoteAfterWipe,
+    /// The new version writes an argument only to a field that the old version drops.
+    DroppedField,
 }
 
 impl Bug {
@@ -44,6 +50,11 @@ impl Bug {
     /// The smallest cluster in which it can do harm.
     pub const fn nodes(self) -> usize {
         if matches!(self, Self::StaleAck | Self::DuplicateVote) { 5 } else { 3 }
+    }
+
+    /// Whether it is harmless unless the members or the versions change.
+    pub const fn needs_operator(self) -> bool {
+        matches!(self, Self::OverlappingChanges | Self::VoteAfterWipe | Self::DroppedField)
     }
 
     /// Whether it is harmless unless messages are repeated or reordered. Such a server uses UDP.

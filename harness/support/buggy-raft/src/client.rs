@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::identity;
 use crate::message::{CLIENT_PORT, Reply, Request};
-use crate::network::{addresses, connect, line};
+use crate::network::{address, addresses, connect, line};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
@@ -21,18 +22,18 @@ struct Question {
     request: Request,
 }
 
-struct Client<'a> {
-    names: &'a [&'a str],
+/// Knows a node by its index in these lists.
+pub(crate) struct Client {
+    names: Vec<String>,
     addresses: Vec<SocketAddr>,
     connections: Vec<Option<BufReader<TcpStream>>>,
 }
 
 pub(crate) fn run(names: &[&str]) -> io::Result<()> {
-    let connections = names.iter().map(|_| None).collect();
-    let mut client = Client { names, addresses: addresses(names, CLIENT_PORT)?, connections };
+    let mut client = Client::new(names)?;
     for question in io::stdin().lines() {
         let Question { node, request } = serde_json::from_str(&question?)?;
-        let first = names.iter().position(|name| *name == node).unwrap_or(0);
+        let first = client.learn(node).unwrap_or(0);
         let answer = match request.object.as_str() {
             "register" | "list" => client.perform(first, &request),
             _ => json!({"fail": "not-offered"}),
@@ -42,8 +43,14 @@ pub(crate) fn run(names: &[&str]) -> io::Result<()> {
     Ok(())
 }
 
-impl Client<'_> {
-    fn perform(&mut self, mut node: usize, request: &Request) -> Value {
+impl Client {
+    pub(crate) fn new(names: &[&str]) -> io::Result<Self> {
+        let connections = names.iter().map(|_| None).collect();
+        let addresses = addresses(names, CLIENT_PORT)?;
+        Ok(Self { names: names.iter().map(|name| (*name).to_owned()).collect(), addresses, connections })
+    }
+
+    pub(crate) fn perform(&mut self, mut node: usize, request: &Request) -> Value {
         let deadline = Instant::now() + TIMEOUT;
         for attempt in 0.. {
             let Some(left) = deadline.checked_duration_since(Instant::now()) else { break };
@@ -52,7 +59,7 @@ impl Client<'_> {
                     answer["node"] = json!(self.names[node]);
                     return answer;
                 }
-                Ok(Reply::NotLeader(leader)) => leader,
+                Ok(Reply::NotLeader(leader)) => leader.and_then(|id| self.learn(identity::name(id))),
                 Err(error) if request.f != "read" => return json!({"info": error.to_string()}),
                 Err(_) => None,
             };
@@ -62,6 +69,17 @@ impl Client<'_> {
             }
         }
         json!({"fail": "no leader"})
+    }
+
+    /// The index of a node, which may have joined since the client started.
+    fn learn(&mut self, name: String) -> Option<usize> {
+        if let Some(known) = self.names.iter().position(|other| *other == name) {
+            return Some(known);
+        }
+        self.addresses.push(address(&name, CLIENT_PORT).ok()?);
+        self.connections.push(None);
+        self.names.push(name);
+        Some(self.names.len() - 1)
     }
 
     /// An error means that the request may have arrived.

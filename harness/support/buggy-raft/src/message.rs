@@ -1,11 +1,18 @@
 //! What nodes and clients send, each as one line of JSON.
 
+use std::num::NonZeroUsize;
+
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// The port for other nodes, and that for clients.
 pub(crate) const PEER_PORT: u16 = 7000;
 pub(crate) const CLIENT_PORT: u16 = 7001;
+
+/// The object of an operator's requests, and the operations that change it. Their value is an id.
+pub(crate) const MEMBERS: &str = "members";
+pub(crate) const ADD: &str = "add";
+pub(crate) const REMOVE: &str = "remove";
 
 /// An operation of a client, as tribunal states it.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -20,7 +27,7 @@ pub(crate) struct Request {
 pub(crate) enum Reply {
     /// The line that tribunal gets.
     Done(Value),
-    /// The request had no effect. The index of a node that may be the leader.
+    /// The request had no effect. The id of a node that may be the leader.
     NotLeader(Option<usize>),
 }
 
@@ -29,11 +36,20 @@ pub(crate) struct Entry {
     pub(crate) term: u64,
     /// `None` for a no-op.
     pub(crate) request: Option<Request>,
+    /// The members from this entry on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) members: Option<Vec<usize>>,
+    /// The value of the request, if it is an integer. Only the new version has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) number: Option<i64>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Message {
     pub(crate) from: usize,
+    /// The incarnation of the receiver, unless that is a founding member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) incarnation: Option<NonZeroUsize>,
     pub(crate) term: u64,
     pub(crate) body: Body,
 }
@@ -66,4 +82,16 @@ pub(crate) struct Append {
     pub(crate) committed: usize,
     /// Number of the leader's last heartbeat. Reads wait for a majority to return it.
     pub(crate) round: u64,
+}
+
+impl Entry {
+    pub(crate) const fn no_op(term: u64) -> Self {
+        Self { term, request: None, members: None, number: None }
+    }
+
+    /// The request to apply.
+    pub(crate) fn request(&self) -> Option<Request> {
+        let request = self.request.clone()?;
+        Some(Request { value: self.number.map_or(request.value, Value::from), ..request })
+    }
 }

@@ -1,5 +1,7 @@
 //! Carries messages between nodes, over TCP or UDP, and requests from clients.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs, UdpSocket};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
@@ -8,6 +10,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::identity;
 use crate::message::{CLIENT_PORT, Message, PEER_PORT, Reply, Request};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(200);
@@ -25,20 +28,18 @@ pub(crate) enum Input {
 
 #[derive(Debug)]
 pub(crate) enum Network {
-    /// A queue for each peer's connection.
-    Tcp(Vec<SyncSender<Vec<u8>>>),
+    /// A queue for the connection to each host.
+    Tcp(BTreeMap<usize, SyncSender<Vec<u8>>>),
+    /// Only for the founding members.
     Udp(UdpSocket, Vec<SocketAddr>),
 }
 
 impl Network {
     pub(crate) fn tcp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
         listen(PEER_PORT, inputs.clone(), read_messages)?;
-        let queue = |address| {
-            let (queue, lines) = sync_channel(QUEUE_MAX);
-            thread::spawn(move || write_lines(address, &lines));
-            queue
-        };
-        Ok(Self::Tcp(addresses(names, PEER_PORT)?.into_iter().map(queue).collect()))
+        let hosts = names.iter().map(|name| identity::of_founder(name)).collect::<io::Result<Vec<_>>>()?;
+        let queues = addresses(names, PEER_PORT)?.into_iter().map(open_queue);
+        Ok(Self::Tcp(hosts.into_iter().zip(queues).collect()))
     }
 
     pub(crate) fn udp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
@@ -59,9 +60,18 @@ impl Network {
     }
 
     /// The message may be lost.
-    pub(crate) fn send(&self, to: usize, message: &Message) {
+    pub(crate) fn send(&mut self, to: usize, message: &Message) {
         match self {
-            Self::Tcp(queues) => drop(queues[to].try_send(line(message))),
+            Self::Tcp(queues) => {
+                let queue = match queues.entry(identity::host(to)) {
+                    Entry::Occupied(known) => known.into_mut(),
+                    Entry::Vacant(new) => {
+                        let Ok(address) = address(&identity::name(to), PEER_PORT) else { return };
+                        new.insert(open_queue(address))
+                    }
+                };
+                drop(queue.try_send(line(message)));
+            }
             Self::Udp(socket, addresses) => drop(socket.send_to(&line(message), addresses[to])),
         }
     }
@@ -72,13 +82,11 @@ pub(crate) fn listen_for_clients(inputs: &Sender<Input>) -> io::Result<()> {
 }
 
 pub(crate) fn addresses(names: &[&str], port: u16) -> io::Result<Vec<SocketAddr>> {
-    let address = |name: &&str| {
-        (*name, port)
-            .to_socket_addrs()?
-            .next()
-            .ok_or_else(|| io::Error::other(format!("{name} has no address")))
-    };
-    names.iter().map(address).collect()
+    names.iter().map(|name| address(name, port)).collect()
+}
+
+pub(crate) fn address(name: &str, port: u16) -> io::Result<SocketAddr> {
+    (name, port).to_socket_addrs()?.next().ok_or_else(|| io::Error::other(format!("{name} has no address")))
 }
 
 pub(crate) fn connect(address: SocketAddr) -> io::Result<TcpStream> {
@@ -124,6 +132,12 @@ fn answer_requests(mut stream: &TcpStream, inputs: &Sender<Input>) -> Option<()>
         stream.write_all(&line(&reply.recv().ok()?)).ok()?;
     }
     Some(())
+}
+
+fn open_queue(address: SocketAddr) -> SyncSender<Vec<u8>> {
+    let (queue, lines) = sync_channel(QUEUE_MAX);
+    thread::spawn(move || write_lines(address, &lines));
+    queue
 }
 
 /// A line is lost if its connection has broken or cannot be made.

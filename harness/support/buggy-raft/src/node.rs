@@ -3,28 +3,44 @@
 mod election;
 mod follower;
 mod leader;
+mod membership;
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant};
 
 use self::leader::Leader;
-use crate::Bug;
 use crate::disk::Record;
-use crate::message::{Body, Entry, Message, Reply, Request};
+use crate::message::{Body, Entry, MEMBERS, Message, Reply, Request};
 use crate::store::Store;
+use crate::version::Version;
+use crate::{Bug, identity};
 
 /// An election timeout is between this and twice this.
 const ELECTION_TIMEOUT_MS: u64 = 300;
 
+/// What a node is started with.
+#[derive(Debug)]
+pub(crate) struct Config {
+    pub(crate) id: usize,
+    /// The members before the first change. Empty for a node that has joined.
+    pub(crate) founders: Vec<usize>,
+    pub(crate) version: Version,
+    pub(crate) bug: Option<Bug>,
+}
+
 #[derive(Debug)]
 pub(crate) struct Node {
     id: usize,
-    nodes: usize,
+    founders: Vec<usize>,
+    version: Version,
     bug: Option<Bug>,
     term: u64,
     vote: Option<usize>,
     log: Vec<Entry>,
+    /// The indexes of the entries that change the members.
+    changes: Vec<usize>,
     committed: usize,
     applied: usize,
     store: Store,
@@ -52,14 +68,16 @@ pub(crate) struct Output {
 }
 
 impl Node {
-    pub(crate) fn recover(id: usize, nodes: usize, bug: Option<Bug>, records: Vec<Record>) -> Self {
+    pub(crate) fn recover(Config { id, founders, version, bug }: Config, records: Vec<Record>) -> Self {
         let mut node = Self {
             id,
-            nodes,
+            founders,
+            version,
             bug,
             term: 0,
             vote: None,
             log: Vec::new(),
+            changes: Vec::new(),
             committed: 0,
             applied: 0,
             store: Store::default(),
@@ -74,7 +92,7 @@ impl Node {
                 Record::Truncate { length } => node.log.truncate(length),
                 Record::Entry { index, entry } => {
                     node.log.truncate(index);
-                    node.log.push(entry);
+                    node.extend_log(entry);
                 }
             }
         }
@@ -91,7 +109,13 @@ impl Node {
         self.deadline
     }
 
-    pub(crate) fn receive(&mut self, Message { from, term, body }: Message) {
+    pub(crate) fn receive(&mut self, Message { from, incarnation, term, body }: Message) {
+        if incarnation != incarnation_of(self.id) {
+            return;
+        }
+        if matches!(body, Body::RequestVote { .. }) && self.is_disruptive(from) {
+            return;
+        }
         if self.term < term {
             self.follow(None);
             self.set_term(term, None);
@@ -120,9 +144,10 @@ impl Node {
             Role::Follower { leader } => self.output.replies.push((client, Reply::NotLeader(leader))),
             Role::Candidate { .. } => self.output.replies.push((client, Reply::NotLeader(None))),
             Role::Leader(_) if request.f == "read" => self.begin_read(request, client),
+            Role::Leader(_) if request.object == MEMBERS => self.change_members(request, client),
             Role::Leader(_) => {
                 self.writers.insert((self.log.len(), self.term), client);
-                self.push(Entry { term: self.term, request: Some(request) });
+                self.push(self.version.encode(self.term, request, self.bug));
             }
         }
     }
@@ -137,6 +162,9 @@ impl Node {
         }
         self.apply();
         self.answer_reads();
+        if matches!(self.role, Role::Leader(_)) && !self.may_lead() {
+            self.follow(None);
+        }
         std::mem::take(&mut self.output)
     }
 
@@ -144,7 +172,7 @@ impl Node {
         while self.applied < self.committed
             && let Some(entry) = self.log.get(self.applied)
         {
-            let answer = entry.request.as_ref().map(|request| self.store.apply(request));
+            let answer = entry.request().map(|request| self.store.apply(&request));
             let index = self.applied;
             for ((_, term), client) in self.writers.extract_if((index, 0)..=(index, u64::MAX), |_, _| true) {
                 let answer = if term == entry.term { answer.clone() } else { None };
@@ -168,20 +196,31 @@ impl Node {
     }
 
     fn push(&mut self, entry: Entry) {
-        self.output.records.push(Record::Entry { index: self.log.len(), entry: entry.clone() });
-        self.log.push(entry);
+        let index = self.log.len();
+        self.extend_log(entry);
+        self.output.records.push(Record::Entry { index, entry: self.log[index].clone() });
+    }
+
+    fn extend_log(&mut self, entry: Entry) {
+        let index = self.log.len();
+        self.changes.retain(|change| *change < index);
+        if entry.members.is_some() {
+            self.changes.push(index);
+        }
+        self.log.push(self.version.decode(entry));
     }
 
     fn send(&mut self, to: usize, body: Body) {
-        self.output.messages.push((to, Message { from: self.id, term: self.term, body }));
+        let message = Message { from: self.id, incarnation: incarnation_of(to), term: self.term, body };
+        self.output.messages.push((to, message));
     }
 
     fn peers(&self) -> Vec<usize> {
-        (0..self.nodes).filter(|node| *node != self.id).collect()
+        self.members().iter().copied().filter(|node| *node != self.id).collect()
     }
 
-    const fn majority(&self) -> usize {
-        self.nodes / 2 + 1
+    fn majority(&self) -> usize {
+        self.members().len() / 2 + 1
     }
 
     /// The term of the last of the first `length` entries.
@@ -196,6 +235,10 @@ impl Node {
     fn has(&self, bug: Bug) -> bool {
         self.bug == Some(bug)
     }
+}
+
+const fn incarnation_of(id: usize) -> Option<NonZeroUsize> {
+    NonZeroUsize::new(identity::incarnation(id))
 }
 
 fn election_deadline() -> Instant {

@@ -4,21 +4,36 @@ use std::io;
 use std::sync::mpsc::channel;
 use std::time::{Duration, Instant};
 
-use crate::Bug;
 use crate::disk::{Disk, Record};
 use crate::network::{Input, Network, listen_for_clients};
-use crate::node::{Node, Output};
+use crate::node::{Config, Node, Output};
+use crate::version::Version;
+use crate::{Bug, identity};
 
 /// How long [`Bug::AckBeforeSync`] puts off a sync.
 const SYNC_DELAY: Duration = Duration::from_millis(100);
 
-pub(crate) fn run(bug: Option<Bug>, name: &str, names: &[&str]) -> io::Result<()> {
-    let id = names.iter().position(|other| *other == name).ok_or_else(|| io::Error::other("unknown node"))?;
+/// Runs a founding member of the cluster of `names`.
+pub(crate) fn run_founder(version: Version, bug: Option<Bug>, name: &str, names: &[&str]) -> io::Result<()> {
+    let founders = names.iter().map(|name| identity::of_founder(name)).collect::<io::Result<_>>()?;
+    run(Config { id: identity::of_founder(name)?, founders, version, bug }, names)
+}
+
+/// The same, unless the node has joined later.
+pub(crate) fn run_member(version: Version, bug: Option<Bug>, name: &str, names: &[&str]) -> io::Result<()> {
+    match identity::stored()? {
+        Some(id) => run(Config { id, founders: Vec::new(), version, bug }, names),
+        None => run_founder(version, bug, name, names),
+    }
+}
+
+fn run(config: Config, names: &[&str]) -> io::Result<()> {
+    let bug = config.bug;
     let (mut disk, records) = Disk::open()?;
-    let mut node = Node::recover(id, names.len(), bug, records);
+    let mut node = Node::recover(config, records);
     let (sender, inputs) = channel();
     let open = if bug.is_some_and(Bug::needs_datagrams) { Network::udp } else { Network::tcp };
-    let network = open(names, &sender)?;
+    let mut network = open(names, &sender)?;
     listen_for_clients(&sender)?;
     let mut synced_at = Instant::now();
     loop {

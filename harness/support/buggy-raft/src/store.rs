@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::message::Request;
+use crate::message::{MEMBERS, Request};
 
 #[derive(Debug, Default)]
 pub(crate) struct Store {
@@ -15,6 +15,9 @@ pub(crate) struct Store {
 impl Store {
     /// Returns the answer for tribunal.
     pub(crate) fn apply(&mut self, Request { object, f, key, value }: &Request) -> Value {
+        if object == MEMBERS {
+            return json!({"ok": null});
+        }
         if object == "list" {
             let list = self.lists.entry(key.clone()).or_default();
             if f == "read" {

@@ -6,6 +6,11 @@ use crate::message::Body;
 
 impl Node {
     pub(super) fn stand_for_election(&mut self) {
+        if !self.may_lead() {
+            self.follow(None);
+            self.deadline = election_deadline();
+            return;
+        }
         self.set_term(self.term + 1, Some(self.id));
         println!("became candidate in term {}", self.term);
         self.role = Role::Candidate { votes: Vec::new() };
@@ -30,6 +35,9 @@ impl Node {
     }
 
     pub(super) fn count_vote(&mut self, voter: usize) {
+        if !self.members().contains(&voter) {
+            return;
+        }
         let majority = self.majority();
         let counts_twice = self.has(Bug::DuplicateVote);
         let Role::Candidate { votes } = &mut self.role else { return };

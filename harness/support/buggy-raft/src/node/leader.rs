@@ -1,11 +1,14 @@
 //! How a leader replicates and commits entries, and answers reads.
 
+use std::collections::BTreeMap;
 use std::sync::mpsc::Sender;
 use std::time::{Duration, Instant};
 
+use serde_json::json;
+
 use super::{Node, Role};
 use crate::Bug;
-use crate::message::{Append, Body, Entry, Reply, Request};
+use crate::message::{Append, Body, Entry, MEMBERS, Reply, Request};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -15,8 +18,8 @@ const WINDOW_MAX: usize = 4 * BATCH_MAX;
 
 #[derive(Debug)]
 pub(super) struct Leader {
-    /// By node. The leader's own is unused.
-    followers: Vec<Progress>,
+    /// The other members.
+    followers: BTreeMap<usize, Progress>,
     /// Number of the last heartbeat.
     round: u64,
     reads: Vec<Read>,
@@ -48,18 +51,28 @@ impl Leader {
 impl Node {
     pub(super) fn lead(&mut self) {
         println!("became leader in term {}", self.term);
-        let progress = Progress { sent: self.log.len(), matched: 0, matched_before: 0, round: 0 };
-        self.role =
-            Role::Leader(Leader { followers: vec![progress; self.nodes], round: 0, reads: Vec::new() });
+        self.role = Role::Leader(Leader { followers: BTreeMap::new(), round: 0, reads: Vec::new() });
+        self.track_members();
         self.deadline = Instant::now();
         if !self.bug.is_some_and(Bug::is_hidden_by_no_op) {
-            self.push(Entry { term: self.term, request: None });
+            self.push(Entry::no_op(self.term));
+        }
+    }
+
+    /// Begins to replicate to new members, and forgets those that have left.
+    pub(super) fn track_members(&mut self) {
+        let peers = self.peers();
+        let unknown = Progress { sent: self.log.len(), matched: 0, matched_before: 0, round: 0 };
+        let Role::Leader(leader) = &mut self.role else { return };
+        leader.followers.retain(|follower, _| peers.contains(follower));
+        for peer in peers {
+            leader.followers.entry(peer).or_insert(unknown);
         }
     }
 
     pub(super) fn begin_read(&mut self, request: Request, client: Sender<Reply>) {
         if self.last_term() != self.term {
-            self.push(Entry { term: self.term, request: None });
+            self.push(Entry::no_op(self.term));
         }
         if let Role::Leader(leader) = &mut self.role {
             leader.reads.push(Read { request, client, round: leader.round + 1 });
@@ -68,7 +81,7 @@ impl Node {
 
     pub(super) fn note_appended(&mut self, follower: usize, length: usize, round: u64) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let progress = &mut leader.followers[follower];
+        let Some(progress) = leader.followers.get_mut(&follower) else { return };
         progress.matched = progress.matched.max(length.min(self.log.len()));
         progress.sent = progress.sent.max(progress.matched);
         progress.round = progress.round.max(round.min(leader.round));
@@ -76,7 +89,7 @@ impl Node {
 
     pub(super) fn note_mismatch(&mut self, follower: usize, length: usize) {
         let Role::Leader(leader) = &mut self.role else { return };
-        let progress = &mut leader.followers[follower];
+        let Some(progress) = leader.followers.get_mut(&follower) else { return };
         // A follower with a bug may have lost entries that it had acknowledged.
         progress.matched = progress.matched.min(length);
         progress.sent = progress.sent.min(length);
@@ -92,7 +105,7 @@ impl Node {
             self.deadline = Instant::now() + HEARTBEAT_INTERVAL;
         }
         let mut ranges = Vec::new();
-        for (peer, progress) in leader.followers.iter_mut().enumerate().filter(|(peer, _)| *peer != self.id) {
+        for (&peer, progress) in &mut leader.followers {
             if sends_heartbeat {
                 ranges.push((peer, progress.matched..progress.matched));
             }
@@ -137,16 +150,24 @@ impl Node {
             _ => self.of_majority(leader, leader.round, |progress| progress.round),
         };
         let Role::Leader(leader) = &mut self.role else { return };
-        for Read { request, client, .. } in leader.reads.extract_if(.., |read| read.round <= confirmed) {
-            self.output.replies.push((client, Reply::Done(self.store.apply(&request))));
+        let reads: Vec<Read> = leader.reads.extract_if(.., |read| read.round <= confirmed).collect();
+        for Read { request, client, .. } in reads {
+            let answer = if request.object == MEMBERS {
+                json!({"ok": self.members_at(self.committed)})
+            } else {
+                self.store.apply(&request)
+            };
+            self.output.replies.push((client, Reply::Done(answer)));
         }
     }
 
     /// The highest value that a majority has reached.
     fn of_majority<T: Ord + Copy>(&self, leader: &Leader, own: T, value: fn(&Progress) -> T) -> T {
-        let mut values: Vec<T> = leader.followers.iter().map(value).collect();
-        values[self.id] = own;
+        let mut values: Vec<T> = leader.followers.values().map(value).collect();
+        if self.members().contains(&self.id) {
+            values.push(own);
+        }
         values.sort_unstable();
-        values[self.nodes - self.majority()]
+        values[values.len() - self.majority()]
     }
 }
