@@ -106,6 +106,9 @@ use node::{KILL_TIMEOUT, Node, NodeResources};
 #[doc(hidden)]
 pub use crate::compat::in_lab::*;
 
+/// How often the syncs of a killed node are aborted. One that was on its way to the disk can begin to stall after the first time.
+const RELEASE_INTERVAL: Duration = Duration::from_millis(100);
+
 /// The hosts of a lab, and their settings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LabConfig {
@@ -234,11 +237,8 @@ impl Lab {
         let limit = Instant::now() + KILL_TIMEOUT;
         let mut cuts = BTreeMap::new();
         for name in nodes {
+            self.await_killed(*name, limit)?;
             let disk = self.disks.get_mut(name).ok_or(LabError::NoDisk(*name))?;
-            // Otherwise a program could see the error of an aborted call.
-            self.nodes.get(name).into_iter().for_each(|node| node.await_kill_sent(limit));
-            disk.release();
-            self.nodes.get_mut(name).map_or(Ok(()), |node| node.await_end(limit))?;
             cuts.insert(*name, disk.cut_power(loss).map_err(LabError::os("mount a disk again"))?);
         }
         Ok(cuts)
@@ -365,9 +365,22 @@ impl Lab {
     /// Kills every process of a node, paused or not, and returns when all are gone.
     pub fn kill(&mut self, node: NodeId) -> Result<(), LabError> {
         self.running(node)?.send_kill();
-        self.disks.get(&node).into_iter().for_each(NodeDisk::release);
-        let limit = Instant::now() + KILL_TIMEOUT;
-        self.nodes.get_mut(&node).map_or(Ok(()), |node| node.await_end(limit))
+        self.await_killed(node, Instant::now() + KILL_TIMEOUT)
+    }
+
+    /// Waits for the end of a node that has been sent a kill, and aborts the syncs that keep its programs alive.
+    fn await_killed(&mut self, name: NodeId, limit: Instant) -> Result<(), LabError> {
+        let Some(node) = self.nodes.get_mut(&name) else { return Ok(()) };
+        let Some(disk) = self.disks.get(&name) else { return node.await_end(limit) };
+        // Otherwise a program could see the error of an aborted call.
+        node.await_kill_sent(limit);
+        loop {
+            disk.release();
+            let ended = node.await_end(limit.min(Instant::now() + RELEASE_INTERVAL));
+            if ended.is_ok() || limit <= Instant::now() {
+                return ended;
+            }
+        }
     }
 
     /// Gives every node a separate clock, from its next start on. Until it is set, it shows the true time.

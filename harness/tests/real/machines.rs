@@ -13,6 +13,8 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_power_loss_is_silent_changes_the_boot_id_and_is_described", || power_loss("real")),
     ("a_full_disk_has_room_again_while_the_server_runs", || full_disk("real")),
     ("a_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("real")),
+    ("a_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("real")),
+    ("bit_rot_is_verified_in_the_files", || bit_rot("real")),
     ("all_clocks_and_file_times_of_a_node_agree", || clocks("real")),
 ];
 
@@ -20,6 +22,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described", || power_loss("sim")),
     ("a_simulated_full_disk_has_room_again_while_the_server_runs", || full_disk("sim")),
     ("a_simulated_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("sim")),
+    ("a_simulated_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("sim")),
+    ("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
     ("the_power_nemesis_aims_at_a_rare_fsync", aiming),
     ("all_simulated_clocks_and_file_times_of_a_node_agree", || clocks("sim")),
 ];
@@ -130,6 +134,32 @@ fn repeated_fsync(world: &str) {
             "marked clean by a failed fsync",
         ]);
     }
+}
+
+fn stalled_sync(world: &str) {
+    let workdir = Workdir::new();
+    let options = format!("--world {world}");
+    let Some(ended) = run_with(&workdir, "synced", &options, "fault = 'stalled-sync'") else { return };
+    ended.passes_in(world);
+    let fault = &results(&workdir.latest())["faults"][0];
+    assert!(fault["verified"] == true && fault["losses"][0].is_null(), "{fault}");
+    let during = fault["begin_ns"].as_u64()..fault["end_ns"].as_u64();
+    let journal = of_run(&workdir, "journal.jsonl");
+    let events = journal.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let adds = events.filter(|event| event["type"] == "ok" && event["f"] == "add");
+    let (stalled, others): (Vec<Value>, Vec<Value>) =
+        adds.partition(|add| during.contains(&add["t"].as_u64()));
+    assert!(world == "real" || stalled.is_empty() && !others.is_empty(), "{stalled:?}");
+}
+
+/// The server has no checksums, so the verdict depends on which bits are hit.
+fn bit_rot(world: &str) {
+    let workdir = Workdir::new();
+    let options = format!("--world {world} --recovery 2s");
+    let Some(ended) = run_with(&workdir, "synced", &options, "fault = 'bit-rot'") else { return };
+    ended.omits(&["exited by itself"]);
+    let fault = &results(&workdir.latest())["faults"][0];
+    assert!(fault["verified"] == true && fault["losses"][0]["node"] == "n1", "{fault}");
 }
 
 fn aiming() {

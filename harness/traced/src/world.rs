@@ -256,8 +256,7 @@ impl TracedWorld {
     /// Reads the replicas until they agree, at most for the time `within`.
     fn read_replicas(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
         let deadline = self.now() + within;
-        let request =
-            Request::ReadReplicas { nodes: self.cluster.roster().replicas.clone(), keys: keys.to_vec() };
+        let request = Request::ReadReplicas { nodes: self.cluster.surviving_replicas(), keys: keys.to_vec() };
         loop {
             let Reply::Replicas(states) = self.try_request(&request)? else { return None };
             let states = states?;

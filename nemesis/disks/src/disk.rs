@@ -26,7 +26,7 @@ use crate::import_export::{load, save};
 use crate::mount::{bind, detach, serve};
 use crate::page::PAGE_BYTES;
 use crate::state::{FileClock, Shared};
-use crate::volume::{DirEntry, FileId, NewFile, ROOT, Volume};
+use crate::volume::{DirEntry, FileId, FlippedByte, NewFile, ROOT, Volume};
 
 /// A hidden file that is used to verify faults.
 const TEST_FILE: &str = "test";
@@ -58,6 +58,18 @@ impl Volume {
 pub enum Evidence {
     Seen,
     Missing,
+}
+
+impl Evidence {
+    /// Whether some bytes were `flipped`, and the files that `locate` finds have them.
+    pub fn of_flips(flipped: &[FlippedByte], locate: impl Fn(&Path) -> PathBuf) -> Self {
+        let is_read = |FlippedByte { path, offset, value }: &FlippedByte| {
+            let mut byte = [0];
+            let read = File::open(locate(path)).and_then(|file| file.read_exact_at(&mut byte, *offset));
+            read.is_ok() && byte == [*value]
+        };
+        (!flipped.is_empty() && flipped.iter().all(is_read)).into()
+    }
 }
 
 impl From<bool> for Evidence {
@@ -140,10 +152,12 @@ impl Disk {
         let flips = |failures: &[Failure]| -> Vec<Failure> {
             failures.iter().copied().filter(|it| matches!(it, Failure::FlippedBits { .. })).collect()
         };
-        let mut state = self.shared.lock();
-        let reads_differ = flips(&state.failures) != flips(&failures);
-        state.failures = failures;
-        if reads_differ && let Some(cache) = state.cache.clone() {
+        let flips_now = flips(&failures);
+        let former = self.shared.replace_failures(failures);
+        let state = self.shared.lock();
+        if flips(&former) != flips_now
+            && let Some(cache) = state.cache.clone()
+        {
             let files = state.volume.all_files();
             // The kernel may flush its page cache to the disk before it drops it.
             drop(state);
@@ -167,8 +181,8 @@ impl Disk {
     }
 
     /// Uses a hidden file to verify that the disk fails in this way. A failure to write or sync masks the other failures, and counts as
-    /// evidence for them. A rollback and a truncation happen at the end of the failure, so this only verifies that they are pending:
-    /// [`Disk::roll_back`] and [`Disk::truncate_last`] verify their effect.
+    /// evidence for them. A rollback, a truncation and bit rot happen at the end of the failure, so this only verifies that they are
+    /// pending: [`Disk::roll_back`], [`Disk::truncate_last`] and [`Disk::flip_stored_bits`] verify their effect.
     pub fn test(&self, failure: Failure) -> Evidence {
         let all = self.shared.lock().failures.clone();
         let hides = |other: &Failure| {
@@ -189,6 +203,11 @@ impl Disk {
                 thread::spawn(move || fs::write(&path, "test").and_then(|()| File::open(path)?.sync_all()));
                 self.shared.has_waiting(TEST_TIMEOUT)
             }
+            Failure::StalledSync => {
+                let before = self.shared.lock().stalls;
+                sync(&path);
+                before < self.shared.lock().stalls
+            }
             Failure::FailedSync => sync(&path) == Some(libc::EIO),
             Failure::LyingSync => {
                 sync(&self.test_file(PROMISED_FILE)).is_none() && !self.durable_state().has(PROMISED_FILE)
@@ -196,7 +215,9 @@ impl Disk {
             Failure::Full => write() == Some(libc::ENOSPC),
             Failure::ReadOnly => write() == Some(libc::EROFS),
             Failure::FlippedBits { .. } => flips_bits(&path),
-            Failure::OldState | Failure::Truncation { .. } => self.shared.lock().failures.contains(&failure),
+            Failure::OldState | Failure::Truncation { .. } | Failure::BitRot { .. } => {
+                self.shared.lock().failures.contains(&failure)
+            }
         }
     }
 
@@ -259,6 +280,15 @@ impl Disk {
         volume.truncate(bytes);
         self.restore(volume)?;
         Ok(fs::metadata(self.test_file("").join(path)).is_ok_and(|file| file.len() < length).into())
+    }
+
+    /// Flips a few stored bits, and verifies that programs read them so. There is no evidence if no file has any data. No program may
+    /// still be using the disk.
+    pub fn flip_stored_bits(&mut self, seed: u64) -> io::Result<Evidence> {
+        let mut volume = self.durable_state();
+        let flipped = volume.flip_stored_bits(seed);
+        self.restore(volume)?;
+        Ok(Evidence::of_flips(&flipped, |path| self.test_file("").join(path)))
     }
 
     /// Creates a hidden file, whatever the failures of the disk are.

@@ -186,7 +186,7 @@ impl FuseAdapter {
     fn sync(&self, scope: SyncScope, answer: impl FnOnce(Result<(), Refusal>) + Send + 'static) {
         let mut state = self.shared.lock();
         let delay = state.sync_delay();
-        if delay.is_zero() {
+        if delay.is_zero() && !state.is_stalled() {
             drop(state);
             return answer(self.on(|state| state.sync(&scope)));
         }
@@ -197,7 +197,8 @@ impl FuseAdapter {
         let call = state.begin_call(FileOp::Sync, path, None);
         drop(state);
         self.in_thread(move |disk| {
-            if disk.shared.wait(delay).is_err() {
+            let waited = disk.shared.wait(delay).and_then(|()| disk.shared.await_stall_end(&scope));
+            if waited.is_err() {
                 return answer(Err(Refusal::EIO));
             }
             answer(disk.on(|state| {

@@ -41,8 +41,8 @@ pub use recording::{
     CallKind, Output, RECORDED_BYTES_MAX, RECORDED_CALLS_MAX, RecordedCall, Recording, Snapshot,
 };
 pub use volume::{
-    Choice, Difference, DifferenceKind, DirEntry, NewFile, ROOT, RenameMode, Sync, SyncScope, Unsynced,
-    Volume,
+    Choice, Difference, DifferenceKind, DirEntry, FlippedByte, NewFile, ROOT, RenameMode, Sync, SyncScope,
+    Unsynced, Volume,
 };
 
 #[doc(hidden)]

@@ -50,6 +50,8 @@ pub(crate) struct State {
     releases: u64,
     /// Number of pending fsyncs.
     waiting: u32,
+    /// Counts the syncs that have met a stall.
+    pub(crate) stalls: u64,
     pub(crate) file_events: FileEvents,
     /// The entries of the directories that programs are reading.
     listings: BTreeMap<u64, Vec<(OsString, FileId)>>,
@@ -106,6 +108,7 @@ impl Shared {
             boot: 0,
             releases: 0,
             waiting: 0,
+            stalls: 0,
             file_events: FileEvents::default(),
             listings: BTreeMap::new(),
             last_listing: 0,
@@ -162,6 +165,25 @@ impl Shared {
             self.changed.wait_timeout_while(state, delay, waits).unwrap_or_else(PoisonError::into_inner);
         state.waiting -= 1;
         if result.timed_out() { Ok(()) } else { Err(Errno::EIO) }
+    }
+
+    /// Waits while syncs are stalled. Fails if they were aborted meanwhile. The sync of a hidden file is only counted, because the owner
+    /// that makes it is also the one to end the stall.
+    pub(crate) fn await_stall_end(&self, scope: &SyncScope) -> Result<(), Errno> {
+        let mut state = self.lock();
+        let releases = state.releases;
+        let is_hidden = matches!(scope, SyncScope::File(file, _) if state.volume.is_hidden(*file));
+        state.stalls += u64::from(state.is_stalled());
+        let waits = |state: &mut State| state.is_stalled() && !is_hidden && state.releases == releases;
+        let state = self.changed.wait_while(state, waits).unwrap_or_else(PoisonError::into_inner);
+        if state.releases == releases { Ok(()) } else { Err(Errno::EIO) }
+    }
+
+    /// Replaces the failures, and returns the former ones.
+    pub(crate) fn replace_failures(&self, failures: Vec<Failure>) -> Vec<Failure> {
+        let former = std::mem::replace(&mut self.lock().failures, failures);
+        self.changed.notify_all();
+        former
     }
 }
 
@@ -228,6 +250,10 @@ impl State {
     /// How much longer a sync takes now.
     pub(crate) fn sync_delay(&self) -> Duration {
         self.failures.iter().map(|failure| failure.delay()).max().unwrap_or_default()
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.failures.contains(&Failure::StalledSync)
     }
 
     /// A program's sync.

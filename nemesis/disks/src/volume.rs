@@ -23,12 +23,14 @@ use crate::operation::{Fate, OperationKind};
 use crate::page::PAGE_BYTES;
 use crate::shared_map::SharedMap;
 
+mod bit_rot;
 mod compare;
 mod directory;
 mod pending;
 mod sync;
 mod unsynced;
 
+pub use bit_rot::FlippedByte;
 pub use compare::{Difference, DifferenceKind};
 use directory::Directory;
 use pending::Change;

@@ -83,6 +83,15 @@ pub trait Machine {
         None
     }
 
+    /// The replicas, except those that have ended because of their disks.
+    fn surviving_replicas(&mut self) -> Vec<NodeId> {
+        let running = self.running();
+        let mut replicas = self.nodes().replicas.clone();
+        let faults = &self.desired_state().faults;
+        replicas.retain(|node| running.contains(node) || !faults.may_lack_disk(*node));
+        replicas
+    }
+
     /// Whether the failure of a disk can end while a program goes on using it.
     fn has_repairable_disks(&self) -> bool {
         false

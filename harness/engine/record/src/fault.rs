@@ -119,7 +119,21 @@ impl FaultRecord {
 
     /// Whether it is a disk fault at whose end the nodes lose power.
     pub fn ends_with_power_loss(&self) -> bool {
-        self.is_of(Family::Disk) && self.fault != Fault::Disk(DiskFault::SlowSync).name()
+        self.is_of(Family::Disk) && !self.is_disk_fault(DiskFault::SlowSync) && !self.stalls_syncs()
+    }
+
+    /// Whether the syncs of its nodes block while it lasts.
+    pub fn stalls_syncs(&self) -> bool {
+        self.is_disk_fault(DiskFault::StalledSync)
+    }
+
+    /// Whether it has corrupted the stored data of its nodes, which may therefore never serve again.
+    pub fn corrupts_data(&self) -> bool {
+        self.is_disk_fault(DiskFault::BitRot) && self.skipped.is_none()
+    }
+
+    fn is_disk_fault(&self, fault: DiskFault) -> bool {
+        self.fault == Fault::Disk(fault).name()
     }
 
     /// Whether a branch has paused only one thread of its node.

@@ -227,7 +227,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
             | Due::Crash { host_id, instance }
                 if !self.hosts[host_id.0].runs(instance) => {}
             Due::Timer { host_id, timer, arming, .. } => self.enqueue(host_id, Arrival::Timer(timer, arming)),
-            Due::Synced { host_id, .. } => self.synced(host_id),
+            Due::Synced { host_id, instance } => self.synced(host_id, instance),
             Due::Crash { host_id, .. } => self.crash(host_id),
         }
         true

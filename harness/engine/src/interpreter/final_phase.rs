@@ -8,6 +8,7 @@ use contract::ReplicaStates;
 use contract::observations::{AppliedIndexes, FinalPhase, FinalReads, FinalWrite, PrimaryKill, SilentNodes};
 use contract::replica_states::REPLICA_STATES_EVENT;
 use histories::{Completion, Function, Key, Outcome, Process};
+use record::fault::FaultRecord;
 use record::text::duration::nanos;
 use replication_core::NodeId;
 
@@ -191,6 +192,10 @@ impl Interpreter<'_> {
     fn kill_primary(&mut self, reads: Reads, load: &dyn Generator) -> io::Result<PrimaryKill> {
         // Without a read afterwards the kill would show nothing.
         if reads.are_answered() || self.context.world.cluster().roster().spares == 0 {
+            return Ok(PrimaryKill::Spared);
+        }
+        // The nodes that the system can spare may have refused to start.
+        if self.faults.so_far().iter().any(FaultRecord::corrupts_data) {
             return Ok(PrimaryKill::Spared);
         }
         if self.must_stop() {

@@ -106,7 +106,7 @@ fn longest_lasting(disruptions: &[Disruption], replicas: usize, size: usize) -> 
 
 fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
     let mut conflicts = Conflicts::none(roster.replicas.len());
-    let mut to = fault.end_ns;
+    let mut to = if fault.corrupts_data() { u64::MAX } else { fault.end_ns };
     let mut failed = BTreeSet::new();
     match fault.action.as_ref()? {
         Action::Cut(links) => {
@@ -220,6 +220,14 @@ mod tests {
         assert_eq!(windows(&[fault(2, 5, pause(3))], 3, 2), ["n1n2 0-20"]);
         let faults = [fault(2, 5, pause(1)), fault(8, 9, pause(2)), fault(12, 13, pause(3))];
         assert_eq!(windows(&faults, 3, 2), ["n2n3 0-8", "n1n3 5-12", "n1n2 9-20"]);
+    }
+
+    #[test]
+    fn a_node_with_corrupt_data_belongs_to_no_later_quorum() {
+        let failure = nemesis_policy::Failure::BitRot { seed: 1 };
+        let action = Action::FailDisk { nodes: BTreeSet::from([NodeId::replica(3)]), failure };
+        let bit_rot = FaultRecord { fault: "bit-rot".to_owned(), ..fault(2, 3, action) };
+        assert_eq!(windows(&[bit_rot, fault(8, 9, pause(1))], 3, 2), ["n1n2 0-8", "n1n2 9-20"]);
     }
 
     #[test]

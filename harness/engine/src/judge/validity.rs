@@ -54,7 +54,8 @@ fn windows(observations: &Observations, end_ns: impl Fn(&FaultRecord) -> u64) ->
 }
 
 pub(super) fn stops_all(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
-    let stops = fault.is_kill() || fault.ends_with_power_loss() || fault.is_of(Family::Pause);
+    let stops =
+        fault.is_kill() || fault.ends_with_power_loss() || fault.is_of(Family::Pause) || fault.stalls_syncs();
     stops && replicas.iter().all(|replica| fault.nodes.contains(replica))
 }
 

@@ -50,12 +50,13 @@ impl DataLosses {
 const fn lost(action: &Action) -> Option<Lost> {
     if let Action::FailDisk { failure, .. } = action {
         return match failure {
-            Failure::SlowSync { .. } => None,
+            Failure::SlowSync { .. } | Failure::StalledSync => None,
             Failure::FailedSync | Failure::Full | Failure::ReadOnly => Some(Lost::Unsynced),
             Failure::LyingSync
             | Failure::FlippedBits { .. }
             | Failure::OldState
-            | Failure::Truncation { .. } => Some(Lost::Anything),
+            | Failure::Truncation { .. }
+            | Failure::BitRot { .. } => Some(Lost::Anything),
         };
     }
     if matches!(action, Action::LosePower { .. }) { Some(Lost::Unsynced) } else { None }

@@ -37,10 +37,11 @@ impl DiskStates {
         self.unrecovered.push((fault, node));
     }
 
-    /// Records whether a rollback or a truncation that has just ended did what it should.
+    /// Records whether a rollback, a truncation or bit rot that has just ended did what it should.
     pub fn note_rollback(&mut self, node: NodeId, evidence: Evidence) {
         if evidence == Evidence::Missing {
-            self.damage.seen_instead = Some(format!("the disk of {node} was not rolled back or truncated"));
+            self.damage.seen_instead =
+                Some(format!("the disk of {node} was not rolled back, truncated or corrupted"));
         }
     }
 

@@ -126,6 +126,10 @@ impl Disk {
         self.failures.iter().map(|failure| failure.delay()).max().unwrap_or_default()
     }
 
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.failures.contains(&Failure::StalledSync)
+    }
+
     /// Whether a program may make a change, which it then does in this step.
     pub(crate) fn allow(&mut self, change: Change) -> Result<(), Errno> {
         self.has_activity = true;
@@ -257,8 +261,8 @@ impl Disk {
         Ok(PowerCut { evidence: self.shows_volume().into(), loss: PowerLoss { in_flight, ..loss } })
     }
 
-    /// Replaces all failures. If the disk stops forgetting, or a truncation ends, no program of the host may run, and the evidence tells
-    /// whether that has taken effect.
+    /// Replaces all failures. If the disk stops forgetting, or a truncation or bit rot ends, no program of the host may run, and the
+    /// evidence tells whether that has taken effect.
     pub(crate) fn set_failures(&mut self, failures: Vec<Failure>, now: Time) -> io::Result<Evidence> {
         let before = std::mem::replace(&mut self.failures, failures);
         let mut is_seen = true;
@@ -282,6 +286,14 @@ impl Disk {
                 self.mirror.volume.truncate(bytes);
                 self.mirror.restore(&self.directories)?;
                 is_seen &= self.shows_volume();
+            }
+            if let Failure::BitRot { seed } = failure
+                && !self.failures.contains(&failure)
+            {
+                self.mirror.volume.lose_power(None);
+                let flipped = self.mirror.volume.flip_stored_bits(seed);
+                self.mirror.restore(&self.directories)?;
+                is_seen &= self.shows_flips(&flipped);
             }
         }
         self.catch_up(now)?;

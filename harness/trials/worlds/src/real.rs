@@ -243,7 +243,7 @@ impl World for RealWorld {
 
     fn copies(&mut self, keys: &[Key], within: Duration) -> Option<ReplicaStates> {
         let begin = Instant::now();
-        let replicas = self.cluster.roster().replicas.clone();
+        let replicas = self.cluster.surviving_replicas();
         loop {
             let copies = self.clients.read_copies(&replicas, keys, &self.interrupted)?;
             if copies.agree() || within < begin.elapsed() || self.interrupted() {

@@ -63,6 +63,8 @@ const TESTS: &[(&str, fn())] = &[
     ),
     ("a_disk_fails_as_it_is_told", a_disk_fails_as_it_is_told),
     ("the_file_that_was_written_last_is_truncated", the_file_that_was_written_last_is_truncated),
+    ("bit_rot_changes_stored_data_and_spares_preallocated_zeros", bit_rot_changes_stored_data),
+    ("a_stalled_sync_ends_with_the_failure", a_stalled_sync_ends_with_the_failure),
     ("each_failure_is_seen_when_it_is_there", each_failure_is_seen_when_it_is_there),
     ("a_slow_sync_can_be_given_up", a_slow_sync_can_be_given_up),
     (
@@ -380,10 +382,43 @@ fn the_file_that_was_written_last_is_truncated() {
     );
 }
 
+fn bit_rot_changes_stored_data() {
+    let mut machine = Machine::new();
+    let mut bytes = vec![0; 16 * disks::PAGE_BYTES];
+    bytes[5000..5006].copy_from_slice(b"record");
+    fs::write(machine.path("log"), &bytes).unwrap();
+    machine.disk.sync();
+    assert_eq!(machine.disk.flip_stored_bits(1).unwrap(), Evidence::Seen);
+    assert_eq!(Machine::new().disk.flip_stored_bits(1).unwrap(), Evidence::Missing, "there is no file");
+    machine.lose_power();
+    let read = fs::read(machine.path("log")).unwrap();
+    let flips =
+        |from: usize, to: usize| (from..to).map(|at| (bytes[at] ^ read[at]).count_ones()).sum::<u32>();
+    assert_eq!([flips(5000, 5006), flips(0, bytes.len())], [1, 1]);
+}
+
+fn a_stalled_sync_ends_with_the_failure() {
+    let machine = Machine::new();
+    let mut file = fs::File::create(machine.path("file")).unwrap();
+    file.write_all(b"kept").unwrap();
+    machine.disk.set_failures(vec![Failure::StalledSync]);
+    std::thread::scope(|scope| {
+        let sync = scope.spawn(|| file.sync_all());
+        for _ in 0..100 {
+            assert_eq!(machine.disk.test(Failure::StalledSync), Evidence::Seen);
+        }
+        let has_ended_early = sync.is_finished();
+        machine.disk.set_failures(Vec::new());
+        sync.join().unwrap().unwrap();
+        assert!(!has_ended_early);
+    });
+}
+
 fn each_failure_is_seen_when_it_is_there() {
     let machine = Machine::new();
     let failures = [
         Failure::SlowSync { ms: 50 },
+        Failure::StalledSync,
         Failure::FailedSync,
         Failure::LyingSync,
         Failure::Full,
@@ -391,6 +426,7 @@ fn each_failure_is_seen_when_it_is_there() {
         Failure::FlippedBits { seed: 1 },
         Failure::OldState,
         Failure::Truncation { bytes: 1 },
+        Failure::BitRot { seed: 1 },
     ];
     for failure in failures {
         machine.disk.set_failures(vec![failure]);

@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 pub enum Failure {
     /// Each sync takes this much longer.
     SlowSync { ms: u64 },
+    /// Each sync blocks until the failure ends.
+    StalledSync,
     /// Each fsync that has something to write fails with `EIO`. As on Linux, the pages are then marked clean although they were not
     /// written, so repeating the fsync succeeds.
     FailedSync,
@@ -27,6 +29,9 @@ pub enum Failure {
     OldState,
     /// The file that was written last loses its end. The owner of the disk does that at the end, with `Disk::truncate`.
     Truncation { bytes: u64 },
+    /// Some stored bits are flipped permanently. The seed decides which. The owner of the disk does that at the end, with
+    /// `Disk::flip_stored_bits`.
+    BitRot { seed: u64 },
 }
 
 /// One page in N is read with a flipped bit.
@@ -42,20 +47,22 @@ fn mixed(number: u64) -> u64 {
 impl Failure {
     /// Whether programs exit because of it, or must be restarted to drop their in-memory state.
     pub fn ends_programs(self) -> bool {
-        !matches!(self, Self::SlowSync { .. })
+        !matches!(self, Self::SlowSync { .. } | Self::StalledSync)
     }
 
-    /// How much longer a sync takes.
+    /// How much longer a sync takes, once it is not stalled.
     pub fn delay(self) -> Duration {
         match self {
             Self::SlowSync { ms } => Duration::from_millis(ms),
-            Self::FailedSync
+            Self::StalledSync
+            | Self::FailedSync
             | Self::LyingSync
             | Self::Full
             | Self::ReadOnly
             | Self::FlippedBits { .. }
             | Self::OldState
-            | Self::Truncation { .. } => Duration::ZERO,
+            | Self::Truncation { .. }
+            | Self::BitRot { .. } => Duration::ZERO,
         }
     }
 
@@ -76,6 +83,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::SlowSync { ms } => write!(f, "each sync takes {ms} ms longer"),
+            Self::StalledSync => f.write_str("each sync blocks"),
             Self::FailedSync => f.write_str("each sync fails"),
             Self::LyingSync => f.write_str("no sync writes anything"),
             Self::Full => f.write_str("the disk is full"),
@@ -83,6 +91,7 @@ impl fmt::Display for Failure {
             Self::FlippedBits { .. } => f.write_str("some pages are read with a wrong bit"),
             Self::OldState => f.write_str("the disk will forget what is written from now on"),
             Self::Truncation { bytes } => write!(f, "the file that is written last will lose {bytes} bytes"),
+            Self::BitRot { .. } => f.write_str("some stored bits will be flipped"),
         }
     }
 }

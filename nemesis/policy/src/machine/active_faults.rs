@@ -24,6 +24,8 @@ pub struct ActiveFaults {
     actions: BTreeMap<FaultId, Action>,
     /// The disk faults among them whose disks work again.
     repaired: BTreeSet<FaultId>,
+    /// The nodes whose stored data is corrupt. That outlasts the fault.
+    corrupt: BTreeSet<NodeId>,
     /// When the last fault that affected a node ended.
     healed: BTreeMap<NodeId, Duration>,
 }
@@ -32,6 +34,9 @@ impl ActiveFaults {
     /// Fault `id` begins.
     pub fn add(&mut self, id: FaultId, action: &Action) {
         self.actions.insert(id, action.clone());
+        if let Action::FailDisk { nodes, failure: Failure::BitRot { .. } } = action {
+            self.corrupt.extend(nodes);
+        }
     }
 
     /// The disks of fault `id` work again, although it has not ended.
@@ -55,7 +60,8 @@ impl ActiveFaults {
         let mut links = self.actions.values().flat_map(links_of).filter(between_nodes);
         let recently = self.healed.get(&node).is_some_and(|healed| now < *healed + SOUND_AFTER);
         let is_affected = links.any(|link| link.from == node || link.to == node);
-        let is_failing = self.on(node).any(|action| matches!(action, Action::FailDisk { .. }));
+        let is_failing = self.corrupt.contains(&node)
+            || self.on(node).any(|action| matches!(action, Action::FailDisk { .. }));
         let is_right = self.clock(node) == Shift::None && self.limits(node) == Limits::default();
         !recently && !is_affected && !is_failing && is_right && self.node_state(node) == NodeState::Running
     }
@@ -70,10 +76,13 @@ impl ActiveFaults {
         self.actions.iter().filter_map(failure).collect()
     }
 
-    /// Whether the program of `node` may end because of its disk. It may notice an error only after the disk works again.
+    /// Whether the program of `node` may end because of its disk. It may notice an error only after the disk works again, and
+    /// corrupt data at any later time.
     pub fn may_lack_disk(&self, node: NodeId) -> bool {
-        self.on(node)
-            .any(|action| matches!(action, Action::FailDisk { failure, .. } if failure.ends_programs()))
+        self.corrupt.contains(&node)
+            || self
+                .on(node)
+                .any(|action| matches!(action, Action::FailDisk { failure, .. } if failure.ends_programs()))
     }
 
     /// How the clock of `node` is set: by the last of the faults.
@@ -173,6 +182,18 @@ mod tests {
         for (ended, state) in [(1, NodeState::Down), (3, NodeState::Paused), (2, NodeState::Running)] {
             faults.remove(Duration::ZERO, FaultId(ended));
             assert_eq!(faults.node_state(node), state);
+        }
+    }
+
+    #[test]
+    fn a_node_with_corrupt_data_may_end_at_any_later_time() {
+        let node = NodeId::replica(1);
+        let mut faults = ActiveFaults::default();
+        for (failure, is_lasting) in [(Failure::Full, false), (Failure::BitRot { seed: 1 }, true)] {
+            faults.add(FaultId(1), &Action::FailDisk { nodes: BTreeSet::from([node]), failure });
+            faults.remove(Duration::ZERO, FaultId(1));
+            assert_eq!(faults.may_lack_disk(node), is_lasting);
+            assert_eq!(faults.is_sound(node, SOUND_AFTER, NodeId::replica(2)), !is_lasting);
         }
     }
 

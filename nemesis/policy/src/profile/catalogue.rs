@@ -288,7 +288,13 @@ fn continuous() -> [Nemesis; 2] {
 
 /// Disks that break promises on which every system relies. They are used only when named.
 fn broken_disks() -> impl Iterator<Item = Nemesis> {
-    let faults = [DiskFault::LyingSync, DiskFault::FlippedBits, DiskFault::OldState, DiskFault::Truncation];
+    let faults = [
+        DiskFault::LyingSync,
+        DiskFault::FlippedBits,
+        DiskFault::OldState,
+        DiskFault::Truncation,
+        DiskFault::BitRot,
+    ];
     faults.into_iter().map(|fault| {
         let fault = Fault::Disk(fault);
         single(fault.name(), fault.about(), fault, &[Target::One])

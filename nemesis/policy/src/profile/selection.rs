@@ -156,7 +156,7 @@ mod tests {
              minority-third, majorities-ring, bridge, one-way-in, one-way-out, single-link, client-to-node, \
              primary-from-service, primaries, splits, turns, round, late-votes, common-node, unreliable-network, quick-restarts, stop, pause.one, kill.one, freeze, pause-primaries, pause-service, pause-clients, kill-primaries, kill-service, kill-last-copy, kill-all, \
              loss, delay, duplicate, reorder, hold, reply-loss, slow, corrupt, jitter, flapping, grow, shrink, replace, \
-             slow-sync, failed-sync, disk-full, read-only, skew, jump, strobe, drift, cpu, memory, descriptors, lying-sync, flipped-bits, old-state, truncation)"
+             slow-sync, stalled-sync, failed-sync, disk-full, read-only, skew, jump, strobe, drift, cpu, memory, descriptors, lying-sync, flipped-bits, old-state, truncation, bit-rot)"
         );
         assert!("".parse::<Selection>().is_err());
         assert!("pause.kill".parse::<Selection>().is_err());

@@ -6,7 +6,7 @@ use std::time::Duration;
 use replication_core::NodeId;
 
 use super::script::{Injected, Script};
-use crate::fault::{Family, Fault, Shape};
+use crate::fault::{DiskFault, Family, Fault, Shape};
 use crate::profile::Nemesis;
 use crate::schedule::DrawError;
 use crate::shuffle_bag::ShuffleBag;
@@ -169,6 +169,10 @@ fn in_other_role(script: &Script, fault: Fault, target: &Target) -> Option<Targe
 fn by_role(script: &Script, fault: Fault, target: Target) -> Target {
     let is_random =
         matches!(target, Target::One | Target::Minority | Target::Majority | Target::MinorityThird);
+    if fault == Fault::Disk(DiskFault::BitRot) {
+        // Its nodes must stay the same, whatever their roles are.
+        return target;
+    }
     if !is_random || script.primary().is_none() || fault.family() == Family::Membership {
         return target;
     }
@@ -187,7 +191,7 @@ async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
     let leaves_quorum = nodes.len() <= script.config().roster.spares;
     let has_new_primary = if removes_nodes && hits_primary && leaves_quorum && script.can_fail_over() {
         script.failover(&nodes).await.is_some()
-    } else if nodes == [script.config().roster.clients] {
+    } else if nodes == [script.config().roster.clients] || fault == Fault::Disk(DiskFault::StalledSync) {
         // Leases of clients last longer than a failover.
         script.sleep(script.scaled(script.config().detector, 4.0..=8.0)).await;
         false

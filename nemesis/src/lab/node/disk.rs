@@ -95,7 +95,8 @@ impl NodeDisk {
         self.disk.set_clock(Box::new(move || clock.time_of_day()));
     }
 
-    /// Replaces all failures. When a rollback or a truncation ends, the node must be down; the evidence is missing if that has no effect.
+    /// Replaces all failures. When a rollback, a truncation or bit rot ends, the node must be down; the evidence is missing if that has
+    /// no effect.
     pub(crate) fn set_failures(&mut self, failures: Vec<Failure>) -> io::Result<Evidence> {
         let mut evidence = Vec::new();
         if failures.contains(&Failure::OldState) {
@@ -106,6 +107,9 @@ impl NodeDisk {
         for ended in self.failures.iter().filter(|failure| !failures.contains(failure)) {
             if let Failure::Truncation { bytes } = ended {
                 evidence.push(self.disk.truncate_last(*bytes)?);
+            }
+            if let Failure::BitRot { seed } = ended {
+                evidence.push(self.disk.flip_stored_bits(*seed)?);
             }
         }
         self.failures.clone_from(&failures);

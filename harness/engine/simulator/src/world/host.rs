@@ -41,6 +41,8 @@ pub(super) struct Host<R: Replica> {
     pub(super) disk: Disk<R::Record>,
     /// The active failures of its disk.
     pub(super) failures: Vec<Failure>,
+    /// Whether a stored record has a flipped bit.
+    is_corrupt: bool,
     pub(super) shortage: Shortage,
     pub(super) livelock: LivelockDetector,
     pub(super) time_of_day: TimeOfDay,
@@ -95,6 +97,7 @@ impl<R: Replica> Host<R> {
             name,
             disk: Disk::new(),
             failures: Default::default(),
+            is_corrupt: false,
             shortage: Default::default(),
             livelock: Default::default(),
             time_of_day: Default::default(),
@@ -110,7 +113,7 @@ impl<R: Replica> Host<R> {
             failure.corrupt(0, 0, &mut flipped);
             flipped.iter().any(|bits| *bits != 0)
         };
-        (!self.failures.iter().any(spoils)).then_some(records)
+        (!self.is_corrupt && !self.failures.iter().any(spoils)).then_some(records)
     }
 
     /// How much longer each sync takes.
@@ -137,10 +140,12 @@ impl<R: Replica> Host<R> {
             (true, false) => self.disk.forget(),
             _ => {}
         }
-        let ended = self.failures.iter().filter(|failure| !failures.contains(failure));
-        ended
-            .filter(|failure| matches!(failure, Failure::Truncation { .. }))
-            .for_each(|_| self.disk.truncate());
+        for ended in self.failures.iter().filter(|failure| !failures.contains(failure)) {
+            if matches!(ended, Failure::Truncation { .. }) {
+                self.disk.truncate();
+            }
+            self.is_corrupt |= matches!(ended, Failure::BitRot { .. }) && !self.disk.records().is_empty();
+        }
         self.failures = failures;
     }
 
@@ -332,6 +337,17 @@ mod tests {
         assert!(host.read_records().is_none());
         host.set_disk_failures(Vec::new());
         assert_eq!(host.read_records(), Some(vec![1; 50_000]));
+    }
+
+    #[test]
+    fn records_are_refused_for_good_after_bit_rot() {
+        let mut host = Host::<TestReplica>::new(NodeId::replica(1));
+        host.disk.write([Write::Append(1)]);
+        host.disk.sync();
+        host.set_disk_failures(vec![Failure::BitRot { seed: 1 }]);
+        assert!(host.read_records().is_some());
+        host.set_disk_failures(Vec::new());
+        assert!(host.read_records().is_none());
     }
 
     #[test]

@@ -10,7 +10,7 @@ use contract::observations::{ExitReason, UnexpectedExit};
 use contract::oracle::Oracle;
 use contract::{ClusterObserver, EventObserver, Recording};
 use histories::Process;
-use nemesis_policy::Event;
+use nemesis_policy::{Event, Failure};
 use rand::{Rng, RngExt};
 use replication_core::EventLine;
 use replication_core::{Boot, Effect, Incarnation, Input, Outbox, Replica};
@@ -24,6 +24,9 @@ use crate::builtin::{Activity, BuiltinSystem};
 
 /// An incarnation fits into a double, as in the real world.
 const INCARNATION_BITS: u32 = 53;
+
+/// How often a stalled sync checks whether the stall has ended.
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl<P: BuiltinSystem> SimWorld<P> {
     pub(super) fn start_node(&mut self, host_id: HostId) {
@@ -276,8 +279,12 @@ impl<P: BuiltinSystem> SimWorld<P> {
         }
     }
 
-    pub(super) fn synced(&mut self, host_id: HostId) {
+    pub(super) fn synced(&mut self, host_id: HostId, instance: InstanceNumber) {
         let host = &mut self.hosts[host_id.0];
+        if host.failures.contains(&Failure::StalledSync) {
+            self.queue.schedule(self.now + STALL_POLL_INTERVAL, Due::Synced { host_id, instance });
+            return;
+        }
         host.disk.sync();
         let written = host.instance.as_mut().and_then(|instance| instance.writing.take());
         if let Some(kind) = written.filter(|kind| !kind.is_empty()) {

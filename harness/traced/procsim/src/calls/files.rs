@@ -25,6 +25,9 @@ use crate::vdso::PAGE_BYTES;
 /// How long a sync takes on a healthy disk.
 const SYNC_TIME: Duration = Duration::from_millis(1);
 
+/// How often a stalled sync checks whether the stall has ended.
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(20);
+
 /// How long a call waits after [`Event::AboutTo`].
 const ANNOUNCEMENT_TIME: Duration = Duration::from_micros(500);
 
@@ -331,6 +334,9 @@ impl Step<'_> {
     fn wait_for_sync(&mut self) -> Result<Option<Outcome>, StepError> {
         let delay = self.host.disk.as_ref().map_or(Duration::ZERO, Disk::sync_delay);
         let deadline = self.deadline(|step| Ok(step.host.now + SYNC_TIME + delay))?;
+        if self.host.disk.as_ref().is_some_and(Disk::is_stalled) {
+            return Ok(Some(Outcome::Wait(Wait::until(self.host.now + STALL_POLL_INTERVAL))));
+        }
         Ok((self.host.now < deadline).then(|| Outcome::Wait(Wait::until(deadline))))
     }
 

@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use disks::{
-    Attributes, DirEntry, Evidence, Failure, FileId, NewFile, Owner, PAGE_BYTES, ROOT, Sync, SyncScope,
-    Volume,
+    Attributes, DirEntry, Evidence, Failure, FileId, FlippedByte, NewFile, Owner, PAGE_BYTES, ROOT, Sync,
+    SyncScope, Volume,
 };
 use nix::errno::Errno;
 
@@ -17,7 +17,7 @@ const READ_BYTES: usize = 256 * PAGE_BYTES;
 
 impl Disk {
     /// Whether a program would meet this failure now. A failure to write or sync masks the others, and counts as evidence for them. A
-    /// rollback and a truncation are verified when they happen.
+    /// rollback, a truncation and bit rot are verified when they happen.
     pub(crate) fn test(&self, failure: Failure) -> Evidence {
         let is_masked = self.failures.contains(&failure)
             && [Failure::ReadOnly, Failure::FailedSync].into_iter().any(|other| self.shows(other));
@@ -27,6 +27,7 @@ impl Disk {
     fn shows(&self, failure: Failure) -> bool {
         match failure {
             Failure::SlowSync { .. } => failure.delay() <= self.sync_delay(),
+            Failure::StalledSync => self.is_stalled(),
             Failure::FailedSync => self.survives_sync() == Err(Errno::EIO),
             Failure::LyingSync => self.survives_sync() == Ok(false),
             Failure::Full => self.check(Change::Growing) == Err(Errno::ENOSPC),
@@ -37,7 +38,7 @@ impl Disk {
                 bytes.iter().any(|byte| *byte != 0)
             }
             Failure::OldState => self.old_state.is_some(),
-            Failure::Truncation { .. } => self.failures.contains(&failure),
+            Failure::Truncation { .. } | Failure::BitRot { .. } => self.failures.contains(&failure),
         }
     }
 
@@ -51,6 +52,18 @@ impl Disk {
         volume.try_sync(&SyncScope::File(file, Sync::Everything), &self.failures)?;
         volume.lose_power(None);
         Ok(volume.find(entry).is_ok())
+    }
+
+    /// Whether programs read these bytes.
+    pub(super) fn shows_flips(&self, flipped: &[FlippedByte]) -> bool {
+        let locate = |path: &Path| {
+            let mut directories = self.directories.iter().enumerate();
+            let found = directories.find_map(|(index, directory)| {
+                Some(directory.join(path.strip_prefix(index.to_string()).ok()?))
+            });
+            found.unwrap_or_default()
+        };
+        Evidence::of_flips(flipped, locate) == Evidence::Seen
     }
 
     /// Whether programs see the names and lengths that the volume has.

@@ -94,6 +94,21 @@ fn an_fsync_persists_only_what_was_written_before_it_began() {
 }
 
 #[test]
+fn a_stalled_fsync_persists_nothing_until_the_stall_ends() {
+    for (failures_later, expected) in [(vec![Failure::StalledSync], "log: "), (Vec::new(), "log: early")] {
+        let Some(mut cluster) = with_disk() else { return };
+        cluster.probe(A, "write_during_sync");
+        for (time, failures) in [(0.5, vec![Failure::StalledSync]), (5.0, failures_later)] {
+            cluster.run_until(time);
+            cluster.simulation.set_disk_failures(A, failures).expect("it has a disk");
+        }
+        cluster.run_until(5.1);
+        cluster.simulation.lose_power(A, Loss::Whole).expect("it has a disk");
+        assert_eq!(files(&cluster), [expected]);
+    }
+}
+
+#[test]
 fn synced_data_survives_o_tmpfile_a_removed_first_name_and_mprotect() {
     let Some(mut cluster) = with_disk() else { return };
     cluster.probe(A, "unusual_syncs");
