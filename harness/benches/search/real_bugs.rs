@@ -184,6 +184,24 @@ pub(crate) const ALL: &[RealBug] = &[
         LOSS,
     ),
     bug(
+        "nats-7549",
+        System::Shipped("nats-jetstream"),
+        "--workload set --consistency eventual --nemesis bit-rot,kill --rate 10 --concurrency 3 --time-limit 20s",
+        LOSS,
+    ),
+    bug(
+        "redis-6416",
+        System::Checkout("harness/benches/search/systems/redis-replicas.toml"),
+        "--workload append --nemesis clock --rate 10 --time-limit 15s",
+        &["stopped answering"],
+    ),
+    bug(
+        "etcd-20418",
+        System::Shipped("etcd"),
+        "--workload register --nemesis pause,partition,packet --time-limit 15s",
+        &["stale", "old value"],
+    ),
+    bug(
         "planted-compaction",
         System::Checkout("harness/tests/real/compacting.toml"),
         "--workload register --nemesis kill --rate 20 --keys 30 --concurrency 2 --time-limit 10s",
