@@ -17,6 +17,15 @@
 //! | `commit_offsets` | `{"offsets": {"b": 4}}` | |
 //! | `list_committed_offsets` | `{"keys": ["b"]}` | `{"b": 4}` |
 //!
+//! With [`Interface::Watches`], the changes of a key-value store are one log, and their revisions its offsets:
+//!
+//! | name | argument | result |
+//! |---|---|---|
+//! | `put` | `{"key": "a", "value": 7}` | `4` |
+//! | `delete` | `{"key": "a"}` | `5` |
+//! | `watch` | `{"from": 4}` | |
+//! | `poll` | | `{"events": [[4, "a", 7], [5, "a", null]]}`, and at most one of `"progress": 6`, `"compacted": 9` and `"cancelled": "why"` |
+//!
 //! Of the [annotations](History::annotations) in Jepsen's histories, `seek-to-beginning?`, `rebalance-log` and partial answers count.
 
 mod commits;
@@ -29,6 +38,7 @@ mod parse;
 mod phenomenon;
 mod producers;
 mod step;
+mod watches;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -53,6 +63,18 @@ pub struct Options {
     /// The pause of all clients between the load and the final polls.
     pub settle: Duration,
     pub extent: Extent,
+    pub interface: Interface,
+}
+
+/// The operations with which clients write and read.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Interface {
+    /// Sends and polls of logs.
+    #[default]
+    Logs,
+    /// Puts and deletes of keys, and watches of all those keys. No change may be requested twice.
+    Watches,
 }
 
 /// How much of the logs the clients try to read.
@@ -106,7 +128,7 @@ pub struct Finding {
 /// ```
 #[must_use]
 pub fn check(history: &History, options: &Options, limits: &Limits<'_>) -> Judgement {
-    let steps = match parse::steps(history, limits) {
+    let steps = match parse::steps(history, options.interface, limits) {
         Ok(steps) => steps,
         Err(exceeded) => return Judgement { findings: Vec::new(), doubt: Some(exceeded.to_string()) },
     };
@@ -122,7 +144,14 @@ pub fn check(history: &History, options: &Options, limits: &Limits<'_>) -> Judge
     commits::check(&logs, &mut findings);
     cycles::check(&logs, &mut findings);
     let needs_all = options.extent == Extent::Whole && findings.is_illegal(Phenomenon::Unseen);
-    let doubt = logs.ambiguity().or_else(|| gap(&logs, &steps, if needs_all { unpolled } else { 0 }));
+    let situation = match options.interface {
+        Interface::Logs => gap(&logs, &steps, if needs_all { unpolled } else { 0 }),
+        Interface::Watches => {
+            watches::check(&logs, &reads.watch_polls, &mut findings);
+            watches::gap(&logs, &reads.watch_polls, &findings)
+        }
+    };
+    let doubt = logs.ambiguity().or_else(|| Some(format!("not exercised: {}", situation?)));
     findings.into_judgement(doubt)
 }
 
@@ -159,5 +188,5 @@ fn gap(logs: &Logs<'_>, steps: &Steps<'_>, unpolled: usize) -> Option<String> {
     } else {
         return None;
     };
-    Some(format!("not exercised: {situation}"))
+    Some(situation)
 }

@@ -80,6 +80,11 @@ pub(crate) struct Pacing {
 }
 
 impl Op {
+    /// The operation `name` of a custom workload.
+    pub(crate) fn custom(name: &str, value: Value) -> Self {
+        Self { f: Function::Txn, key: name.into(), value }
+    }
+
     /// The operation as an invocation by `process`.
     pub fn by(self, process: Process) -> Invocation {
         Invocation { process, f: self.f, key: self.key, value: self.value }

@@ -56,7 +56,9 @@ fn a_node_that_refuses_one_kind_of_operation_is_named() {
             let faulty_node = subject.faulty_node().to_string();
             let names_it = results.not_exercised.iter().any(|gap| gap.to_string().contains(&faulty_node));
             // Nobody reads a log before the end, and then any node may answer.
-            let is_hardly_asked = subject.name().starts_with("log") && mutation.operation == "read";
+            let is_log_read = subject.name().starts_with("log") && mutation.operation == "read";
+            // A lease lasts for most of this run.
+            let is_hardly_asked = is_log_read || mutation.operation == "grant";
             assert!(names_it || is_hardly_asked, "{subject}, {mutation}: {:?}", results.not_exercised);
         }
     }

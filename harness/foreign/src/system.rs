@@ -127,6 +127,10 @@ impl System for ExternalSystem {
         }
     }
 
+    fn offered_workload_files(&self) -> &'static [&'static str] {
+        self.package.manifest.offered_workload_files()
+    }
+
     fn delivery(&self) -> Delivery {
         self.package.manifest.delivery
     }

@@ -33,7 +33,10 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     ("the_etcd_client_logs_in", || {
         let Some(workdir) = with("etcd", ETCD) else { return };
-        succeeds(workdir.call("try kv.toml"), &["cas ", "dequeue ", "release ", "put "]);
+        succeeds(
+            workdir.call("try kv.toml"),
+            &["cas ", "dequeue ", "release ", "put ", "poll", "delete", "renew"],
+        );
     }),
     ("the_postgres_client_logs_in_with_every_method", || {
         let Some(workdir) = with("pg_ctlcluster", POSTGRES) else { return };

@@ -56,6 +56,7 @@ mod traced;
 mod trial;
 mod turns;
 mod wait;
+mod watches;
 
 use std::process::ExitCode;
 

@@ -11,7 +11,7 @@ use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
     images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, roles, runs,
-    scenario, series, shop, stale_reads, test_commands, traced,
+    scenario, series, shop, stale_reads, test_commands, traced, watches,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -41,6 +41,8 @@ const LONG: &[&str] = &[
     "a_program_for_maelstrom_runs_with_latency_and_partitions",
     "a_program_for_maelstrom_may_leave_a_request_unanswered",
     "simulated_redis_with_fsync_keeps_its_logs",
+    "simulated_etcd_keeps_its_watches_and_leases",
+    "a_server_that_skips_an_event_or_forgets_a_renewal_is_found",
     "simulated_clients_see_the_flaws_that_real_runs_find",
     "a_simulated_group_makes_every_change_of_its_members",
     "a_frequent_failure_hides_no_other_of_its_kind",
@@ -208,6 +210,7 @@ const COMPUTING: &[&[Test]] = &[
     images::SIMULATED,
     invariants::SIMULATED,
     kafka::SIMULATED,
+    watches::SIMULATED,
     builtin_clients::SIMULATED,
     roles::SIMULATED,
     compose::SIMULATED,

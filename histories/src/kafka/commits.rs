@@ -57,7 +57,7 @@ pub(super) fn are_never_listed(steps: &Steps<'_>) -> bool {
 fn committed_by<'a>(step: &'a Step<'_>) -> &'a [Location] {
     match &step.action {
         Action::Commit(locations) => locations,
-        Action::Accesses(_) | Action::Assign { .. } | Action::List(_) => &[],
+        Action::Accesses(_) | Action::Assign { .. } | Action::List(_) | Action::Watch(_) => &[],
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::findings::{Findings, Proof};
 use super::logs::{Logs, Sighting};
-use super::step::{Action, Assignment, Entry, Location, LogId, Poll, Seek, Step, StepId, Steps};
+use super::step::{Action, Assignment, Entry, Location, LogId, Notice, Poll, Seek, Step, StepId, Steps};
 use super::{Options, Phenomenon};
 use crate::Process;
 use crate::history::Time;
@@ -18,6 +18,15 @@ pub(super) struct Reads {
     /// In the order in which the polls completed.
     pub(super) ranges: Vec<ReadRange>,
     pub(super) ends: Vec<End>,
+    pub(super) watch_polls: BTreeMap<StepId, WatchPoll>,
+}
+
+/// A successful poll of a watch.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct WatchPoll {
+    pub(super) watch: StepId,
+    /// The lowest revision that the watch can return after the events of this poll.
+    pub(super) next: Location,
 }
 
 /// A successful poll returned `last`, so every message of that log from `from` up to it should have been polled.
@@ -44,6 +53,8 @@ struct Consumer {
     is_final: bool,
     /// The logs that it has asked for from offset 0 after the load, each with the end that its latest poll has shown.
     final_logs: BTreeMap<LogId, Option<End>>,
+    /// The operation that opened its watch, and the log.
+    watch: Option<(StepId, LogId)>,
 }
 
 /// Where a poll must continue.
@@ -56,6 +67,10 @@ enum Position {
     Beginning(StepId),
     /// At the offset that it asked for.
     Requested(i64),
+    /// At the revision from which this operation has opened a watch.
+    Watching(StepId, i64),
+    /// After the revision up to which this poll has reported progress.
+    Notified(StepId, i64),
     After(Sighting),
 }
 
@@ -85,7 +100,17 @@ pub(super) fn check<'a>(logs: &'a Logs<'a>, options: &Options, findings: &'a mut
             Action::Assign { logs, kind, seek } if !step.has_failed() => {
                 walk.assign(consumer, id, logs, *kind, *seek)
             }
-            Action::Accesses(_) if step.polls().next().is_some() => walk.polls(consumer, id),
+            Action::Watch(start) => {
+                consumer.close_watch();
+                if step.is_ok() {
+                    consumer.watch = Some((id, start.log));
+                    consumer.positions.insert(start.log, Position::Watching(id, start.offset));
+                }
+            }
+            Action::Accesses(_) if step.polls().next().is_some() => {
+                walk.polls(consumer, id);
+                walk.follow_watch(consumer, id);
+            }
             Action::Assign { .. } | Action::Accesses(_) | Action::Commit(_) | Action::List(_) => {}
         }
         if !step.is_ok() && !step.has_failed() || step.lacks_poll_result() {
@@ -112,7 +137,14 @@ impl Consumer {
             empty_poll: None,
             is_final: false,
             final_logs: BTreeMap::new(),
+            watch: None,
         }
+    }
+
+    fn close_watch(&mut self) {
+        self.kind = Assignment::Generated;
+        self.positions.clear();
+        self.watch = None;
     }
 
     /// The position in a log that it has not polled yet.
@@ -179,6 +211,23 @@ impl Walk<'_, '_> {
         }
     }
 
+    /// Notes where the poll `id` has left the watch of `consumer`, if it has one.
+    fn follow_watch(&mut self, consumer: &mut Consumer, id: StepId) {
+        let step = &self.logs.steps[id];
+        let Some((watch, log)) = consumer.watch else { return };
+        let next = consumer.positions.get(&log).and_then(|position| position.next());
+        // A poll that fails may have consumed events.
+        let (Some(offset), true) = (next, step.is_ok()) else { return consumer.close_watch() };
+        self.reads.watch_polls.insert(id, WatchPoll { watch, next: Location { log, offset } });
+        match step.notice() {
+            Some(&Notice::Progress(revision)) if offset <= revision => {
+                consumer.positions.insert(log, Position::Notified(id, revision));
+            }
+            Some(Notice::Compacted(_) | Notice::Cancelled(_)) => consumer.close_watch(),
+            Some(Notice::Progress(_)) | None => {}
+        }
+    }
+
     fn poll_from(&mut self, starts: &[Location], poll: &Poll, id: StepId) {
         let starts: BTreeMap<LogId, i64> = starts.iter().map(|start| (start.log, start.offset)).collect();
         for entries in poll.entries.chunk_by(|one, next| one.log == next.log) {
@@ -239,8 +288,9 @@ impl Walk<'_, '_> {
         let is_internal = matches!(position, Position::After(previous) if previous.by == polled.by);
         let proof = |skipped: Option<Sighting>| {
             let mut sentence = format!(
-                "{} returned offset {offset} of {} {}",
+                "{} returned {} of {} {}",
                 logs.steps.describe(polled.by),
+                logs.steps.offset(offset),
                 logs.steps.log(log),
                 position.describe(polled.by, logs.steps)
             );
@@ -268,7 +318,8 @@ impl Position {
         match self {
             Self::Unknown | Self::Committed => None,
             Self::Beginning(_) => Some(i64::MIN),
-            Self::Requested(offset) => Some(offset),
+            Self::Requested(offset) | Self::Watching(_, offset) => Some(offset),
+            Self::Notified(_, revision) => Some(revision.saturating_add(1)),
             Self::After(previous) => Some(previous.location.offset.saturating_add(1)),
         }
     }
@@ -277,7 +328,7 @@ impl Position {
     const fn cause(self) -> Option<StepId> {
         match self {
             Self::Unknown | Self::Committed | Self::Requested(_) => None,
-            Self::Beginning(assign) => Some(assign),
+            Self::Beginning(step) | Self::Watching(step, _) | Self::Notified(step, _) => Some(step),
             Self::After(previous) => Some(previous.by),
         }
     }
@@ -290,11 +341,17 @@ impl Position {
                 format!("first after {} sought to the beginning", steps.describe(assign))
             }
             Self::Requested(offset) => format!("first when it asked for those from {offset} on"),
+            Self::Watching(watch, revision) => {
+                format!("first after {} had asked for those from {revision} on", steps.describe(watch))
+            }
+            Self::Notified(by, revision) => {
+                format!("first after {} had reported progress up to revision {revision}", steps.describe(by))
+            }
             Self::After(Sighting { location, by, .. }) if by == poll => {
-                format!("right after offset {}", location.offset)
+                format!("right after {}", steps.offset(location.offset))
             }
             Self::After(Sighting { location, by, .. }) => {
-                format!("first after {} had ended with offset {}", steps.describe(by), location.offset)
+                format!("first after {} had ended with {}", steps.describe(by), steps.offset(location.offset))
             }
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::step::{Action, Assignment, LogId, StepId, Steps};
-use super::{Finding, Judgement, Options, Phenomenon};
+use super::{Finding, Interface, Judgement, Options, Phenomenon};
 use crate::Anomaly;
 
 /// The most cases of one kind that are described.
@@ -69,9 +69,13 @@ impl<'a> Findings<'a> {
         if finding.cases.len() < CASES_MAX {
             let Proof { log, steps, sentence } = proof();
             let ops: BTreeSet<_> = steps.iter().map(|id| self.steps[*id].operation.index).collect();
+            let key = match self.steps.interface {
+                Interface::Logs => log.map(|log| self.steps.log_names[log.0 as usize].to_string()),
+                Interface::Watches => None,
+            };
             finding.cases.push(Anomaly {
                 kind: phenomenon.kind(),
-                key: log.map(|log| self.steps.log_names[log.0 as usize].to_string()),
+                key,
                 ops: ops.into_iter().collect(),
                 sentence: format!("{phenomenon}: {sentence}"),
                 at_ns: None,

@@ -129,7 +129,12 @@ impl<'a> Logs<'a> {
     /// `the send of process 3 at 1.204 s reported message 7 at offset 4`.
     pub(super) fn describe(&self, Sighting { location, message, by }: Sighting) -> String {
         let steps = self.steps;
-        format!("{} reported {} at offset {}", steps.describe(by), steps.message(message), location.offset)
+        format!(
+            "{} reported {} at {}",
+            steps.describe(by),
+            steps.message(message),
+            steps.offset(location.offset)
+        )
     }
 
     fn facts(&self, message: MessageId) -> &MessageFacts {

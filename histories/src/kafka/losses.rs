@@ -109,7 +109,7 @@ impl Missing {
     fn proof(&self, logs: &Logs<'_>, poll: StepId, remark: &str) -> Proof {
         let steps = logs.steps;
         let Entry { log, message, offset } = self.entry;
-        let offset = offset.map(|offset| format!(" at offset {offset}")).unwrap_or_default();
+        let offset = offset.map(|offset| format!(" at {}", steps.offset(offset))).unwrap_or_default();
         let committed = if self.is_acknowledged() {
             "was acknowledged".to_owned()
         } else {

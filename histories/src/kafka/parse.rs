@@ -3,10 +3,13 @@
 //! If a request has a fixed form, a result of another type is the system's fault. A list of micro-operations is written by a test's own
 //! client, so one that cannot be read proves nothing about the system.
 
+mod changes;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
+use super::Interface;
 use super::step::{
     Access, Action, Assignment, Entry, Location, LogId, Message, MessageId, Name, Poll, Seek, Step, Steps,
     shown,
@@ -39,18 +42,30 @@ struct Parser {
 }
 
 /// The steps of `history`, up to the first that cannot be read.
-pub(super) fn steps<'a>(history: &'a History, limits: &Limits<'_>) -> Result<Steps<'a>, LimitExceeded> {
+pub(super) fn steps<'a>(
+    history: &'a History,
+    interface: Interface,
+    limits: &Limits<'_>,
+) -> Result<Steps<'a>, LimitExceeded> {
     let mut parser = Parser::default();
     let mut steps = Vec::new();
     let mut unreadable = None;
-    for operation in history.operations().iter().filter(|operation| is_about_logs(name(operation))) {
+    let is_known = |operation: &Operation<'_>| match interface {
+        Interface::Logs => is_about_logs(name(operation)),
+        Interface::Watches => changes::is_about_watches(name(operation)),
+    };
+    for operation in history.operations().iter().filter(is_known) {
         if !(limits.may_go_on)() {
             return Err(LimitExceeded::Time);
         }
         if limits.memory_bytes_max < parser.bytes() + STEP_BYTES * steps.len() as u64 {
             return Err(LimitExceeded::Memory(limits.memory_bytes_max));
         }
-        match parser.step(history, operation) {
+        let step = match interface {
+            Interface::Logs => parser.step(history, operation),
+            Interface::Watches => parser.watch_step(history, operation),
+        };
+        match step {
             Ok(step) => steps.push(step),
             Err(value) => {
                 let [call] = history.clock().show([operation.call]);
@@ -70,6 +85,7 @@ pub(super) fn steps<'a>(history: &'a History, limits: &Limits<'_>) -> Result<Ste
         log_names: by_number(parser.logs),
         messages: by_number(parser.messages),
         unreadable,
+        interface,
         clock: history.clock(),
         was_stopped_early: history.was_stopped_early(),
     })
@@ -168,10 +184,18 @@ impl Parser {
                 let log = self.log(name_of(log));
                 Some(Access::Send(self.entry(log, message, None)))
             }
-            ("poll", []) => Some(Access::Poll(Poll { starts: None, entries: Vec::new(), has_result: false })),
-            ("poll", [polled]) => {
-                Some(Access::Poll(Poll { starts: None, entries: self.polled(polled)?, has_result: true }))
-            }
+            ("poll", []) => Some(Access::Poll(Poll {
+                starts: None,
+                entries: Vec::new(),
+                has_result: false,
+                notice: None,
+            })),
+            ("poll", [polled]) => Some(Access::Poll(Poll {
+                starts: None,
+                entries: self.polled(polled)?,
+                has_result: true,
+                notice: None,
+            })),
             _ => None,
         }
     }
@@ -188,11 +212,21 @@ impl Parser {
 
     fn poll(&mut self, fields: &Map<String, Value>, result: &Value) -> Option<Action> {
         let poll = if let Some(offsets) = fields.get("offsets") {
-            Poll { starts: Some(self.locations(offsets)?), entries: self.polled(result)?, has_result: true }
+            Poll {
+                starts: Some(self.locations(offsets)?),
+                entries: self.polled(result)?,
+                has_result: true,
+                notice: None,
+            }
         } else {
             let log = self.log(name_of(fields.get("log")?));
             let start = Location { log, offset: integer(fields.get("from")?)? };
-            Poll { starts: Some(vec![start]), entries: self.pairs(log, result)?, has_result: true }
+            Poll {
+                starts: Some(vec![start]),
+                entries: self.pairs(log, result)?,
+                has_result: true,
+                notice: None,
+            }
         };
         let has_offsets = poll.entries.iter().all(|entry| entry.offset.is_some());
         has_offsets.then(|| Action::Accesses(vec![Access::Poll(poll)]))

@@ -49,6 +49,8 @@ pub enum Phenomenon {
     G1cRealtime,
     /// An offset is listed as committed although no client committed it. Jepsen has no name for it.
     UncommittedOffset,
+    /// A watch was cancelled although no compaction had removed a revision that it needed. Jepsen has no name for it.
+    UnexpectedCancel,
 }
 
 /// A name that is not one of a [`Phenomenon`].
@@ -79,6 +81,7 @@ impl Phenomenon {
         Self::G1c,
         Self::G1cRealtime,
         Self::UncommittedOffset,
+        Self::UnexpectedCancel,
     ];
 
     /// The name in files and reports.
@@ -105,6 +108,7 @@ impl Phenomenon {
             Self::G1c => "G1c",
             Self::G1cRealtime => "G1c-realtime",
             Self::UncommittedOffset => "uncommitted-offset",
+            Self::UnexpectedCancel => "unexpected-cancel",
         }
     }
 
@@ -128,7 +132,8 @@ impl Phenomenon {
             | Self::NonmonotonicPoll
             | Self::IntNonmonotonicPoll
             | Self::IntNonmonotonicSend
-            | Self::UncommittedOffset => AnomalyKind::BrokenRule,
+            | Self::UncommittedOffset
+            | Self::UnexpectedCancel => AnomalyKind::BrokenRule,
         }
     }
 

@@ -73,7 +73,7 @@ fn proof(logs: &Logs<'_>, first: Sent, second: Sent) -> Proof {
     let steps = logs.steps;
     let log = first.sighting.location.log;
     let added = |Sent { sighting, .. }| {
-        format!("added {} at offset {}", steps.message(sighting.message), sighting.location.offset)
+        format!("added {} at {}", steps.message(sighting.message), steps.offset(sighting.location.offset))
     };
     let then = if first.sender == second.sender { "it".to_owned() } else { steps.describe(second.sender) };
     Proof {

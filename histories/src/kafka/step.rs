@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Index;
 
+use super::Interface;
 use crate::history::{Clock, Ending, Operation};
 use crate::plain;
 
@@ -18,6 +19,7 @@ pub(super) struct Steps<'a> {
     pub(super) messages: Vec<Message>,
     /// Why the first operation of an unknown form cannot be read.
     pub(super) unreadable: Option<String>,
+    pub(super) interface: Interface,
     pub(super) clock: Clock,
     pub(super) was_stopped_early: bool,
 }
@@ -43,6 +45,8 @@ pub(super) enum Action {
     Commit(Vec<Location>),
     /// The offsets that were listed as committed.
     List(Vec<Location>),
+    /// Replaces the watch of the consumer by one that begins at this offset.
+    Watch(Location),
 }
 
 pub(super) enum Access {
@@ -57,6 +61,18 @@ pub(super) struct Poll {
     pub(super) entries: Vec<Entry>,
     /// False for a bare `["poll"]`, which says nothing about what it returned.
     pub(super) has_result: bool,
+    pub(super) notice: Option<Notice>,
+}
+
+/// What a watch is told after the events of a poll.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Notice {
+    /// It has got every change up to this revision.
+    Progress(i64),
+    /// It has ended, and this is the first revision from which a watch can begin.
+    Compacted(i64),
+    /// It has ended for this other reason.
+    Cancelled(String),
 }
 
 /// How a consumer got its logs.
@@ -136,12 +152,26 @@ impl<'a> Steps<'a> {
 
     /// `log a`.
     pub(super) fn log(&self, log: LogId) -> String {
-        format!("log {}", self.log_names[log.0 as usize])
+        match self.interface {
+            Interface::Logs => format!("log {}", self.log_names[log.0 as usize]),
+            Interface::Watches => "the change log".to_owned(),
+        }
     }
 
     /// `message 7`.
     pub(super) fn message(&self, message: MessageId) -> String {
-        format!("message {}", self[message].name)
+        match self.interface {
+            Interface::Logs => format!("message {}", self[message].name),
+            Interface::Watches => format!("`{}`", self[message].name),
+        }
+    }
+
+    /// `offset 4`.
+    pub(super) fn offset(&self, offset: i64) -> String {
+        match self.interface {
+            Interface::Logs => format!("offset {offset}"),
+            Interface::Watches => format!("revision {offset}"),
+        }
     }
 }
 
@@ -173,7 +203,7 @@ impl Step<'_> {
     pub(super) fn accesses(&self) -> &[Access] {
         match &self.action {
             Action::Accesses(accesses) => accesses,
-            Action::Assign { .. } | Action::Commit(_) | Action::List(_) => &[],
+            Action::Assign { .. } | Action::Commit(_) | Action::List(_) | Action::Watch(_) => &[],
         }
     }
 
@@ -189,6 +219,10 @@ impl Step<'_> {
             Access::Send(_) => None,
             Access::Poll(poll) => Some(poll),
         })
+    }
+
+    pub(super) fn notice(&self) -> Option<&Notice> {
+        self.polls().find_map(|poll| poll.notice.as_ref())
     }
 
     /// Whether it polled successfully, and the history does not say what it got.

@@ -1,6 +1,7 @@
 //! Kafka-style logs: a case for each anomaly and for each exemption.
 
 mod broker;
+mod watches;
 
 use std::time::Duration;
 

@@ -85,6 +85,11 @@ pub trait System: fmt::Debug + Send + Sync {
         self.is_external()
     }
 
+    /// The shipped workload files whose operations its clients are known to offer, and that `tribunal try` performs unasked.
+    fn offered_workload_files(&self) -> &'static [&'static str] {
+        &[]
+    }
+
     /// What its queues promise.
     fn delivery(&self) -> Delivery {
         Delivery::default()

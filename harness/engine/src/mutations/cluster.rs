@@ -73,7 +73,7 @@ impl<'a> FaultyCluster<'a> {
             }
             _ => value.clone(),
         };
-        Request { process: *process, service, operation, key, value }
+        Request { process: *process, time: self.now, service, operation, key, value }
     }
 
     fn respond(&mut self, request: &Request, misbehavior: Option<Misbehavior>) -> Response {

@@ -1,6 +1,7 @@
 //! A correct store in memory, for the operations of all workloads.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use histories::Process;
 use serde_json::{Value, json};
@@ -18,6 +19,7 @@ pub(super) struct Store {
 #[derive(Debug, Clone)]
 pub(super) struct Request {
     pub(super) process: Process,
+    pub(super) time: Duration,
     /// The kind of object, or the name of a workload file.
     pub(super) service: String,
     pub(super) operation: String,
@@ -51,13 +53,15 @@ impl Kind {
     pub(super) fn of(operation: &str) -> Self {
         let write = Self { changes: true, has_result: false, is_conditional: false };
         match operation {
-            "read" | "get" | "echo" | "poll" | "list_committed_offsets" => {
+            "read" | "get" | "echo" | "poll" | "list_committed_offsets" | "exists" => {
                 Self { changes: false, has_result: true, ..write }
             }
             "write" | "put" | "append" | "add" | "enqueue" | "inc" | "broadcast" | "commit_offsets"
-            | "assign" => write,
+            | "assign" | "watch" => write,
             "cas" | "release" | "transfer" => Self { is_conditional: true, ..write },
-            "dequeue" | "txn" | "generate" | "send" => Self { has_result: true, ..write },
+            "dequeue" | "txn" | "generate" | "send" | "delete" | "grant" | "renew" => {
+                Self { has_result: true, ..write }
+            }
             "acquire" => Self { has_result: true, is_conditional: true, ..write },
             _ => panic!("the store of the mutation tests has to learn the operation `{operation}`"),
         }
@@ -69,12 +73,14 @@ impl Store {
         if precondition == Precondition::Checked && !self.allows(request) {
             return Response::Mismatch;
         }
-        let Request { process, service, operation, key, value } = request;
+        let Request { process, time, service, operation, key, value } = request;
         Response::Done(match service.as_str() {
             "database" => value.as_array().into_iter().flatten().map(|access| self.access(access)).collect(),
             "bank" => self.bank(operation, value),
             "log" | "kafka" => self.log(operation, value),
             "kafka-assign" | "kafka-txn" => self.consumer(*process, operation, value),
+            "watch" | "watch-progress" => self.watcher(*process, operation, value),
+            "lease" => self.lease(*time, operation, value),
             _ => self.object(service, operation, key, value),
         })
     }
@@ -195,6 +201,46 @@ impl Store {
         }
         self.objects.insert(name, positions);
         Value::Array(results)
+    }
+
+    /// The revision of a change is its position among all changes, from 1 on.
+    fn watcher(&mut self, process: Process, operation: &str, value: &Value) -> Value {
+        let name = format!("watch of {process}");
+        let changes = self.get("changes");
+        let last = items(&changes).len();
+        match operation {
+            "watch" => {
+                self.objects.insert(name, value["from"].clone());
+                Value::Null
+            }
+            "poll" => {
+                let Some(next) = self.objects.get_mut(&name) else { return json!({"events": []}) };
+                let events = (1..).zip(items(&changes)).filter(|(revision, _)| integer(next) <= *revision);
+                let events =
+                    Vec::from_iter(events.map(|(revision, it)| json!([revision, it["key"], it["value"]])));
+                *next = json!(integer(next).max(last as i64 + 1));
+                if value["progress"] == true {
+                    json!({"events": events, "progress": last})
+                } else {
+                    json!({"events": events})
+                }
+            }
+            _ => {
+                self.objects.insert("changes".to_owned(), appended(&changes, value));
+                json!(last + 1)
+            }
+        }
+    }
+
+    /// A key holds the time at which its lease expires, in milliseconds.
+    fn lease(&mut self, time: Duration, operation: &str, value: &Value) -> Value {
+        let key = text(&value["key"]);
+        let now = time.as_millis() as i64;
+        let exists = now < integer(&self.get(key));
+        if operation == "grant" || operation == "renew" && exists {
+            self.objects.insert(key.to_owned(), json!(now + 1_000 * integer(&value["ttl"])));
+        }
+        if operation == "grant" { self.next() } else { json!(exists) }
     }
 
     fn send(&mut self, log: &str, message: &Value) -> Value {

@@ -10,10 +10,12 @@ mod generator;
 mod generator_program;
 mod identity;
 mod kafka;
+mod lease;
 mod numbers;
 mod rules;
 mod shipped;
 mod template;
+mod watch;
 mod without_run;
 
 use std::path::{Path, PathBuf};

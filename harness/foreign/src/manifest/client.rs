@@ -122,6 +122,14 @@ impl Manifest {
         self.offers.clone().or_else(|| self.builtin_client().map(Builtin::functions))
     }
 
+    /// The shipped workload files that a built-in client runs, unless the manifest limits it with `offers`.
+    pub(crate) const fn offered_workload_files(&self) -> &'static [&'static str] {
+        match (self.builtin_client(), &self.offers) {
+            (Some(Builtin::Etcd(_)), None) => &["watch", "lease"],
+            _ => &[],
+        }
+    }
+
     /// Whether clients can read one replica by itself.
     pub fn has_replicas(&self) -> bool {
         // Behind a proxy, the replicas may listen on another port.

@@ -39,7 +39,7 @@ pub struct InitArgs {
     /// Copy the files of a system that tribunal has a manifest for (see: tribunal list systems)
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language"])]
     from: Option<String>,
-    /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, kafka-assign, kafka-txn, log, pn-counter or unique-ids
+    /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, kafka-assign, kafka-txn, lease, log, pn-counter, unique-ids, watch or watch-progress
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "from"])]
     workload: Option<String>,
     /// Directory for the files

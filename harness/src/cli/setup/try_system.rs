@@ -145,6 +145,7 @@ impl TryInsideArgs {
                 .iter()
                 .map(|smoke_test| row(smoke_test.object.name(), &smoke_test.outcomes.join(", "))),
         );
+        text += &smoke_test::of_offered_files(system, processes, &mut world).map_err(refuse)?;
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
         text += &observed(&mut world)?;
         text += &self.next(&smoke_tests);

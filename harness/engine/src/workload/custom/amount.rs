@@ -144,6 +144,11 @@ impl fmt::Display for Amount {
     }
 }
 
+/// The integer that `value` spells, if it has at most 64 bits.
+pub(super) fn integer(value: &Value) -> Option<i64> {
+    value.as_i64().or_else(|| Amount::of(value)?.to_string().parse().ok())
+}
+
 #[cfg(test)]
 mod tests {
     use bigdecimal::{BigDecimal, ToPrimitive};

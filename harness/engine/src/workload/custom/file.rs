@@ -142,6 +142,35 @@ pub enum Rule {
     Program(String),
     /// The operations are those of Kafka-style logs, and show none of their anomalies.
     Kafka(LogRule),
+    /// Watches get every change once and in order. The rule generates its operations.
+    Watch(WatchRule),
+    /// A lease does not expire while it is renewed. The rule generates its operations.
+    Lease(LeaseRule),
+}
+
+/// The settings of the rule `watch`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { progress = true }")]
+#[non_exhaustive]
+pub struct WatchRule {
+    /// Whether some polls ask for a progress notification.
+    #[serde(default)]
+    pub progress: bool,
+    /// As in [`LogRule`].
+    #[serde(default, deserialize_with = "phenomena")]
+    pub allow: BTreeSet<Phenomenon>,
+    #[serde(default, deserialize_with = "phenomena")]
+    pub forbid: BTreeSet<Phenomenon>,
+}
+
+/// The settings of the rule `lease`.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields, expecting = "a table such as { ttl = \"2s\" }")]
+#[non_exhaustive]
+pub struct LeaseRule {
+    /// How long a lease lasts without a renewal.
+    #[serde(deserialize_with = "whole_seconds")]
+    pub ttl: Duration,
 }
 
 /// The settings of the rule `kafka`.
@@ -251,7 +280,21 @@ impl File {
     /// Whether its operations come from a program or a rule, so that they depend on earlier results.
     #[must_use]
     pub fn has_generator(&self) -> bool {
-        self.program.is_some() || self.log_operations().is_some()
+        self.program.is_some() || self.rules.iter().any(Rule::generates)
+    }
+
+    pub(super) fn watch_rule(&self) -> Option<&WatchRule> {
+        self.rules.iter().find_map(|rule| {
+            let Rule::Watch(rule) = rule else { return None };
+            Some(rule)
+        })
+    }
+
+    pub(super) fn lease_rule(&self) -> Option<&LeaseRule> {
+        self.rules.iter().find_map(|rule| {
+            let Rule::Lease(rule) = rule else { return None };
+            Some(rule)
+        })
     }
 
     /// The operations that the rule `kafka` generates.
@@ -305,6 +348,22 @@ impl File {
             .or_else(|| self.unknown_operation())
             .or_else(|| self.outside_model())
             .or_else(|| self.wrong_log_rule())
+            .or_else(|| self.wrong_generating_rule())
+    }
+
+    fn wrong_generating_rule(&self) -> Option<(String, String)> {
+        let name: &str =
+            self.rules.iter().find(|rule| matches!(rule, Rule::Watch(_) | Rule::Lease(_)))?.into();
+        let generators = self.rules.iter().filter(|rule| rule.generates()).count();
+        if 1 < generators || self.program.is_some() || !self.operations.is_empty() {
+            let message = format!(
+                "the rule `{name}` generates all operations; remove [operations], `program` and other rules that do"
+            );
+            return Some((format!("{name} ="), message));
+        }
+        let rule = self.watch_rule()?;
+        let both = rule.allow.intersection(&rule.forbid).next()?;
+        Some(("forbid =".to_owned(), format!("{both} is both allowed and forbidden")))
     }
 
     fn wrong_log_rule(&self) -> Option<(String, String)> {
@@ -377,6 +436,10 @@ impl File {
 }
 
 impl Rule {
+    const fn generates(&self) -> bool {
+        matches!(self, Self::Kafka(LogRule { generate: Some(_), .. }) | Self::Watch(_) | Self::Lease(_))
+    }
+
     /// The operations that it is about.
     fn operations(&self) -> Vec<&str> {
         match self {
@@ -384,7 +447,9 @@ impl Rule {
             Self::Keeps(Additions { added, read }) | Self::Sum(Additions { added, read }) => {
                 vec![added, read]
             }
-            Self::Model(_) | Self::Program(_) | Self::Kafka(_) => Vec::new(),
+            Self::Model(_) | Self::Program(_) | Self::Kafka(_) | Self::Watch(_) | Self::Lease(_) => {
+                Vec::new()
+            }
         }
     }
 }
@@ -423,6 +488,14 @@ fn span<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error
     duration::parse(&String::deserialize(deserializer)?).map_err(de::Error::custom)
 }
 
+fn whole_seconds<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
+    let span = span(deserializer)?;
+    if span.is_zero() || span.subsec_nanos() != 0 {
+        return Err(de::Error::custom("expected a whole number of seconds, such as \"2s\""));
+    }
+    Ok(span)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -451,6 +524,13 @@ mod tests {
         check("[operations.poll]\n[[rules]]\nkafka = { generate = 'assign' }", "line 3: `generate` takes");
         let both = "[[rules]]\nkafka = { generate = 'assign', allow = ['G0'], forbid = ['G0'] }";
         check(both, "line 2: G0 is both allowed and forbidden");
+        check("[operations.put]\n[[rules]]\nwatch = {}", "line 3: the rule `watch` generates all operations");
+        check(
+            "rules = [{ lease = { ttl = '2s' } }, { watch = {} }]",
+            "the rule `lease` generates all operations",
+        );
+        check("[[rules]]\nwatch = { allow = ['G0'], forbid = ['G0'] }", "G0 is both allowed and forbidden");
+        check("[[rules]]\nlease = { ttl = '1500ms' }", "line 2: expected a whole number of seconds");
         let sum = "[operations.read]\n[[rules]]\nsum = \"read\"";
         check(sum, "line 3: invalid type: string \"read\", expected a table such as { added = ");
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use histories::{Completion, Function, Invocation, Outcome, Process};
+use histories::{Completion, Invocation, Outcome, Process};
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha12Rng;
@@ -15,7 +15,9 @@ use super::CustomWorkload;
 use super::file::{Choice, Step};
 use super::generator_program::{Drawn, Program};
 use super::kafka::{LogLoad, Sizes};
+use super::lease::LeaseLoad;
 use super::template::fill;
+use super::watch::WatchLoad;
 use crate::generator::{Generator, Next, Op};
 
 /// Time between two checks whether the first operations have been done.
@@ -41,6 +43,8 @@ enum Source {
     Templates,
     Program(Box<Program>),
     Logs(LogLoad),
+    Watches(WatchLoad),
+    Leases(LeaseLoad),
 }
 
 impl CustomGenerator {
@@ -50,11 +54,15 @@ impl CustomGenerator {
         Self::with_sizes(workload, seed, Sizes::DEFAULT, rng)
     }
 
-    /// The same with the `sizes` of a run, which only a load on logs has.
+    /// The same with the `sizes` of a run, which only the loads of rules have.
     pub(super) fn with_sizes(workload: CustomWorkload, seed: u64, sizes: Sizes, rng: ChaCha12Rng) -> Self {
         let mut load = Self::without_program(workload.clone(), rng);
         if let Some(operations) = workload.file().log_operations() {
             load.source = Source::Logs(LogLoad::new(operations, sizes));
+        } else if let Some(rule) = workload.file().watch_rule() {
+            load.source = Source::Watches(WatchLoad::new(rule, sizes));
+        } else if let Some(rule) = workload.file().lease_rule() {
+            load.source = Source::Leases(LeaseLoad::new(rule.ttl, sizes));
         } else if let Some(command) = &workload.file().program {
             match Program::start(command, workload.directory(), seed) {
                 Ok(program) => load.source = Source::Program(Box::new(program)),
@@ -123,7 +131,7 @@ impl CustomGenerator {
             // In what a program has drawn, other words in braces are text.
             None => json!(format!("{{{name}}}")),
         });
-        Op { f: Function::Txn, key: step.f.as_str().into(), value }
+        Op::custom(&step.f, value)
     }
 
     /// Does what the program has `drawn`.
@@ -169,6 +177,8 @@ impl Generator for CustomGenerator {
                 self.follow(drawn, now)
             }
             Source::Logs(load) => Next::Op(load.next(process, &mut self.rng)),
+            Source::Watches(load) => Next::Op(load.next(process, &mut self.rng)),
+            Source::Leases(load) => Next::Op(load.next(now, &mut self.rng)),
         }
     }
 
@@ -186,6 +196,8 @@ impl Generator for CustomGenerator {
             Source::Templates => {}
             Source::Program(program) => program.learn(invocation, &completion.outcome),
             Source::Logs(load) => load.learn(invocation, &completion.outcome),
+            Source::Watches(load) => load.learn(invocation, &completion.outcome, &mut self.rng),
+            Source::Leases(load) => load.learn(invocation, &completion.outcome),
         }
     }
 
@@ -193,6 +205,8 @@ impl Generator for CustomGenerator {
         match &self.source {
             Source::Templates | Source::Program(_) => None,
             Source::Logs(load) => Some(Box::new(load.final_polls(recovery))),
+            Source::Watches(load) => Some(Box::new(load.final_polls(recovery))),
+            Source::Leases(load) => Some(Box::new(load.final_expiry(recovery)?)),
         }
     }
 

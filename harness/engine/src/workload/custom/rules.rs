@@ -8,6 +8,7 @@ mod findings;
 mod grows;
 mod kafka;
 mod keeps;
+mod lease;
 pub(super) mod model;
 mod program;
 mod spelling;
@@ -23,6 +24,7 @@ use histories::{Checker, History, Limits, Report, Verdict, plain};
 use record::results::{AnomalyDetail, Gap, NamedAnomaly, RULES};
 
 use self::effect::Changes;
+use self::lease::Leases;
 use super::CustomWorkload;
 use super::answered::{OkOperation, answered, name, settled};
 use super::file::{Additions, Rule};
@@ -65,7 +67,8 @@ impl Rules {
     pub(crate) fn named_anomalies(&self, history: &History, limits: &Limits<'_>) -> Vec<NamedAnomaly> {
         let file = self.0.file();
         let findings = file.log_rules().flat_map(|rule| kafka::check(rule, file, history, limits).findings);
-        findings.map(NamedAnomaly::from).collect()
+        let of_watches = file.watch_rule().map(|rule| kafka::check_watches(rule, history, limits).findings);
+        findings.chain(of_watches.into_iter().flatten()).map(NamedAnomaly::from).collect()
     }
 
     /// The rules that `history` breaks, apart from those whose anomalies have names of their own.
@@ -79,7 +82,8 @@ impl Rules {
                 Rule::Keeps(Additions { added, read }) | Rule::Sum(Additions { added, read }) => {
                     format!("{added}, {read}")
                 }
-                Rule::Model(_) | Rule::Kafka(_) => continue,
+                Rule::Lease(_) => "early expiry".to_owned(),
+                Rule::Model(_) | Rule::Kafka(_) | Rule::Watch(_) => continue,
             };
             let Verdict::Invalid(mut anomalies) = self.judge_by(rule, history, limits) else { continue };
             anomalies.sort_by_key(|anomaly| anomaly.kind);
@@ -134,6 +138,8 @@ impl Rules {
             }
             Rule::Model(name) => return model::check(*name, history, limits),
             Rule::Kafka(rule) => return kafka::check(rule, self.0.file(), history, limits).into_verdict(),
+            Rule::Watch(rule) => return kafka::check_watches(rule, history, limits).into_verdict(),
+            Rule::Lease(rule) => Leases::of(history, rule.ttl).check(),
             Rule::Program(_) if history.was_stopped_early() => {
                 return Verdict::Unknown(
                     "the run stopped early, and a program may need its last operations".to_owned(),
@@ -162,8 +168,9 @@ impl Rules {
                 .unsettled(rule, additions, history)
                 .or_else(|| sum::gap(&additions.read, &self.answers(history, &additions.read))),
             Rule::Model(name) => return model::gaps(*name, history),
+            Rule::Lease(rule) => return Leases::of(history, rule.ttl).gaps(),
             // These say in their verdict that they had nothing to judge.
-            Rule::Program(_) | Rule::Kafka(_) => None,
+            Rule::Program(_) | Rule::Kafka(_) | Rule::Watch(_) => None,
         };
         Vec::from_iter(gap)
     }

@@ -31,7 +31,14 @@ pub const SHIPPED: [Shipped; 9] = [
     shipped!("kafka"),
 ];
 
-const FURTHER: &[Shipped] = &[shipped!("kafka-assign"), shipped!("kafka-txn"), shipped!("commands")];
+const FURTHER: &[Shipped] = &[
+    shipped!("kafka-assign"),
+    shipped!("kafka-txn"),
+    shipped!("watch"),
+    shipped!("watch-progress"),
+    shipped!("lease"),
+    shipped!("commands"),
+];
 
 impl Shipped {
     /// All of them.

@@ -4,11 +4,11 @@ use super::CustomWorkload;
 use super::file::Rule;
 
 impl CustomWorkload {
-    /// The names of its operations. `None` if a program draws them, or the rule `kafka` reads them.
+    /// The names of its operations. `None` if a program or a rule draws them, or the rule `kafka` reads them.
     #[must_use]
     pub fn operation_names(&self) -> Option<Vec<&str>> {
         let file = self.file();
-        let are_known = file.program.is_none() && file.log_rules().next().is_none();
+        let are_known = !file.has_generator() && file.log_rules().next().is_none();
         are_known.then(|| file.names().map(String::as_str).collect())
     }
 

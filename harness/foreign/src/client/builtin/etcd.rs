@@ -8,6 +8,8 @@ pub(super) mod frame;
 mod grpc;
 pub(super) mod hpack;
 pub(super) mod protobuf;
+mod watch;
+mod workloads;
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -21,6 +23,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use self::api::{Action, Change, Condition, Consistency, Entry, Request};
 use self::grpc::{Channel, Reply};
 use self::protobuf::Fields;
+use self::watch::Watch;
 use super::Shared;
 use super::attempt::{Access, Attempt, Failure, Scope};
 use super::connection::Server;
@@ -50,6 +53,7 @@ pub(super) struct Etcd {
     /// It is taken for a call, so that it is closed if the call is cancelled.
     channel: Option<Channel>,
     login: Login,
+    watch: Option<Watch>,
     /// The leases of the locks that this client holds, by key.
     leases: BTreeMap<String, i64>,
     renewed: Instant,
@@ -64,7 +68,14 @@ enum Login {
 
 impl Etcd {
     pub(super) fn new(settings: EtcdSettings) -> Self {
-        Self { settings, channel: None, login: Login::Due, leases: BTreeMap::new(), renewed: Instant::now() }
+        Self {
+            settings,
+            channel: None,
+            login: Login::Due,
+            watch: None,
+            leases: BTreeMap::new(),
+            renewed: Instant::now(),
+        }
     }
 
     pub(super) async fn perform(
@@ -74,10 +85,9 @@ impl Etcd {
     ) -> Result<Value, Failure> {
         match operation {
             Operation::Read => Ok(self.load(attempt).await?.value),
-            Operation::Write(value) => self
-                .call(&api::put(attempt.key(), value), Access::Writes, attempt)
-                .await
-                .map(|()| Value::Null),
+            Operation::Write(value) => {
+                self.call(&api::put(attempt.key(), value), Access::Writes, attempt).await.map(|_| Value::Null)
+            }
             Operation::Cas { old, new } => {
                 let condition = if old.is_null() { Condition::WrittenAt(0) } else { Condition::Holds(old) };
                 match self.change(condition, Action::Put { value: new, lease: None }, attempt).await? {
@@ -95,11 +105,14 @@ impl Etcd {
             | Operation::Dequeue => self.update(operation, attempt).await,
             Operation::Acquire { client, instead_of } => self.acquire(client, instead_of, attempt).await,
             Operation::Release { fence: Some(fence), .. } => self.release(fence, attempt).await,
-            Operation::Release { fence: None, .. }
-            | Operation::Connect
-            | Operation::Txn(_)
-            | Operation::Custom { .. }
-            | Operation::Unknown => Err(Failure::NotOffered),
+            Operation::Connect => {
+                self.call(&api::range("warm-up", Consistency::Linearizable), Access::Reads, attempt).await?;
+                Ok(Value::Null)
+            }
+            Operation::Custom { name, value } => self.perform_custom(name, value, attempt).await,
+            Operation::Release { fence: None, .. } | Operation::Txn(_) | Operation::Unknown => {
+                Err(Failure::NotOffered)
+            }
         }
     }
 
@@ -116,7 +129,7 @@ impl Etcd {
                 let mut attempt = Attempt::new(shared, &nothing, 0, node, Scope::Cluster);
                 let renewal =
                     timeout(interval, self.call(&api::renew_lease(id), Access::Reads, &mut attempt)).await;
-                if !matches!(renewal, Ok(Ok(()))) {
+                if !matches!(renewal, Ok(Ok(_))) {
                     node = after(&shared.servers.nodes, node);
                 }
             }
@@ -126,6 +139,7 @@ impl Etcd {
 
     pub(super) fn disconnect(&mut self) {
         self.channel = None;
+        self.watch = None;
     }
 
     /// Replaces the value, and starts again if another client was faster. The timeout of the operation ends that.
@@ -252,9 +266,8 @@ impl Etcd {
             Some(channel) => channel,
             None => Channel::open(server, &attempt.shared.servers).await?,
         };
-        let token = if let Login::Token(token) = &self.login { Some(token.as_str()) } else { None };
         attempt.sends(server, access);
-        let reply = channel.call(request.path, token, request.message.as_ref()).await?;
+        let reply = channel.call(request.path, self.login.token(), request.message.as_ref()).await?;
         self.channel = Some(channel);
         match &reply {
             Reply::Error(error)
@@ -271,6 +284,15 @@ impl Etcd {
 
     const fn server(&self, attempt: &Attempt<'_>) -> Server {
         Server { node: attempt.node, port: self.settings.port.get() }
+    }
+}
+
+impl Login {
+    fn token(&self) -> Option<&str> {
+        match self {
+            Self::Token(token) => Some(token),
+            Self::Due | Self::NotNeeded => None,
+        }
     }
 }
 

@@ -11,6 +11,7 @@ use contract::{BrokenProgram, ClientsConfig, Locks, Object, ProcessSystem, World
 use foreign::client::{NOT_OFFERED, is_client_bug, is_node_failure, reason};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use serde_json::{Value, json};
+use trials::config::test::SystemUnderTest;
 use trials::generator::{Generator, Next, Op};
 use trials::workload::custom::{CustomGenerator, CustomWorkload};
 use worlds::real::clients::ClientThread;
@@ -101,12 +102,33 @@ pub(super) fn of_workload(
 ) -> io::Result<String> {
     let mut context = SmokeTestContext::open(Object::Own, system, world)?;
     let (mut text, of_file) = if custom.file().has_generator() {
-        (context.drawn(custom, system.forms_within())?, CustomGenerator::last_samples(custom))
+        let drawn = context.drawn(custom, system.forms_within())?;
+        (drawn.iter().map(|(op, outcome)| line(op, outcome)).collect(), CustomGenerator::last_samples(custom))
     } else {
         (String::new(), CustomGenerator::samples(custom))
     };
     for op in of_file {
         text += &line(&op, &context.answer(&op, Process(0), system.forms_within())?);
+    }
+    Ok(text)
+}
+
+/// A row for each shipped workload file that the clients of `system` are known to offer.
+pub(super) fn of_offered_files(
+    system: &SystemUnderTest,
+    processes: &dyn ProcessSystem,
+    world: &mut RealWorld,
+) -> io::Result<String> {
+    let mut text = String::new();
+    for name in system.offered_workload_files() {
+        let custom = CustomWorkload::shipped(name).expect("a system names only shipped workloads");
+        let mut context = SmokeTestContext::open(Object::Own, processes, world)?;
+        let drawn = context.drawn(&custom, processes.forms_within())?;
+        let outcomes = drawn.iter().map(|(op, outcome)| match outcome {
+            Outcome::Ok(_) => op.key.to_string(),
+            Outcome::Fail { error, .. } | Outcome::Info { error } => format!("{} failed ({error})", op.key),
+        });
+        text += &super::row(name, &Vec::from_iter(outcomes).join(", "));
     }
     Ok(text)
 }
@@ -173,11 +195,11 @@ impl<'a> SmokeTestContext<'a> {
         Ok(Self { clients, object, world, last: Value::Null })
     }
 
-    /// Does the operations in `before`, and the first that the program of `custom` draws. Returns a line for the first of each name.
-    fn drawn(&mut self, custom: &CustomWorkload, limit: Duration) -> io::Result<String> {
+    /// Does the operations in `before`, and the first that the program of `custom` draws. Returns the first of each name.
+    fn drawn(&mut self, custom: &CustomWorkload, limit: Duration) -> io::Result<Vec<(Op, Outcome)>> {
         let mut load = CustomGenerator::for_smoke_test(custom);
         let clients = self.world.cluster().roster().replicas.len() as u64;
-        let mut text = String::new();
+        let mut firsts = Vec::new();
         let mut names = BTreeSet::new();
         let mut done = 0;
         // The time that answers take does not count, so that a slow system gets as many operations.
@@ -187,7 +209,7 @@ impl<'a> SmokeTestContext<'a> {
             match load.next(machine_time().saturating_sub(begin), process) {
                 Next::Op(op) => {
                     let outcome = self.answer(&op, process, limit)?;
-                    text.extend(names.insert(op.key.clone()).then(|| line(&op, &outcome)));
+                    firsts.extend(names.insert(op.key.clone()).then(|| (op.clone(), outcome.clone())));
                     load.learn(&op.by(process), &Completion { process, outcome, node: None });
                     done += 1;
                 }
@@ -204,7 +226,7 @@ impl<'a> SmokeTestContext<'a> {
         match load.failure() {
             Some(failure) => Err(BrokenProgram::error(failure)),
             None if done == 0 => Err(BrokenProgram::error("the program of the workload drew no operation")),
-            None => Ok(text),
+            None => Ok(firsts),
         }
     }
 

@@ -39,8 +39,9 @@ pub(in crate::workload::custom) struct LogLoad {
 /// The settings of a run that shape the load.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::workload::custom) struct Sizes {
-    clients: u64,
-    logs_in_use: u64,
+    pub(in crate::workload::custom) clients: u64,
+    /// Also the number of keys or leases.
+    pub(in crate::workload::custom) logs_in_use: u64,
     sends_per_log: u64,
     txn_length_max: usize,
 }

@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use histories::{Function, Invocation};
+use histories::Invocation;
 use serde_json::{Value, json};
 
 use crate::generator::Op;
-use crate::workload::custom::amount::Amount;
+use crate::workload::custom::amount::integer;
 use crate::workload::custom::file::LogOperations;
 
 const ASSIGN: &str = "assign";
@@ -30,25 +30,25 @@ impl LogOperations {
     /// A consumer whose positions the generator keeps asks for the committed offsets instead.
     pub(super) fn assign(self, logs: &[String], seek: Seek) -> Op {
         match self {
-            Self::Offsets => op(LIST_COMMITTED, json!({"keys": logs})),
+            Self::Offsets => Op::custom(LIST_COMMITTED, json!({"keys": logs})),
             Self::Assign | Self::Transactions => {
-                op(ASSIGN, json!({"keys": logs, "seek-to-beginning": seek == Seek::ToBeginning}))
+                Op::custom(ASSIGN, json!({"keys": logs, "seek-to-beginning": seek == Seek::ToBeginning}))
             }
         }
     }
 
     pub(super) fn send(self, log: &str, message: u64) -> Op {
         match self {
-            Self::Offsets => op("send", json!({"key": log, "msg": message})),
-            Self::Assign => op("send", json!([send_access(log, message)])),
+            Self::Offsets => Op::custom("send", json!({"key": log, "msg": message})),
+            Self::Assign => Op::custom("send", json!([send_access(log, message)])),
             Self::Transactions => transaction(vec![send_access(log, message)]),
         }
     }
 
     pub(super) fn poll(self, positions: &Offsets) -> Op {
         match self {
-            Self::Offsets => op("poll", json!({"offsets": positions.0})),
-            Self::Assign => op("poll", json!([poll_access()])),
+            Self::Offsets => Op::custom("poll", json!({"offsets": positions.0})),
+            Self::Assign => Op::custom("poll", json!([poll_access()])),
             Self::Transactions => transaction(vec![poll_access()]),
         }
     }
@@ -115,11 +115,11 @@ impl Offsets {
 }
 
 pub(super) fn commit(offsets: &Offsets) -> Op {
-    op("commit_offsets", json!({"offsets": offsets.0}))
+    Op::custom("commit_offsets", json!({"offsets": offsets.0}))
 }
 
 pub(super) fn transaction(accesses: Vec<Value>) -> Op {
-    op("txn", Value::Array(accesses))
+    Op::custom("txn", Value::Array(accesses))
 }
 
 pub(super) fn send_access(log: &str, message: u64) -> Value {
@@ -135,14 +135,6 @@ pub(super) fn is_assignment(request: &Invocation) -> bool {
     matches!(&*request.key.0, ASSIGN | LIST_COMMITTED)
 }
 
-fn op(name: &str, value: Value) -> Op {
-    Op { f: Function::Txn, key: name.into(), value }
-}
-
 fn accesses<'a>(transaction: &'a Value, name: &'a str) -> impl Iterator<Item = &'a Value> {
     transaction.as_array().into_iter().flatten().filter(move |access| access[0] == name)
-}
-
-fn integer(value: &Value) -> Option<i64> {
-    value.as_i64().or_else(|| Amount::of(value)?.to_string().parse().ok())
 }

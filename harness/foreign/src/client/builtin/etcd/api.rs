@@ -9,6 +9,11 @@ use crate::client::builtin::operation::stored;
 const MOD_REVISION: i64 = 2;
 const VALUE: i64 = 3;
 
+/// A value of `Event.type`.
+const DELETE: i64 = 1;
+
+const WATCH: &str = "/etcdserverpb.Watch/Watch";
+
 /// A call of a method, and how to read its reply.
 pub(super) struct Request<T> {
     pub(super) path: &'static str,
@@ -48,14 +53,62 @@ pub(super) enum Consistency {
     Serializable,
 }
 
+/// A message on the stream of a watch.
+#[derive(Debug)]
+pub(super) enum WatchReply {
+    Created,
+    Events(Vec<Event>),
+    /// The events up to this revision have been sent.
+    Progress(i64),
+    /// The watch has ended, because the revisions before this one are gone.
+    Compacted(i64),
+    Cancelled(String),
+}
+
+#[derive(Debug)]
+pub(super) struct Event {
+    pub(super) revision: i64,
+    pub(super) key: String,
+    /// Null if the key was deleted.
+    pub(super) value: Value,
+}
+
 pub(super) fn range(key: &str, consistency: Consistency) -> Request<Entry> {
     let message = with_key(key).integer(7, (consistency == Consistency::Serializable).into());
     Request { path: "/etcdserverpb.KV/Range", message, read: entry }
 }
 
-pub(super) fn put(key: &str, value: &Value) -> Request<()> {
-    let message = with_key(key).bytes(2, value.to_string());
-    Request { path: "/etcdserverpb.KV/Put", message, read: |reply| revision(reply).map(drop) }
+/// The reply is the revision of the change.
+pub(super) fn put(key: &str, value: &Value) -> Request<i64> {
+    put_text(key, &value.to_string())
+}
+
+pub(super) fn put_text(key: &str, text: &str) -> Request<i64> {
+    Request { path: "/etcdserverpb.KV/Put", message: with_key(key).bytes(2, text), read: revision }
+}
+
+/// Writes a key that is deleted when the `lease` expires.
+pub(super) fn attach(key: &str, lease: i64) -> Request<i64> {
+    let request = put(key, &Value::Null);
+    Request { message: request.message.integer(3, lease), ..request }
+}
+
+/// The reply is the revision of the change, if the key existed.
+pub(super) fn delete(key: &str) -> Request<Option<i64>> {
+    let read = |reply: &Fields<'_>| Some((reply.integer(2) != 0).then_some(revision(reply)?));
+    Request { path: "/etcdserverpb.KV/DeleteRange", message: with_key(key), read }
+}
+
+/// Creates a watch of the keys with `prefix`, from the revision `from` on.
+pub(super) fn watch(prefix: &str, from: i64) -> Request<WatchReply> {
+    // No key in UTF-8 has this byte.
+    let end = [prefix.as_bytes(), &[0xff]].concat();
+    let message = Message::default().bytes(1, with_key(prefix).bytes(2, end).integer(3, from));
+    Request { path: WATCH, message, read: watch_reply }
+}
+
+pub(super) fn watch_progress() -> Request<WatchReply> {
+    Request { path: WATCH, message: Message::default().bytes(3, Message::default()), read: watch_reply }
 }
 
 /// Takes `action` if `condition` holds, and otherwise reads the key.
@@ -83,9 +136,10 @@ pub(super) fn grant_lease(seconds: u64) -> Request<i64> {
     Request { path: "/etcdserverpb.Lease/LeaseGrant", message, read }
 }
 
-pub(super) fn renew_lease(id: i64) -> Request<()> {
+/// The reply is whether the lease still exists.
+pub(super) fn renew_lease(id: i64) -> Request<bool> {
     let message = Message::default().integer(1, id);
-    Request { path: "/etcdserverpb.Lease/LeaseKeepAlive", message, read: |_| Some(()) }
+    Request { path: "/etcdserverpb.Lease/LeaseKeepAlive", message, read: |reply| Some(0 < reply.integer(3)) }
 }
 
 /// The reply is a token.
@@ -112,6 +166,33 @@ fn entry(range: &Fields<'_>) -> Option<Entry> {
     let Some(found) = range.bytes(2) else { return Some(Entry::default()) };
     let found = Fields::parse(found)?;
     Some(Entry { value: stored(found.bytes(5).unwrap_or_default()), revision: found.integer(3) })
+}
+
+fn watch_reply(reply: &Fields<'_>) -> Option<WatchReply> {
+    let events: Vec<Event> = reply.repeated(11).map(event).collect::<Option<_>>()?;
+    let is_created = reply.integer(3) != 0;
+    let is_cancelled = reply.integer(4) != 0;
+    let compacted = reply.integer(5);
+    Some(if !events.is_empty() {
+        WatchReply::Events(events)
+    } else if compacted != 0 {
+        WatchReply::Compacted(compacted)
+    } else if is_cancelled {
+        WatchReply::Cancelled(String::from_utf8_lossy(reply.bytes(6).unwrap_or_default()).into())
+    } else if is_created {
+        WatchReply::Created
+    } else {
+        WatchReply::Progress(revision(reply)?)
+    })
+}
+
+fn event(bytes: &[u8]) -> Option<Event> {
+    let event = Fields::parse(bytes)?;
+    let entry = event.message(2)?;
+    let key = String::from_utf8_lossy(entry.bytes(1)?).into();
+    let value =
+        if event.integer(1) == DELETE { Value::Null } else { stored(entry.bytes(5).unwrap_or_default()) };
+    Some(Event { revision: entry.integer(3), key, value })
 }
 
 /// The revision in the header, which every reply has.

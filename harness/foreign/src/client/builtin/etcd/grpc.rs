@@ -2,6 +2,8 @@
 //!
 //! It has no task of its own, so a client that is paused sends nothing. Acknowledgements wait for the next write.
 
+mod streaming;
+
 use super::frame::{
     self, ACK, CONTINUATION, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PAYLOAD_BYTES_MAX, PING,
     RST_STREAM, SETTINGS, WINDOW_UPDATE,
@@ -11,6 +13,8 @@ use crate::client::builtin::Servers;
 use crate::client::builtin::attempt::{Failure, excerpt};
 use crate::client::builtin::connection::{Connection, REPLY_BYTES_MAX, Server};
 use crate::http::Stream;
+
+pub(super) use self::streaming::StreamingCall;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
@@ -23,6 +27,9 @@ const WINDOW_BYTES_DEFAULT: i64 = 65_535;
 
 /// How much the server may send unacknowledged. It is more than any reply, and is renewed when half of it is used.
 const WINDOW_BYTES: u32 = 4 * REPLY_BYTES_MAX as u32;
+
+/// Before each message: whether it is compressed, and its length.
+const PREFIX_BYTES: usize = 5;
 
 const STREAM_MAX: u32 = (1 << 31) - 1;
 
@@ -64,11 +71,19 @@ struct Response {
 impl Channel {
     /// Returns once the server has answered.
     pub(super) async fn open(server: Server, servers: &Servers) -> Result<Self, Failure> {
+        Self::open_with_window(server, servers, WINDOW_BYTES).await
+    }
+
+    async fn open_with_window(
+        server: Server,
+        servers: &Servers,
+        stream_window: u32,
+    ) -> Result<Self, Failure> {
         let setting = |id: u16, value: u32| [id.to_be_bytes().as_slice(), &value.to_be_bytes()].concat();
         let settings = [
             setting(HEADER_TABLE_SIZE, 0),
             setting(ENABLE_PUSH, 0),
-            setting(INITIAL_WINDOW_SIZE, WINDOW_BYTES),
+            setting(INITIAL_WINDOW_SIZE, stream_window),
         ];
         let window = frame::encode(WINDOW_UPDATE, 0, 0, &WINDOW_BYTES.to_be_bytes());
         let mut channel = Self {
@@ -107,8 +122,7 @@ impl Channel {
         message: &[u8],
     ) -> Result<Reply, Failure> {
         self.begin(path, token);
-        // The first byte says that it is not compressed.
-        let request = [&[0], &(message.len() as u32).to_be_bytes()[..], message].concat();
+        let request = prefixed(message);
         let mut rest = request.as_slice();
         let mut response = Response::default();
         while !response.is_complete {
@@ -235,7 +249,8 @@ impl Response {
         Ok(())
     }
 
-    fn reply(self, server: Server) -> Result<Reply, Failure> {
+    /// The text of its status, unless that is OK.
+    fn error(&self, server: Server) -> Result<Option<String>, Failure> {
         let header =
             |name| self.headers.iter().find(|header| header.name == name).map(|header| header.value.clone());
         let Some(status) = header(hpack::STATUS) else {
@@ -243,15 +258,26 @@ impl Response {
                 "{server} speaks HTTP/2, but does not answer as gRPC does"
             )));
         };
-        if status != "0" {
-            let text = header(hpack::MESSAGE).unwrap_or_else(|| format!("status {status}"));
-            return Ok(Reply::Error(excerpt(&text.replace("%20", " "))));
+        if status == "0" {
+            return Ok(None);
         }
-        match self.data.split_first_chunk::<5>() {
+        let text = header(hpack::MESSAGE).unwrap_or_else(|| format!("status {status}"));
+        Ok(Some(excerpt(&text.replace("%20", " "))))
+    }
+
+    fn reply(self, server: Server) -> Result<Reply, Failure> {
+        if let Some(error) = self.error(server)? {
+            return Ok(Reply::Error(error));
+        }
+        match self.data.split_first_chunk::<PREFIX_BYTES>() {
             Some(([0, length @ ..], message)) if u32::from_be_bytes(*length) as usize == message.len() => {
                 Ok(Reply::Message(message.to_vec()))
             }
             _ => Err(Failure::Unavailable("unexpected reply: it is not one uncompressed message".to_owned())),
         }
     }
+}
+
+fn prefixed(message: &[u8]) -> Vec<u8> {
+    [&[0], &(message.len() as u32).to_be_bytes()[..], message].concat()
 }

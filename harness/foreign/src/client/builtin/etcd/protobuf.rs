@@ -78,7 +78,11 @@ impl<'a> Fields<'a> {
 
     /// The first field with this number.
     pub(super) fn bytes(&self, wanted: u64) -> Option<&'a [u8]> {
-        self.0.iter().find_map(|field| match *field {
+        self.repeated(wanted).next()
+    }
+
+    pub(super) fn repeated(&self, wanted: u64) -> impl Iterator<Item = &'a [u8]> {
+        self.0.iter().filter_map(move |field| match *field {
             Field::Bytes { number, value } => (number == wanted).then_some(value),
             Field::Integer { .. } => None,
         })

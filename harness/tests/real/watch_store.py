@@ -1,0 +1,54 @@
+"""A store with watches and leases, and its client. Usage: watch_store.py serve FLAW | watch_store.py client IP"""
+
+import json
+import socket
+import socketserver
+import sys
+import threading
+import time
+from typing import Any
+
+PORT = 7000
+lock = threading.Lock()
+changes: list[list[Any]] = []
+deadlines: dict[str, float] = {}
+
+
+class Session(socketserver.StreamRequestHandler):
+    """The connection of a client, which has at most one watch."""
+
+    position = 0
+
+    def handle(self) -> None:
+        for line in self.rfile:
+            request = json.loads(line)
+            with lock:
+                result = self.perform(request["f"], request["value"], sys.argv[2])
+            self.wfile.write(json.dumps({"ok": result}).encode() + b"\n")
+
+    def perform(self, f: str, value: Any, flaw: str) -> Any:
+        if f in ("put", "delete"):
+            changes.append([len(changes) + 1, value["key"], value.get("value")])
+            return len(changes)
+        if f == "watch":
+            is_late = flaw == "skips-first-event" and value["from"] > 1
+            self.position = value["from"] if is_late else value["from"] - 1
+            return None
+        if f == "poll":
+            events = changes[self.position :]
+            self.position += len(events)
+            return {"events": events}
+        now = time.monotonic()
+        exists = now < deadlines.get(value["key"], 0)
+        if f == "grant" or (f == "renew" and exists and flaw != "forgets-renewals"):
+            deadlines[value["key"]] = now + value["ttl"]
+        return value["key"] if f == "grant" else exists
+
+
+if sys.argv[1] == "serve":
+    socketserver.ThreadingTCPServer(("", PORT), Session).serve_forever()
+else:
+    with socket.create_connection((sys.argv[2], PORT)) as server, server.makefile() as replies:
+        for question in sys.stdin:
+            server.sendall(question.encode())
+            print(replies.readline(), end="", flush=True)
