@@ -11,6 +11,7 @@ mod final_generator;
 mod final_phase;
 mod final_reads;
 mod latest_primary;
+mod operator;
 mod primary_watch;
 mod process_pool;
 mod test_commands;
@@ -172,6 +173,7 @@ impl<'run> Interpreter<'run> {
         }
         self.load(load)?;
         self.observations.load = self.now();
+        self.await_operator()?;
         self.finish_commands()?;
         let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
         let was_stopped = self.observations.was_cut_short() || self.observations.has_malformed_reply;
@@ -201,6 +203,7 @@ impl<'run> Interpreter<'run> {
                 self.read_before_data_loss(load)?;
             }
             self.abandon_unanswerable(load)?;
+            self.follow_members();
             if let Some(primaries) = &mut self.primaries {
                 if self.faults.primary().is_some_and(LatestPrimary::take_change) {
                     primaries.check_now();

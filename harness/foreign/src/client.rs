@@ -13,6 +13,7 @@
 
 pub mod answer;
 mod builtin;
+mod entry_nodes;
 mod pauses;
 mod pool;
 mod program;
@@ -37,6 +38,7 @@ pub use contract::client::{NOT_OFFERED, REFUSED, is_node_failure};
 
 pub use self::answer::is_conditional;
 pub(crate) use self::builtin::{BuiltinClients, Servers};
+pub(crate) use self::entry_nodes::EntryNodes;
 pub(crate) use self::pool::Pool;
 pub use self::warm_up::{is_client_bug, reason};
 
@@ -59,7 +61,7 @@ const MISTAKE_TIME_MIN: Duration = Duration::from_millis(100);
 #[derive(Debug, Clone)]
 pub(crate) struct ExternalClients {
     pub(crate) config: ClientsConfig,
-    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) nodes: EntryNodes,
     pub(crate) pool: Arc<Pool>,
 }
 
@@ -98,7 +100,7 @@ impl ExternalClients {
     }
 
     fn node_of(&self, process: Process) -> NodeId {
-        node_of(&self.nodes, self.config.concurrency, process)
+        node_of(&self.nodes.current(), self.config.concurrency, process)
     }
 
     /// The node with this name or address.
@@ -107,12 +109,6 @@ impl ExternalClients {
         let called = nodes.find(|(node, address)| node.as_str() == name || address.ip().to_string() == name);
         called.map(|(node, _)| *node)
     }
-}
-
-/// The next of `nodes`, wrapping around.
-fn after(nodes: &[NodeId], node: NodeId) -> NodeId {
-    let position = nodes.iter().position(|name| *name == node).map_or(0, |index| index + 1);
-    nodes[position % nodes.len()]
 }
 
 /// The operation that reads this kind of object.
@@ -153,6 +149,10 @@ impl Clients for ExternalClients {
         self.pool.pauses().set(pause);
     }
 
+    fn set_members(&self, members: &[NodeId]) {
+        self.nodes.set_members(members);
+    }
+
     fn verify_pause(&self) -> Result<(), String> {
         self.pool.pauses().verify()
     }
@@ -189,6 +189,12 @@ impl ExternalClient {
     async fn ask(&mut self, invocation: &Invocation) -> Outcome {
         let begin = Instant::now();
         self.asked += 1;
+        let node =
+            if self.purpose == Purpose::Alone { self.node } else { self.all.nodes.unless_gone(self.node) };
+        if node != self.node {
+            self.node = node;
+            self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
+        }
         self.answered_by = None;
         match self.attempt(invocation).await {
             Ok(outcome) => outcome,
@@ -217,9 +223,9 @@ impl ExternalClient {
             && self.purpose != Purpose::Alone
         {
             self.all.pool.put(program);
-            self.node = after(&self.all.nodes, self.node);
+            self.node = self.all.nodes.after(self.node);
             self.refusals += 1;
-            if self.refusals.is_multiple_of(self.all.nodes.len()) {
+            if self.refusals.is_multiple_of(self.all.nodes.current().len()) {
                 // Every node is down. A real client would not try thousands of times a second, either.
                 sleep(ALL_DOWN_PAUSE).await;
             }

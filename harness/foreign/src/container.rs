@@ -5,14 +5,12 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use nemesis::runbook::Version;
 use serde::{Deserialize, Serialize};
 
 use crate::image::{Account, Config, Image, ImageError};
 use crate::manifest::{CommandLine, Service, Volume, check_target};
 use crate::template::Template;
-
-/// Its name in the node's home.
-const FILE: &str = "container.json";
 
 /// The shell of an image.
 pub(crate) const SHELL: &str = "/bin/sh";
@@ -40,12 +38,12 @@ impl Container {
         Ok(container)
     }
 
-    pub(crate) fn read(home: &Path) -> io::Result<Self> {
-        Ok(serde_json::from_slice(&fs::read(home.join(FILE))?)?)
+    pub(crate) fn read(home: &Path, version: Version) -> io::Result<Self> {
+        Ok(serde_json::from_slice(&fs::read(home.join(file_name(version)))?)?)
     }
 
-    pub(crate) fn write(&self, home: &Path) -> io::Result<()> {
-        fs::write(home.join(FILE), serde_json::to_vec(self)?)
+    pub(crate) fn write(&self, home: &Path, version: Version) -> io::Result<()> {
+        fs::write(home.join(file_name(version)), serde_json::to_vec(self)?)
     }
 
     /// The program that runs the node, and its arguments. Placeholders are replaced only in the words of the manifest.
@@ -83,6 +81,14 @@ impl Container {
         };
         [service.entrypoint.as_deref().map_or_else(|| self.config.entrypoint.clone(), filled), arguments]
             .concat()
+    }
+}
+
+/// Its name in the node's home.
+const fn file_name(version: Version) -> &'static str {
+    match version {
+        Version::Old => "container.json",
+        Version::New => "upgraded-container.json",
     }
 }
 

@@ -11,6 +11,7 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use contract::test_commands::{CommandEnd, CommandId, TestCommand};
+use nemesis::runbook::TaskReport;
 use nemesis::safe_open;
 use replication::NodeId;
 use replication::replica::Incarnation;
@@ -83,6 +84,12 @@ pub enum Event {
     QuietPeriod {
         ms: u64,
     },
+    /// A task of the operator has begun, ended, or has to be tried again.
+    Task(TaskReport),
+    /// Its data was erased, because it joins the group.
+    Erased,
+    /// It logged a line that matches this pattern of `must-log`, for the first time since its start.
+    Logged(String),
     /// A protocol that a test embeds has decided something, on which all nodes must agree.
     Decided {
         subject: String,
@@ -141,7 +148,9 @@ impl EventLog {
     fn change(&mut self, event: Event) -> Option<Event> {
         let event = if let Event::Reported(report) = event { self.within_limits(report) } else { event };
         let is_repeated = match &event {
-            Event::Warning(text) | Event::UnreadAssertions(text) => !self.warnings.insert(text.clone()),
+            Event::Warning(text) | Event::UnreadAssertions(text) | Event::Logged(text) => {
+                !self.warnings.insert(text.clone())
+            }
             other => *other == self.role,
         };
         if is_repeated {

@@ -129,6 +129,13 @@ impl Images {
         write_pins(self.pins().map_err(io::Error::other)?, directory)
     }
 
+    /// Pins the image that `reference` names here under the name `alias`, in the package that was saved to `directory`.
+    pub(crate) fn add_pin(&self, reference: &str, alias: &str, directory: &Path) -> io::Result<()> {
+        let mut pins = Self::new(directory, [].into_iter(), Builds::default()).saved_pins()?;
+        pins.insert(alias.to_owned(), self.pins().map_err(io::Error::other)?[reference].clone());
+        write_pins(&pins, directory)
+    }
+
     /// The image with this reference of the manifest. The first call unpacks all that are not in the cache.
     pub(crate) fn get(&self, reference: &str) -> Result<&Image, ImageError> {
         let unpack_all = || {

@@ -5,6 +5,7 @@
 mod assertions;
 mod data_loss;
 mod invariants;
+mod required_lines;
 mod restarts;
 mod setup;
 
@@ -22,6 +23,7 @@ use replication::server::EventLine;
 use self::assertions::Assertions;
 use self::data_loss::DataLosses;
 use self::invariants::{Finding, Sample};
+use self::required_lines::RequiredLines;
 use self::restarts::{Exit, Restarts};
 use self::setup::Setup;
 use crate::event::Event;
@@ -52,6 +54,9 @@ pub(crate) struct ExternalLogChecker {
     /// One for each invariant, after the check.
     findings: Vec<Finding>,
     assertions: Assertions,
+    required_lines: RequiredLines,
+    /// When the data of a node was erased, by the machine's clock.
+    erasures: Vec<(NodeId, u64)>,
     setup: Setup,
     restarts: Restarts,
     warnings: BTreeSet<String>,
@@ -83,6 +88,8 @@ impl ExternalLogChecker {
             faults: Vec::new(),
             findings: Vec::new(),
             assertions: Assertions::default(),
+            required_lines: RequiredLines::of(manifest),
+            erasures: Vec::new(),
             setup: Setup::of(manifest),
             restarts: Restarts::default(),
             warnings: BTreeSet::new(),
@@ -131,6 +138,7 @@ impl LogChecker for ExternalLogChecker {
             .iter()
             .map(|finding| finding.property.clone())
             .chain(self.assertions.properties())
+            .chain(self.required_lines.properties())
             .collect()
     }
 
@@ -191,7 +199,10 @@ impl LogChecker for ExternalLogChecker {
             Event::SetupComplete => self.setup.note_completion(line.t),
             Event::ListedTests(_) => self.setup.note_test_start(line.t),
             Event::Version(text) => self.version = Some(text),
+            Event::Logged(pattern) => self.required_lines.note(node, &pattern),
+            Event::Erased => self.erasures.push((node, line.t)),
             Event::Started
+            | Event::Task(_)
             | Event::Ready
             | Event::StoodForElection
             | Event::BecamePrimary
@@ -214,7 +225,7 @@ impl LogChecker for ExternalLogChecker {
         };
         self.warnings.extend(self.setup.warning());
         self.warnings.extend(self.restarts.warnings(run_facts.began_ns));
-        let losses = DataLosses::of(&self.faults, run_facts.began_ns);
+        let losses = DataLosses::of(&self.faults, run_facts.began_ns).with_erasures(&self.erasures);
         let judge = |invariant| invariants::judge(invariant, &self.samples, &losses, run_facts.began_ns);
         self.findings = self.invariants.iter().map(judge).collect();
         let mut anomalies: Vec<Anomaly> = self.alarms.iter().map(anomaly).collect();

@@ -12,6 +12,7 @@ mod naming;
 mod probe;
 mod request;
 mod roles;
+mod runbook;
 mod service;
 mod stop_signal;
 mod test_commands;
@@ -25,6 +26,7 @@ use std::time::Duration;
 
 use contract::Delivery;
 use histories::Function;
+use nemesis::runbook::ActionName;
 use nemesis::span::Span;
 use regex_lite::Regex;
 use replication::NodeId;
@@ -47,6 +49,7 @@ pub use self::probe::{Check, Probe};
 pub(crate) use self::request::Prepared;
 pub use self::request::Request;
 use self::roles::RoleError;
+pub use self::runbook::{ActionEntry, Membership, Upgrade};
 pub use self::service::{Lifetime, Restart, Service, Stage};
 pub use self::stop_signal::StopSignal;
 pub use self::test_entry::TestEntry;
@@ -83,6 +86,16 @@ pub struct Manifest {
     /// The kinds of its nodes. There is at least one.
     #[serde(skip)]
     pub services: Vec<Service>,
+    /// Those of the main role after an upgrade. `services` has the version with which nodes begin.
+    #[serde(skip)]
+    upgraded_services: Vec<Service>,
+    /// Commands that an operator runs, such as a compaction.
+    #[serde(default)]
+    pub actions: BTreeMap<ActionName, ActionEntry>,
+    pub membership: Option<Membership>,
+    pub upgrade: Option<Upgrade>,
+    /// A replica that has missed so many writes needs a snapshot.
+    snapshot_after: Option<NonZeroU32>,
     /// The role whose nodes are the replicas. By default the only one that gets faults.
     main: Option<String>,
     /// The role whose nodes the clients talk to, such as a proxy. By default the main one.
@@ -167,7 +180,7 @@ pub struct Time(pub Duration);
 impl Manifest {
     /// Reads the manifest `text` of the file called `file`.
     pub fn parse(file: &str, text: &str) -> Result<Self, ManifestError> {
-        let document = Document::read(file, text)?;
+        let mut document = Document::read(file, text)?;
         let manifest = &document.manifest;
         if manifest.protocol.is_none() && manifest.client.is_none() && !manifest.may_have_tests() {
             return Err(document.error(None, "client", missing("client")));
@@ -183,6 +196,11 @@ impl Manifest {
         if let Some((key, message)) = manifest.first_invalid_value() {
             return Err(document.error(None, key, message));
         }
+        if let Some((key, message)) = manifest.first_invalid_procedure() {
+            return Err(document.error(None, key, message));
+        }
+        document.manifest.split_versions();
+        let manifest = &document.manifest;
         if let Some((word, name)) = manifest.misspelt() {
             let line = text.lines().position(|line| line.contains(&format!("{{{word}}}")));
             let message = format!("{{{word}}} is not a known placeholder, did you mean {{{name}}}?");
@@ -199,18 +217,24 @@ impl Manifest {
     /// The first word in braces that looks like a misspelt name, and the name. Files have words of their own, such as the `{date}` of a log.
     fn misspelt(&self) -> Option<(&str, &str)> {
         let lists = self.services.iter().flat_map(|service| service.lists.keys()).map(String::as_str);
-        let names: Vec<&str> = template::NAMES.into_iter().chain(lists).collect();
-        let services = self.services.iter().filter(|service| service.placeholders);
-        let mut texts = services.flat_map(Service::checked_texts).chain(self.client_command());
+        let of_peer = if self.has_tasks() { &template::NAMES_OF_PEER[..] } else { &[] };
+        let names: Vec<&str> =
+            template::NAMES.into_iter().chain(of_peer.iter().copied()).chain(lists).collect();
+        let services = self.services_of_all_versions().filter(|service| service.placeholders);
+        let of_operator = self.operator_commands().map(|(_, text)| text);
+        let mut texts =
+            services.flat_map(Service::checked_texts).chain(self.client_command()).chain(of_operator);
         texts.find_map(|text| template::misspelt(text, &names))
     }
 
     /// Every command and text that may name files beside the manifest. Those in an image name its own.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
-        self.services
-            .iter()
-            .filter(|service| service.image.is_none())
+        let on_machine = self.services_of_all_versions().filter(|service| service.image.is_none());
+        let has_programs = self.services.iter().any(|service| service.image.is_none());
+        let of_operator = self.operator_commands().filter(move |_| has_programs).map(|(_, text)| text);
+        on_machine
             .flat_map(Service::texts)
+            .chain(of_operator)
             .chain(self.client_command())
             .map(String::as_str)
     }
@@ -218,7 +242,13 @@ impl Manifest {
     /// Every shell command that runs on a node or as a client, with its key.
     pub(crate) fn keyed_commands(&self) -> impl Iterator<Item = (&'static str, &String)> {
         let client = self.client_command().map(|command| ("client", command));
-        self.services.iter().flat_map(Service::keyed_commands).chain(client)
+        let upgraded =
+            self.upgraded_services.iter().flat_map(|service| &service.run).flat_map(CommandLine::texts);
+        let of_services = self.services.iter().flat_map(Service::keyed_commands);
+        of_services
+            .chain(upgraded.map(|text| ("upgrade", text)))
+            .chain(self.operator_commands())
+            .chain(client)
     }
 
     /// How long all nodes may take to be ready. The waits for first health checks do not count against `starts-within`.

@@ -6,6 +6,7 @@
 
 pub(crate) mod assertions;
 mod daemons;
+mod files;
 mod launcher;
 mod limited_log;
 pub(crate) mod output;
@@ -14,6 +15,7 @@ mod probes;
 mod query;
 pub(crate) mod round_robin;
 mod server;
+mod tasks;
 mod test_commands;
 mod wakeup;
 
@@ -21,7 +23,7 @@ use std::fs;
 use std::io;
 #[cfg(feature = "maelstrom")]
 use std::io::Write;
-use std::os::unix::fs::{chown, symlink};
+use std::os::unix::fs::symlink;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -32,6 +34,7 @@ use std::time::{Duration, Instant};
 use contract::NodeConfig;
 use contract::system::SUPERVISOR_ERROR;
 use nemesis::lab::private_mount;
+use nemesis::runbook::{Member, ORDERS, Version};
 use nix::unistd::User;
 use replication::NodeId;
 use signal_hook::consts::SIGTERM;
@@ -42,6 +45,7 @@ use self::output::{Output, catch_up};
 use self::probes::{Context, Handshake, Probes};
 use self::round_robin::RoundRobin;
 use self::server::{Server, Start};
+use self::tasks::{Data, Orders, ServerState, Tasks};
 use self::test_commands::{Catalogue, SdkFiles, TestCommands};
 use self::wakeup::{Wakeup, Watcher, Woken, Written};
 use crate::event::{Event, EventLog};
@@ -52,7 +56,6 @@ use crate::manifest::Protocol;
 use crate::manifest::{HOME_IN_ROOT, Restart, Service};
 use crate::template::Template;
 use crate::{Package, antithesis, is_simulated};
-use contract::program_files::create_parent;
 
 /// Time between two checks of what causes no event, such as the end of a daemon.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -70,22 +73,25 @@ const PROTOCOL_ERROR: u8 = 76;
 pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8> {
     let package = Package::load_without_mounts(manifest).map_err(io::Error::other)?;
     let manifest = &package.manifest;
-    let service = manifest.service_of(node);
     let data = &config.data;
     let home = data.parent().unwrap_or(data);
     // The servers can only read it.
     let records = private_mount()?.unwrap_or_else(|| home.to_owned());
+    let orders = manifest.has_tasks().then(|| Orders::read(home, &records)).transpose()?;
+    let version = orders.as_ref().map_or(Version::Old, Orders::version);
+    let service = manifest.service_at(node, version);
     let named = if service.image.is_some() { HOME_IN_ROOT.into() } else { without_quotes(home)? };
     let named_data = named.join(data.file_name().unwrap_or_default());
-    let template = Template::new(manifest, node, &config.addresses).with_paths(&named, &named_data);
+    let template = match &orders {
+        Some(orders) => {
+            Template::of_members(manifest, node, &config.addresses, &orders.members(manifest, config))
+        }
+        None => Template::new(manifest, node, &config.addresses),
+    };
+    let template = template.with_paths(&named, &named_data);
     let sdk_directory = manifest.may_have_tests().then(|| named.join(assertions::DIRECTORY));
-    let launcher = Launcher::new(service, &template, data, sdk_directory)?;
-    set_up(&package, service, &template.for_commands_of(service), launcher.data())?;
+    let launcher = Launcher::new(service, version, &template, data, sdk_directory)?;
     let user = find_user(service)?;
-    if let Some(user) = &user {
-        change_owner(data, user)?;
-        change_owner(&home.join(assertions::DIRECTORY), user)?;
-    }
     let is_stopping = Arc::<AtomicBool>::default();
     signal_hook::flag::register(SIGTERM, Arc::clone(&is_stopping))?;
     let template = &template;
@@ -101,7 +107,9 @@ pub fn run(manifest: &Path, node: NodeId, config: &NodeConfig) -> io::Result<u8>
         launcher,
         user,
         is_stopping,
+        tasks_at_start: orders.map_or(0, |orders| orders.tasks.len()),
     };
+    node.prepare()?;
     node.run()
 }
 
@@ -121,13 +129,38 @@ struct Node<'a> {
     user: Option<User>,
     /// Whether it got SIGTERM.
     is_stopping: Arc<AtomicBool>,
+    /// The number of tasks that the operator had ordered when this process started.
+    tasks_at_start: usize,
 }
 
 impl Node<'_> {
+    /// Sets up its files. A node that joins the group first loses its data, and then runs the command for that.
+    fn prepare(&self) -> io::Result<()> {
+        let has_membership = self.package.manifest.membership.is_some();
+        let data = has_membership.then(|| Data::of(self)).transpose()?;
+        let tasks = has_membership.then(|| Tasks::open(self)).transpose()?;
+        let Some((data, mut tasks)) = data.zip(tasks.filter(Tasks::must_prepare)) else {
+            return self.set_up_files();
+        };
+        let events = self.events();
+        catch_up(self.service, self.id, &events)?;
+        let mut log = EventLog::open(&events, self.id)?;
+        log.write(Event::Erased)?;
+        data.erase()?;
+        self.set_up_files()?;
+        let mut wakeup = Wakeup::new(None, Duration::ZERO)?;
+        tasks.poll(&Woken::default(), ServerState::NotStarted, &mut log)?;
+        while tasks.must_prepare() && !self.is_stopping.load(Ordering::Relaxed) {
+            let woken = wakeup.wait(tasks.due(), Vec::new());
+            tasks.poll(&woken, ServerState::NotStarted, &mut log)?;
+        }
+        Ok(())
+    }
+
     /// Runs the command as often as `restart` says.
     fn run(&self) -> io::Result<u8> {
         let mut delay = RESTART_DELAY_MIN;
-        loop {
+        while !self.is_stopping.load(Ordering::Relaxed) {
             let mut watch = self.start()?;
             let code = watch.until_end()?;
             let restarts = match self.service.restart {
@@ -150,17 +183,22 @@ impl Node<'_> {
             }
             delay = RESTART_DELAY_MAX.min(2 * delay);
         }
+        Ok(0)
     }
 
     /// Begins a new incarnation.
     fn start(&self) -> io::Result<Watch<'_>> {
         let Self { config, service, home, records, named, launcher, .. } = self;
         let manifest = &self.package.manifest;
-        let events = records.join(config.events.file_name().unwrap_or_default());
+        let events = self.events();
         catch_up(service, self.id, &events)?;
         let mut log = EventLog::open(&events, self.id)?;
         let output = Output::open(service, home, records, &log)?;
         let watcher = watcher(home, records)?;
+        if let Some(watcher) = watcher.as_ref().filter(|_| manifest.has_tasks()) {
+            watcher.watch_operator(&home.join(ORDERS))?;
+        }
+        let tasks = manifest.has_tasks().then(|| Tasks::open(self)).transpose()?;
         let mut tests = None;
         if manifest.may_have_tests() {
             let package = self.package.directory.as_deref().expect("a node's manifest is a file");
@@ -208,6 +246,8 @@ impl Node<'_> {
             server,
             probes,
             tests,
+            tasks,
+            has_left_with_server: false,
             output,
             round_robin: RoundRobin::of(manifest, self.id, &config.addresses),
             records,
@@ -232,10 +272,26 @@ impl Node<'_> {
         if self.service.env.get(antithesis::OUTPUT_VARIABLE).is_none_or(|path| path != "/dev/null") {
             command.env(antithesis::OUTPUT_VARIABLE, Assertions::path(&self.named, log.incarnation()));
         }
+        self.as_user(command)
+    }
+
+    fn as_user(&self, mut command: Command) -> Command {
         if let Some(user) = &self.user {
             command.uid(user.uid.as_raw()).gid(user.gid.as_raw());
         }
         command
+    }
+
+    /// Its event log, writable.
+    fn events(&self) -> PathBuf {
+        self.records.join(self.config.events.file_name().unwrap_or_default())
+    }
+
+    /// Its placeholders, when the group has these `members`.
+    fn template_with(&self, members: &[Member]) -> Template {
+        let data = self.named.join(self.config.data.file_name().unwrap_or_default());
+        Template::of_members(&self.package.manifest, self.id, &self.config.addresses, members)
+            .with_paths(&self.named, &data)
     }
 }
 
@@ -292,36 +348,6 @@ fn look_up_users_only_in_files() -> io::Result<()> {
     Ok(())
 }
 
-/// Writes the manifest's `files` to the data directory and links the other files there. Only before the first start, because servers
-/// rewrite their files.
-fn set_up(package: &Package, service: &Service, template: &Template, data: &Path) -> io::Result<()> {
-    let directory = package.directory.as_deref().expect("a node's manifest is a file");
-    for (name, text) in service.files.iter().filter(|(name, _)| !data.join(name).exists()) {
-        fs::write(create_parent(data, name)?, template.fill(text))?;
-    }
-    if service.image.is_some() {
-        return Ok(());
-    }
-    for name in package.files().filter(|name| !data.join(name).exists()) {
-        symlink(directory.join(name), create_parent(data, name)?)?;
-    }
-    Ok(())
-}
-
-/// Makes `user` the owner of `path` and everything in it.
-fn change_owner(path: &Path, user: &User) -> io::Result<()> {
-    if path.is_symlink() {
-        return Ok(());
-    }
-    chown(path, Some(user.uid.as_raw()), Some(user.gid.as_raw()))?;
-    if path.is_dir() {
-        for entry in fs::read_dir(path)? {
-            change_owner(&entry?.path(), user)?;
-        }
-    }
-    Ok(())
-}
-
 /// What is monitored of a running server.
 struct Watch<'a> {
     /// Carries the messages of a program that speaks a protocol, and knows whether it is ready.
@@ -330,6 +356,9 @@ struct Watch<'a> {
     server: Server<'a>,
     probes: Probes<'a>,
     tests: Option<TestCommands<'a>>,
+    tasks: Option<Tasks<'a>>,
+    /// Whether the server has exited while the node was leaving the group.
+    has_left_with_server: bool,
     output: Output<'a>,
     round_robin: Option<RoundRobin>,
     /// The node's home, writable.
@@ -373,7 +402,12 @@ impl Watch<'_> {
                     return Ok(PROTOCOL_ERROR);
                 }
             }
-            if let Some(code) = ended {
+            self.poll_tasks(&woken)?;
+            if let Some(code) = ended
+                .filter(|_| !self.server.is_stopping() && self.tasks.as_ref().is_some_and(Tasks::is_leaving))
+            {
+                self.note_exit_while_leaving(code)?;
+            } else if let Some(code) = ended {
                 self.tests.iter_mut().try_for_each(|tests| tests.drain(&mut self.log))?;
                 self.output.drain(&mut self.log)?;
                 return Ok(code);
@@ -381,18 +415,51 @@ impl Watch<'_> {
             if self.server.is_done() {
                 self.probes.end();
             }
-            self.probes.poll(&woken, self.handshake(), &mut self.log)?;
+            let probes_due = self.poll_probes(&woken)?;
             let output_due = self.output.is_behind().then(Instant::now);
             if self.server.has_succeeded() {
                 self.tests.iter_mut().try_for_each(|tests| tests.note_finish(&mut self.log))?;
             }
             let tests_due = self.tests.as_ref().and_then(TestCommands::due);
             let rotation_due = self.round_robin.as_ref().map(RoundRobin::due);
-            let due = [next_check, rotation_due, self.server.due(), output_due, tests_due, self.probes.due()];
+            let tasks_due = self.tasks.as_ref().and_then(Tasks::due);
+            let due =
+                [next_check, rotation_due, self.server.due(), output_due, tests_due, tasks_due, probes_due];
             let mut sockets = self.probes.sockets();
             sockets.extend(self.tests.as_ref().map(TestCommands::socket));
             woken = self.wakeup.wait(due.into_iter().flatten().min(), sockets);
         }
+    }
+
+    fn poll_tasks(&mut self, woken: &Woken) -> io::Result<()> {
+        let server = if self.probes.is_ready() { ServerState::Ready } else { ServerState::Starting };
+        self.tasks.iter_mut().try_for_each(|tasks| tasks.poll(woken, server, &mut self.log))
+    }
+
+    /// Returns when the probes are due again.
+    fn poll_probes(&mut self, woken: &Woken) -> io::Result<Option<Instant>> {
+        if self.has_left_with_server || self.tasks.as_ref().is_some_and(Tasks::awaits_admission) {
+            return Ok(None);
+        }
+        let was_ready = self.probes.is_ready();
+        self.probes.poll(woken, self.handshake(), &mut self.log)?;
+        if self.probes.is_ready() && !was_ready {
+            self.poll_tasks(&Woken::default())?;
+        }
+        Ok(self.probes.due())
+    }
+
+    /// The node stays up without its server, until it has completed the task.
+    fn note_exit_while_leaving(&mut self, code: u8) -> io::Result<()> {
+        let is_known = std::mem::replace(&mut self.has_left_with_server, true);
+        if is_known {
+            return Ok(());
+        }
+        self.probes.end();
+        self.output.drain(&mut self.log)?;
+        let warning = (code != 0)
+            .then(|| format!("its server exited with {code} while it left the group, which does not count"));
+        self.log.write_changes([Event::LostPrimary].into_iter().chain(warning.map(Event::Warning)))
     }
 
     fn handshake(&self) -> Handshake {

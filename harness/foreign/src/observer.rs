@@ -8,8 +8,10 @@ use contract::observer::CommandObserver;
 use contract::{ClusterObserver, EventObserver, Health};
 use histories::plain;
 use nemesis::layout::Role;
+use nemesis::runbook::{Task, TaskEvent, TaskReport};
 use nemesis::{ClusterState, Roster};
 use replication::NodeId;
+use replication::claims::Spares;
 
 use self::test_commands::TestObserver;
 use crate::antithesis::{Evaluation, Outcome};
@@ -39,9 +41,12 @@ pub enum Durability {
 /// Reads the event logs of external nodes.
 #[derive(Debug)]
 pub struct ExternalObserver {
+    /// Those that start with the cluster.
     nodes: BTreeSet<NodeId>,
+    /// The members, with a node that is joining or leaving.
     replicas: BTreeSet<NodeId>,
-    spares: usize,
+    spares: Spares,
+    task_reports: Vec<TaskReport>,
     /// The roles beside that of the replicas.
     roles: Vec<Role>,
     /// How far other nodes must have come before a node starts.
@@ -67,9 +72,10 @@ impl ExternalObserver {
     /// An observer of the nodes of `roster`.
     pub fn new(roster: &Roster, leadership: Leadership, durability: Durability) -> Self {
         Self {
-            nodes: roster.all_nodes().into_iter().collect(),
+            nodes: roster.all_nodes().into_iter().filter(|node| !roster.reserve.contains(node)).collect(),
             replicas: roster.replicas.iter().copied().collect(),
-            spares: roster.spares,
+            spares: Spares::Exactly(roster.spares),
+            task_reports: Vec::new(),
             roles: roster.layout.roles.clone(),
             awaited: BTreeMap::new(),
             leadership,
@@ -94,7 +100,8 @@ impl ExternalObserver {
         let is_durable = main.iter().all(|service| service.durable);
         let durability = if is_durable { Durability::Durable } else { Durability::Volatile };
         let has_probe = main.iter().any(|service| service.ready.is_some() || service.setup.is_some());
-        let nodes = roster.all_nodes();
+        let mut nodes = roster.all_nodes();
+        nodes.retain(|node| !roster.reserve.contains(node));
         let awaited_by = |node: NodeId| {
             let stage = |other: NodeId| {
                 manifest.service_of(node).after.get(manifest.service_of(other).name.as_ref()?)
@@ -105,6 +112,7 @@ impl ExternalObserver {
             protocol: if has_probe { None } else { manifest.protocol },
             awaited: nodes.iter().map(|node| (*node, awaited_by(*node))).collect(),
             tests: TestObserver::of(manifest),
+            spares: manifest.stated_spares(manifest.main_role()).map_or(Spares::Minority, Spares::Exactly),
             ..Self::new(roster, leadership, durability)
         }
     }
@@ -119,13 +127,23 @@ impl ExternalObserver {
         }
     }
 
+    fn note_task(&mut self, node: NodeId, report: &TaskReport) {
+        match (report.task, &report.event) {
+            (Task::Join, TaskEvent::Began) => drop(self.replicas.insert(node)),
+            (Task::Leave, TaskEvent::Succeeded) => drop(self.replicas.remove(&node)),
+            _ => {}
+        }
+        self.task_reports.push(report.clone());
+    }
+
     fn missing_setup(&self) -> Option<&'static str> {
         self.tests.as_ref()?.missing()
     }
 
     /// Whether the system can continue with the replicas among `nodes`.
     fn can_continue_with(&self, nodes: &BTreeSet<NodeId>) -> bool {
-        self.replicas.difference(nodes).count() <= self.spares
+        let members = self.replicas.len();
+        self.replicas.difference(nodes).count() <= self.spares.of(members).min(members.saturating_sub(1))
     }
 }
 
@@ -147,6 +165,7 @@ impl EventObserver for ExternalObserver {
             }
             Event::StoodForElection => return is_replica.then_some(nemesis::Event::ViewChange),
             Event::Reported(report) => self.note_values(node, report),
+            Event::Task(report) => self.note_task(node, report),
             Event::Ready => drop(self.ready.insert(node)),
             Event::BecamePrimary => drop(self.primaries.insert(node)),
             Event::LostPrimary => drop(self.primaries.remove(&node)),
@@ -174,6 +193,8 @@ impl EventObserver for ExternalObserver {
             | Event::TestStarted { .. }
             | Event::TestEnded { .. }
             | Event::QuietPeriod { .. }
+            | Event::Erased
+            | Event::Logged(_)
             | Event::Decided { .. } => {}
         }
         if *event == Event::Ready {
@@ -195,11 +216,20 @@ impl ClusterObserver for ExternalObserver {
         std::mem::take(&mut self.changed_values)
     }
 
+    fn take_task_reports(&mut self) -> Vec<TaskReport> {
+        std::mem::take(&mut self.task_reports)
+    }
+
+    fn ready(&self) -> BTreeSet<NodeId> {
+        self.ready.clone()
+    }
+
     fn may_start(&self, node: NodeId) -> bool {
-        self.awaited.get(&node).into_iter().flatten().all(|(other, stage)| match stage {
-            Stage::Started => self.running.contains(other),
-            Stage::Ready => self.ready.contains(other),
-        })
+        self.nodes.contains(&node)
+            && self.awaited.get(&node).into_iter().flatten().all(|(other, stage)| match stage {
+                Stage::Started => self.running.contains(other),
+                Stage::Ready => self.ready.contains(other),
+            })
     }
 
     fn formed(&self) -> bool {
@@ -285,6 +315,7 @@ mod tests {
             clients: "clients".parse().expect("a name"),
             spares: 1,
             layout: Default::default(),
+            runbook: Default::default(),
         };
         ExternalObserver::new(&roster, leadership, durability)
     }

@@ -1,6 +1,7 @@
 //! A manifest with the files that it names: everything that is needed to repeat a run elsewhere.
 
 mod mounted;
+mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -21,6 +22,7 @@ use crate::image::{Builds, Images};
 use crate::manifest::{CommandLine, Service};
 use crate::{Manifest, ManifestError};
 
+pub use self::versions::OtherVersions;
 pub use contract::program_files::{copy, needed_files};
 pub use contract::user_file::is_manifest;
 
@@ -89,7 +91,7 @@ impl Package {
         };
         let path = path.canonicalize().map_err(|error| refuse(error.to_string()))?;
         let directory = path.parent().unwrap_or(Path::new("/")).to_owned();
-        let references = manifest.services.iter().filter_map(|service| service.image.as_deref());
+        let references = manifest.services_of_all_versions().filter_map(|service| service.image.as_deref());
         let images = Arc::new(Images::new(&directory, references, builds));
         let found = needed_files(manifest.texts(), &manifest.included(), &directory)
             .map_err(|error| refuse(error.to_string()))?;
@@ -185,7 +187,7 @@ impl Package {
     fn programs(&self) -> impl Iterator<Item = (PathBuf, u64, Option<SystemTime>)> {
         let directory = self.directory.clone().unwrap_or_default();
         let search_path: Vec<PathBuf> = [directory].into_iter().chain(program_directories()).collect();
-        let on_machine = self.manifest.services.iter().filter(|service| service.image.is_none());
+        let on_machine = self.manifest.services_of_all_versions().filter(|service| service.image.is_none());
         let commands = on_machine
             .flat_map(|service| &service.run)
             .flat_map(CommandLine::texts)

@@ -162,8 +162,11 @@ impl System for ExternalSystem {
         let absent = self.package.manifest.services.iter().flat_map(|service| &service.readable);
         let absent = absent.filter(|path| !path.exists());
         let absent = absent.map(|path| format!("{} is in `readable`, but does not exist", path.display()));
-        let unusable =
-            self.package.manifest.services.iter().find_map(|service| self.container(service)?.err());
+        let unusable = self
+            .package
+            .manifest
+            .services_of_all_versions()
+            .find_map(|service| self.container(service)?.err());
         let problems: Vec<String> =
             problems.chain(absent).chain(unusable.map(|error| error.to_string())).collect();
         (!problems.is_empty()).then(|| format!("{} cannot run: {}", self.name(), problems.join("; ")))
@@ -188,6 +191,14 @@ impl System for ExternalSystem {
 
     fn roster(&self, nodes: usize) -> Roster {
         self.package.manifest.roster(nodes)
+    }
+
+    fn roster_with_reserve(&self, nodes: usize, reserve: usize) -> Roster {
+        self.package.manifest.roster_with_reserve(nodes, reserve)
+    }
+
+    fn can_change_members(&self) -> bool {
+        self.package.manifest.membership.is_some()
     }
 
     fn fixed_nodes(&self) -> Option<usize> {

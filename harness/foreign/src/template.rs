@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use contract::Addresses;
+use nemesis::runbook::Member;
 use regex_lite::{Captures, Regex};
 use replication::NodeId;
 
@@ -16,6 +17,9 @@ use crate::manifest::{NODES_MAX, Service};
 
 /// The names that always have a value. `n1.ip` and similar names also do.
 pub(crate) const NAMES: [&str; 7] = ["name", "names", "ip", "number", "nodes", "data", "log"];
+
+/// Another member, in a system with an operator.
+pub(crate) const NAMES_OF_PEER: [&str; 2] = ["peer.name", "peer.ip"];
 
 /// How similar a word in braces must be to a known name to count as a misspelling.
 const LIKENESS_MIN: f64 = 0.7;
@@ -31,15 +35,51 @@ pub(crate) struct Template {
 }
 
 impl Template {
-    /// The names that every command may use, on `node`.
+    /// The names that every command may use, on `node`. Lists have all nodes, also those in reserve.
     pub(crate) fn new(manifest: &Manifest, node: NodeId, addresses: &Addresses) -> Self {
+        Self::without(manifest, node, addresses, |_| false)
+    }
+
+    /// The same on `host`, when only these nodes of the main role are `members`.
+    pub(crate) fn of_members(
+        manifest: &Manifest,
+        host: NodeId,
+        addresses: &Addresses,
+        members: &[Member],
+    ) -> Self {
+        let node = members.iter().find(|member| member.host == host).map_or(host, |member| member.name);
+        let is_absent = |node: NodeId| {
+            manifest.service_of(node).role() == manifest.main_role()
+                && members.iter().all(|member| member.name != node)
+        };
+        let template = Self::without(manifest, node, &addresses.with_moved(members), is_absent);
+        match members.iter().find(|member| member.host != host) {
+            Some(peer) => template.with_peer(peer.name),
+            None => template.with_peer(node),
+        }
+    }
+
+    /// The same with another node as the peer.
+    pub(crate) fn with_peer(mut self, peer: NodeId) -> Self {
+        let ip = self.values[&format!("{peer}.ip")].clone();
+        self.values.extend(NAMES_OF_PEER.map(str::to_owned).into_iter().zip([peer.to_string(), ip]));
+        self
+    }
+
+    /// Absent nodes are left out of lists, but keep their numbers.
+    fn without(
+        manifest: &Manifest,
+        node: NodeId,
+        addresses: &Addresses,
+        is_absent: impl Fn(NodeId) -> bool,
+    ) -> Self {
         let service = manifest.service_of(node);
         let peers_of = |service: &Service| -> Vec<NodeId> {
             let nodes = addresses.0.keys().copied();
             nodes.filter(|peer| manifest.service_of(*peer).role() == service.role()).collect()
         };
         let peers = peers_of(service);
-        let names: Vec<&str> = peers.iter().map(NodeId::as_str).collect();
+        let names: Vec<&str> = peers.iter().filter(|peer| !is_absent(**peer)).map(NodeId::as_str).collect();
         let mut values = BTreeMap::from([("names".to_owned(), names.join(" "))]);
         for (peer, address) in &addresses.0 {
             values.insert(format!("{peer}.ip"), address.ip().to_string());
@@ -48,11 +88,11 @@ impl Template {
             for (name, text) in &owner.lists {
                 let members = peers_of(owner);
                 let item = |member: &NodeId| Self::of_node(*member, &members, addresses).fill(text);
-                let list: String = members.iter().map(item).collect();
+                let list: String = members.iter().filter(|member| !is_absent(**member)).map(item).collect();
                 values.insert(name.clone(), list.trim_end_matches([',', ';', ' ', '|', '\n']).to_owned());
             }
         }
-        values.insert("nodes".to_owned(), peers.len().to_string());
+        values.insert("nodes".to_owned(), names.len().to_string());
         values.extend(Self::of_node(node, &peers, addresses).values);
         Self { values }
     }
@@ -155,6 +195,25 @@ mod tests {
         check("{peers}", "n1=10.0.0.1:1, n2=10.0.0.2:1, n3=10.0.0.3:1");
         check("cat {log}", "cat /r/n2/stdout.log /r/n2/stderr.log");
         check(r#"{"name": "{name}"} ${name} { x; } {"#, r#"{"name": "n2"} ${name} { x; } {"#);
+    }
+
+    #[test]
+    fn lists_follow_the_members_and_a_name_follows_its_node() {
+        let manifest =
+            Manifest::parse("x.toml", "run = 'a'\nclient = 'b'\nlists.peers = '{number}={ip},'").unwrap();
+        let address = |n: usize| (NodeId::replica(n), format!("10.0.0.{n}:7000").parse().unwrap());
+        let members = [(1, 1), (4, 3)]
+            .map(|(host, name)| Member { host: NodeId::replica(host), name: NodeId::replica(name) });
+        let moved = Template::of_members(
+            &manifest,
+            NodeId::replica(4),
+            &Addresses((1..=4).map(address).collect()),
+            &members,
+        );
+        assert_eq!(
+            moved.fill("{name} {ip} {n3.ip} {peer.name} {nodes}: {peers}"),
+            "n3 10.0.0.4 10.0.0.4 n1 2: 1=10.0.0.1,3=10.0.0.4"
+        );
     }
 
     #[test]

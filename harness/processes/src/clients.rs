@@ -16,6 +16,7 @@ pub enum ClientCommand {
     Invoke(Invocation),
     Retire(Process),
     Pause(Pause),
+    SetMembers(Vec<NodeId>),
     VerifyPause(oneshot::Sender<Result<(), String>>),
     WarmUp(oneshot::Sender<Result<(), String>>),
     ReadCopies { nodes: Vec<NodeId>, keys: Vec<Key>, done: oneshot::Sender<Option<ReplicaStates>> },
@@ -40,6 +41,7 @@ pub async fn dispatch(
                 pauses.send_replace(pause);
                 clients.pause(pause);
             }
+            ClientCommand::SetMembers(members) => clients.set_members(&members),
             ClientCommand::VerifyPause(done) => drop(done.send(clients.verify_pause())),
             ClientCommand::WarmUp(done) => reply(clients.warm_up(), done).await,
             ClientCommand::ReadCopies { nodes, keys, done } => {

@@ -3,6 +3,7 @@
 mod disk_states;
 mod log_limit;
 mod node_logs;
+pub mod operations;
 mod order_files;
 mod packets;
 mod shortages;

@@ -1,5 +1,7 @@
 //! `tribunal run`: tests a system.
 
+mod upgrade;
+
 use std::path::PathBuf;
 
 use campaign::series::Series;
@@ -10,6 +12,7 @@ use report::progress_bar::{ProgressDisplay, ProgressMode};
 use trials::config::settings::NO_PACKETS;
 use trials::{Registry, RunOptions, Settings};
 
+pub(super) use self::upgrade::UpgradeArgs;
 use super::CliError;
 use super::output::console::{Console, Form};
 
@@ -27,6 +30,8 @@ pub(super) const JOBS_MAX: u64 = 4_096;
 pub struct RunArgs {
     #[command(flatten)]
     pub(super) settings: Settings,
+    #[command(flatten)]
+    pub(super) upgrade: UpgradeArgs,
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1", alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Count<RUNS_MAX>,
@@ -50,6 +55,7 @@ impl RunArgs {
     /// # Errors
     /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(mut self, registry: &Registry) -> Result<u8, CliError> {
+        self.upgrade.apply(&mut self.settings, registry, &self.store)?;
         let template = self.settings.template(registry)?;
         if self.settings.workload.is_empty() {
             self.settings.workload = template.test.workload_name();

@@ -326,6 +326,10 @@ impl World for TracedWorld {
         self.clients.send(&Request::pause(pause));
     }
 
+    fn set_members(&mut self, members: &[NodeId]) {
+        self.clients.send(&Request::SetMembers(members.to_vec()));
+    }
+
     fn verify_pause(&mut self) -> Verification {
         match self.try_request(&Request::VerifyPause) {
             Some(Reply::Checked(Ok(()))) => Verification::Holds,

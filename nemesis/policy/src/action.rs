@@ -12,6 +12,7 @@ use crate::disk::{Failure, Loss};
 use crate::disturbance::Disturbance;
 use crate::limit::Limit;
 use crate::link::Link;
+use crate::runbook::{ActionName, Runbook, Version};
 
 /// A fault with every random choice made: what to do, and later to undo.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +40,12 @@ pub enum Action {
     Disturb(Disturbance),
     /// The group is asked to change its members; to undo it, to change them back.
     Change(Change),
+    /// A member leaves the group, and joins it again on `host` without its data. To undo it, one that has moved returns to its own host.
+    Rejoin { node: NodeId, host: NodeId },
+    /// A node runs an action of its manifest; to undo it, the action's other command, if it has one.
+    Run { node: NodeId, name: ActionName },
+    /// These nodes get SIGTERM. At the end, those that still run are killed, and all are started with this version.
+    Install { nodes: BTreeSet<NodeId>, version: Version },
 }
 
 /// What to do for a fault that is due.
@@ -52,4 +59,14 @@ pub struct Plan {
     pub words: String,
     /// The same as data, for partitions and clocks.
     pub impact: Option<Impact>,
+}
+
+impl Action {
+    /// Whether the operator of a system with this `runbook` performs it, and reports its outcome later.
+    pub const fn is_of_operator(&self, runbook: &Runbook) -> bool {
+        match self {
+            Self::Change(_) => runbook.membership.is_some(),
+            other => matches!(other, Self::Rejoin { .. } | Self::Run { .. } | Self::Install { .. }),
+        }
+    }
 }

@@ -95,6 +95,7 @@ mod tests {
             clients: "clients".parse().unwrap(),
             spares: 0,
             layout: Default::default(),
+            runbook: Default::default(),
         };
         let episode = |(index, (from, until)): (u64, &(u64, u64))| Episode {
             id: FaultId(index),

@@ -77,6 +77,7 @@ mod tests {
             clients: "clients".parse().unwrap(),
             spares: 1,
             layout: Default::default(),
+            runbook: Default::default(),
         }
     }
 

@@ -2,12 +2,15 @@
 
 use std::io;
 
+use replication_core::NodeId;
+
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::damage::Damage;
 use crate::episode::FaultId;
 use crate::link::Link;
 use crate::roster::Roster;
+use crate::runbook::UnfinishedTask;
 use crate::trigger::{Occurrence, Trigger};
 
 /// Whether a fault is really in effect.
@@ -18,6 +21,17 @@ pub enum Verification {
     DoesNot(String),
     /// The system was asked to change and has not done so yet; the text says why that is fine.
     NotYet(String),
+}
+
+/// What the operator has achieved.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct OperatorNews {
+    /// Each of its faults has one outcome, which may come after the end of the fault. An error says why it was not completed.
+    pub outcomes: Vec<(FaultId, Result<(), String>)>,
+    /// The members that clients may use, if they have changed.
+    pub in_service: Option<Vec<NodeId>>,
+    /// The oldest task in progress. `None` if there is nothing left to do.
+    pub unfinished: Option<UnfinishedTask>,
 }
 
 /// A cluster into which faults can be injected. Faults may overlap: a link stays cut and a node stays down until the last fault that
@@ -72,6 +86,11 @@ pub trait Cluster {
     fn repair(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
         let _ = (id, action);
         Ok(())
+    }
+
+    /// Lets the operator of a system with a runbook take its next steps. Call it often. Returns what has happened since the last call.
+    fn operate(&mut self) -> io::Result<OperatorNews> {
+        Ok(OperatorNews::default())
     }
 
     /// Undoes fault `id`.

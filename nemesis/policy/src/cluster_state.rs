@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use replication_core::NodeId;
 
+use crate::runbook::OperatorState;
+
 /// The roles of the nodes at one moment, as far as the world can tell.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ClusterState {
@@ -19,4 +21,5 @@ pub struct ClusterState {
     pub copies: BTreeSet<NodeId>,
     /// The kinds of messages between members, if the world can tell them apart.
     pub kinds: Vec<&'static str>,
+    pub operator: OperatorState,
 }

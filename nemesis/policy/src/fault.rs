@@ -6,56 +6,39 @@
 use std::fmt;
 use std::str::FromStr;
 
-use strum::{EnumMessage, IntoStaticStr, VariantArray};
+use strum::{EnumMessage, VariantArray};
 
 use self::spec::Spec;
 use crate::action::Plan;
 use crate::roster::Roster;
+use crate::runbook::ActionName;
 use crate::target::{ChoiceContext, Target};
 use crate::trigger::Visibility;
 use crate::unknown_name::UnknownName;
 
 mod clock;
 mod disk;
+mod family;
+mod maintenance;
 mod membership;
 mod packet;
 mod partition;
 mod process;
 mod resource;
 mod spec;
+mod upgrade;
 
 pub use clock::ClockFault;
 pub use disk::DiskFault;
+pub use family::{Family, FaultFamily};
 pub use membership::Reconfiguration;
 pub use packet::PacketFault;
 pub use partition::Shape;
 pub use resource::ResourceFault;
+pub use upgrade::Rollout;
 
-/// A kind of fault. Random schedules draw its faults together.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
-)]
-#[strum(serialize_all = "kebab-case")]
-pub enum Family {
-    /// Links drop all packets, in every shape below.
-    Partition,
-    /// Nodes are stopped and resumed, before or after a failure detector notices.
-    Pause,
-    /// Nodes are killed and started again.
-    Kill,
-    /// Messages are lost, delayed, duplicated, reordered or held, in every way below.
-    Packet,
-    /// The members of the group change while it serves clients, in every way below.
-    Membership,
-    /// Nodes lose power: they are killed, and lose everything that they had not synced.
-    Power,
-    /// The disks of nodes are slow, full or broken, in most ways below.
-    Disk,
-    /// The wall clocks of nodes are skewed, jump or drift, in every way below.
-    Clock,
-    /// Nodes are short of CPU time, memory or file descriptors, in every way below.
-    Resource,
-}
+/// What comes before the name of an action in `--nemesis` and in schedules.
+pub const ACTION_PREFIX: &str = "action.";
 
 /// What is done to the target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -85,6 +68,9 @@ pub enum Fault {
     Disk(DiskFault),
     Clock(ClockFault),
     Resource(ResourceFault),
+    /// One node of the target runs this action, or else one that the seed chooses.
+    Action(Option<ActionName>),
+    Upgrade(Rollout),
 }
 
 /// The beginning or the end of a fault.
@@ -112,48 +98,6 @@ pub enum Unsupported {
     Trigger,
 }
 
-impl Family {
-    /// Every family.
-    pub const ALL: &'static [Self] = Self::VARIANTS;
-
-    /// `partition`.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
-
-    /// Whether `all` means this family, too. Later families do not belong to it, so that old seeds draw the same faults.
-    pub const fn is_in_all(self) -> bool {
-        match self {
-            Self::Partition | Self::Pause | Self::Kill | Self::Packet | Self::Membership => true,
-            Self::Power | Self::Disk | Self::Clock | Self::Resource => false,
-        }
-    }
-
-    /// The name of this event in the journal.
-    pub const fn event(self, phase: Phase) -> &'static str {
-        match (self, phase) {
-            (Self::Partition, Phase::Begin) => "start-partition",
-            (Self::Partition, Phase::End) => "stop-partition",
-            (Self::Pause, Phase::Begin) => "pause",
-            (Self::Pause, Phase::End) => "resume",
-            (Self::Kill, Phase::Begin) => "kill",
-            (Self::Kill, Phase::End) => "start",
-            (Self::Packet, Phase::Begin) => "start-packet",
-            (Self::Packet, Phase::End) => "stop-packet",
-            (Self::Membership, Phase::Begin) => "change-members",
-            (Self::Membership, Phase::End) => "restore-members",
-            (Self::Power, Phase::Begin) => "lose-power",
-            (Self::Power, Phase::End) => "restore-power",
-            (Self::Disk, Phase::Begin) => "start-disk",
-            (Self::Disk, Phase::End) => "stop-disk",
-            (Self::Clock, Phase::Begin) => "set-clock",
-            (Self::Clock, Phase::End) => "reset-clock",
-            (Self::Resource, Phase::Begin) => "limit",
-            (Self::Resource, Phase::End) => "lift-limit",
-        }
-    }
-}
-
 impl Fault {
     /// Every fault.
     pub fn all() -> Vec<Self> {
@@ -175,26 +119,30 @@ impl Fault {
         let clocks = ClockFault::VARIANTS.iter().copied().map(Self::Clock);
         let resources = ResourceFault::VARIANTS.iter().copied().map(Self::Resource);
         let machines = [Self::Power].into_iter().chain(disks).chain(clocks).chain(resources);
-        partitions.chain(processes).chain(packets).chain(changes).chain(machines).collect()
+        let rollouts = Rollout::VARIANTS.iter().copied().map(Self::Upgrade);
+        let of_operator = [Self::Action(None)].into_iter().chain(rollouts);
+        partitions.chain(processes).chain(packets).chain(changes).chain(machines).chain(of_operator).collect()
     }
 
     /// The family it belongs to.
-    pub const fn family(self) -> Family {
+    pub const fn family(self) -> FaultFamily {
         match self {
-            Self::Partition(_) => Family::Partition,
-            Self::Pause | Self::PauseOne | Self::Freeze => Family::Pause,
+            Self::Partition(_) => FaultFamily::Partition,
+            Self::Pause | Self::PauseOne | Self::Freeze => FaultFamily::Pause,
             Self::Kill
             | Self::KillOne
             | Self::KillExpendable
             | Self::KillLastCopy
             | Self::KillAll
-            | Self::Stop => Family::Kill,
-            Self::Packet(_) => Family::Packet,
-            Self::Membership(_) => Family::Membership,
-            Self::Power => Family::Power,
-            Self::Disk(_) => Family::Disk,
-            Self::Clock(_) => Family::Clock,
-            Self::Resource(_) => Family::Resource,
+            | Self::Stop => FaultFamily::Kill,
+            Self::Packet(_) => FaultFamily::Packet,
+            Self::Membership(_) => FaultFamily::Membership,
+            Self::Power => FaultFamily::Power,
+            Self::Disk(_) => FaultFamily::Disk,
+            Self::Clock(_) => FaultFamily::Clock,
+            Self::Resource(_) => FaultFamily::Resource,
+            Self::Action(_) => FaultFamily::Action,
+            Self::Upgrade(_) => FaultFamily::Upgrade,
         }
     }
 
@@ -217,6 +165,8 @@ impl Fault {
             Self::Disk(fault) => fault.into(),
             Self::Clock(fault) => fault.into(),
             Self::Resource(fault) => fault.into(),
+            Self::Action(_) => "action",
+            Self::Upgrade(rollout) => rollout.into(),
         }
     }
 
@@ -234,7 +184,9 @@ impl Fault {
             Self::Disk(fault) => fault.get_documentation(),
             Self::Clock(fault) => fault.get_documentation(),
             Self::Resource(fault) => fault.get_documentation(),
-            Self::Power
+            Self::Upgrade(rollout) => rollout.get_documentation(),
+            Self::Action(_)
+            | Self::Power
             | Self::Pause
             | Self::PauseOne
             | Self::Freeze
@@ -267,6 +219,8 @@ impl Fault {
             Self::Disk(fault) => fault.spec(),
             Self::Clock(_) => ClockFault::SPEC,
             Self::Resource(fault) => fault.spec(),
+            Self::Action(_) => maintenance::SPEC,
+            Self::Upgrade(rollout) => rollout.spec(),
         }
     }
 
@@ -288,12 +242,21 @@ impl Fault {
             Self::Disk(fault) => fault.plan(target, now),
             Self::Clock(fault) => fault.plan(target, now),
             Self::Resource(fault) => fault.plan(target, now),
+            Self::Action(name) => maintenance::plan(name, target, now),
+            Self::Upgrade(rollout) => rollout.plan(target, now),
         }
     }
 
     /// Whether the fault can be done to `target` in a system of these nodes.
     pub fn fits(self, target: &Target, roster: &Roster) -> Result<(), UnfitTarget> {
-        self.spec().fits(target, roster).map_err(|requirement| UnfitTarget { fault: self, requirement })
+        let is_described = match self {
+            Self::Membership(reconfiguration) => reconfiguration.check_runbook(&roster.runbook),
+            Self::Action(name) => maintenance::check_runbook(name, &roster.runbook),
+            Self::Upgrade(rollout) => rollout.check_runbook(&roster.runbook),
+            _ => Ok(()),
+        };
+        let fits = is_described.and_then(|()| self.spec().fits(target, roster));
+        fits.map_err(|requirement| UnfitTarget { fault: self, requirement })
     }
 
     /// Whether random schedules of its family draw it in a world with this `visibility`.
@@ -331,6 +294,9 @@ impl FromStr for Fault {
 
     /// Reads `partition.one-way-in`, or `one-way-in` alone.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if let Some(name) = text.strip_prefix(ACTION_PREFIX).and_then(|name| name.parse().ok()) {
+            return Ok(Self::Action(Some(name)));
+        }
         Self::all()
             .into_iter()
             .find(|fault| text == fault.to_string() || text == fault.name())
@@ -340,23 +306,23 @@ impl FromStr for Fault {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Self::Action(Some(name)) = self {
+            return write!(f, "{ACTION_PREFIX}{name}");
+        }
         match self.family() {
-            Family::Pause | Family::Kill | Family::Power => f.write_str(self.name()),
-            family @ (Family::Partition
-            | Family::Packet
-            | Family::Membership
-            | Family::Disk
-            | Family::Clock
-            | Family::Resource) => {
+            FaultFamily::Pause | FaultFamily::Kill | FaultFamily::Power | FaultFamily::Action => {
+                f.write_str(self.name())
+            }
+            family @ (FaultFamily::Partition
+            | FaultFamily::Packet
+            | FaultFamily::Membership
+            | FaultFamily::Disk
+            | FaultFamily::Clock
+            | FaultFamily::Resource
+            | FaultFamily::Upgrade) => {
                 write!(f, "{family}.{}", self.name())
             }
         }
-    }
-}
-
-impl fmt::Display for Family {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
     }
 }
 

@@ -30,6 +30,7 @@ pub mod reactive;
 pub mod renaming;
 pub mod resolution;
 pub mod roster;
+pub mod runbook;
 pub mod safe_open;
 pub mod schedule;
 mod shuffle_bag;
@@ -43,7 +44,7 @@ pub use action::{Action, Plan};
 pub use agenda::{Agenda, Edge};
 pub use change::{Change, MEMBERS_MIN};
 pub use clock::Shift;
-pub use cluster::{Cluster, Verification};
+pub use cluster::{Cluster, OperatorNews, Verification};
 pub use cluster_state::ClusterState;
 pub use damage::{Damage, NodeLoss};
 pub use disk::{Ext4, Failure, Loss, PowerLoss};
@@ -51,7 +52,8 @@ pub use disturbance::{Disturbance, Fate, Release};
 pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};
 pub use fault::{
-    ClockFault, DiskFault, Family, Fault, PacketFault, Phase, Reconfiguration, ResourceFault, Shape,
+    ClockFault, DiskFault, Family, Fault, FaultFamily, PacketFault, Phase, Reconfiguration, ResourceFault,
+    Rollout, Shape,
 };
 pub use grudge::Grudge;
 pub use layout::Layout;
@@ -66,6 +68,7 @@ pub use reactive::Reactive;
 pub use renaming::Renaming;
 pub use resolution::resolve;
 pub use roster::Roster;
+pub use runbook::Runbook;
 pub use schedule::Schedule;
 pub use target::Target;
 pub use toml_error::TomlError;

@@ -3,6 +3,7 @@
 mod active_faults;
 mod cluster;
 mod member_changes;
+mod operator;
 mod trigger_watch;
 
 use std::collections::BTreeSet;
@@ -12,7 +13,9 @@ use std::time::Duration;
 use replication_core::NodeId;
 
 use self::member_changes::MemberChanges;
+use self::operator::Operator;
 use crate::observer::ClusterObserver;
+use crate::runbook::{Member, Order, TaskReport, Version};
 use crate::{Damage, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift};
 
 pub use active_faults::{ActiveFaults, LinkState};
@@ -23,8 +26,22 @@ pub use trigger_watch::TriggerWatch;
 pub struct DesiredState {
     pub faults: ActiveFaults,
     members: MemberChanges,
+    /// `None` unless the nodes can perform tasks.
+    operator: Option<Operator>,
     /// The events for which faults wait.
     pub watch: TriggerWatch,
+}
+
+impl DesiredState {
+    /// That of a cluster of processes before its first fault.
+    pub fn of(roster: &Roster) -> Self {
+        let mut state = Self::default();
+        if roster.runbook.has_tasks() {
+            state.operator = Some(Operator::new(roster.clone()));
+            state.faults.absent.extend(&roster.reserve);
+        }
+        state
+    }
 }
 
 /// The means to change nodes and links. A new kind of fault needs one method here, and so one place in each world. The error of a
@@ -78,6 +95,11 @@ pub trait Machine {
         None
     }
 
+    /// The means to operate an external system, if its nodes are processes.
+    fn supervisors(&mut self) -> Option<&mut dyn Supervisors> {
+        None
+    }
+
     /// The means to limit the resources of nodes, if this world has them.
     fn resources(&mut self) -> Option<&mut dyn Resources> {
         None
@@ -118,6 +140,18 @@ pub trait Machine {
 pub trait Membership {
     /// Asks for `members`, until the group has them or others are asked for.
     fn ask_for_members(&mut self, members: &BTreeSet<NodeId>);
+}
+
+/// Reaches the supervisors of an external system.
+pub trait Supervisors {
+    /// Passes `order` to `node`, which need not be running.
+    fn order(&mut self, node: NodeId, order: &Order) -> io::Result<()>;
+    /// What the nodes have reported since the last call.
+    fn take_reports(&mut self) -> Vec<TaskReport>;
+    /// Gives `node`, which is down, the root directory of `version`, if it has an image.
+    fn install(&mut self, node: NodeId, version: Version) -> io::Result<()>;
+    /// Makes the name of each of the `members` resolve to its host.
+    fn set_names(&mut self, members: &[Member]) -> io::Result<()>;
 }
 
 /// Limits the CPU, the memory and the file descriptors of nodes.

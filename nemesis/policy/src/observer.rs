@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use replication_core::NodeId;
 
 use crate::ClusterState;
+use crate::runbook::TaskReport;
 
 /// Knows the state of the cluster from what its nodes report.
 ///
@@ -18,6 +19,16 @@ pub trait ClusterObserver: std::fmt::Debug {
     /// passed for the first time is among them as `assertion MESSAGE`.
     fn take_changed_values(&mut self) -> Vec<String> {
         Vec::new()
+    }
+
+    /// What nodes have reported about the operator's tasks since the last call.
+    fn take_task_reports(&mut self) -> Vec<TaskReport> {
+        Vec::new()
+    }
+
+    /// The nodes that have been ready since their last start, if they report that.
+    fn ready(&self) -> BTreeSet<NodeId> {
+        BTreeSet::new()
     }
 
     /// Whether the nodes on which `node` depends have come far enough for its first start.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use crate::episode::Episode;
-use crate::fault::Family;
+use crate::fault::FaultFamily;
 use crate::span::Span;
 use crate::trigger::Visibility;
 
@@ -13,8 +13,8 @@ mod selection;
 
 pub(crate) use catalogue::RESTARTS_PER_INTERVAL;
 pub use catalogue::{
-    Attack, COMMON_NODE, Cadence, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS,
-    ROUND, SPLITS, STOP, TURNS, UNRELIABLE_NETWORK, catalogue,
+    Attack, COMMON_NODE, Cadence, KILL_ONE, LAG, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE,
+    QUICK_RESTARTS, ROUND, SPLITS, STOP, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 pub use selection::{Selection, SelectionError};
 
@@ -109,7 +109,7 @@ fn within(what: &'static str, is: Duration, min: Duration) -> Result<(), Profile
 /// power losses during a change of the primary 1.
 fn check_count(nemeses: &Selection, interval: Duration, time_limit: Duration) -> Result<(), ProfileError> {
     let intervals = usize::try_from(time_limit.as_nanos() / interval.as_nanos()).unwrap_or(usize::MAX);
-    let loses_power = nemeses.nemeses().iter().any(|nemesis| nemesis.family == Family::Power);
+    let loses_power = nemeses.nemeses().iter().any(|nemesis| nemesis.family == FaultFamily::Power);
     let of_nemeses: usize = nemeses.nemeses().iter().map(|nemesis| nemesis.faults_per_interval_max()).sum();
     let strands = of_nemeses + 3 + usize::from(loses_power);
     if intervals.saturating_add(1).saturating_mul(strands) <= Episode::COUNT_MAX {

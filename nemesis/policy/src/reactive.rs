@@ -1,7 +1,7 @@
 //! The nemesis of real runs: it draws each fault during the run, in reaction to what the system does.
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
-//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`] and [`files`] define them.
+//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`] and [`operations`] define them.
 //! A simulated run also offers moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
@@ -29,6 +29,7 @@ mod failover;
 mod files;
 mod interruptions;
 mod observed;
+mod operations;
 mod recording;
 mod restarts;
 mod scheduler;

@@ -3,14 +3,14 @@
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::Layout;
+use crate::{Layout, Runbook};
 
 /// The nodes of a run. They do not change during the run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roster {
     /// The replicas. If members can change, the members of the first group.
     pub replicas: Vec<NodeId>,
-    /// Nodes that run from the beginning and may join the group later.
+    /// Nodes that may join the group later. Those of a built-in system run from the beginning.
     pub reserve: Vec<NodeId>,
     /// Nodes that the replicas need but that hold no replica themselves, such as a view service.
     pub services: Vec<NodeId>,
@@ -20,6 +20,8 @@ pub struct Roster {
     pub spares: usize,
     #[serde(default, skip_serializing_if = "Layout::is_empty")]
     pub layout: Layout,
+    #[serde(default, skip_serializing_if = "Runbook::is_empty")]
+    pub runbook: Runbook,
 }
 
 impl Roster {

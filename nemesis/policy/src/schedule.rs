@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId, Triggers};
-use crate::fault::Family;
+use crate::fault::FaultFamily;
 use crate::profile::{Cadence, Selection};
 use crate::resolution::{ResolveError, resolve};
 use crate::roster::Roster;
@@ -111,7 +111,7 @@ impl Schedule {
     }
 
     /// The families of its faults, or of those that will be drawn.
-    pub fn families(&self) -> BTreeSet<Family> {
+    pub fn families(&self) -> BTreeSet<FaultFamily> {
         let drawn = self.reactive.nemeses().iter().map(|nemesis| nemesis.family);
         self.episodes.iter().map(|episode| episode.fault.family()).chain(drawn).collect()
     }
@@ -124,13 +124,13 @@ impl Schedule {
     /// Whether a real run needs disks that lose power and fail.
     pub fn needs_disks(&self) -> bool {
         let has_disk_faults =
-            self.families().iter().any(|family| matches!(family, Family::Power | Family::Disk));
+            self.families().iter().any(|family| matches!(family, FaultFamily::Power | FaultFamily::Disk));
         has_disk_faults || self.episodes.iter().any(Episode::waits_for_file)
     }
 
     /// Whether the nodes of a real run need separate clocks.
     pub fn needs_clocks(&self) -> bool {
-        self.families().contains(&Family::Clock)
+        self.families().contains(&FaultFamily::Clock)
     }
 
     /// When the last fault is over, since the start of the load; zero without faults.

@@ -46,6 +46,8 @@ pub enum Event {
     Ready,
     /// A node that was started sends data to another node for the first time. Only in real runs.
     FirstMessage,
+    /// A node begins the given task of the operator: an action, `join`, `leave`, or the `restart` of an upgrade.
+    Task,
 }
 
 /// What a world can see of the system, and can hold back.
@@ -175,6 +177,7 @@ impl Trigger {
             Event::FileRename => format!("{node} was about to rename a file to {detail}"),
             Event::Ready => format!("{node} had just become ready"),
             Event::FirstMessage => format!("{node} had just sent its first message"),
+            Event::Task => format!("{node} had just begun {}", one("task")),
         }
     }
 
@@ -211,7 +214,8 @@ impl Event {
             | Self::FileSync
             | Self::FileRename
             | Self::Ready
-            | Self::FirstMessage => Visibility::BlackBox,
+            | Self::FirstMessage
+            | Self::Task => Visibility::BlackBox,
             Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Visibility::WhiteBox,
         }
     }
@@ -223,7 +227,7 @@ impl Event {
 
     /// Whether only real runs have it.
     pub(crate) const fn is_real(self) -> bool {
-        self.is_of_file() || matches!(self, Self::Ready | Self::FirstMessage)
+        self.is_of_file() || matches!(self, Self::Ready | Self::FirstMessage | Self::Task)
     }
 
     pub(crate) const fn has_node(self) -> bool {
@@ -242,7 +246,8 @@ impl Event {
             | Self::AfterWrite
             | Self::FileWrite
             | Self::FileSync
-            | Self::FileRename => true,
+            | Self::FileRename
+            | Self::Task => true,
         }
     }
 }

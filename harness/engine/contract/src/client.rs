@@ -158,6 +158,9 @@ pub trait Clients: Send {
     /// nobody runs them while they are paused.
     fn pause(&self, _pause: Pause) {}
 
+    /// From now on, clients use only these members of the group.
+    fn set_members(&self, _members: &[NodeId]) {}
+
     /// Whether the programs that were stopped are stopped. The error says what runs.
     fn verify_pause(&self) -> Result<(), String> {
         Ok(())

@@ -5,6 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use histories::Key;
+use nemesis_policy::runbook::UnfinishedTask;
 use record::fault::{FaultRecord, with_actions};
 use record::services::Traffic;
 use record::text::duration::{nanoseconds, optional_nanoseconds};
@@ -104,6 +105,17 @@ pub struct SilentNodes {
     pub were_asked: bool,
 }
 
+/// A task of the operator that was not done in time.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StuckTask {
+    pub task: UnfinishedTask,
+    /// Since when the harness waited for it, as time since the start of the load.
+    #[serde(with = "nanoseconds")]
+    pub begin: Duration,
+    #[serde(with = "nanoseconds")]
+    pub waited: Duration,
+}
+
 /// What was done after the load.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -168,6 +180,9 @@ pub struct Observations {
     /// `None` if the system cannot have test commands.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commands: Option<CommandLog>,
+    /// What the operator could not complete after all faults had ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub stuck_task: Option<StuckTask>,
     /// What else people should know.
     pub notes: Vec<String>,
     /// Whether the run was ended early.

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use nemesis_policy::Roster;
-use nemesis_policy::node_files::Files;
+use nemesis_policy::node_files::{Files, Root};
 pub use record::services::{Part, ServiceNodes};
 use replication_core::NodeId;
 
@@ -85,6 +85,11 @@ pub trait ProcessSystem: System {
 
     /// The program that runs `node`.
     fn node_program(&self, node: NodeId, config: &NodeConfig) -> io::Result<NodeProgram>;
+
+    /// The root directory of `node` after an upgrade, if that replaces its image. `old` is that of its first start.
+    fn upgraded_root(&self, _node: NodeId, _old: &Root, _home: &Path) -> io::Result<Option<Root>> {
+        Ok(None)
+    }
 
     /// The clients of a real cluster.
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients>;

@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use histories::Function;
+use nemesis_policy::runbook::Member;
 use nemesis_policy::{Layout, Roster};
 use replication_core::NodeId;
 use replication_core::claims::{Claims, FaultKind};
@@ -23,6 +24,9 @@ pub const NODES_MAX: usize = 50;
 
 /// File name of a node's event log in the node's directory.
 pub const EVENT_LOG: &str = "events.jsonl";
+
+/// The file in the directory of a run that nodes and clients see as `/etc/hosts`.
+pub const HOSTS_FILE: &str = "hosts";
 
 /// The file in the directory of a simulated node with its [`NodeLifetime`].
 pub const LIFETIME: &str = "lifetime.json";
@@ -225,6 +229,13 @@ pub struct ClusterConfig {
 pub struct Addresses(pub BTreeMap<NodeId, SocketAddr>);
 
 impl Addresses {
+    /// The same, but the name of each of the `members` has the address of its host.
+    pub fn with_moved(&self, members: &[Member]) -> Self {
+        let mut addresses = self.0.clone();
+        addresses.extend(members.iter().map(|Member { host, name }| (*name, self.0[host])));
+        Self(addresses)
+    }
+
     /// The contents of `/etc/hosts` for the nodes and their clients.
     pub fn hosts_file(&self, layout: &Layout) -> String {
         let line = |(node, address): (&NodeId, &SocketAddr)| {

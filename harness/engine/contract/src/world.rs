@@ -32,6 +32,9 @@ pub trait World {
     /// Stops the clients that `pause` includes, and lets all others continue.
     fn pause_clients(&mut self, _pause: Pause) {}
 
+    /// From now on, new clients use only these members of the group.
+    fn set_members(&mut self, _members: &[NodeId]) {}
+
     /// Whether these clients are stopped.
     fn verify_pause(&mut self) -> Verification {
         Verification::Holds

@@ -2,13 +2,15 @@
 
 mod text;
 
-use nemesis_policy::{Action, DiskFault, Fault, Impact, NodeLoss};
+use nemesis_policy::fault::ACTION_PREFIX;
+use nemesis_policy::{Action, DiskFault, Fault, FaultFamily, Impact, NodeLoss};
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 
 pub use nemesis_policy::Family;
+pub use nemesis_policy::runbook::{Task, UnfinishedTask};
 
 /// The name of the clients in faults.
 pub const CLIENTS: &str = "clients";
@@ -74,6 +76,8 @@ pub enum NoEffect {
     NothingDropped,
     /// It was skipped, because the event of its trigger did not happen.
     NoEvent,
+    /// The operator did not complete it. It may have had a part of its effect.
+    Incomplete,
 }
 
 impl FaultRecord {
@@ -82,7 +86,7 @@ impl FaultRecord {
         self.losses.iter().any(|node| !node.loss.is_empty())
     }
 
-    /// Its family. `None` if a later version recorded one that this version does not know.
+    /// Its family. `None` for an action, an upgrade, and a family that only a later version knows.
     pub fn family(&self) -> Option<Family> {
         Family::ALL.iter().copied().find(|family| family.name() == self.family)
     }
@@ -114,7 +118,17 @@ impl FaultRecord {
 
     /// Whether its nodes are down.
     pub fn is_kill(&self) -> bool {
-        matches!(self.family(), Some(Family::Kill | Family::Power))
+        matches!(self.family(), Some(Family::Kill | Family::Power)) || self.is_upgrade()
+    }
+
+    /// Whether its nodes were shut down, and started with another version.
+    pub fn is_upgrade(&self) -> bool {
+        self.family == FaultFamily::Upgrade.name()
+    }
+
+    /// The name of its action, if it is one.
+    pub fn action_name(&self) -> Option<&str> {
+        self.fault.strip_prefix(ACTION_PREFIX)
     }
 
     /// Whether it is a disk fault at whose end the nodes lose power.

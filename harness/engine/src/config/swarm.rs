@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use contract::rng::{Purpose, stream};
 use contract::{Conditions, Locks};
-use nemesis_policy::{Family, Nemesis, Selection};
+use nemesis_policy::{FaultFamily, Nemesis, Selection};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
@@ -151,7 +151,7 @@ pub fn draw(test: &Test, randomized: Randomized, allowed: &Selection, redrawn: u
 
 /// Number of nodes in reserve that `selection` needs.
 pub fn reserve(selection: &Selection) -> usize {
-    let changes = |nemesis: &&'static Nemesis| nemesis.family == Family::Membership;
+    let changes = |nemesis: &&'static Nemesis| nemesis.family == FaultFamily::Membership;
     if selection.nemeses().iter().any(changes) { RESERVE } else { 0 }
 }
 
@@ -264,7 +264,7 @@ mod tests {
 
     #[test]
     fn only_faults_that_were_asked_for_are_drawn() {
-        for family in [Family::Partition, Family::Pause, Family::Kill, Family::Packet] {
+        for family in [FaultFamily::Partition, FaultFamily::Pause, FaultFamily::Kill, FaultFamily::Packet] {
             let nemeses = nemeses_drawn_from(family.name());
             assert!(nemeses.iter().all(|nemesis| nemesis.family == family), "{}", family.name());
             // These also use other families.

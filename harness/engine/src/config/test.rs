@@ -17,7 +17,9 @@ use contract::{
 use histories::journal::Header;
 use histories::transactions::Level;
 use histories::{Function, ModelName};
-use nemesis_policy::{Episode, Family, FaultId, Profile, Roster, Schedule, UnknownName, Visibility};
+use nemesis_policy::{
+    Episode, Family, FaultFamily, FaultId, Profile, Roster, Schedule, UnknownName, Visibility,
+};
 use record::results::{Durations, FORMAT, Results};
 use record::text::duration::{milliseconds, nanos};
 use record::text::quantity::{Count, Rate, optional_seconds, seconds};
@@ -383,7 +385,7 @@ impl Test {
         // The schedule may name nodes in reserve.
         self.reserve = if self.system.can_change_members() { RESERVE } else { 0 };
         let schedule = self.parse_schedule(name, text)?;
-        if !schedule.families().contains(&Family::Membership) {
+        if !schedule.families().contains(&FaultFamily::Membership) {
             self.reserve = 0;
         }
         Ok(schedule)
@@ -400,7 +402,7 @@ impl Test {
         let system = &self.system;
         let world = self.world.name();
         let execution = self.execution();
-        let possible = execution.families(&*self.system);
+        let possible = execution.fault_families(&*self.system);
         if !schedule.branches().is_empty() && !execution.has_snapshots() {
             return Err(refuse(format!(
                 "{name}: only a simulated run of a system with a manifest can branch"
@@ -682,7 +684,7 @@ impl fmt::Display for SystemUnderTest {
     }
 }
 
-/// The families of faults that can be injected into `system`.
+/// The families of faults that can be injected into `system`, apart from actions and upgrades.
 #[must_use]
 pub fn families(system: &dyn System) -> Vec<Family> {
     let can = |family: &Family| *family != Family::Membership || system.can_change_members();

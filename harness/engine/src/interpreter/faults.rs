@@ -4,6 +4,7 @@
 mod branches;
 mod held;
 mod injection;
+mod operator;
 mod quiet_period;
 mod reactive;
 mod repair;
@@ -17,14 +18,15 @@ use contract::{Pause, World};
 use histories::{Function, Recorder};
 use nemesis_policy::trigger::WRITE;
 use nemesis_policy::{
-    Action, Agenda, Episode, Event, Family, FaultId, Occurrence, Phase, Reactive, Renaming, Schedule, Target,
-    Trigger,
+    Action, Agenda, Episode, Event, Fault, FaultFamily, FaultId, Occurrence, Phase, Reactive, Renaming,
+    Schedule, Target, Trigger,
 };
 use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
 use record::text::duration::nanos;
 
 use self::branches::Branches;
 use self::held::Held;
+use self::operator::Operations;
 use crate::Case;
 use crate::config::test::Execution;
 use crate::generator::is_read;
@@ -69,6 +71,7 @@ pub struct Faults {
     waiting: Vec<Waiting>,
     has_triggered: bool,
     held: Vec<Held>,
+    operations: Operations,
     /// Whether the keys of this run are read before a fault destroys the last copy of the data.
     reads_before_data_loss: bool,
     /// Successful operations. The world does not report them as events.
@@ -94,7 +97,7 @@ struct Waiting {
 struct Active {
     action: Action,
     executor: Executor,
-    family: Family,
+    family: FaultFamily,
     /// Index of its record.
     record: usize,
     /// What had been sent over its links when it began, if it affects only links.
@@ -133,6 +136,7 @@ impl Faults {
             waiting: Vec::new(),
             has_triggered: false,
             held: Vec::new(),
+            operations: Operations::default(),
             reads_before_data_loss: test.generator.reads_before_data_loss() && read_function(test).is_some(),
             acknowledgements: Vec::new(),
             clients: test.concurrency.get(),
@@ -195,6 +199,7 @@ impl Faults {
             self.branch(&[], context)?;
         }
         self.heal_repaired(context)?;
+        self.operate(context)?;
         while let Some(edge) = self.agenda.take_due(context.world.now()) {
             match edge.phase {
                 Phase::Begin => match edge.episode.triggers.on.clone() {
@@ -301,14 +306,14 @@ impl Faults {
                 let record = FaultRecord {
                     id: self.last_id.0,
                     fault: FINAL_KILL.to_owned(),
-                    family: Family::Kill.name().to_owned(),
+                    family: FaultFamily::Kill.name().to_owned(),
                     target: "primaries".to_owned(),
                     resolved: format!("{node} was {role}"),
                     nodes: vec![*node],
                     ..FaultRecord::default()
                 };
                 return self
-                    .inject(Family::Kill, Action::Kill([*node].into()), record, context)
+                    .inject(FaultFamily::Kill, Action::Kill([*node].into()), record, context)
                     .map(|()| true);
             }
             // The clock of an interrupted simulation stands still.
@@ -338,6 +343,6 @@ impl Faults {
 
 fn blank(Episode { id, fault, target, .. }: &Episode) -> FaultRecord {
     let family = fault.family().name().to_owned();
-    let fault = fault.name().to_owned();
+    let fault = if matches!(fault, Fault::Action(_)) { fault.to_string() } else { fault.name().to_owned() };
     FaultRecord { id: id.0, family, fault, target: target.to_string(), ..FaultRecord::default() }
 }

@@ -5,7 +5,9 @@ use std::io;
 use std::time::Duration;
 
 use contract::ReplicaStates;
-use contract::observations::{AppliedIndexes, FinalPhase, FinalReads, FinalWrite, PrimaryKill, SilentNodes};
+use contract::observations::{
+    AppliedIndexes, FinalPhase, FinalReads, FinalWrite, PrimaryKill, SilentNodes, StuckTask,
+};
 use contract::replica_states::REPLICA_STATES_EVENT;
 use histories::{Completion, Function, Key, Outcome, Process};
 use record::fault::FaultRecord;
@@ -32,8 +34,7 @@ impl Interpreter<'_> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
-        let must_accept_writes =
-            self.test.execution().has_processes() && self.context.world.excuse().is_none();
+        let must_accept_writes = self.test.execution().has_processes() && self.excuse().is_none();
         let write = if must_accept_writes { definition.last_write } else { None };
         let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
         let keys = std::mem::take(&mut self.touched).keys;
@@ -56,9 +57,11 @@ impl Interpreter<'_> {
         } else {
             None
         };
-        let is_gone = !healed.unread.is_empty() && self.context.world.excuse().is_some();
-        let primary_killed = if is_gone { PrimaryKill::Spared } else { self.kill_primary(reads, load)? };
-        let excuse = self.context.world.excuse();
+        let is_gone = !healed.unread.is_empty() && self.excuse().is_some();
+        let is_changing = self.observations.stuck_task.is_some();
+        let primary_killed =
+            if is_gone || is_changing { PrimaryKill::Spared } else { self.kill_primary(reads, load)? };
+        let excuse = self.excuse();
         Ok(FinalPhase {
             written,
             healed,
@@ -69,6 +72,16 @@ impl Interpreter<'_> {
             copies,
             excuse,
         })
+    }
+
+    /// Why the system need not answer. A task that is stuck has a verdict of its own, and may have left it without a quorum.
+    fn excuse(&mut self) -> Option<String> {
+        match &self.observations.stuck_task {
+            Some(StuckTask { task, .. }) => {
+                Some(format!("{} has not completed the task {}", task.node, task.task))
+            }
+            None => self.context.world.excuse(),
+        }
     }
 
     /// The replicas of a system whose manifest does not say how to find a primary. The cluster takes each of them for one.
@@ -127,8 +140,9 @@ impl Interpreter<'_> {
 
     /// Reads what each replica holds by itself, and records where they differ.
     fn copies(&mut self, keys: &[Key]) -> io::Result<Option<ReplicaStates>> {
+        let is_excused = self.excuse().is_some();
         let FaultContext { world, recorder } = &mut self.context;
-        let copies = world.excuse().is_none().then(|| world.copies(keys, self.test.recovery)).flatten();
+        let copies = (!is_excused).then(|| world.copies(keys, self.test.recovery)).flatten();
         if let Some(copies) = &copies {
             recorder.note(
                 nanos(world.now()),
@@ -220,7 +234,7 @@ impl Interpreter<'_> {
         let silence = self.since(begin);
         let bound = self.test.recovery;
         silence < bound
-            && (silence < bound / LOST_DATA_WAIT_DIVISOR || self.context.world.excuse().is_none())
+            && (silence < bound / LOST_DATA_WAIT_DIVISOR || self.excuse().is_none())
             && !self.must_stop()
     }
 

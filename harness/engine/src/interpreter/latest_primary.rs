@@ -48,6 +48,7 @@ impl LatestPrimary {
                 | Action::Freeze { .. }
                 | Action::Kill(_)
                 | Action::Stop(_)
+                | Action::Install { .. }
                 | Action::LosePower { .. }
         );
         if removes && self.node.is_some_and(|node| nodes.contains(&node)) {

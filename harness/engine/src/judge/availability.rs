@@ -3,7 +3,9 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use contract::observations::{ExitReason, FinalReads, FinalWrite, Observations, PrimaryKill, UnexpectedExit};
+use contract::observations::{
+    ExitReason, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask, UnexpectedExit,
+};
 use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
 use histories::history::Time;
@@ -62,7 +64,23 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
     let killed = killed
         .map(|&UnexpectedExit { node, at, .. }| Check::inconclusive(&Inconclusive::OutOfMemory { node, at }));
     let exits = Check::found(Cause::Unavailable, results.exits.iter().map(NodeExit::anomaly));
-    killed.into_iter().chain([exits, unless_busy(unanswered(facts), facts, Cause::Unavailable)]).collect()
+    let unanswered = unless_busy(unanswered(facts), facts, Cause::Unavailable);
+    killed.into_iter().chain([exits, unanswered]).chain(stuck_task(facts)).collect()
+}
+
+/// After the last fault has ended, the operator completes its tasks. One that has never worked may just have a wrong command.
+fn stuck_task(facts @ Facts { observations, .. }: Facts<'_>) -> Option<Check> {
+    let StuckTask { task, begin, waited } = observations.stuck_task.as_ref()?;
+    let has_exited = observations.unexpected_exits.iter().any(|exit| exit.node == task.node);
+    if has_exited || observations.was_cut_short() || observations.has_malformed_reply {
+        return None;
+    }
+    let violation = Violation::StuckTask { task, waited: *waited };
+    Some(if task.blames_system {
+        unless_busy(vec![Missing::answer(*begin, *waited, &violation)], facts, Cause::Unavailable)
+    } else {
+        Check::unknown(Cause::BrokenProgram, format!("{violation}; check the manifest with `tribunal try`"))
+    })
 }
 
 /// A node that the OOM killer has ended is missing from then on, so an outage in such a run says nothing about the system.

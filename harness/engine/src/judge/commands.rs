@@ -52,10 +52,11 @@ pub(crate) fn is_blamed(run: &CommandRun, faults: &[FaultRecord]) -> bool {
     matches!(run.outcome, CommandEnd::Failed(_)) && excuse(run, faults).is_none()
 }
 
-/// The fault that killed `run`, or denied its node a disk, memory or file descriptors.
+/// The fault that killed `run`, took its node out of the group, or denied its node a disk, memory or file descriptors.
 fn excuse<'a>(run: &CommandRun, faults: &'a [FaultRecord]) -> Option<&'a FaultRecord> {
     let ends_programs = |fault: &FaultRecord| match fault.action {
         Some(Action::Limit { limit, .. }) => Limits::from_iter([limit]).end_programs(),
+        Some(Action::Change(_) | Action::Rejoin { .. }) => true,
         _ => fault.is_kill() || fault.ends_with_power_loss(),
     };
     during(run, faults).find(|fault| fault.nodes.contains(&run.node) && ends_programs(fault))

@@ -1,6 +1,8 @@
 //! Compares the faults that were asked for with those that touched the system.
 
-use nemesis_policy::{Family, Nemesis, catalogue};
+use nemesis_policy::fault::ACTION_PREFIX;
+use nemesis_policy::runbook::DescribedAction;
+use nemesis_policy::{Family, FaultFamily, Nemesis, catalogue};
 use record::fault::{FaultRecord, NoEffect};
 use record::results::Gap;
 use report::wording::CoverageGap;
@@ -22,7 +24,37 @@ pub(super) fn gaps(facts @ Facts { test, observations, .. }: Facts<'_>) -> Vec<G
         let is_requested = |nemesis: &&Nemesis| test.nemesis.iter().any(|name| name == nemesis.name);
         gaps.extend(catalogue().iter().filter(is_requested).filter_map(|nemesis| unused(nemesis, &injected)));
     }
+    gaps.extend(failed_actions(facts, &injected));
+    gaps.extend(partial_upgrade(facts, &injected));
     gaps
+}
+
+/// The actions that were asked for and never succeeded.
+fn failed_actions(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Vec<Gap> {
+    let gap = |action: &DescribedAction| {
+        let name = action.name.as_str();
+        let runs = Vec::from_iter(injected.iter().filter(|fault| fault.action_name() == Some(name)));
+        let is_named = |nemesis: &String| {
+            nemesis == FaultFamily::Action.name() || nemesis.strip_prefix(ACTION_PREFIX) == Some(name)
+        };
+        let is_requested = !runs.is_empty() || test.nemesis.iter().any(is_named);
+        let failure = runs.last().map(|run| run.seen_instead.as_deref().unwrap_or("the run ended first"));
+        (is_requested && runs.iter().all(|run| !run.verified))
+            .then(|| CoverageGap::FailedAction { name, failure }.minor())
+    };
+    test.system.roster.runbook.actions.iter().filter_map(gap).collect()
+}
+
+/// The replicas that an upgrade has not reached. One that has joined again since then has the new version too.
+fn partial_upgrade(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Option<Gap> {
+    let first = injected.iter().position(|fault| fault.is_upgrade() && fault.verified)?;
+    let mut old = test.system.roster.replicas.clone();
+    for fault in &injected[first..] {
+        if fault.verified && (fault.is_upgrade() || fault.is_of(Family::Membership)) {
+            old.retain(|node| !fault.nodes.contains(node));
+        }
+    }
+    (!old.is_empty()).then(|| CoverageGap::PartialUpgrade(&old).minor())
 }
 
 fn no_effective_fault(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Option<Gap> {
@@ -72,7 +104,7 @@ fn why_without_effect(faults: &[&FaultRecord], all: &[&FaultRecord]) -> Option<N
 
 fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
     if nemesis.is_family() {
-        fault.is_of(nemesis.family)
+        fault.family == nemesis.family.name()
     } else {
         nemesis.attacks.iter().any(|attack| attack.fault.name() == fault.fault)
     }

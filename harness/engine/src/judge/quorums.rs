@@ -2,7 +2,7 @@
 //!
 //! A system that replicates to majorities claims to answer whenever any majority is connected. It does not claim to answer clients that
 //! cannot reach the leader, and any node may lead; so it need not answer while a node is cut off from the clients. What counts is how long
-//! *one* set of nodes was undisturbed. After the first membership change, nothing is required any more.
+//! *one* set of nodes was undisturbed. After the first membership change of a built-in system, nothing is required any more.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -125,9 +125,16 @@ fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
         | Action::FailDisk { nodes, .. }
         | Action::SetClock { nodes, .. }
         | Action::Freeze { nodes, .. }
+        | Action::Install { nodes, .. }
         | Action::Limit { nodes, .. } => failed.extend(nodes),
+        // An action may block its node, as a defragmentation does.
+        Action::Run { node, .. } => failed.extend([*node]),
+        // Afterwards the group has its first members again, because the fault lasts until the operator is done.
+        action @ (Action::Change(_) | Action::Rejoin { .. }) if action.is_of_operator(&roster.runbook) => {
+            conflicts.exclude_all()
+        }
         // After this, the members and the quorum can no longer be derived from the faults.
-        Action::Change(_) => {
+        Action::Change(_) | Action::Rejoin { .. } => {
             conflicts.exclude_all();
             to = u64::MAX;
         }

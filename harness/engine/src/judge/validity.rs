@@ -8,7 +8,7 @@ use histories::Verdict;
 use histories::checker::progress::{Progress, Window, WindowSet};
 use histories::history::Time;
 use nemesis_policy::Family;
-use record::fault::{FINAL_KILL, FaultRecord};
+use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
 use record::results::{Cause, OkCount, Results};
 use record::text::duration::nanos;
 use replication_core::NodeId;
@@ -68,7 +68,9 @@ pub(super) fn no_fault(observations: &Observations) -> Option<Check> {
 
 /// A fault that did not take effect shows nothing.
 pub(super) fn faults_without_effect(observations: &Observations) -> Option<Check> {
-    let is_ineffective = |fault: &&FaultRecord| fault.skipped.is_none() && !fault.verified;
+    let is_ineffective = |fault: &&FaultRecord| {
+        fault.skipped.is_none() && !fault.verified && fault.no_effect != Some(NoEffect::Incomplete)
+    };
     let faults: Vec<&FaultRecord> = observations.faults.iter().filter(is_ineffective).collect();
     (!faults.is_empty()).then(|| Check::inconclusive(&Inconclusive::IneffectiveFaults(faults)))
 }

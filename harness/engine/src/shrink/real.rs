@@ -9,7 +9,7 @@ mod subsets;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Family, FaultId, Target};
+use nemesis_policy::{Episode, FaultFamily, FaultId, Target};
 use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
 
@@ -140,7 +140,7 @@ fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let mut steps = Vec::new();
     for Episode { id, fault, .. } in episodes {
         let nodes = evidence.nodes(*id);
-        if 1 < nodes.len() && fault.family() != Family::Partition {
+        if 1 < nodes.len() && !matches!(fault.family(), FaultFamily::Partition | FaultFamily::Membership) {
             steps.extend(nodes.iter().map(|node| Step::OnlyNode(*id, *node)));
         }
     }

@@ -40,7 +40,7 @@ use self::operation::Operation;
 use self::postgres::Postgres;
 use self::redis::Redis;
 use super::warm_up::{self, CHECK_SETTINGS, RETRY_INTERVAL, Warming};
-use super::{ALL_DOWN_PAUSE, MISTAKE_TIME_MIN, after, answer, read_function, waits_in};
+use super::{ALL_DOWN_PAUSE, EntryNodes, MISTAKE_TIME_MIN, answer, read_function, waits_in};
 use crate::manifest::Builtin;
 use crate::{Manifest, lock, reply};
 
@@ -57,7 +57,7 @@ pub(crate) struct BuiltinClients {
 #[derive(Debug)]
 pub(crate) struct Servers {
     /// Those to which clients connect first.
-    pub(crate) nodes: Vec<NodeId>,
+    pub(crate) nodes: EntryNodes,
     pub(crate) addresses: Addresses,
     /// Has the names by which a server may redirect to a node.
     pub(crate) layout: Layout,
@@ -138,7 +138,7 @@ impl BuiltinClients {
 
     fn client_of(&self, process: Process) -> BuiltinClient {
         let Shared { servers, config, .. } = &*self.shared;
-        self.client(node_of(&servers.nodes, config.concurrency, process), Scope::Cluster)
+        self.client(node_of(&servers.nodes.current(), config.concurrency, process), Scope::Cluster)
     }
 }
 
@@ -178,6 +178,10 @@ impl Clients for BuiltinClients {
 
     fn pause(&self, _: Pause) {
         lock(&self.shared.progress).pauses += 1;
+    }
+
+    fn set_members(&self, members: &[NodeId]) {
+        self.shared.servers.nodes.set_members(members);
     }
 
     fn warm_up<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
@@ -251,6 +255,15 @@ impl BuiltinClient {
             progress.operations += 1;
             progress.operations
         };
+        let node = if self.scope == Scope::Cluster {
+            shared.servers.nodes.unless_gone(self.node)
+        } else {
+            self.node
+        };
+        if node != self.node {
+            self.node = node;
+            self.session.disconnect();
+        }
         let mut attempt = Attempt::new(&shared, invocation, number, self.node, self.scope);
         let limit = shared.timeout + waits_in(invocation, shared.config.object);
         let result = shared.within(limit, self.session.perform(operation, &mut attempt)).await;
@@ -285,9 +298,9 @@ impl BuiltinClient {
     async fn move_on(&mut self) {
         let nodes = &self.shared.servers.nodes;
         if self.scope == Scope::Cluster {
-            self.node = after(nodes, self.node);
+            self.node = nodes.after(self.node);
             self.moves += 1;
-            if self.moves.is_multiple_of(nodes.len()) {
+            if self.moves.is_multiple_of(nodes.current().len()) {
                 sleep(ALL_DOWN_PAUSE).await;
             }
         }

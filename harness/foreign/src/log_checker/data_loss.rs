@@ -37,6 +37,13 @@ impl DataLosses {
         Self(faults.iter().filter_map(loss).collect())
     }
 
+    /// Adds the moments at which the operator has erased the data of a node.
+    pub(super) fn with_erasures(mut self, erasures: &[(NodeId, u64)]) -> Self {
+        let loss = |&(node, t)| DataLoss { nodes: vec![node], during: t..=t, lost: Lost::Anything };
+        self.0.extend(erasures.iter().map(loss));
+        self
+    }
+
     /// Whether a fault within this `time` may have undone a value of `node` that `survives` only so much.
     pub(super) fn may_undo(&self, survives: Survives, node: NodeId, time: RangeInclusive<u64>) -> bool {
         self.0.iter().any(|DataLoss { nodes, during, lost }| {

@@ -95,7 +95,17 @@ impl Manifest {
             services: layout.roles.iter().flat_map(|role| role.nodes.clone()).collect(),
             clients: "clients".parse().expect("the clients' name is a node's name"),
             layout,
+            runbook: self.runbook(),
         }
+    }
+
+    /// The same with up to `reserve` further nodes of the main role.
+    pub(crate) fn roster_with_reserve(&self, replicas: usize, reserve: usize) -> Roster {
+        let reserve = reserve.min(self.reserve()).min(NODES_MAX.saturating_sub(replicas));
+        let mut roster = self.roster(replicas + reserve);
+        roster.reserve = roster.replicas.split_off(roster.replicas.len() - reserve);
+        roster.spares = self.spares_of(self.main_role(), roster.replicas.len());
+        roster
     }
 
     fn layout(&self, replicas: &[NodeId]) -> Layout {
@@ -130,10 +140,12 @@ impl Manifest {
         layout
     }
 
-    /// The nodes that clients talk to.
+    /// The nodes that clients talk to, until the members change.
     pub fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
         let role = self.via.as_deref().unwrap_or(self.main_role());
-        roster.all_nodes().into_iter().filter(|node| self.service_of(*node).role() == role).collect()
+        let is_entry =
+            |node: &NodeId| self.service_of(*node).role() == role && !roster.reserve.contains(node);
+        roster.all_nodes().into_iter().filter(is_entry).collect()
     }
 
     /// Its services with their nodes in `roster`. Empty if it has only one.

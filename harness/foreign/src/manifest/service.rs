@@ -118,6 +118,12 @@ pub struct Service {
     /// Patterns of log lines that report an internal error.
     #[serde(default)]
     pub alarms: Vec<Pattern>,
+    /// Patterns of log lines that a thorough test must see on some node.
+    #[serde(default)]
+    pub must_log: Vec<Pattern>,
+    /// The directory with the files of this version, if an upgrade replaces those beside the manifest.
+    #[serde(skip)]
+    pub(crate) directory: Option<PathBuf>,
     /// Test commands by name, which run on its nodes.
     #[serde(default)]
     pub tests: BTreeMap<String, TestEntry>,

@@ -21,7 +21,8 @@ impl Manifest {
     pub(crate) fn included(&self) -> Vec<PathBuf> {
         let on_machine = self.services.iter().filter(|service| service.image.is_none());
         let templates = on_machine.flat_map(|service| &service.templates);
-        self.include.iter().chain(templates).cloned().collect()
+        let of_versions = self.services_of_all_versions().flat_map(|service| &service.directory);
+        self.include.iter().chain(templates).chain(of_versions).cloned().collect()
     }
 }
 

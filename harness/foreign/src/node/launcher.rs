@@ -10,12 +10,13 @@ use contract::system::SIMULATED_VARIABLE;
 use nemesis::in_root::resolve;
 use nemesis::lab::{OpenFiles, RootEntry};
 use nemesis::node_files::ROOT;
+use nemesis::runbook::Version;
 use rustix::process::Signal;
 
 use crate::antithesis::DIRECTORY_VARIABLE;
 use crate::container::{Container, SHELL};
 use crate::is_simulated;
-use crate::manifest::{CommandLine, HOME_IN_ROOT, Service, StopSignal, Time};
+use crate::manifest::{CommandLine, HOME_IN_ROOT, Service, StopSignal, Time, VolumeContents};
 use crate::template::Template;
 
 /// The `PATH` of an image that sets none.
@@ -45,6 +46,7 @@ impl<'a> Launcher<'a> {
     /// For the node with the data directory `data`. No other program may have been started.
     pub(super) fn new(
         service: &'a Service,
+        version: Version,
         template: &'a Template,
         data: &Path,
         sdk_directory: Option<PathBuf>,
@@ -60,7 +62,7 @@ impl<'a> Launcher<'a> {
                 root: None,
             });
         }
-        let container = Container::read(data.parent().unwrap_or(data))?;
+        let container = Container::read(data.parent().unwrap_or(data), version)?;
         let workdir = container.workdir(service);
         fs::create_dir_all(resolve(ROOT.as_ref(), &workdir)?).map_err(|error| {
             io::Error::other(format!("cannot create its working directory {workdir:?}: {error}"))
@@ -83,6 +85,18 @@ impl<'a> Launcher<'a> {
     /// The node's data directory, for this process.
     pub(super) fn data(&self) -> &Path {
         &self.data
+    }
+
+    /// Every directory of the node alone that survives a restart, for this process.
+    pub(super) fn data_directories(&self) -> io::Result<Vec<PathBuf>> {
+        let mut directories = [std::slice::from_ref(&self.data), &self.service.private].concat();
+        for volume in self.root.iter().flat_map(|root| root.container.volumes(self.service)) {
+            if !volume.is_read_only && !matches!(volume.contents, VolumeContents::Shared(_)) {
+                directories.push(self.resolve(&volume.target)?);
+            }
+        }
+        directories.retain(|path| path.is_dir());
+        Ok(directories)
     }
 
     pub(super) const fn has_image(&self) -> bool {
@@ -131,7 +145,12 @@ impl<'a> Launcher<'a> {
 
     /// A command of the manifest.
     pub(super) fn command(&self, line: &CommandLine) -> Command {
-        let texts = Vec::from_iter(line.texts().iter().map(|text| self.template_for(Some(line)).fill(text)));
+        self.command_with(line, self.template_for(Some(line)))
+    }
+
+    /// The same with other values for its placeholders.
+    pub(super) fn command_with(&self, line: &CommandLine, template: &Template) -> Command {
+        let texts = Vec::from_iter(line.texts().iter().map(|text| template.fill(text)));
         match line {
             CommandLine::Words(_) => self.words(&texts),
             CommandLine::Shell(_) => {

@@ -186,17 +186,16 @@ pub(crate) fn catch_up(service: &Service, node: NodeId, events: &Path) -> io::Re
     let home = events.parent().unwrap_or(events);
     let mut reader = Reader::new(service);
     let mut evidence = Assertions::at(home, cursor.incarnation, cursor.assertions).drain();
-    if !service.alarms.is_empty() || service.value_patterns().next().is_some() {
+    if !service.alarms.is_empty() || !service.must_log.is_empty() || service.value_patterns().next().is_some()
+    {
         for (index, (name, source)) in LOGS.into_iter().enumerate() {
             let tail = Tail::at(home.join(name), cursor.offsets[index], LINE_BYTES_MAX);
             Stream { tail, lines: LineCount { source, read: cursor.lines[index] } }.drain(
                 &mut reader,
                 |events| {
-                    evidence.extend(
-                        events
-                            .into_iter()
-                            .filter(|event| matches!(event, Event::Alarm(_) | Event::Reported(_))),
-                    );
+                    evidence.extend(events.into_iter().filter(|event| {
+                        matches!(event, Event::Alarm(_) | Event::Reported(_) | Event::Logged(_))
+                    }));
                     Ok(())
                 },
             )?;
@@ -270,6 +269,8 @@ impl<'a> Reader<'a> {
                 events.push(Event::StoodForElection);
             }
             events.extend(self.role(&line));
+            let seen = self.service.must_log.iter().filter(|pattern| line.matches(pattern));
+            events.extend(seen.map(|pattern| Event::Logged(pattern.0.to_string())));
             let is_kept = index < SAID_LINES_MAX || lines.len() - index <= SAID_LINES_MAX;
             if self.service.alarms.iter().any(|alarm| line.matches(alarm)) {
                 if self.alarms < alarms_max {

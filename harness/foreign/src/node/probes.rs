@@ -151,6 +151,10 @@ impl<'a> Probes<'a> {
         log.write_changes(self.queries.iter_mut().flat_map(|query| query.poll(woken)))
     }
 
+    pub(super) const fn is_ready(&self) -> bool {
+        self.is_ready
+    }
+
     /// Ends all probes, because there is no server any more.
     pub(super) fn end(&mut self) {
         self.setup = None;

@@ -169,7 +169,7 @@ impl<'a> Server<'a> {
         is_container || has_failed || !self.daemons.any_is_running()
     }
 
-    fn is_stopping(&self) -> bool {
+    pub(super) fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::Relaxed)
     }
 }

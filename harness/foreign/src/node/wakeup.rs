@@ -141,6 +141,12 @@ impl Watcher {
         Ok(())
     }
 
+    /// Also watches the file with the `orders` of the operator.
+    pub(super) fn watch_operator(&self, orders: &Path) -> io::Result<()> {
+        inotify::add_watch(&self.inotify, orders, WatchFlags::MODIFY)?;
+        Ok(())
+    }
+
     /// Also reports which files in the directory `assertions` get another writer.
     pub(super) fn watch_writers(&self, assertions: &Path) -> io::Result<()> {
         let flags = WatchFlags::MODIFY | WatchFlags::MOVED_TO | WatchFlags::CREATE | WatchFlags::CLOSE_WRITE;

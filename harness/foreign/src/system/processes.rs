@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use contract::log_checker::LogChecker;
 use contract::process_system::{Contents, ServiceNodes};
-use contract::system::EVENT_LOG;
+use contract::system::{EVENT_LOG, HOSTS_FILE};
 use contract::test_commands::CommandSettings;
 use contract::{
     Addresses, Clients, ClientsConfig, LogObserver, ManifestCommand, NodeConfig, NodeProgram, ProcessSystem,
@@ -17,10 +17,11 @@ use contract::{
 use contract::{Framed, MessageTotals};
 use nemesis::Roster;
 use nemesis::lab::{Access, Directory, Files, name_hosts};
+use nemesis::node_files::Root;
 use replication::NodeId;
 
 use super::ExternalSystem;
-use crate::client::{BuiltinClients, CLIENT_LOGS, ExternalClients, Pool, Servers};
+use crate::client::{BuiltinClients, CLIENT_LOGS, EntryNodes, ExternalClients, Pool, Servers};
 use crate::log_checker::ExternalLogChecker;
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::{MaelstromClients, Router, console, counter, message};
@@ -63,7 +64,7 @@ impl ProcessSystem for ExternalSystem {
 
     /// Makes the names of all nodes resolve, for nodes and clients alike.
     fn prepare(&self, roster: &Roster, addresses: &Addresses, directory: &Path) -> io::Result<()> {
-        let hosts = directory.join("hosts");
+        let hosts = directory.join(HOSTS_FILE);
         fs::write(&hosts, addresses.hosts_file(&roster.layout))?;
         self.prepare_clients(addresses);
         #[cfg(feature = "maelstrom")]
@@ -134,6 +135,10 @@ impl ProcessSystem for ExternalSystem {
         Ok(NodeProgram { program: "/proc/self/exe".into(), args, files: self.files(node, config)? })
     }
 
+    fn upgraded_root(&self, node: NodeId, old: &Root, home: &Path) -> io::Result<Option<Root>> {
+        self.root_after_upgrade(node, old, home)
+    }
+
     fn clients(&self, roster: &Roster, addresses: &Addresses, config: ClientsConfig) -> Box<dyn Clients> {
         let manifest = &self.package.manifest;
         let nodes = manifest.entry_nodes(roster);
@@ -141,6 +146,7 @@ impl ProcessSystem for ExternalSystem {
         if let Some(router) = self.router.get().cloned() {
             return Box::new(MaelstromClients { router, nodes, config, timeout: manifest.timeout.0 });
         }
+        let nodes = EntryNodes::new(nodes, roster);
         if let Some(settings) = manifest.builtin_client() {
             let servers = Servers { nodes, addresses: addresses.clone(), layout: roster.layout.clone() };
             return Box::new(BuiltinClients::new(manifest, settings.clone(), servers, config));

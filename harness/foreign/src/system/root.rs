@@ -9,6 +9,7 @@ use contract::NodeConfig;
 use contract::system::SHARED_VOLUMES;
 use nemesis::in_root::resolve;
 use nemesis::node_files::{Root, RootMount, Source};
+use nemesis::runbook::Version;
 use replication::NodeId;
 
 use super::{ExternalSystem, antithesis};
@@ -45,7 +46,7 @@ impl ExternalSystem {
         let service = manifest.service_of(node);
         let home = data.parent().unwrap_or(data);
         let container = Container::new(service, image).map_err(io::Error::other)?;
-        container.write(home)?;
+        container.write(home, Version::Old)?;
         fs::write(home.join(HOSTNAME), manifest.roster(NODES_MAX).layout.hostname(node) + "\n")?;
         let in_home = |path: &Path| Path::new(HOME_IN_ROOT).join(path.file_name().unwrap_or_default());
         let mount = |target: &Path, source| RootMount { target: target.to_owned(), source };
@@ -84,6 +85,31 @@ impl ExternalSystem {
             users: container.account.identity().users(),
             mounts,
         })
+    }
+
+    /// The `old` root of the node with this `home`, with the image of the new version. `None` if it has no upgrade.
+    pub(super) fn root_after_upgrade(
+        &self,
+        node: NodeId,
+        old: &Root,
+        home: &Path,
+    ) -> io::Result<Option<Root>> {
+        let manifest = &self.package.manifest;
+        let service = manifest.service_at(node, Version::New);
+        let (Some(reference), Some(_)) = (&service.image, &manifest.upgrade) else { return Ok(None) };
+        let image = self.package.images.get(reference).map_err(io::Error::other)?;
+        let container = Container::new(service, image).map_err(io::Error::other)?;
+        let is_mounted = |volume: &Volume| old.mounts.iter().any(|mount| mount.target == volume.target);
+        if let Some(Volume { target, .. }) =
+            container.volumes(service).iter().find(|volume| !is_mounted(volume))
+        {
+            let advice = "add it to `volumes`";
+            return Err(io::Error::other(format!(
+                "{reference} has the volume {target:?}, and the old image does not; {advice}"
+            )));
+        }
+        container.write(home, Version::New)?;
+        Ok(Some(Root { image: image.root(), users: container.account.identity().users(), ..old.clone() }))
     }
 }
 

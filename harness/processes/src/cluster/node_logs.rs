@@ -11,6 +11,7 @@ use contract::test_commands::CommandEvent;
 use nemesis::Event;
 use nemesis::lab::safe_open;
 use nemesis::machine::TriggerWatch;
+use nemesis::runbook::{TaskEvent, TaskReport};
 use replication_core::NodeId;
 
 /// The files to which the programs of a node print.
@@ -28,13 +29,14 @@ pub struct NodeLogs {
     event_logs: BTreeMap<NodeId, EventLog>,
     /// What the nodes print. Read only while a fault waits for a line of it.
     outputs: Vec<(NodeId, EventLog)>,
+    task_reports: Vec<TaskReport>,
 }
 
 impl NodeLogs {
     pub fn new(observer: Box<dyn LogObserver>, homes: BTreeMap<NodeId, PathBuf>) -> Self {
         let event_logs =
             homes.iter().map(|(node, home)| (*node, EventLog::new(home.join(EVENT_LOG)))).collect();
-        Self { observer, homes, event_logs, outputs: Vec::new() }
+        Self { observer, homes, event_logs, outputs: Vec::new(), task_reports: Vec::new() }
     }
 
     /// Reads what `node` has written since the last call. Returns whether its event log had a new line.
@@ -47,6 +49,12 @@ impl NodeLogs {
             }
             for name in self.observer.take_changed_values() {
                 watch.report_event(Event::Change, &name, node);
+            }
+            for report in self.observer.take_task_reports() {
+                if report.event == TaskEvent::Began {
+                    watch.report_event(Event::Task, &report.task.to_string(), node);
+                }
+                self.task_reports.push(report);
             }
             watch.report_event(Event::Log, line, node);
         }
@@ -80,6 +88,10 @@ impl NodeLogs {
     pub fn not_formed(&self, limit: Duration) -> String {
         let missing = self.observer.missing().map(|what| format!(": {what}")).unwrap_or_default();
         format!("the cluster did not serve within {limit:?}{missing}")
+    }
+
+    pub fn take_task_reports(&mut self) -> Vec<TaskReport> {
+        std::mem::take(&mut self.task_reports)
     }
 
     pub fn take_command_events(&mut self) -> Vec<(NodeId, CommandEvent)> {

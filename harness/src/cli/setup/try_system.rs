@@ -1,7 +1,8 @@
-//! `tribunal try`: starts a system once, does every operation once, and reports how its answers were understood. It injects no faults and
-//! gives no verdict.
+//! `tribunal try`: starts a system once, does every operation once, and reports how its answers were understood. It also does what the manifest
+//! describes for an operator. It injects no other faults, and gives no verdict.
 
 mod directory;
+mod operations;
 mod smoke_test;
 mod test_commands;
 mod values;
@@ -101,7 +102,7 @@ impl TryInsideArgs {
         let object = objects.first().map_or(Object::Register, |(object, _)| *object);
         let clients = smoke_test::clients(object, self.nodes);
         let cluster_config =
-            ClusterConfig { nodes: self.nodes, reserve: 0, clients, options: NodeOptions::default() };
+            ClusterConfig { nodes: self.nodes, reserve: 1, clients, options: NodeOptions::default() };
         let disks = Disks::Host;
         let clocks = Clocks::Host;
         let directory = self.directory.clone();
@@ -115,7 +116,12 @@ impl TryInsideArgs {
         let traffic_before = world.traffic();
         let observed = |world: &mut RealWorld| {
             let values = values::of(processes, world, &self.directory, begin).map_err(refuse);
-            values.map(|values| values + &self.services(processes, &world.traffic().since(&traffic_before)))
+            let services = self.services(processes, &world.traffic().since(&traffic_before));
+            Ok::<_, CliError>(
+                values?
+                    + &services
+                    + &operations::perform_each(world, system.claims().recovers_within).map_err(refuse)?,
+            )
         };
         let commands = TriedCommands::of(system, &mut world).map_err(refuse)?;
         text += &commands.rows();
@@ -148,7 +154,7 @@ impl TryInsideArgs {
         text += &smoke_test::of_offered_files(system, processes, &mut world).map_err(refuse)?;
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
         text += &observed(&mut world)?;
-        text += &self.next(&smoke_tests);
+        text += &self.next(system, &smoke_tests);
         print(&text)?;
         Ok(0)
     }
@@ -179,7 +185,7 @@ impl TryInsideArgs {
     }
 
     /// What the user can do next.
-    fn next(&self, smoke_tests: &[SmokeTest]) -> String {
+    fn next(&self, system: &SystemUnderTest, smoke_tests: &[SmokeTest]) -> String {
         let is_possible = |workload: &&Workload| {
             let mut tried =
                 smoke_tests.iter().filter(|smoke_test| smoke_test.object == workload.definition().object);
@@ -190,8 +196,12 @@ impl TryInsideArgs {
         let Some(workload) = Workload::ALL.iter().find(is_possible) else {
             return "No workload uses only these operations; `tribunal list workloads` says what each needs.\n".into();
         };
-        let system = shell(&self.called);
-        format!("next: tribunal run --system {system} --workload {workload} --nemesis partition,pause,kill\n")
+        let nemeses =
+            if system.roster(self.nodes).runbook.has_tasks() { "all" } else { "partition,pause,kill" };
+        format!(
+            "next: tribunal run --system {} --workload {workload} --nemesis {nemeses}\n",
+            shell(&self.called)
+        )
     }
 }
 
@@ -203,7 +213,9 @@ fn row(name: &str, message: &str) -> String {
 fn nodes(world: &mut RealWorld, took: Duration) -> String {
     let primaries = world.cluster().cluster_state().primaries;
     let role = |node| primaries.get(node).map_or("", String::as_str);
-    let addresses = &world.addresses().0;
+    let reserve = world.cluster().roster().reserve.clone();
+    let mut addresses = world.addresses().0.clone();
+    addresses.retain(|node, _| !reserve.contains(node));
     let serve = if addresses.len() == 1 { "node serves" } else { "nodes serve" };
     let rows = addresses
         .iter()

@@ -1,5 +1,7 @@
 //! The nodes of a simulated external system, and the faults that are applied to them.
 
+mod supervisors;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::process::ExitStatus;
@@ -15,7 +17,7 @@ use contract::{BrokenProgram, ClusterObserver, ProcessSystem};
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::layout::StopScope;
 use nemesis::machine::LinkState;
-use nemesis::machine::{DesiredState, Machine};
+use nemesis::machine::{DesiredState, Machine, Supervisors};
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
 use processes::cluster::{
     DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line, last_line_of_node,
@@ -86,8 +88,8 @@ impl TracedCluster {
             simulation,
             hosts,
             logs: NodeLogs::new(system.observer(&roster), homes),
+            desired: DesiredState::of(&roster),
             roster,
-            desired: DesiredState::default(),
             orders: OrderFiles::default(),
             silent: BTreeMap::new(),
             stopping: BTreeSet::new(),
@@ -429,6 +431,10 @@ impl Machine for TracedCluster {
 
     fn has_repairable_disks(&self) -> bool {
         true
+    }
+
+    fn supervisors(&mut self) -> Option<&mut dyn Supervisors> {
+        Some(self)
     }
 
     fn on_new_triggers(&mut self) {

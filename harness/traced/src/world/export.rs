@@ -9,13 +9,13 @@ use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
-use contract::system::SHARED_VOLUMES;
+use contract::system::{HOSTS_FILE, SHARED_VOLUMES};
 use processes::interrupt::continue_unless;
 use procsim::Simulation;
 use rustix::fs::{SeekFrom, seek};
 use rustix::io::Errno;
 
-use super::hosts::{CLIENT_LOGS, DATA, HOSTS_FILE, Hosts, SYSTEM};
+use super::hosts::{CLIENT_LOGS, DATA, Hosts, SYSTEM};
 
 const CHUNK_BYTES: usize = 64 << 10;
 

@@ -3,7 +3,7 @@
 //! Nothing that a program sees may differ between two runs of a case. So each host has its own copy of the system at a fixed path, and
 //! gets only the variables of an [`Environment`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, PipeReader, PipeWriter};
 use std::net::SocketAddr;
@@ -12,13 +12,15 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use contract::rng::{Purpose, stream};
-use contract::system::{EVENT_LOG, SHARED_VOLUMES, SIMULATED_VARIABLE};
+use contract::system::{EVENT_LOG, HOSTS_FILE, SHARED_VOLUMES, SIMULATED_VARIABLE};
 use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::Roster;
 use nemesis::lab::FileView;
 use nemesis::lab::{Access, Directory, Files, name_hosts};
 use nemesis::node_files::{ROOT, Root, RootMount, Source, Users};
+use nemesis::runbook::Version;
 use processes::cluster::OUTPUTS;
+use processes::cluster::operations::Roots;
 use procsim::{
     HostConfig, HostId, LAYER, Preemption, Program, Role, RootConfig, STORAGE, Simulation, Software,
 };
@@ -38,8 +40,6 @@ pub(super) const SYSTEM: &str = "system";
 /// The directory beside the manifest with the logs of the client programs.
 pub(super) const CLIENT_LOGS: &str = "clients";
 
-pub(super) const HOSTS_FILE: &str = "hosts";
-
 /// The directories in a node's directory that are on its disk.
 pub(super) const DATA: [&str; 2] = ["data", "private"];
 
@@ -52,6 +52,7 @@ pub(super) struct Hosts {
     names: Vec<NodeId>,
     /// Of each node, with paths as it sees them.
     programs: Vec<NodeProgram>,
+    images: BTreeMap<NodeId, Roots>,
     /// What the clients can read beside the machine's files.
     client_directories: Vec<Directory>,
     software: Vec<Software>,
@@ -128,6 +129,7 @@ impl Hosts {
         let mut hosts = Self {
             names,
             programs: Vec::new(),
+            images: BTreeMap::new(),
             client_directories: Vec::new(),
             software,
             node_role,
@@ -152,7 +154,13 @@ impl Hosts {
                 options: config.cluster_config.options.clone(),
             };
             let paths = Paths { storage: &storage, system: original.as_deref() };
-            hosts.programs.push(paths.translate(system.node_program(node, &node_config)?));
+            let program = system.node_program(node, &node_config)?;
+            if let Some(Roots { old, new }) = Roots::of(system, node, &program.files, &home)? {
+                hosts
+                    .images
+                    .insert(node, Roots { old: paths.translate_root(old), new: paths.translate_root(new) });
+            }
+            hosts.programs.push(paths.translate(program));
         }
         hosts.check_visible()?;
         if let Some(directories) = hosts.programs.first().and_then(|first| first.files.directories()) {
@@ -198,6 +206,14 @@ impl Hosts {
     /// The directory of a host with its logs, for this process.
     pub(super) fn home(&self, simulation: &Simulation, id: HostId) -> PathBuf {
         simulation.storage(id).join(self.name(id).as_str())
+    }
+
+    /// Gives `node` the image of `version` for its next start. Returns whether the versions have different ones.
+    pub(super) fn select_image(&mut self, node: NodeId, version: Version) -> bool {
+        let index = usize::from(self.id(node).0);
+        let Some(roots) = self.images.get(&node) else { return false };
+        roots.select(version, &mut self.programs[index].files);
+        true
     }
 
     pub(super) fn start_node(&self, simulation: &mut Simulation, id: HostId) -> io::Result<()> {
@@ -267,7 +283,7 @@ impl Hosts {
         command
     }
 
-    fn all(&self) -> impl Iterator<Item = (HostId, NodeId)> {
+    pub(super) fn all(&self) -> impl Iterator<Item = (HostId, NodeId)> {
         (0..).map(HostId).zip(self.names.iter().copied())
     }
 }

@@ -17,6 +17,7 @@ pub(super) enum Request {
     Retire(Process),
     /// Every second one of so many clients, or nobody.
     Pause(Option<u64>),
+    SetMembers(Vec<NodeId>),
     VerifyPause,
     WarmUp,
     ReadReplicas {

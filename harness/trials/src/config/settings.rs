@@ -14,7 +14,7 @@ use contract::test_commands::COMMANDS_WORKLOAD;
 use contract::{Delivery, Locks};
 use jiff::Timestamp;
 use nemesis::profile::SelectionError;
-use nemesis::{Schedule, Selection};
+use nemesis::{FaultFamily, Schedule, Selection};
 use record::text::duration;
 use record::text::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
@@ -377,7 +377,7 @@ impl Settings {
     }
 
     fn nemeses(&self, system: &SystemUnderTest, execution: Execution) -> Result<Selection, SettingsError> {
-        Selection::within(&self.nemesis, &execution.families(&**system)).map_err(|error| match error {
+        Selection::within(&self.nemesis, &execution.fault_families(&**system)).map_err(|error| match error {
             SelectionError::NotHere(name) if Selection::within(name, &families(&**system)).is_ok() => {
                 SettingsError::new(
                     "nemesis",
@@ -385,8 +385,13 @@ impl Settings {
                 )
             }
             SelectionError::NotHere(name) => {
-                let reason =
-                    format!("nemesis {name:?} cannot be applied to {system}: its members do not change");
+                let lack = match name.parse::<Selection>().map(|named| named.nemeses()[0].family) {
+                    Ok(FaultFamily::Action) => "it has no `actions`",
+                    Ok(FaultFamily::Upgrade) => "it has no `upgrade`",
+                    Ok(_) | Err(_) => "its members do not change",
+                };
+                let advice = if system.manifest().is_some() { "; see: tribunal help operate" } else { "" };
+                let reason = format!("nemesis {name:?} cannot be applied to {system}: {lack}{advice}");
                 SettingsError::new("nemesis", &reason)
             }
             other => SettingsError::new("nemesis", &other),

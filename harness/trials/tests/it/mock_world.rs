@@ -180,6 +180,7 @@ pub(crate) fn roster(replicas: usize) -> Roster {
         clients: "clients".parse().expect("a good name"),
         spares: replicas.saturating_sub(1),
         layout: Default::default(),
+        runbook: Default::default(),
     }
 }
 

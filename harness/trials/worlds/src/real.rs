@@ -185,6 +185,10 @@ impl World for RealWorld {
         self.clients.pause(pause);
     }
 
+    fn set_members(&mut self, members: &[NodeId]) {
+        self.clients.set_members(members);
+    }
+
     fn verify_pause(&mut self) -> Verification {
         let begin = Instant::now();
         loop {

@@ -8,7 +8,8 @@ use strum::{EnumMessage, IntoStaticStr, VariantArray};
 use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::change::{Change, MEMBERS_MIN};
-use crate::target::{Choice, ChoiceContext, Pool, Target, list, sample};
+use crate::runbook::Runbook;
+use crate::target::{Choice, ChoiceContext, Pool, Target, list, one_of, sample};
 
 /// How the members change.
 #[derive(
@@ -22,21 +23,46 @@ pub enum Reconfiguration {
     Shrink,
     /// Members leave the group, and the same number of reserve nodes replaces them.
     Replace,
+    /// A member leaves the group, loses its data, and joins again.
+    Wipe,
+    /// A member leaves the group, and joins again under its name at the address of a reserve node.
+    Move,
 }
 
 impl Reconfiguration {
     pub(super) fn spec(self) -> Spec {
-        use Target::{All, Minority, One, Primaries};
+        use Target::{All, Backups, Minority, One, Primaries};
         let leaving = Spec {
             targets: &[One, Primaries, Minority],
             drawn: &[&[One, Primaries, Minority]],
+            ..Spec::UNBOUND
+        };
+        let rejoining = Spec {
+            targets: &[One, Primaries, Backups],
+            named_max: 1,
+            drawn: &[&[One, Primaries]],
+            replicas_min: 2,
             ..Spec::UNBOUND
         };
         match self {
             Self::Grow => Spec { targets: &[One, All], drawn: &[&[One, All]], reserve_min: 1, ..leaving },
             Self::Shrink => Spec { replicas_min: MEMBERS_MIN + 1, ..leaving },
             Self::Replace => Spec { reserve_min: 1, ..leaving },
+            Self::Wipe => rejoining,
+            Self::Move => Spec { reserve_min: 1, ..rejoining },
         }
+    }
+
+    /// What the system lacks for it. A built-in system has no runbook, and changes its members by itself.
+    pub(super) fn check_runbook(self, runbook: &Runbook) -> Result<(), String> {
+        let lacks = match (self, runbook.membership) {
+            (Self::Grow | Self::Shrink | Self::Replace, None) | (Self::Wipe, Some(_)) => return Ok(()),
+            (Self::Wipe | Self::Move, None) => "`membership` in a manifest",
+            (_, Some(claims)) if !claims.can_leave => "`membership.leave` in the manifest",
+            (Self::Move, Some(claims)) if !claims.can_move => "a system without images",
+            (_, Some(_)) => return Ok(()),
+        };
+        Err(format!("needs {lacks}"))
     }
 
     pub(super) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
@@ -44,8 +70,20 @@ impl Reconfiguration {
             Self::Grow => grow(target, now)?,
             Self::Shrink => shrink(target, now)?,
             Self::Replace => replace(target, now)?,
+            Self::Wipe | Self::Move => return self.rejoin(target, now),
         };
         Ok(Plan { nodes: change.nodes(), action: Action::Change(change), words, impact: None })
+    }
+
+    fn rejoin(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
+        let node = leaving(target, 1, now)?[0];
+        let (host, words) = if self == Self::Move {
+            let host = one_of(&idle(now)?, now.rng);
+            (host, format!("{node} leaves, and joins again at the address of {host}"))
+        } else {
+            (node, format!("{node} leaves, and joins again with an empty disk"))
+        };
+        Ok(Plan { nodes: [node, host].into(), action: Action::Rejoin { node, host }, words, impact: None })
     }
 }
 

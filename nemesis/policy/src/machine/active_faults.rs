@@ -28,6 +28,8 @@ pub struct ActiveFaults {
     corrupt: BTreeSet<NodeId>,
     /// When the last fault that affected a node ended.
     healed: BTreeMap<NodeId, Duration>,
+    /// The nodes of an external system that are no members, and so do not run.
+    pub(super) absent: BTreeSet<NodeId>,
 }
 
 impl ActiveFaults {
@@ -112,8 +114,13 @@ impl ActiveFaults {
 
     /// The state that the faults demand of `node`: a kill outweighs a pause.
     pub fn node_state(&self, node: NodeId) -> NodeState {
-        if self.on(node).any(|it| matches!(it, Action::Kill(_) | Action::Stop(_) | Action::LosePower { .. }))
-        {
+        let ends_node = |action: &Action| {
+            matches!(
+                action,
+                Action::Kill(_) | Action::Stop(_) | Action::LosePower { .. } | Action::Install { .. }
+            )
+        };
+        if self.absent.contains(&node) || self.on(node).any(ends_node) {
             NodeState::Down
         } else if self.on(node).any(|it| matches!(it, Action::Pause(_) | Action::Freeze { .. })) {
             NodeState::Paused
@@ -143,8 +150,13 @@ const fn nodes_of(action: &Action) -> Option<&BTreeSet<NodeId>> {
         | Action::FailDisk { nodes, .. }
         | Action::SetClock { nodes, .. }
         | Action::Freeze { nodes, .. }
-        | Action::Limit { nodes, .. } => Some(nodes),
-        Action::Cut(_) | Action::Disturb(_) | Action::Change(_) => None,
+        | Action::Limit { nodes, .. }
+        | Action::Install { nodes, .. } => Some(nodes),
+        Action::Cut(_)
+        | Action::Disturb(_)
+        | Action::Change(_)
+        | Action::Rejoin { .. }
+        | Action::Run { .. } => None,
     }
 }
 
@@ -161,7 +173,10 @@ fn links_of(action: &Action) -> impl Iterator<Item = Link> {
         | Action::FailDisk { .. }
         | Action::SetClock { .. }
         | Action::Limit { .. }
-        | Action::Change(_) => None,
+        | Action::Change(_)
+        | Action::Rejoin { .. }
+        | Action::Run { .. }
+        | Action::Install { .. } => None,
     };
     links.into_iter().flatten().copied()
 }

@@ -7,11 +7,12 @@ use std::io;
 
 use replication_core::NodeId;
 
-use super::{ActiveFaults, Machine, Resources};
+use super::operator::{Instruction, Situation};
+use super::{ActiveFaults, Machine, Resources, Supervisors};
 use crate::observer::Health;
 use crate::{
-    Action, ClusterState, Damage, Failure, FaultId, Link, Loss, NodeState, Occurrence, Roster, Trigger,
-    Verification,
+    Action, ClusterState, Damage, Failure, FaultId, Link, Loss, NodeState, Occurrence, OperatorNews, Roster,
+    Trigger, Verification,
 };
 
 impl<M: Machine> crate::Cluster for M {
@@ -61,6 +62,10 @@ impl<M: Machine> crate::Cluster for M {
         repair(self, id, action)
     }
 
+    fn operate(&mut self) -> io::Result<OperatorNews> {
+        operate(self)
+    }
+
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
         heal(self, id, action)
     }
@@ -68,18 +73,73 @@ impl<M: Machine> crate::Cluster for M {
 
 /// The current primaries, members and expendable nodes.
 fn cluster_state<M: Machine>(machine: &mut M) -> ClusterState {
-    let running = machine.running();
-    let now = machine.time();
-    let roster = machine.nodes().clone();
-    let faults = &machine.desired_state().faults;
-    let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, roster.clients)).collect();
-    let health = Health { running, sound };
+    let health = health(machine);
     let kinds = machine.kinds().to_vec();
     let state = ClusterState { kinds, ..machine.observer().cluster_state(&health) };
+    if let Some(operator) = &machine.desired_state().operator {
+        return operator.apply_to(state);
+    }
     if machine.membership().is_none() {
         return state;
     }
+    let roster = machine.nodes().clone();
     machine.desired_state().members.apply_to(state, &roster, &health.sound)
+}
+
+fn health(machine: &mut impl Machine) -> Health {
+    let running = machine.running();
+    let now = machine.time();
+    let clients = machine.nodes().clients;
+    let faults = &machine.desired_state().faults;
+    let sound = running.iter().copied().filter(|node| faults.is_sound(*node, now, clients)).collect();
+    Health { running, sound }
+}
+
+/// Tells the operator what the nodes have reported, and does what it wants next.
+fn operate(machine: &mut impl Machine) -> io::Result<OperatorNews> {
+    if !machine.desired_state().operator.as_ref().is_some_and(|operator| operator.has_work()) {
+        return Ok(OperatorNews::default());
+    }
+    let reports = supervisors(machine)?.take_reports();
+    let health = health(machine);
+    let now = machine.time();
+    let observer = machine.observer();
+    let is_durable = observer.cluster_state(&health).copies.is_empty();
+    let situation = Situation { now, ready: observer.ready(), sound: health.sound, is_durable };
+    let operator = machine.desired_state().operator.as_mut().expect("it has work");
+    reports.into_iter().for_each(|report| operator.note(report));
+    operator.advance(&situation);
+    let news = operator.take_news();
+    follow_operator(machine)?;
+    Ok(news)
+}
+
+/// Executes the instructions that the operator has given.
+fn follow_operator(machine: &mut impl Machine) -> io::Result<()> {
+    let Some(operator) = &mut machine.desired_state().operator else { return Ok(()) };
+    for instruction in operator.take_instructions() {
+        match instruction {
+            Instruction::Send(node, order) => supervisors(machine)?.order(node, &order)?,
+            Instruction::Install(node, version) => supervisors(machine)?.install(node, version)?,
+            Instruction::SetNames(members) => supervisors(machine)?.set_names(&members)?,
+            Instruction::Start(node) => {
+                let faults = &mut machine.desired_state().faults;
+                faults.absent.remove(&node);
+                let state = faults.node_state(node);
+                machine.set_node(node, state)?;
+            }
+            Instruction::Retire(node) => {
+                machine.desired_state().faults.absent.insert(node);
+                machine.set_node(node, NodeState::Down)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Only systems with a manifest have a runbook, and their nodes are processes. So this fails only after a bug.
+fn supervisors(machine: &mut impl Machine) -> io::Result<&mut dyn Supervisors> {
+    machine.supervisors().ok_or_else(|| io::Error::other("the nodes of this world have no supervisors"))
 }
 
 /// Applies `action` as fault `id`.
@@ -88,8 +148,12 @@ fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Resul
     let desired_state = machine.desired_state();
     desired_state.faults.add(id, action);
     desired_state.members.add(now, id, action);
+    desired_state.operator.iter_mut().for_each(|operator| operator.begin(id, action));
+    follow_operator(machine)?;
     match action {
-        Action::Stop(nodes) => return nodes.iter().try_for_each(|&node| machine.stop(node)),
+        Action::Stop(nodes) | Action::Install { nodes, .. } => {
+            return nodes.iter().try_for_each(|&node| machine.stop(node));
+        }
         Action::Disturb(disturbance) => machine.disturb(id, disturbance)?,
         Action::LosePower { nodes, loss } => machine.lose_power(id, nodes, *loss)?,
         Action::Cut(_)
@@ -99,7 +163,9 @@ fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Resul
         | Action::FailDisk { .. }
         | Action::SetClock { .. }
         | Action::Limit { .. }
-        | Action::Change(_) => {}
+        | Action::Change(_)
+        | Action::Rejoin { .. }
+        | Action::Run { .. } => {}
     }
     apply(machine, action)
 }
@@ -126,7 +192,9 @@ fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<
     desired_state.members.remove(now, id);
     match action {
         // A node may still be shutting down.
-        Action::Stop(nodes) => set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?,
+        Action::Stop(nodes) | Action::Install { nodes, .. } => {
+            set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?
+        }
         Action::Limit { nodes, limit } if limit.needs_new_start() => {
             set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?;
         }
@@ -142,8 +210,12 @@ fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<
         | Action::FailDisk { .. }
         | Action::SetClock { .. }
         | Action::Limit { .. }
-        | Action::Change(_) => {}
+        | Action::Change(_)
+        | Action::Rejoin { .. }
+        | Action::Run { .. } => {}
     }
+    machine.desired_state().operator.iter_mut().for_each(|operator| operator.end(id, action));
+    follow_operator(machine)?;
     apply(machine, action)
 }
 
@@ -154,6 +226,7 @@ fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
         Action::Pause(nodes)
         | Action::Kill(nodes)
         | Action::Stop(nodes)
+        | Action::Install { nodes, .. }
         | Action::LosePower { nodes, .. } => set_nodes(machine, nodes),
         Action::Cut(links) => set(machine, links, ActiveFaults::link_state, M::set_link),
         Action::Freeze { nodes, links } => {
@@ -171,7 +244,7 @@ fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
             set_nodes(machine, nodes)
         }
         Action::SetClock { nodes, .. } => set(machine, nodes, ActiveFaults::clock, M::set_clock),
-        Action::Disturb(_) => Ok(()),
+        Action::Disturb(_) | Action::Rejoin { .. } | Action::Run { .. } => Ok(()),
         Action::Change(_) => {
             let roster = machine.nodes().clone();
             let members = machine.desired_state().members.goal(&roster);
@@ -221,15 +294,23 @@ fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -> Verificat
         Action::SetClock { nodes, .. } => each(nodes, |node| machine.check_clock(node)),
         Action::Disturb(disturbance) => machine.check_disturbed(id, disturbance),
         // A node may take longer to end than the fault lasts.
-        Action::Stop(nodes) => {
+        Action::Stop(nodes) | Action::Install { nodes, .. } => {
             let late = |node| format!("{node} did not end in time after SIGTERM, and was killed");
             let late = nodes.intersection(&machine.running()).next().copied().map(late);
             return late.map_or(Verification::Holds, Verification::NotYet);
         }
-        Action::Change(_) => {
+        Action::Change(_) if machine.desired_state().operator.is_none() => {
             let now = machine.time();
             let group = machine.observer().group().unwrap_or_default();
             return machine.desired_state().members.check(now, id, &group);
+        }
+        Action::Change(_) | Action::Rejoin { .. } | Action::Run { .. } => {
+            let is_awaited = machine.desired_state().operator.as_ref().is_some_and(|it| it.awaits(id));
+            return if is_awaited {
+                Verification::NotYet("it was in progress".to_owned())
+            } else {
+                Verification::Holds
+            };
         }
     };
     checked.map_or_else(Verification::DoesNot, |()| Verification::Holds)

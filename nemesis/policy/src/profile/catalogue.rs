@@ -1,11 +1,13 @@
 //! The names that `--nemesis` takes, and which faults each of them draws.
 
-use std::sync::LazyLock;
+use std::collections::BTreeMap;
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 use strum::EnumMessage;
 
-use crate::fault::{DiskFault, Family, Fault, PacketFault, Shape};
+use crate::fault::{DiskFault, Fault, FaultFamily, PacketFault, Shape};
 use crate::roster::Roster;
+use crate::runbook::ActionName;
 use crate::target::Target;
 use crate::trigger::Visibility;
 
@@ -21,7 +23,7 @@ pub struct Attack {
 pub struct Nemesis {
     pub name: &'static str,
     /// The family its faults belong to.
-    pub family: Family,
+    pub family: FaultFamily,
     /// What it does, in one sentence.
     pub about: &'static str,
     /// The faults and targets to draw from; each once before any comes again.
@@ -81,6 +83,9 @@ pub const PAUSE_ONE: &str = "pause.one";
 /// The nemesis that kills a single node each time.
 pub const KILL_ONE: &str = "kill.one";
 
+/// The nemesis that cuts a backup off until it needs a snapshot.
+pub const LAG: &str = "lag";
+
 /// How often [`QUICK_RESTARTS`] kills a node.
 pub(crate) const RESTARTS_PER_INTERVAL: u64 = 5;
 
@@ -89,10 +94,16 @@ const ANY_ONE: &[Target] = &[Target::One, Target::Primaries, Target::Backups];
 /// Every nemesis: first the families, then single faults.
 pub fn catalogue() -> &'static [Nemesis] {
     static CATALOGUE: LazyLock<Vec<Nemesis>> = LazyLock::new(|| {
-        let of = |family: Family| Fault::all().into_iter().filter(move |fault| fault.family() == family);
-        let families = Family::ALL.iter().copied().map(Nemesis::of_family);
-        let partitions = of(Family::Partition).map(Nemesis::of_fault);
-        let others = [Family::Packet, Family::Membership, Family::Disk, Family::Clock, Family::Resource];
+        let of = |family: FaultFamily| Fault::all().into_iter().filter(move |fault| fault.family() == family);
+        let families = FaultFamily::ALL.iter().copied().map(Nemesis::of_family);
+        let partitions = of(FaultFamily::Partition).map(Nemesis::of_fault);
+        let others = [
+            FaultFamily::Packet,
+            FaultFamily::Membership,
+            FaultFamily::Disk,
+            FaultFamily::Clock,
+            FaultFamily::Resource,
+        ];
         let others = others.into_iter().flat_map(of);
         // A fault without targets to draw from exists only in schedule files, and in nemeses below.
         let others = others.filter(|fault| !fault.spec().drawn.is_empty()).map(Nemesis::of_fault);
@@ -104,13 +115,15 @@ pub fn catalogue() -> &'static [Nemesis] {
             .chain(special())
             .chain(others)
             .chain(broken_disks())
+            .chain(of(FaultFamily::Upgrade).map(Nemesis::of_fault))
+            .chain([lag()])
             .collect()
     });
     &CATALOGUE
 }
 
 impl Nemesis {
-    fn of_family(family: Family) -> Self {
+    fn of_family(family: FaultFamily) -> Self {
         let faults =
             Fault::all().into_iter().filter(|fault| fault.family() == family && fault.is_survivable());
         Self {
@@ -131,6 +144,15 @@ impl Nemesis {
             attacks,
             cadence: Cadence::Apart,
         }
+    }
+
+    /// The nemesis that runs only the action with this `name`.
+    pub(crate) fn of_action(name: ActionName) -> &'static Self {
+        static KNOWN: Mutex<BTreeMap<ActionName, &'static Nemesis>> = Mutex::new(BTreeMap::new());
+        let fault = Fault::Action(Some(name));
+        let create =
+            || &*Box::leak(Box::new(Self { name: fault.to_string().leak(), ..Self::of_fault(fault) }));
+        KNOWN.lock().unwrap_or_else(PoisonError::into_inner).entry(name).or_insert_with(create)
     }
 
     /// Whether the name stands for a whole family.
@@ -178,6 +200,9 @@ impl Nemesis {
         roster: &Roster,
         visibility: Visibility,
     ) -> Result<Vec<(Fault, Vec<Target>)>, String> {
+        if self.name == LAG && visibility == Visibility::WhiteBox {
+            return Err("it waits for the writes of clients, which needs a run of processes".to_owned());
+        }
         let mut reason = String::new();
         let mut attacks = Vec::new();
         for Attack { fault, targets } in &self.attacks {
@@ -192,8 +217,13 @@ impl Nemesis {
                 fault.fits(target, roster).map_err(|unfit| reason = unfit.to_string()).is_ok()
             };
             let targets: Vec<Target> = targets.iter().filter(fits).cloned().collect();
-            if !targets.is_empty() {
-                attacks.push((*fault, targets));
+            match fault {
+                _ if targets.is_empty() => {}
+                Fault::Action(None) => {
+                    let faults = roster.runbook.actions.iter().map(|action| Fault::Action(Some(action.name)));
+                    attacks.extend(faults.map(|fault| (fault, targets.clone())));
+                }
+                _ => attacks.push((*fault, targets)),
             }
         }
         if attacks.is_empty() { Err(reason) } else { Ok(attacks) }
@@ -213,11 +243,16 @@ fn splits() -> Nemesis {
     let shapes = [Shape::One, Shape::Majority, Shape::MinorityThird, Shape::MajoritiesRing];
     Nemesis {
         name: SPLITS,
-        family: Family::Partition,
+        family: FaultFamily::Partition,
         about: "The members are split as in Jepsen and Maelstrom: one, majority, minority-third or majorities-ring.",
         attacks: shapes.into_iter().map(Fault::Partition).flat_map(attacks).collect(),
         cadence: Cadence::Apart,
     }
+}
+
+fn lag() -> Nemesis {
+    let about = "A backup is cut off until it has missed so many writes that it needs a snapshot.";
+    single(LAG, about, Fault::Partition(Shape::One), &[Target::Backups])
 }
 
 /// Nemeses whose faults follow each other in a certain order.
@@ -269,7 +304,7 @@ fn continuous() -> [Nemesis; 2] {
     [
         Nemesis {
             name: UNRELIABLE_NETWORK,
-            family: Family::Packet,
+            family: FaultFamily::Packet,
             about: "All the time, messages between members are lost, duplicated and reordered, but too little to stop the system.",
             attacks: faults.map(on_all_links).to_vec(),
             cadence: Cadence::Layered,

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::catalogue::{Nemesis, catalogue};
-use crate::fault::Family;
+use crate::fault::{ACTION_PREFIX, Family, FaultFamily};
 use crate::unknown_name::UnknownName;
 
 /// The nemeses of a run, each once, in the order in which they were named.
@@ -28,7 +28,13 @@ impl Selection {
     pub const ALL: &'static str = "all";
 
     /// Like [`FromStr`], for a system to which only these `families` can be done.
-    pub fn within(text: &str, families: &[Family]) -> Result<Self, SelectionError> {
+    pub fn within(text: &str, families: &[impl Into<FaultFamily> + Copy]) -> Result<Self, SelectionError> {
+        let families = Vec::from_iter(families.iter().map(|family| (*family).into()));
+        Self::read(text, &families, &families)
+    }
+
+    /// `all` stands for those of its families that are `in_all`.
+    fn read(text: &str, families: &[FaultFamily], in_all: &[FaultFamily]) -> Result<Self, SelectionError> {
         let names: Vec<&str> = text.split(',').map(str::trim).collect();
         let mut selection = Self::default();
         match names.as_slice() {
@@ -36,7 +42,7 @@ impl Selection {
             names if names.contains(&Self::NONE) => return Err(SelectionError::NoneBesideOthers),
             names => {
                 for name in names {
-                    selection.add_named(name, families)?;
+                    selection.add_named(name, if *name == Self::ALL { in_all } else { families })?;
                 }
             }
         }
@@ -65,7 +71,7 @@ impl Selection {
         }
     }
 
-    fn add_named(&mut self, name: &str, families: &[Family]) -> Result<(), SelectionError> {
+    fn add_named(&mut self, name: &str, families: &[FaultFamily]) -> Result<(), SelectionError> {
         if name == Self::ALL {
             catalogue()
                 .iter()
@@ -82,9 +88,10 @@ impl Selection {
                     .is_some_and(|rest| rest.strip_prefix('.') == Some(nemesis.name))
         };
         let known = [Self::NONE, Self::ALL].into_iter().chain(catalogue().iter().map(|nemesis| nemesis.name));
-        let found = catalogue()
-            .iter()
-            .find(meant)
+        let action = name.strip_prefix(ACTION_PREFIX).and_then(|name| name.parse().ok());
+        let found = action
+            .map(Nemesis::of_action)
+            .or_else(|| catalogue().iter().find(meant))
             .ok_or_else(|| SelectionError::Unknown(UnknownName::new("nemesis", name, known)))?;
         if !families.contains(&found.family) {
             return Err(SelectionError::NotHere(found.name));
@@ -99,7 +106,9 @@ impl FromStr for Selection {
 
     /// Reads `none`, `all`, or names separated by commas: families, faults, or `partition.one-way-in`.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        Self::within(text, Family::ALL)
+        // Without a system, `all` cannot include what only a manifest describes.
+        let of_any_system = Vec::from_iter(Family::ALL.iter().copied().map(FaultFamily::from));
+        Self::read(text, FaultFamily::ALL, &of_any_system)
     }
 }
 
@@ -125,7 +134,7 @@ impl std::error::Error for SelectionError {}
 #[cfg(test)]
 mod tests {
     use super::Selection;
-    use crate::fault::Family;
+    use crate::fault::FaultFamily;
 
     fn names(text: &str) -> Vec<&'static str> {
         text.parse::<Selection>().unwrap().names()
@@ -152,11 +161,12 @@ mod tests {
         let error = "partition,kil".parse::<Selection>().unwrap_err().to_string();
         assert_eq!(
             error,
-            "unknown nemesis \"kil\", did you mean \"kill\"? (known: none, all, partition, pause, kill, packet, membership, power, disk, clock, resource, one, majority, \
+            "unknown nemesis \"kil\", did you mean \"kill\"? (known: none, all, partition, pause, kill, packet, membership, power, disk, clock, resource, action, upgrade, one, majority, \
              minority-third, majorities-ring, bridge, one-way-in, one-way-out, single-link, client-to-node, \
              primary-from-service, primaries, splits, turns, round, late-votes, common-node, unreliable-network, quick-restarts, stop, pause.one, kill.one, freeze, pause-primaries, pause-service, pause-clients, kill-primaries, kill-service, kill-last-copy, kill-all, \
-             loss, delay, duplicate, reorder, hold, reply-loss, slow, corrupt, jitter, flapping, grow, shrink, replace, \
-             slow-sync, stalled-sync, failed-sync, disk-full, read-only, skew, jump, strobe, drift, cpu, memory, descriptors, lying-sync, flipped-bits, old-state, truncation, bit-rot)"
+             loss, delay, duplicate, reorder, hold, reply-loss, slow, corrupt, jitter, flapping, grow, shrink, replace, wipe, move, \
+             slow-sync, stalled-sync, failed-sync, disk-full, read-only, skew, jump, strobe, drift, cpu, memory, descriptors, lying-sync, flipped-bits, old-state, truncation, bit-rot, \
+             rolling, all-at-once, downgrade, lag)"
         );
         assert!("".parse::<Selection>().is_err());
         assert!("pause.kill".parse::<Selection>().is_err());
@@ -164,7 +174,7 @@ mod tests {
 
     #[test]
     fn a_family_that_cannot_be_done_is_refused_by_name_and_is_not_in_all() {
-        let fixed = |text| Selection::within(text, &[Family::Partition, Family::Kill]);
+        let fixed = |text| Selection::within(text, &[FaultFamily::Partition, FaultFamily::Kill]);
         assert_eq!(fixed("all").unwrap().names(), ["partition", "kill"]);
         let refused = fixed("kill,grow").unwrap_err().to_string();
         assert_eq!(refused, "nemesis \"grow\" cannot be applied to this system");

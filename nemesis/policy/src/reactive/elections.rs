@@ -5,7 +5,7 @@
 use replication_core::NodeId;
 
 use super::script::{Injected, Script};
-use crate::fault::{Family, Fault, PacketFault, Shape};
+use crate::fault::{Fault, FaultFamily, PacketFault, Shape};
 use crate::trigger::{Event, Trigger};
 
 /// Deposes several primaries in a row, each before or just after its first commit. The nodes that were removed before return at the same
@@ -95,7 +95,7 @@ pub(super) async fn simultaneous_candidates(script: &Script) -> Option<()> {
     script.add_disorder().await;
     let primary = script.primary()?;
     let all = script.replicas();
-    let stall = if script.allows(Family::Pause) && script.one_in(2) {
+    let stall = if script.allows(FaultFamily::Pause) && script.one_in(2) {
         script.inject(Fault::Pause, &all).await
     } else {
         script.inject(Fault::Partition(Shape::One), &all).await

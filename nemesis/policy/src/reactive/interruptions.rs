@@ -5,7 +5,7 @@ use replication_core::NodeId;
 use super::files::begin_torn_loss;
 use super::script::{Injected, Script};
 use super::windows::{Activity, Moment};
-use crate::fault::{Family, Fault};
+use crate::fault::{Fault, FaultFamily};
 use crate::schedule::Interruption;
 use crate::target::sample;
 use crate::trigger::Trigger;
@@ -14,14 +14,16 @@ use crate::trigger::Trigger;
 pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Interruption> {
     let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
     // A power loss leaves every state that a kill does, and more. Nobody waits for a node that restarts.
-    let crash = [(Family::Power, Interruption::Power), (Family::Kill, Interruption::Kill)]
+    let crash = [(FaultFamily::Power, Interruption::Power), (FaultFamily::Kill, Interruption::Kill)]
         .into_iter()
         .find(|(family, _)| is_durable && script.allows(*family))
         .map(|(_, crash)| crash);
-    let can_stall = script.can_fail_over() && script.allows_any(&[Family::Pause, Family::Partition]);
+    let can_stall =
+        script.can_fail_over() && script.allows_any(&[FaultFamily::Pause, FaultFamily::Partition]);
     let stall = (can_stall && moment.activity != Activity::Restarting).then_some(Interruption::Stall);
     // A stalled thread is a pause of a part of a node, which a system may treat as fatal.
-    let thread_stall = (crash.is_some() && script.allows(Family::Pause)).then_some(Interruption::StallThread);
+    let thread_stall =
+        (crash.is_some() && script.allows(FaultFamily::Pause)).then_some(Interruption::StallThread);
     if moment.activity == Activity::Undisturbed {
         return thread_stall.or(crash);
     }
@@ -81,7 +83,7 @@ async fn crash_with_stalled_thread(script: &Script, moment: &Moment) -> Option<(
     } else {
         script.sleep(lead).await;
     }
-    let fault = if script.allows(Family::Power) { Fault::Power } else { Fault::Kill };
+    let fault = if script.allows(FaultFamily::Power) { Fault::Power } else { Fault::Kill };
     crash(script, moment, fault).await
 }
 

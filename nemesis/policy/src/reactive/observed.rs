@@ -37,6 +37,7 @@ impl Observed {
         [Event::NewPrimary, Event::ViewChange, Event::Ready, Event::FirstMessage];
 
     pub(super) fn advance(&mut self, snapshot: Snapshot) {
+        self.starting.retain(|node| !snapshot.cluster_state.operator.absent.contains(node));
         self.snapshot = snapshot;
         if let (Some(only), 1) = (self.primaries().first(), self.primaries().len()) {
             self.primary.get_or_insert(*only);
@@ -65,6 +66,15 @@ impl Observed {
     /// The running nodes that consider themselves primary.
     pub(super) fn primaries(&self) -> Vec<NodeId> {
         self.snapshot.cluster_state.primaries.keys().copied().collect()
+    }
+
+    pub(super) const fn is_operator_idle(&self) -> bool {
+        !self.snapshot.cluster_state.operator.is_busy
+    }
+
+    /// Whether `node` has left the group.
+    pub(super) fn is_absent(&self, node: NodeId) -> bool {
+        self.snapshot.cluster_state.operator.absent.contains(&node)
     }
 
     /// The share of all operations so far that succeeded.

@@ -10,17 +10,19 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
+use super::observed::Observed;
 use super::script::Script;
 use super::single::{Attacks, Length};
-use super::{Focus, LastCopy, elections, files, restarts};
+use super::{Focus, LastCopy, elections, files, operations, restarts};
 use crate::episode::Episode;
-use crate::fault::Family;
+use crate::fault::FaultFamily;
 use crate::schedule::DrawError;
 use crate::trigger::{Event, Trigger};
 
 /// The families that can take a node out of the cluster.
-const REMOVING: &[Family] = &[Family::Partition, Family::Pause, Family::Kill, Family::Power];
-const CRASHING: &[Family] = &[Family::Kill, Family::Power];
+const REMOVING: &[FaultFamily] =
+    &[FaultFamily::Partition, FaultFamily::Pause, FaultFamily::Kill, FaultFamily::Power];
+const CRASHING: &[FaultFamily] = &[FaultFamily::Kill, FaultFamily::Power];
 
 /// The weight of the single faults of all names together.
 const BRIEF_WEIGHT: f64 = 8.0;
@@ -29,6 +31,10 @@ const NOTICED_WEIGHT: f64 = 18.0;
 /// The weight of power losses at changes of files. A single node has few other scenarios, and no peer that hides a damaged file.
 const FILES_WEIGHT: f64 = 20.0;
 const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
+
+/// The weights of faults during the operator's tasks, and of a backup that needs a snapshot.
+const OVERLAP_WEIGHT: f64 = 60.0;
+const LAG_WEIGHT: f64 = 15.0;
 
 /// So often, the nodes that a simple scenario has crashed lose power once they are ready again.
 const INTERRUPTED_RECOVERY_ONE_IN: u32 = 2;
@@ -79,6 +85,9 @@ enum Scenario {
     BareQuorum,
     ServiceRestart,
     InterruptedChanges,
+    /// A fault during a task of the operator.
+    Overlap,
+    Lag,
     LastCopy,
 }
 
@@ -116,9 +125,15 @@ impl Scheduler {
         let mut share =
             |(scenario, weight)| Share { scenario, weight, used: Duration::ZERO, phase: phases.random() };
         let mut shares: Vec<Share> = singles.chain(COMBINED).map(&mut share).collect();
-        if script.allows(Family::Power) {
+        if script.allows(FaultFamily::Power) {
             let weight = if script.replicas().len() == 1 { FILES_WEIGHT_OF_ONE_NODE } else { FILES_WEIGHT };
             shares.push(share((Scenario::InterruptedChanges, weight)));
+        }
+        if attacks.iter().any(|attacks| attacks.needs_operator(&script)) {
+            shares.push(share((Scenario::Overlap, OVERLAP_WEIGHT)));
+        }
+        if script.config().roster.runbook.snapshot_after.is_some() {
+            shares.push(share((Scenario::Lag, LAG_WEIGHT)));
         }
         shares.shuffle(&mut *script.rng());
         Ok(Self { script, attacks, shares, usual_success_rate: 0.0 })
@@ -140,7 +155,7 @@ impl Scheduler {
             self.play(scenario).await;
         }
         // After this scenario a run may show nothing else, so it comes late, and not in every run.
-        let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(Family::Kill);
+        let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(FaultFamily::Kill);
         let is_spared = script.one_in(LAST_COPY_SPARED_ONE_IN);
         let mut last_copy_at = (is_risked && !is_spared).then(|| end - (end - begin) / 5);
         while script.fault_count() + SCENARIO_FAULTS_MAX < Episode::COUNT_MAX {
@@ -162,7 +177,7 @@ impl Scheduler {
         let mut round: Vec<Scenario> =
             (0..self.attacks.len()).map(|index| Scenario::Single(index, length)).collect();
         if self.script.replicas().len() == 1
-            && self.script.allows(Family::Power)
+            && self.script.allows(FaultFamily::Power)
             && self.is_possible(Scenario::InterruptedChanges)
         {
             // No peer can notice that the node is gone, so a long power loss would only waste time.
@@ -172,7 +187,7 @@ impl Scheduler {
                 .nemeses
                 .nemeses()
                 .iter()
-                .position(|nemesis| nemesis.family == Family::Power);
+                .position(|nemesis| nemesis.family == FaultFamily::Power);
             round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
         }
         round.shuffle(&mut *self.script.rng());
@@ -203,25 +218,32 @@ impl Scheduler {
         let can_depose = script.can_fail_over() && script.allows_any(REMOVING);
         let has_quorums = 3 <= script.replicas().len();
         let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
-        let can_delay = script.allows_any(&[Family::Packet, Family::Partition]);
+        let can_delay = script.allows_any(&[FaultFamily::Packet, FaultFamily::Partition]);
         match scenario {
             Scenario::Single(..) | Scenario::LastCopy => true,
             Scenario::Pair => 2 <= self.attacks.len(),
             Scenario::Succession => can_depose,
             Scenario::SameTerm => can_depose && has_quorums && script.allows_any(CRASHING),
             Scenario::UnheardWinner => {
-                can_depose && has_quorums && script.allows(Family::Partition) && script.allows_any(CRASHING)
+                can_depose
+                    && has_quorums
+                    && script.allows(FaultFamily::Partition)
+                    && script.allows_any(CRASHING)
             }
             Scenario::SecondTerm => {
-                can_depose && has_quorums && script.allows(Family::Partition) && script.allows(Family::Packet)
+                can_depose
+                    && has_quorums
+                    && script.allows(FaultFamily::Partition)
+                    && script.allows(FaultFamily::Packet)
             }
             Scenario::SimultaneousCandidates => {
-                can_depose && has_quorums && script.allows_any(&[Family::Pause, Family::Partition])
+                can_depose && has_quorums && script.allows_any(&[FaultFamily::Pause, FaultFamily::Partition])
             }
             Scenario::LateVotes | Scenario::HeldLink => can_depose && has_quorums && can_delay,
             Scenario::OutdatedMessages => {
-                let can_stop = script.allows_any(&[Family::Pause, Family::Kill, Family::Power]);
-                script.can_fail_over() && can_stop && script.allows(Family::Packet)
+                let can_stop =
+                    script.allows_any(&[FaultFamily::Pause, FaultFamily::Kill, FaultFamily::Power]);
+                script.can_fail_over() && can_stop && script.allows(FaultFamily::Packet)
             }
             Scenario::InterruptedChanges => is_durable,
             Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
@@ -231,7 +253,10 @@ impl Scheduler {
             Scenario::ServiceRestart => {
                 !script.config().roster.services.is_empty() && script.allows_any(CRASHING)
             }
-            Scenario::CatchUp => 0 < script.config().roster.spares && script.allows_any(REMOVING),
+            Scenario::Overlap => self.attacks.iter().any(|attacks| !attacks.needs_operator(script)),
+            Scenario::CatchUp | Scenario::Lag => {
+                0 < script.config().roster.spares && script.allows_any(REMOVING)
+            }
         }
     }
 
@@ -262,7 +287,7 @@ impl Scheduler {
         let ends_with_restart =
             matches!(scenario, Scenario::Single(..) | Scenario::TotalCrash | Scenario::CatchUp);
         ends_with_restart
-            && self.script.allows(Family::Power)
+            && self.script.allows(FaultFamily::Power)
             && self.is_possible(Scenario::InterruptedChanges)
     }
 
@@ -291,16 +316,23 @@ impl Scheduler {
             Scenario::BareQuorum => restarts::bare_quorum(script).await,
             Scenario::ServiceRestart => restarts::service_restart(script).await,
             Scenario::InterruptedChanges => files::interrupted_changes(script).await,
+            Scenario::Overlap => {
+                let (operators, others): (Vec<&Attacks>, Vec<&Attacks>) =
+                    self.attacks.iter().partition(|attacks| attacks.needs_operator(script));
+                operations::overlapped(script.pick(&operators)?, script.pick(&others)?, script).await
+            }
+            Scenario::Lag => operations::lag(script).await,
             Scenario::LastCopy => restarts::last_copy(script).await,
         }
     }
 
-    /// Waits until restarted nodes are ready, deposed primaries have stepped down, and a write succeeds.
+    /// Waits until restarted nodes are ready, the operator is done, deposed primaries have stepped down, and a write succeeds.
     async fn await_recovery(&self) {
         let script = &self.script;
         let recovery = self.script.config().recovery;
         script.until(recovery, |observed| observed.starting.is_empty()).await;
         script.forget_starting_nodes();
+        script.until(recovery, Observed::is_operator_idle).await;
         if script.primary().is_some() {
             let timeout = script.failover_time().timeout();
             script.until(timeout, |observed| !observed.primaries().is_empty()).await;

@@ -21,7 +21,7 @@ use super::{Command, ReactiveConfig, Snapshot};
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
 use crate::episode::FaultId;
-use crate::fault::{Family, Fault};
+use crate::fault::{Fault, FaultFamily};
 use crate::profile::quiet_period;
 use crate::resolution::resolve;
 use crate::schedule::Schedule;
@@ -248,7 +248,7 @@ impl Script {
 
     /// Notes the syncs and renames of nodes that can lose power during `wait`. That delays each of them a little, so it is not done always.
     pub(super) async fn noting_files<T>(&self, wait: impl Future<Output = T>) -> T {
-        self.0.control.borrow_mut().notes_files = self.allows(Family::Power);
+        self.0.control.borrow_mut().notes_files = self.allows(FaultFamily::Power);
         let result = wait.await;
         self.0.control.borrow_mut().notes_files = false;
         result
@@ -320,6 +320,9 @@ impl Script {
 
     pub(super) fn triggers(&self) -> Vec<Trigger> {
         let mut triggers = Vec::from(Observed::EVENTS.map(Trigger::next));
+        if self.config().roster.runbook.has_tasks() {
+            triggers.push(Trigger::next(Event::Task));
+        }
         if let Wait::For { trigger, .. } = &self.0.control.borrow().wait {
             triggers.push(trigger.clone());
         }
@@ -418,7 +421,10 @@ fn window(time_limit: Duration) -> Range<Duration> {
 /// The nodes that are started again when `action` is undone.
 fn restarted_after(action: Action) -> Option<BTreeSet<NodeId>> {
     match action {
-        Action::Kill(nodes) | Action::Stop(nodes) | Action::LosePower { nodes, .. } => Some(nodes),
+        Action::Kill(nodes)
+        | Action::Stop(nodes)
+        | Action::Install { nodes, .. }
+        | Action::LosePower { nodes, .. } => Some(nodes),
         Action::FailDisk { nodes, failure } => failure.ends_programs().then_some(nodes),
         Action::Limit { nodes, limit } => limit.needs_new_start().then_some(nodes),
         Action::Cut(_)
@@ -426,6 +432,8 @@ fn restarted_after(action: Action) -> Option<BTreeSet<NodeId>> {
         | Action::Freeze { .. }
         | Action::SetClock { .. }
         | Action::Disturb(_)
-        | Action::Change(_) => None,
+        | Action::Change(_)
+        | Action::Rejoin { .. }
+        | Action::Run { .. } => None,
     }
 }

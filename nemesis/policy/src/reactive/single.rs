@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use replication_core::NodeId;
 
+use super::operations;
 use super::script::{Injected, Script};
-use crate::fault::{DiskFault, Family, Fault, Shape};
-use crate::profile::Nemesis;
+use crate::fault::{DiskFault, Fault, FaultFamily, Shape};
+use crate::profile::{LAG, Nemesis};
 use crate::schedule::DrawError;
 use crate::shuffle_bag::ShuffleBag;
 use crate::target::{Target, sample};
@@ -34,7 +35,8 @@ pub(super) enum Length {
 /// The faults of one nemesis.
 #[derive(Debug)]
 pub(super) struct Attacks {
-    family: Family,
+    pub(super) family: FaultFamily,
+    is_lag: bool,
     bag: RefCell<ShuffleBag<(Fault, Vec<Target>)>>,
     /// The events of files, without those that were awaited in vain.
     file_events: RefCell<Vec<Event>>,
@@ -46,16 +48,22 @@ impl Attacks {
         let attacks = attacks.map_err(|reason| DrawError::new(nemesis, reason))?;
         // Only disks that can lose power report what programs do to files.
         let file_events = match nemesis.family {
-            Family::Power => vec![Event::FileWrite, Event::FileSync, Event::FileSync, Event::FileRename],
+            FaultFamily::Power => vec![Event::FileWrite, Event::FileSync, Event::FileSync, Event::FileRename],
             _ => Vec::new(),
         };
         let bag = RefCell::new(ShuffleBag::new(attacks));
         let file_events = RefCell::new(file_events);
-        Ok(Self { family: nemesis.family, bag, file_events })
+        Ok(Self { family: nemesis.family, is_lag: nemesis.name == LAG, bag, file_events })
     }
 
     /// One fault. It lasts at least for `length_min`, unless it is a brief pause or crash.
     pub(super) async fn single(&self, script: &Script, length: Length, length_min: Duration) -> Option<()> {
+        if self.is_lag {
+            return operations::lag(script).await;
+        }
+        if self.needs_operator(script) {
+            return operations::alone(self, script, length_min).await;
+        }
         let (fault, injected) = if self.stops_nodes() && script.one_in(2) {
             let that_node = self.await_moment(script).await;
             self.inject(script, that_node).await?
@@ -76,6 +84,9 @@ impl Attacks {
 
     /// A fault, and one of `second` while the system reacts to it.
     pub(super) async fn followed_by(&self, second: &Self, script: &Script) -> Option<()> {
+        if self.needs_operator(script) && !second.needs_operator(script) {
+            return operations::overlapped(self, second, script).await;
+        }
         let (_, first) = self.inject(script, None).await?;
         let reports_elections = 0 < script.observed().counts.view_changes;
         let event = if reports_elections && script.one_in(2) { Event::ViewChange } else { Event::NewPrimary };
@@ -90,13 +101,35 @@ impl Attacks {
         Some(())
     }
 
+    /// Whether its faults are tasks for the operator of an external system.
+    pub(super) fn needs_operator(&self, script: &Script) -> bool {
+        self.family.is_of_operator() && script.config().roster.runbook.has_tasks()
+    }
+
+    /// Injects the next fault from the shuffle bag that can be aimed at `node` alone.
+    pub(super) async fn inject_at(&self, script: &Script, node: NodeId) -> Option<(Fault, Injected)> {
+        let cards = self.bag.borrow().len();
+        for _ in 0..2 * cards {
+            let (fault, _) = self.bag.borrow_mut().deal(&mut script.rng());
+            if let Some(injected) = script.begin(fault, script.target(&[node])).await {
+                return Some((fault, injected));
+            }
+        }
+        None
+    }
+
     /// Injects the next fault from the shuffle bag that has an effect now. A fault on one node hits `that_node`, the node of the last
     /// event.
-    async fn inject(&self, script: &Script, that_node: Option<NodeId>) -> Option<(Fault, Injected)> {
+    pub(super) async fn inject(
+        &self,
+        script: &Script,
+        that_node: Option<NodeId>,
+    ) -> Option<(Fault, Injected)> {
         let cards = self.bag.borrow().len();
         for _ in 0..2 * cards {
             let (fault, targets) = self.bag.borrow_mut().deal(&mut script.rng());
             let target = match script.pick(&targets)? {
+                target if self.needs_operator(script) => target,
                 Target::One if that_node.is_some() && fault.takes(&Target::ThatNode) => Target::ThatNode,
                 target => {
                     in_other_role(script, fault, &target).unwrap_or_else(|| by_role(script, fault, target))
@@ -125,17 +158,17 @@ impl Attacks {
         start_condition?.node
     }
 
-    fn brief(&self, script: &Script) -> Duration {
+    pub(super) fn brief(&self, script: &Script) -> Duration {
         let longest = script.failovers(0.6..=0.6).min(BRIEF_MAX);
         match self.family {
-            Family::Kill | Family::Power if script.one_in(2) => Duration::ZERO,
-            Family::Kill | Family::Power | Family::Pause => script.scaled(longest, 0.05..=1.0),
+            FaultFamily::Kill | FaultFamily::Power if script.one_in(2) => Duration::ZERO,
+            FaultFamily::Kill | FaultFamily::Power | FaultFamily::Pause => script.scaled(longest, 0.05..=1.0),
             _ => script.scaled(longest, 0.4..=1.0),
         }
     }
 
     fn stops_nodes(&self) -> bool {
-        matches!(self.family, Family::Pause | Family::Kill | Family::Power)
+        matches!(self.family, FaultFamily::Pause | FaultFamily::Kill | FaultFamily::Power)
     }
 }
 
@@ -173,7 +206,7 @@ fn by_role(script: &Script, fault: Fault, target: Target) -> Target {
         // Its nodes must stay the same, whatever their roles are.
         return target;
     }
-    if !is_random || script.primary().is_none() || fault.family() == Family::Membership {
+    if !is_random || script.primary().is_none() || fault.family() == FaultFamily::Membership {
         return target;
     }
     match script.plan(fault, &target, script.seed()) {
@@ -183,9 +216,9 @@ fn by_role(script: &Script, fault: Fault, target: Target) -> Target {
 }
 
 /// Waits until the system has replaced a primary that the fault has removed, or has had the time to notice another fault.
-async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
+pub(super) async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
     let nodes = Vec::from_iter(injected.nodes.iter().copied());
-    let removes_nodes = matches!(fault.family(), Family::Pause | Family::Kill | Family::Power)
+    let removes_nodes = matches!(fault.family(), FaultFamily::Pause | FaultFamily::Kill | FaultFamily::Power)
         || matches!(fault, Fault::Partition(Shape::One | Shape::Primaries));
     let hits_primary = script.primary().is_some_and(|primary| nodes.contains(&primary));
     let leaves_quorum = nodes.len() <= script.config().roster.spares;
@@ -209,7 +242,7 @@ async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
 }
 
 /// Waits until the system has done what the fault asks of it, such as a membership change.
-async fn await_completion(script: &Script, Injected { id, .. }: &Injected) {
+pub(super) async fn await_completion(script: &Script, Injected { id, .. }: &Injected) {
     let is_pending = script.observed().snapshot.pending.contains(id);
     if is_pending {
         script.until(script.config().recovery, |observed| !observed.snapshot.pending.contains(id)).await;

@@ -12,7 +12,7 @@ use replication_core::NodeId;
 use super::script::{Injected, Script};
 use crate::action::{Action, Plan};
 use crate::disturbance::{Disturbance, Fate};
-use crate::fault::{Family, Fault, PacketFault, Shape};
+use crate::fault::{Fault, FaultFamily, PacketFault, Shape};
 use crate::target::{Target, minority, sample};
 use crate::trigger::{Event, Trigger};
 
@@ -99,11 +99,11 @@ impl Script {
 /// Faults.
 impl Script {
     /// Whether the user has asked for the whole `family`.
-    pub(super) fn allows(&self, family: Family) -> bool {
+    pub(super) fn allows(&self, family: FaultFamily) -> bool {
         self.config().nemeses.nemeses().iter().any(|nemesis| nemesis.is_family() && nemesis.family == family)
     }
 
-    pub(super) fn allows_any(&self, families: &[Family]) -> bool {
+    pub(super) fn allows_any(&self, families: &[FaultFamily]) -> bool {
         families.iter().any(|family| self.allows(*family))
     }
 
@@ -161,7 +161,7 @@ impl Script {
     /// A kill or a power loss. Only a power loss takes unsynced data. Only a kill closes connections, and lets a recovery read data that
     /// is not on the disk yet.
     pub(super) fn kind_of_crash(&self) -> Fault {
-        let kills = !self.allows(Family::Power) || self.allows(Family::Kill) && self.one_in(3);
+        let kills = !self.allows(FaultFamily::Power) || self.allows(FaultFamily::Kill) && self.one_in(3);
         if kills { Fault::Kill } else { Fault::Power }
     }
 
@@ -172,7 +172,7 @@ impl Script {
         let cut = self.cut_off(nodes).await;
         let mut stop = None;
         if cut.is_none() || self.one_in(3) {
-            if self.allows(Family::Pause) && self.one_in(3) {
+            if self.allows(FaultFamily::Pause) && self.one_in(3) {
                 stop = self.inject(Fault::Pause, nodes).await;
             } else {
                 stop = self.crash(nodes).await;
@@ -187,14 +187,14 @@ impl Script {
     /// Makes every message between nodes take longer than the nemesis needs to react to an event. A partition at that event then drops
     /// what the node sent after it. Elections are also contested more often.
     pub(super) async fn add_latency(&self) {
-        if self.allows(Family::Packet) && LATENCY_FROM <= self.failover_time().typical() {
+        if self.allows(FaultFamily::Packet) && LATENCY_FROM <= self.failover_time().typical() {
             self.begin(Fault::Packet(PacketFault::Latency), Target::All).await;
         }
     }
 
     /// Mostly duplicates many messages on all links, and often reorders them, if the nodes use datagrams. TCP would hide both.
     pub(super) async fn add_disorder(&self) {
-        if !self.allows(Family::Packet) || !self.observed().snapshot.uses_datagrams {
+        if !self.allows(FaultFamily::Packet) || !self.observed().snapshot.uses_datagrams {
             return;
         }
         if !self.one_in(4) {

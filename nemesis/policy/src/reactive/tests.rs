@@ -9,7 +9,7 @@ use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
-use crate::fault::{Family, Fault, Shape};
+use crate::fault::{Fault, FaultFamily, Shape};
 use crate::resolution::resolve;
 use crate::roster::Roster;
 use crate::schedule::Schedule;
@@ -52,6 +52,7 @@ impl Model {
             clients,
             spares: (nodes - 1) / 2,
             layout: Default::default(),
+            runbook: Default::default(),
         };
         let config = ReactiveConfig {
             nemeses: nemeses.parse().unwrap(),
@@ -221,7 +222,13 @@ fn a_slow_system_gets_every_family_in_a_run_of_the_default_length() {
 
 #[test]
 fn only_faults_happen_that_were_asked_for() {
-    for family in [Family::Partition, Family::Pause, Family::Kill, Family::Packet, Family::Power] {
+    for family in [
+        FaultFamily::Partition,
+        FaultFamily::Pause,
+        FaultFamily::Kill,
+        FaultFamily::Packet,
+        FaultFamily::Power,
+    ] {
         assert_eq!(Model::new(family.name(), 5, 2).run().families(), [family].into());
     }
     let schedule = Model::new("kill-primaries", 3, 2).run();
@@ -237,8 +244,8 @@ fn scenarios_both_kill_and_cut_the_power_if_both_were_asked_for() {
         episode.triggers.on.as_ref().is_some_and(|trigger| trigger.event == Event::NewPrimary)
     };
     let episodes = schedules.iter().flat_map(Schedule::episodes).filter(is_at_election);
-    let families: BTreeSet<Family> = episodes.map(|episode| episode.fault.family()).collect();
-    assert_eq!(families, [Family::Kill, Family::Power].into());
+    let families: BTreeSet<FaultFamily> = episodes.map(|episode| episode.fault.family()).collect();
+    assert_eq!(families, [FaultFamily::Kill, FaultFamily::Power].into());
 }
 
 #[test]

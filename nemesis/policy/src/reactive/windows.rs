@@ -2,10 +2,11 @@
 //!
 //! A *window* is the time in which a node restarts and catches up, or changes its role. Each write, sync, rename and send in it is a moment, and
 //! so is the first sync or rename of any other kind of file, such as a snapshot. A moment is offered only if none like it was before.
-//! A window also opens when one of the `values` changes, or an assertion is reached, for the first time in the run.
+//! A window also opens when one of the `values` changes, an assertion is reached, or a task of the operator begins, for the first time in the run.
 //! The time before the first fault is a window too, in which only the first write and sync of each kind of file count.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use replication_core::NodeId;
@@ -151,7 +152,11 @@ impl Windows {
                 return None;
             }
             Event::Change => {
-                self.note_change(node, detail, now);
+                self.note_change(node, detail, now..now + NEW_STATE_LENGTH);
+                return None;
+            }
+            Event::Task => {
+                self.note_change(node, &format!("task {detail}"), now..now + length);
                 return None;
             }
             Event::Ready => {
@@ -174,16 +179,14 @@ impl Windows {
         in_new_state
     }
 
-    fn note_change(&mut self, node: NodeId, name: &str, now: Duration) {
+    fn note_change(&mut self, node: NodeId, name: &str, during: Range<Duration>) {
         if KINDS_MAX <= self.changed.len() {
             return;
         }
         let is_first = self.changed.insert(name.to_owned());
         if is_first {
             let activity = Activity::InNewState(self.changed.len());
-            self.of_new_states
-                .entry(node)
-                .or_insert_with(|| Window::new(activity, now, now + NEW_STATE_LENGTH));
+            self.of_new_states.entry(node).or_insert_with(|| Window::new(activity, during.start, during.end));
         }
     }
 

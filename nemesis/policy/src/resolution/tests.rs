@@ -37,6 +37,7 @@ fn roster(members: usize) -> Roster {
         clients: node("clients"),
         spares: members.saturating_sub(2),
         layout: Default::default(),
+        runbook: Default::default(),
     }
 }
 
@@ -106,6 +107,7 @@ fn an_impossible_fault_is_skipped_with_the_reason() {
         clients: node("clients"),
         spares: 0,
         layout: Default::default(),
+        runbook: Default::default(),
     };
     let check = |fault: Fault, target: Target, roster: &Roster, state: &ClusterState, expected: &str| {
         assert_eq!(resolve(&episode(fault, target, 1), roster, state), Err(expected.to_owned()));

@@ -13,7 +13,7 @@ use rand_chacha::ChaCha8Rng;
 
 use super::Schedule;
 use crate::episode::{Episode, FaultId, Triggers};
-use crate::fault::{Family, Fault};
+use crate::fault::{Fault, FaultFamily};
 use crate::profile::quiet_period;
 use crate::profile::{Cadence, Nemesis, Profile};
 use crate::roster::Roster;
@@ -71,14 +71,14 @@ impl Schedule {
         let stream_of = |nemesis: &&'static Nemesis| FaultStream::new(nemesis, roster, profile.visibility());
         let streams: Vec<FaultStream> = nemeses.iter().map(stream_of).collect::<Result<_, _>>()?;
         let mut draws = overlapping(streams, nemeses, &pace, roster, seed);
-        if nemeses.iter().any(|nemesis| nemesis.name == Family::Kill.name()) {
+        if nemeses.iter().any(|nemesis| nemesis.name == FaultFamily::Kill.name()) {
             risk_the_last_copy(&mut draws, &pace, &mut stream(seed, "kill-all-at-last"));
             // Simulated runs are so many that chance combines these faults.
             if pace.visibility == Visibility::BlackBox {
                 draws.extend(restarts(nemeses, &pace, &mut stream(seed, "restarts")));
             }
         }
-        if nemeses.iter().any(|nemesis| nemesis.name == Family::Power.name()) {
+        if nemeses.iter().any(|nemesis| nemesis.name == FaultFamily::Power.name()) {
             draws.extend(outages(&pace, &mut stream(seed, "outages")));
         }
         draws.sort_by_key(|draw| (draw.from_ms, draw.until_ms, draw.seed));
@@ -159,7 +159,7 @@ impl Pace {
     }
 
     /// The shortest and the longest duration of a fault.
-    fn bounds_ms(&self, family: Family, band: Band) -> (u64, u64) {
+    fn bounds_ms(&self, family: FaultFamily, band: Band) -> (u64, u64) {
         let shortest_ms_max = self.tenths(3);
         let longest_ms_max = self.tenths(11);
         let below = |shortest_ms: u64| {
@@ -168,17 +168,21 @@ impl Pace {
         };
         match (family, band) {
             (
-                Family::Partition
-                | Family::Packet
-                | Family::Membership
-                | Family::Disk
-                | Family::Clock
-                | Family::Resource,
+                FaultFamily::Partition
+                | FaultFamily::Packet
+                | FaultFamily::Membership
+                | FaultFamily::Disk
+                | FaultFamily::Clock
+                | FaultFamily::Resource
+                | FaultFamily::Action
+                | FaultFamily::Upgrade,
                 _,
             ) => (self.tenths(3), self.tenths(10)),
-            (Family::Pause, Band::Below) => below(self.detector_ms / 10),
-            (Family::Kill | Family::Power, Band::Below) => below(DOWN_MS_MIN.min(self.detector_ms * 4 / 10)),
-            (Family::Pause | Family::Kill | Family::Power, Band::Above) => {
+            (FaultFamily::Pause, Band::Below) => below(self.detector_ms / 10),
+            (FaultFamily::Kill | FaultFamily::Power, Band::Below) => {
+                below(DOWN_MS_MIN.min(self.detector_ms * 4 / 10))
+            }
+            (FaultFamily::Pause | FaultFamily::Kill | FaultFamily::Power, Band::Above) => {
                 (self.detector_ms * 15 / 10, (self.detector_ms * 6).min(longest_ms_max))
             }
         }
@@ -266,7 +270,7 @@ impl Draw {
 #[derive(Clone)]
 struct FaultStream {
     name: &'static str,
-    family: Family,
+    family: FaultFamily,
     cadence: Cadence,
     attacks: ShuffleBag<(Fault, Vec<Target>)>,
     bands: ShuffleBag<Band>,

@@ -19,6 +19,7 @@ fn roster() -> Roster {
         clients: "clients".parse().unwrap(),
         spares: 2,
         layout: Default::default(),
+        runbook: Default::default(),
     }
 }
 

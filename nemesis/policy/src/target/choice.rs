@@ -88,6 +88,12 @@ impl ChoiceContext<'_> {
         }
     }
 
+    /// Whether `node` is neither outside the group, nor joining or leaving it.
+    pub(crate) fn is_in_service(&self, node: NodeId) -> bool {
+        let operator = &self.cluster_state.operator;
+        !operator.absent.contains(&node) && operator.changing != Some(node)
+    }
+
     /// The replicas that are members now, then the services.
     pub(crate) fn members(&self) -> Vec<NodeId> {
         let mut members = self.replicas();

@@ -1,16 +1,20 @@
 //! A fault in words. This is not in `report` because `tribunal-test` exposes these methods as part of its stable API.
 
-use nemesis_policy::{Effect, Family, Fault, Impact};
+use nemesis_policy::{Effect, Family, Fault, Impact, Reconfiguration, Rollout};
 use replication_core::NodeId;
 
-use super::{CLIENTS, FaultRecord};
+use super::{CLIENTS, FaultRecord, NoEffect};
 use crate::Moment;
 
 impl FaultRecord {
     /// What was done to which nodes, in a few words: `n1 n2 cut off`.
     pub fn label(&self) -> String {
         let nodes = self.names().join(" ");
+        if let Some(name) = self.action_name() {
+            return format!("{name} on {nodes}");
+        }
         match self.family() {
+            None if self.is_upgrade() => format!("{nodes} {}", self.change_of_version()),
             Some(Family::Partition) => {
                 match self.impact.as_ref().and_then(|impact| done_to_nodes(&impact.effect)) {
                     Some(done) => format!("{nodes} {done}"),
@@ -37,6 +41,9 @@ impl FaultRecord {
         let begin = self.begin();
         let end = self.end();
         let were = were(&self.nodes);
+        if let Some(sentence) = self.of_operator() {
+            return sentence;
+        }
         match self.family() {
             Some(Family::Kill) if self.is_stop() => {
                 format!("{nodes} {were} shut down at {begin} and started again at {end}")
@@ -79,6 +86,33 @@ impl FaultRecord {
                 format!("from {begin} to {end}, {nodes} had the {} fault `{}`", self.family, self.fault)
             }
         }
+    }
+
+    /// The sentence of a fault that only the operator of an external system has, or that it did not complete.
+    fn of_operator(&self) -> Option<String> {
+        let nodes = listed(&self.nodes);
+        let begin = self.begin();
+        let end = self.end();
+        let is_incomplete = self.no_effect == Some(NoEffect::Incomplete);
+        let done = if let Some(name) = self.action_name() {
+            format!("{nodes} ran the action `{name}` from {begin} to {end}")
+        } else if self.is_upgrade() {
+            format!(
+                "{nodes} {} shut down at {begin} and {} at {end}",
+                were(&self.nodes),
+                self.change_of_version()
+            )
+        } else if is_incomplete || self.fault == Fault::Membership(Reconfiguration::Wipe).name() {
+            format!("from {begin} to {end}, the members were changed ({})", self.resolved)
+        } else {
+            return None;
+        };
+        let why = self.seen_instead.as_deref().unwrap_or("the run ended first");
+        Some(if is_incomplete { format!("{done}, without success: {why}") } else { done })
+    }
+
+    fn change_of_version(&self) -> &'static str {
+        if self.fault == Fault::Upgrade(Rollout::Downgrade).name() { "downgraded" } else { "upgraded" }
     }
 
     fn names(&self) -> Vec<&str> {

@@ -27,6 +27,8 @@ pub enum PropertyKind {
     Assertion,
     /// A test command, which must exit with 0.
     Command,
+    /// A pattern of `must-log`, which some node must print.
+    LogLine,
 }
 
 /// Whether a property held. The worst comes first.
@@ -60,7 +62,7 @@ impl Property {
                 statuses.chunk_by(PartialEq::eq).map(|same| format!("{} {}", same.len(), same[0])).collect();
             (!counts.is_empty()).then(|| format!("{kind}s: {}", counts.join(", ")))
         };
-        [PropertyKind::Command, PropertyKind::Invariant, PropertyKind::Assertion]
+        [PropertyKind::Command, PropertyKind::Invariant, PropertyKind::Assertion, PropertyKind::LogLine]
             .into_iter()
             .filter_map(summary)
             .collect()
@@ -73,6 +75,7 @@ impl fmt::Display for PropertyKind {
             Self::Invariant => "invariant",
             Self::Assertion => "assertion",
             Self::Command => "command",
+            Self::LogLine => "log line",
         })
     }
 }

@@ -3,7 +3,7 @@
 use histories::History;
 use histories::checker::availability::longest_outage;
 use histories::journal::{Header, Nemesis};
-use nemesis_policy::{Family, Phase};
+use nemesis_policy::{FaultFamily, Phase};
 use replication_core::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
@@ -62,7 +62,7 @@ fn faults(history: &History) -> Vec<FaultRecord> {
 
 /// The name of the family whose faults begin with the journal's `event`.
 fn family_name(event: &str) -> &str {
-    match Family::ALL.iter().find(|family| family.event(Phase::Begin) == event) {
+    match FaultFamily::ALL.iter().find(|family| family.event(Phase::Begin) == event) {
         Some(family) => family.name(),
         None => event.strip_prefix("start-").unwrap_or(event),
     }

@@ -43,6 +43,7 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
 /// Whether `fault` can destroy data or depose a primary, and does more than slow a node down.
 pub(super) fn is_disruptive(fault: &FaultRecord) -> bool {
     destroys_data(fault)
+        || fault.action_name().is_some()
         || matches!(fault.family(), Some(Family::Partition | Family::Pause | Family::Membership))
 }
 

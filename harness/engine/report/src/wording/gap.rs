@@ -41,6 +41,13 @@ pub enum CoverageGap<'a> {
     NoEffectiveFault(NoEffect),
     /// The event of this fault of a schedule did not happen.
     UntriggeredFault(&'a FaultRecord),
+    /// The action with this `name` never succeeded. `failure` is that of its last run.
+    FailedAction {
+        name: &'a str,
+        failure: Option<&'a str>,
+    },
+    /// These members never ran the new version.
+    PartialUpgrade(&'a [NodeId]),
 }
 
 impl CoverageGap<'_> {
@@ -77,6 +84,14 @@ impl CoverageGap<'_> {
             Self::NoEffectiveFault(why) => {
                 Gap::minor("a fault that touches the system".to_owned()).because(in_words(why))
             }
+            Self::FailedAction { name, failure } => {
+                let why = failure
+                    .map_or_else(|| "it never ran".to_owned(), |why| format!("it never succeeded: {why}"));
+                Gap::minor(format!("the action `{name}`")).because(why)
+            }
+            Self::PartialUpgrade(nodes) => {
+                Gap::minor("an upgrade of every node".to_owned()).because(format!("none of {}", names(nodes)))
+            }
             Self::UntriggeredFault(FaultRecord { id, fault, skipped, .. }) => {
                 Gap { detail: skipped.clone(), ..Gap::minor(format!("fault {id} ({fault}) of the schedule")) }
             }
@@ -94,5 +109,6 @@ const fn in_words(why: NoEffect) -> &'static str {
         NoEffect::NoTraffic => "nothing was sent over the affected links",
         NoEffect::NothingDropped => "all unsynced data survived every power loss",
         NoEffect::NoEvent => "the event of its trigger did not happen",
+        NoEffect::Incomplete => "the operator's commands did not succeed",
     }
 }

@@ -9,6 +9,7 @@ use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, AnomalyKind, Key, Operation, plain};
 use record::NodeId;
+use record::fault::{Task, UnfinishedTask};
 use record::text::duration::nanos;
 
 use super::divergence::{self, ReplicaValue};
@@ -28,6 +29,8 @@ pub enum Violation<'a> {
     },
     /// After healing, no node became ready to replace the primary.
     NoSuccessor,
+    /// A node did not complete a task of the operator.
+    StuckTask { task: &'a UnfinishedTask, waited: Duration },
     /// The final write did not succeed.
     FinalWrite { waited: Duration },
     /// The final reads of `count` keys did not succeed.
@@ -67,6 +70,7 @@ impl Violation<'_> {
         match self {
             Self::Outage { .. }
             | Self::NoSuccessor
+            | Self::StuckTask { .. }
             | Self::FinalWrite { .. }
             | Self::FinalReads { .. }
             | Self::StarvedClient { .. }
@@ -82,6 +86,7 @@ impl Violation<'_> {
             Self::StarvedClient { operation, .. } => operation.key,
             Self::Outage { .. }
             | Self::NoSuccessor
+            | Self::StuckTask { .. }
             | Self::FinalWrite { .. }
             | Self::Lagging { .. }
             | Self::TooFewServed { .. }
@@ -96,6 +101,7 @@ impl Violation<'_> {
             | Self::MalformedReply { operation, .. } => Some(operation),
             Self::Outage { .. }
             | Self::NoSuccessor
+            | Self::StuckTask { .. }
             | Self::FinalWrite { .. }
             | Self::FinalReads { .. }
             | Self::Lagging { .. }
@@ -120,6 +126,17 @@ impl fmt::Display for Violation<'_> {
             Self::NoSuccessor => f.write_str(
                 "after everything had been healed, no node was ready to take over from the primary within the recovery time",
             ),
+            Self::StuckTask { task: UnfinishedTask { node, task, failure, .. }, waited } => {
+                let what = match task {
+                    Task::Run(name) => format!("run the action `{name}`"),
+                    Task::Undo(name) => format!("undone the action `{name}`"),
+                    Task::Join => "joined the group".to_owned(),
+                    Task::Leave => "left the group".to_owned(),
+                    Task::Restart => "become ready with the other version".to_owned(),
+                };
+                let why = failure.as_deref().unwrap_or("it was not ready");
+                write!(f, "{:.1} s after everything had been healed, {node} had not {what}: {why}", waited.as_secs_f64())
+            }
             Self::FinalWrite { waited } => write!(
                 f,
                 "no write was accepted within {:.1} s after everything had been healed",

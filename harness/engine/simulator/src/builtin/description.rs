@@ -47,6 +47,7 @@ pub fn roster<S: BuiltinSystem>(nodes: usize) -> Roster {
         clients: "clients".parse().expect("this is a valid name"),
         spares: S::CLAIMS.spares.of(nodes),
         layout: Default::default(),
+        runbook: Default::default(),
     }
 }
 

@@ -4,7 +4,7 @@
 
 use nemesis_policy::profile::Cadence;
 use nemesis_policy::{
-    COMMON_NODE, Family, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS, ROUND,
+    COMMON_NODE, FaultFamily, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS, ROUND,
     Roster, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 use rand::RngExt;
@@ -17,25 +17,43 @@ const SHARES: [(Strategy, u32); 4] =
 
 /// `round` has two shares, because few of its runs hold the right kind of message.
 const ORDERED: [Recipe; 5] = [
-    Recipe { nemeses: &[COMMON_NODE], families: &[Family::Partition, Family::Kill] },
-    Recipe { nemeses: &[TURNS], families: &[Family::Partition] },
-    Recipe { nemeses: &[ROUND], families: &[Family::Packet, Family::Pause, Family::Partition] },
-    Recipe { nemeses: &[ROUND], families: &[Family::Packet, Family::Pause, Family::Partition] },
-    Recipe { nemeses: &[LATE_VOTES], families: &[Family::Packet, Family::Pause, Family::Partition] },
+    Recipe { nemeses: &[COMMON_NODE], families: &[FaultFamily::Partition, FaultFamily::Kill] },
+    Recipe { nemeses: &[TURNS], families: &[FaultFamily::Partition] },
+    Recipe {
+        nemeses: &[ROUND],
+        families: &[FaultFamily::Packet, FaultFamily::Pause, FaultFamily::Partition],
+    },
+    Recipe {
+        nemeses: &[ROUND],
+        families: &[FaultFamily::Packet, FaultFamily::Pause, FaultFamily::Partition],
+    },
+    Recipe {
+        nemeses: &[LATE_VOTES],
+        families: &[FaultFamily::Packet, FaultFamily::Pause, FaultFamily::Partition],
+    },
 ];
 
 const CONTINUOUS: [Recipe; 9] = [
-    Recipe { nemeses: &[UNRELIABLE_NETWORK], families: &[Family::Packet] },
-    Recipe { nemeses: &[UNRELIABLE_NETWORK, "packet"], families: &[Family::Packet] },
-    Recipe { nemeses: &[UNRELIABLE_NETWORK, TURNS], families: &[Family::Packet, Family::Partition] },
-    Recipe { nemeses: &[UNRELIABLE_NETWORK, QUICK_RESTARTS], families: &[Family::Packet, Family::Kill] },
-    Recipe { nemeses: &[QUICK_RESTARTS], families: &[Family::Kill] },
-    Recipe { nemeses: &[QUICK_RESTARTS, TURNS], families: &[Family::Kill, Family::Partition] },
-    Recipe { nemeses: &[QUICK_RESTARTS, "bridge"], families: &[Family::Kill, Family::Partition] },
-    Recipe { nemeses: &[QUICK_RESTARTS, COMMON_NODE], families: &[Family::Kill, Family::Partition] },
+    Recipe { nemeses: &[UNRELIABLE_NETWORK], families: &[FaultFamily::Packet] },
+    Recipe { nemeses: &[UNRELIABLE_NETWORK, "packet"], families: &[FaultFamily::Packet] },
+    Recipe {
+        nemeses: &[UNRELIABLE_NETWORK, TURNS],
+        families: &[FaultFamily::Packet, FaultFamily::Partition],
+    },
+    Recipe {
+        nemeses: &[UNRELIABLE_NETWORK, QUICK_RESTARTS],
+        families: &[FaultFamily::Packet, FaultFamily::Kill],
+    },
+    Recipe { nemeses: &[QUICK_RESTARTS], families: &[FaultFamily::Kill] },
+    Recipe { nemeses: &[QUICK_RESTARTS, TURNS], families: &[FaultFamily::Kill, FaultFamily::Partition] },
+    Recipe { nemeses: &[QUICK_RESTARTS, "bridge"], families: &[FaultFamily::Kill, FaultFamily::Partition] },
+    Recipe {
+        nemeses: &[QUICK_RESTARTS, COMMON_NODE],
+        families: &[FaultFamily::Kill, FaultFamily::Partition],
+    },
     Recipe {
         nemeses: &[UNRELIABLE_NETWORK, QUICK_RESTARTS, "bridge"],
-        families: &[Family::Packet, Family::Kill, Family::Partition],
+        families: &[FaultFamily::Packet, FaultFamily::Kill, FaultFamily::Partition],
     },
 ];
 
@@ -64,7 +82,7 @@ pub(super) enum Strategy {
 #[derive(Debug)]
 struct Recipe {
     nemeses: &'static [&'static str],
-    families: &'static [Family],
+    families: &'static [FaultFamily],
 }
 
 impl Strategy {
@@ -109,8 +127,8 @@ fn mix(allowed: &Selection, roster: &Roster, rng: &mut ChaCha12Rng) -> Selection
         chosen.extend(allowed.nemeses().choose(rng).map(|nemesis| narrowed(nemesis, roster, rng)));
     }
     let takes_turns = rng.random_ratio(TURNS_PERCENT, 100);
-    if takes_turns && allows(allowed, Family::Partition) && named(TURNS).can_strike(roster) {
-        chosen.retain(|nemesis| nemesis.family != Family::Partition);
+    if takes_turns && allows(allowed, FaultFamily::Partition) && named(TURNS).can_strike(roster) {
+        chosen.retain(|nemesis| nemesis.family != FaultFamily::Partition);
         chosen.push(named(TURNS));
     }
     Selection::of(chosen)
@@ -130,7 +148,7 @@ fn narrowed(nemesis: &'static Nemesis, roster: &Roster, rng: &mut ChaCha12Rng) -
     singles.choose(rng).copied().unwrap_or(nemesis)
 }
 
-fn allows(allowed: &Selection, family: Family) -> bool {
+fn allows(allowed: &Selection, family: FaultFamily) -> bool {
     allowed.nemeses().iter().any(|nemesis| nemesis.is_family() && nemesis.family == family)
 }
 

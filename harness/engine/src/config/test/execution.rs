@@ -1,7 +1,7 @@
 //! How the nodes of a test are executed, which follows from its world and its system.
 
 use contract::System;
-use nemesis_policy::{Family, Visibility};
+use nemesis_policy::{Family, FaultFamily, Visibility};
 
 use super::{WorldKind, families};
 
@@ -51,11 +51,24 @@ impl Execution {
         if self.has_processes() { Visibility::BlackBox } else { Visibility::WhiteBox }
     }
 
-    /// The families of faults that can be injected into `system`.
+    /// The families of faults that can be injected into `system`, apart from actions and upgrades.
     pub fn families(self, system: &dyn System) -> Vec<Family> {
         let mut families = families(system);
         if self == Self::Traced {
             families.retain(|family| *family != Family::Resource);
+        }
+        families
+    }
+
+    /// The same with them.
+    pub fn fault_families(self, system: &dyn System) -> Vec<FaultFamily> {
+        let runbook = system.roster(system.claims().servers_default).runbook;
+        let mut families = Vec::from_iter(self.families(system).into_iter().map(FaultFamily::from));
+        if !runbook.actions.is_empty() {
+            families.push(FaultFamily::Action);
+        }
+        if runbook.upgrade.is_some() {
+            families.push(FaultFamily::Upgrade);
         }
         families
     }

@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use nemesis_policy::schedule::{Branch, Continuation, Interruption, Remainder};
-use nemesis_policy::{Agenda, Episode, Family, FaultId, Occurrence, Schedule, Triggers};
+use nemesis_policy::{Agenda, Episode, FaultFamily, FaultId, Occurrence, Schedule, Triggers};
 use record::fault::{FaultRecord, THREAD_STALL};
 use record::text::duration::nanos;
 use replication_core::NodeId;
@@ -102,7 +102,7 @@ impl Faults {
         let record = FaultRecord {
             // The faults of a schedule and the final kill are numbered from 1.
             id: 0,
-            family: Family::Pause.name().to_owned(),
+            family: FaultFamily::Pause.name().to_owned(),
             fault: THREAD_STALL.to_owned(),
             target: node.to_string(),
             nodes: vec![node],

@@ -6,8 +6,8 @@ use std::time::Duration;
 use contract::Pause;
 use histories::journal::{self, FaultEdge};
 use nemesis_policy::{
-    Action, ClusterState, Damage, Disturbance, Episode, Event, Family, FaultId, Impact, Phase, Plan, Target,
-    Trigger, Verification,
+    Action, ClusterState, Damage, Disturbance, Episode, Event, FaultFamily, FaultId, Impact, Phase, Plan,
+    Target, Trigger, Verification,
 };
 use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
@@ -101,7 +101,7 @@ impl Faults {
 
     pub(super) fn inject(
         &mut self,
-        family: Family,
+        family: FaultFamily,
         action: Action,
         mut record: FaultRecord,
         context: &mut FaultContext<'_>,
@@ -123,10 +123,14 @@ impl Faults {
             }
             Executor::Clients => context.world.pause_clients(Pause::EverySecondOf(self.clients)),
         }
-        match executor.verify(id, &action, context) {
-            Verification::Holds => record.verified = true,
-            Verification::DoesNot(seen) => record.seen_instead = Some(seen),
-            Verification::NotYet(_) => {}
+        if action.is_of_operator(&context.world.cluster().roster().runbook) {
+            self.operations.begin(&mut record, self.records.len());
+        } else {
+            match executor.verify(id, &action, context) {
+                Verification::Holds => record.verified = true,
+                Verification::DoesNot(seen) => record.seen_instead = Some(seen),
+                Verification::NotYet(_) => {}
+            }
         }
         note_damage(&mut record, context);
         if let Some(reactive) = &mut self.reactive
@@ -150,7 +154,9 @@ impl Faults {
         self.repaired.remove(&id);
         let pause = self.pause();
         let record = &mut self.records[active.record];
-        if record.repaired_ns.is_none() {
+        if active.action.is_of_operator(&context.world.cluster().roster().runbook) {
+            self.operations.end(record, active.record);
+        } else if record.repaired_ns.is_none() {
             active.verify_again(id, record, context);
         }
         let Active { action, executor, family, packets_before, .. } = active;
@@ -215,7 +221,10 @@ fn hits_only_clients(action: &Action, clients: NodeId) -> bool {
         | Action::FailDisk { .. }
         | Action::SetClock { .. }
         | Action::Limit { .. }
-        | Action::Change(_) => false,
+        | Action::Change(_)
+        | Action::Rejoin { .. }
+        | Action::Run { .. }
+        | Action::Install { .. } => false,
     }
 }
 
@@ -229,7 +238,7 @@ fn note_damage(record: &mut FaultRecord, context: &mut FaultContext<'_>) {
     }
 }
 
-fn edge(id: FaultId, family: Family, phase: Phase, value: Value, verified: Option<bool>) -> FaultEdge {
+fn edge(id: FaultId, family: FaultFamily, phase: Phase, value: Value, verified: Option<bool>) -> FaultEdge {
     let recorded = match phase {
         Phase::Begin => journal::Phase::Begin,
         Phase::End => journal::Phase::End,

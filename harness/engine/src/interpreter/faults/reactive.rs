@@ -49,7 +49,7 @@ impl Faults {
     fn snapshot(&self, context: &mut FaultContext<'_>) -> Snapshot {
         let cluster = context.world.cluster();
         let is_pending = |(id, fault): &(&FaultId, &Active)| {
-            matches!(fault.action, Action::Stop(_) | Action::Change(_))
+            (matches!(fault.action, Action::Stop(_)) || fault.family.is_of_operator())
                 && matches!(cluster.verify(**id, &fault.action), Verification::NotYet(_))
         };
         let pending = self.active.iter().filter(is_pending).map(|(id, _)| *id).collect();

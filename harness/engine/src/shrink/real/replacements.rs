@@ -3,7 +3,9 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Event, Family, Fault, FaultId, Shape, Target, Trigger, Triggers};
+use nemesis_policy::{
+    Episode, Event, Fault, FaultFamily, FaultId, Rollout, Shape, Target, Trigger, Triggers,
+};
 
 use crate::Case;
 use crate::shrink::evidence::Evidence;
@@ -108,10 +110,10 @@ impl Replacement {
     }
 }
 
-fn simplest(family: Family) -> Vec<Kind> {
+fn simplest(family: FaultFamily) -> Vec<Kind> {
     let of_primary = |fault| Kind::Single(fault, Target::Primaries);
     match family {
-        Family::Partition => vec![
+        FaultFamily::Partition => vec![
             of_primary(Fault::Partition(Shape::One)),
             // The primary keeps its quorum, and does not hear of the election that another node begins.
             Kind::Single(Fault::Partition(Shape::Bridge), Target::Backups),
@@ -119,9 +121,9 @@ fn simplest(family: Family) -> Vec<Kind> {
             of_primary(Fault::Partition(Shape::OneWayIn)),
             of_primary(Fault::Partition(Shape::OneWayOut)),
         ],
-        Family::Pause => vec![of_primary(Fault::Pause)],
-        Family::Kill => vec![of_primary(Fault::Kill)],
-        Family::Power => {
+        FaultFamily::Pause => vec![of_primary(Fault::Pause)],
+        FaultFamily::Kill => vec![of_primary(Fault::Kill)],
+        FaultFamily::Power => {
             vec![
                 of_primary(Fault::Power),
                 Kind::Single(Fault::Power, Target::All),
@@ -129,6 +131,10 @@ fn simplest(family: Family) -> Vec<Kind> {
                 Kind::TwoInterruptedRecoveries,
             ]
         }
+        FaultFamily::Upgrade => vec![
+            Kind::Single(Fault::Upgrade(Rollout::Rolling), Target::One),
+            Kind::Single(Fault::Upgrade(Rollout::AllAtOnce), Target::All),
+        ],
         _ => Vec::new(),
     }
 }

@@ -5,7 +5,7 @@ use std::iter::successors;
 use std::ops::Range;
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Family, FaultId};
+use nemesis_policy::{Episode, FaultFamily, FaultId};
 
 use super::pauses::gaps;
 use crate::shrink::evidence::Evidence;
@@ -67,7 +67,7 @@ fn guesses(episodes: &[Episode], bursts: &[&[Episode]], evidence: Evidence<'_>) 
 }
 
 fn restarts(episode: &Episode) -> bool {
-    matches!(episode.fault.family(), Family::Kill | Family::Power)
+    matches!(episode.fault.family(), FaultFamily::Kill | FaultFamily::Power)
 }
 
 /// All `parts` except one half, then except one quarter, and so on down to single parts. Early parts are removed first.

@@ -28,7 +28,6 @@ use super::Shared;
 use super::attempt::{Access, Attempt, Failure, Scope};
 use super::connection::Server;
 use super::operation::Operation;
-use crate::client::after;
 use crate::manifest::{EtcdSettings, Time};
 
 /// How many times a lease is renewed within its duration.
@@ -130,7 +129,7 @@ impl Etcd {
                 let renewal =
                     timeout(interval, self.call(&api::renew_lease(id), Access::Reads, &mut attempt)).await;
                 if !matches!(renewal, Ok(Ok(_))) {
-                    node = after(&shared.servers.nodes, node);
+                    node = shared.servers.nodes.after(node);
                 }
             }
         }

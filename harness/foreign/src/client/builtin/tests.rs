@@ -85,7 +85,7 @@ fn clients(client: &str, address: SocketAddr, object: Object, timeout: &str) -> 
     let manifest = Manifest::parse("x.toml", &text).unwrap();
     let node = NodeId::replica(1);
     let servers = Servers {
-        nodes: vec![node],
+        nodes: vec![node].into(),
         addresses: Addresses([(node, address)].into()),
         layout: Layout::default(),
     };

@@ -74,6 +74,10 @@ impl ClientThread {
         self.order(ClientCommand::Pause(pause));
     }
 
+    pub(super) fn set_members(&self, members: &[NodeId]) {
+        self.order(ClientCommand::SetMembers(members.to_vec()));
+    }
+
     /// Whether these clients are stopped. The error says what runs.
     pub(super) fn verify_pause(&self, interrupted: &AtomicBool) -> Result<(), String> {
         self.ask(ClientCommand::VerifyPause, || continue_unless(interrupted))

@@ -1,5 +1,7 @@
 //! The processes of a real cluster, and the network between them.
 
+mod supervisors;
+
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,7 +15,7 @@ use std::time::{Duration, Instant};
 use contract::log_checker::Shortage;
 use contract::observations::{self, UnexpectedExit};
 use contract::rng::{Purpose, stream};
-use contract::system::EVENT_LOG;
+use contract::system::{EVENT_LOG, HOSTS_FILE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
 use contract::world::Traffic;
 use contract::{Addresses, BrokenProgram, ClusterObserver, NodeConfig, NodeProgram, ProcessSystem};
@@ -22,8 +24,9 @@ use nemesis::lab::{
     NodeFileEvent, NodeState, ProbeResult,
 };
 use nemesis::machine::LinkState;
-use nemesis::machine::{DesiredState, Machine, Membership, Resources};
+use nemesis::machine::{DesiredState, Machine, Membership, Resources, Supervisors};
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
+use processes::cluster::operations::Roots;
 use processes::cluster::{
     DiskStates, FifoCleanup, LogLimit, NodeLogs, OUTPUTS, OrderFiles, Shortages, impairment,
     last_line_of_node,
@@ -56,6 +59,8 @@ pub(super) struct RealCluster {
     roster: Roster,
     pub(super) addresses: Addresses,
     commands: BTreeMap<NodeId, NodeCommand>,
+    images: BTreeMap<NodeId, Roots>,
+    hosts_file: PathBuf,
     pub(super) desired_state: DesiredState,
     logs: NodeLogs,
     orders: OrderFiles,
@@ -110,6 +115,12 @@ impl RealCluster {
                 added.err().map(|error| format!("file times do not follow the clocks of the nodes: {error}")),
             );
         }
+        let mut images = BTreeMap::new();
+        for (&node, command) in &commands {
+            images.extend(
+                Roots::of(system, node, &command.files, &command.directory)?.map(|roots| (node, roots)),
+            );
+        }
         let homes = commands.iter().map(|(node, command)| (*node, command.directory.clone())).collect();
         Ok(Self {
             admin: None,
@@ -125,7 +136,9 @@ impl RealCluster {
             is_external: system.is_external(),
             limited: BTreeMap::new(),
             exits: Vec::new(),
-            desired_state: DesiredState::default(),
+            desired_state: DesiredState::of(&roster),
+            images,
+            hosts_file: config.directory.join(HOSTS_FILE),
             logs: NodeLogs::new(system.observer(&roster), homes),
             orders: OrderFiles::default(),
             _fifos: FifoCleanup::of(nodes.iter().map(|node| config.directory.join(node.as_str()))),
@@ -562,6 +575,10 @@ impl Machine for RealCluster {
 
     fn membership(&mut self) -> Option<&mut dyn Membership> {
         if self.admin.is_some() { Some(self) } else { None }
+    }
+
+    fn supervisors(&mut self) -> Option<&mut dyn Supervisors> {
+        Some(self)
     }
 
     fn resources(&mut self) -> Option<&mut dyn Resources> {

@@ -21,6 +21,7 @@ fn roster(replicas: usize) -> Roster {
         clients: node("clients"),
         spares: replicas.saturating_sub(1) / 2,
         layout: Default::default(),
+        runbook: Default::default(),
     }
 }
 

@@ -8,7 +8,7 @@ use strum::VariantArray;
 
 use super::{draw, profile, roster};
 use crate::episode::Episode;
-use crate::fault::{Family, Fault, PacketFault, Reconfiguration, Shape};
+use crate::fault::{Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
 use crate::profile::{Profile, ProfileError, catalogue};
 use crate::roster::Roster;
 use crate::schedule::Schedule;
@@ -22,7 +22,7 @@ fn length(episode: &Episode) -> Duration {
     episode.triggers.lasts.unwrap_or(episode.until - episode.from)
 }
 
-fn count_by_family(schedule: &Schedule) -> BTreeMap<Family, usize> {
+fn count_by_family(schedule: &Schedule) -> BTreeMap<FaultFamily, usize> {
     let mut counts = BTreeMap::new();
     for episode in schedule.episodes() {
         *counts.entry(episode.fault.family()).or_default() += 1;
@@ -57,8 +57,8 @@ fn the_schedule_of_a_seed_has_not_changed() {
 }
 
 /// The families that `all` means.
-fn usual_families() -> Vec<Family> {
-    Family::ALL.iter().copied().filter(|family| family.is_in_all()).collect()
+fn usual_families() -> Vec<FaultFamily> {
+    FaultFamily::ALL.iter().copied().filter(|family| family.is_in_all()).collect()
 }
 
 #[test]
@@ -421,6 +421,7 @@ fn faults_that_need_more_nodes_are_not_drawn_and_refused_when_named() {
         clients: "clients".parse().unwrap(),
         spares: 1,
         layout: Default::default(),
+        runbook: Default::default(),
     };
     for seed in 0..SEEDS / 5 {
         for episode in Schedule::draw(&profile("all", 5, 30), seed, &two).unwrap().episodes() {
@@ -526,7 +527,8 @@ fn extreme_profiles_give_schedules_within_the_limits() {
 fn a_nemesis_for_services_never_hits_a_replica() {
     for seed in 0..SEEDS {
         let schedule = draw("kill-service,partition", 30, seed);
-        let mut kills = schedule.episodes().iter().filter(|episode| episode.fault.family() == Family::Kill);
+        let mut kills =
+            schedule.episodes().iter().filter(|episode| episode.fault.family() == FaultFamily::Kill);
         assert!(kills.all(|kill| kill.target == Target::Services), "seed {seed}: {schedule}");
     }
 }

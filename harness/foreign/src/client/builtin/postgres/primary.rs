@@ -19,7 +19,7 @@ pub(super) async fn find(settings: &PostgresSettings, attempt: &Attempt<'_>) -> 
     }
     // They are asked at the same time, because one that is down may never answer.
     let mut others = JoinSet::new();
-    for &node in attempt.shared.servers.nodes.iter().filter(|node| **node != attempt.node) {
+    for node in attempt.shared.servers.nodes.current().into_iter().filter(|node| *node != attempt.node) {
         let settings = settings.clone();
         let shared = Arc::clone(attempt.shared);
         others.spawn_local(async move { if_primary(node, &settings, &shared).await });

@@ -1,0 +1,64 @@
+//! What both worlds do to the files of nodes for the operator.
+
+use std::fs::{self, OpenOptions};
+use std::io::{self, Write};
+use std::path::Path;
+
+use contract::ProcessSystem;
+use nemesis::lab::safe_open;
+use nemesis::node_files::{Files, Root};
+use nemesis::runbook::{ORDERS, Order, Version};
+use replication_core::NodeId;
+
+/// The directories of overlayfs in the writable layer of an image.
+const OVERLAY: [&str; 2] = ["upper", "work"];
+
+/// The root directories of a node whose upgrade replaces its image.
+#[derive(Debug)]
+pub struct Roots {
+    pub old: Root,
+    pub new: Root,
+}
+
+impl Roots {
+    /// Those of `node`, which has these `files` at its first start. Call it once, before that start.
+    pub fn of(
+        system: &dyn ProcessSystem,
+        node: NodeId,
+        files: &Files,
+        home: &Path,
+    ) -> io::Result<Option<Self>> {
+        let Some(old) = files.root() else { return Ok(None) };
+        Ok(system.upgraded_root(node, old, home)?.map(|new| Self { old: old.clone(), new }))
+    }
+
+    /// Gives `files` the root of `version`.
+    pub fn select(&self, version: Version, files: &mut Files) {
+        if let Files::WithRoot(_, root) = files {
+            root.clone_from(if version == Version::New { &self.new } else { &self.old });
+        }
+    }
+}
+
+/// Appends `order` to those of the node with this `home`.
+pub fn append_order(home: &Path, order: &Order) -> io::Result<()> {
+    let line = serde_json::to_string(order)? + "\n";
+    safe_open::open_with(&home.join(ORDERS), OpenOptions::new().create(true).append(true))?
+        .write_all(line.as_bytes())
+}
+
+/// Replaces the text of a hosts file that programs have mounted, and may be reading. So it is never empty.
+pub fn rewrite_hosts(path: &Path, text: &str) -> io::Result<()> {
+    let mut file = safe_open::open_with(path, OpenOptions::new().write(true))?;
+    file.write_all(text.as_bytes())?;
+    file.set_len(text.len() as u64)
+}
+
+/// Empties the writable `layer` of a node that is down, as a new container would have it. The old files are only moved aside, because
+/// programs may have made them impossible to remove.
+pub fn renew_layer(layer: &Path) -> io::Result<()> {
+    let aside = layer.join(format!("replaced-{}", fs::read_dir(layer)?.count()));
+    fs::create_dir(&aside)?;
+    let mut existing = OVERLAY.into_iter().filter(|name| layer.join(name).exists());
+    existing.try_for_each(|name| fs::rename(layer.join(name), aside.join(name)))
+}

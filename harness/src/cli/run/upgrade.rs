@@ -1,0 +1,78 @@
+//! `--upgrade-from` and `--upgrade-to`: a system with two versions, from manifests or images that have one each.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use clap::Args;
+use foreign::Package;
+use foreign::package::OtherVersions;
+use nemesis::{FaultFamily, Selection};
+use tempfile::TempDir;
+use trials::{Registry, Settings};
+
+use crate::cli::CliError;
+
+/// The directory of a store with the combined manifests.
+const DIRECTORY: &str = ".upgrades";
+
+#[derive(Debug, Default, Args)]
+pub(in crate::cli) struct UpgradeArgs {
+    /// Begin with this version, and upgrade under load: a manifest, a Compose file or an image
+    #[arg(long, value_name = "OLD", help_heading = "Faults")]
+    upgrade_from: Option<String>,
+    /// Upgrade to this version under load: a manifest, a Compose file or an image
+    #[arg(long, value_name = "NEW", help_heading = "Faults")]
+    upgrade_to: Option<String>,
+}
+
+impl UpgradeArgs {
+    /// Replaces the system of `settings` by a copy in the `store` that has both versions, and adds the nemesis that upgrades it.
+    pub(super) fn apply(
+        &self,
+        settings: &mut Settings,
+        registry: &Registry,
+        store: &Path,
+    ) -> Result<(), CliError> {
+        let versions = OtherVersions { old: self.upgrade_from.as_deref(), new: self.upgrade_to.as_deref() };
+        if versions.old.is_none() && versions.new.is_none() {
+            return Ok(());
+        }
+        let system = registry.installed(&settings.system).map_err(CliError::arguments)?;
+        let shipped = foreign::shipped::ALL.iter().find(|shipped| shipped.name == system.name());
+        let package = match (system.manifest(), shipped) {
+            (Some(path), _) => Package::load(&path).map_err(CliError::arguments)?,
+            (None, Some(shipped)) => Package::shipped(shipped),
+            (None, None) => {
+                return Err(CliError::arguments(format!(
+                    "an upgrade needs a system with a manifest, which {system} is not"
+                )));
+            }
+        };
+        let manifest = save(&package, versions, &store.join(DIRECTORY));
+        settings.system = manifest
+            .map_err(|error| CliError::arguments(format!("cannot upgrade {system}: {error}")))?
+            .as_path()
+            .into();
+        let upgrade = FaultFamily::Upgrade;
+        let has_upgrade = |named: Selection| named.nemeses().iter().any(|nemesis| nemesis.family == upgrade);
+        if settings.nemesis == Selection::NONE {
+            settings.nemesis = upgrade.to_string();
+        } else if !settings.nemesis.parse().is_ok_and(has_upgrade) {
+            settings.nemesis = format!("{},{upgrade}", settings.nemesis);
+        }
+        Ok(())
+    }
+}
+
+/// Writes the combined package to a directory in `parent` that is named after its contents. Returns the path of its manifest.
+fn save(package: &Package, versions: OtherVersions<'_>, parent: &Path) -> io::Result<PathBuf> {
+    fs::create_dir_all(parent)?;
+    let draft = TempDir::new_in(parent)?;
+    let manifest = package.save_with_upgrade(versions, draft.path())?;
+    let combined = Package::load(&manifest).map_err(|error| io::Error::other(error.message))?;
+    let directory = parent.join(combined.digest());
+    match fs::rename(draft.path(), &directory) {
+        Err(error) if !directory.is_dir() => Err(error),
+        Ok(()) | Err(_) => Ok(directory.join(manifest.file_name().unwrap_or_default())),
+    }
+}

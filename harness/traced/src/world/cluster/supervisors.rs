@@ -1,0 +1,41 @@
+//! How the operator reaches the nodes of a simulated cluster.
+
+use std::io;
+use std::path::Path;
+
+use contract::system::HOSTS_FILE;
+use nemesis::machine::Supervisors;
+use nemesis::runbook::{Member, Order, TaskReport, Version};
+use processes::cluster::operations::{append_order, renew_layer, rewrite_hosts};
+use procsim::{LAYER, STORAGE};
+use replication_core::NodeId;
+
+use super::TracedCluster;
+use crate::world::hosts;
+
+impl Supervisors for TracedCluster {
+    fn order(&mut self, node: NodeId, order: &Order) -> io::Result<()> {
+        let id = self.hosts.id(node);
+        append_order(&self.hosts.home(&self.simulation, id), order)?;
+        self.simulation.notify(id)
+    }
+
+    fn take_reports(&mut self) -> Vec<TaskReport> {
+        self.logs.take_task_reports()
+    }
+
+    fn install(&mut self, node: NodeId, version: Version) -> io::Result<()> {
+        let has_other_image = self.hosts.select_image(node, version);
+        if !has_other_image {
+            return Ok(());
+        }
+        let layer = Path::new(LAYER).strip_prefix(STORAGE).expect("it lies in the storage");
+        renew_layer(&self.simulation.storage(self.hosts.id(node)).join(layer))
+    }
+
+    fn set_names(&mut self, members: &[Member]) -> io::Result<()> {
+        let text = hosts::addresses(&self.roster).with_moved(members).hosts_file(&self.roster.layout);
+        let mut files = self.hosts.all().map(|(id, _)| self.simulation.storage(id).join(HOSTS_FILE));
+        files.try_for_each(|file| rewrite_hosts(&file, &text))
+    }
+}

@@ -1,0 +1,32 @@
+//! How the operator reaches the nodes of a real cluster.
+
+use std::io;
+
+use nemesis::machine::Supervisors;
+use nemesis::runbook::{Member, Order, TaskReport, Version};
+use processes::cluster::operations::{append_order, renew_layer, rewrite_hosts};
+use replication::NodeId;
+
+use super::RealCluster;
+
+impl Supervisors for RealCluster {
+    fn order(&mut self, node: NodeId, order: &Order) -> io::Result<()> {
+        append_order(&self.commands[&node].directory, order)
+    }
+
+    fn take_reports(&mut self) -> Vec<TaskReport> {
+        self.read_logs();
+        self.logs.take_task_reports()
+    }
+
+    fn install(&mut self, node: NodeId, version: Version) -> io::Result<()> {
+        let Some(roots) = self.images.get(&node) else { return Ok(()) };
+        let command = self.commands.get_mut(&node).expect("every node has a command");
+        roots.select(version, &mut command.files);
+        renew_layer(&roots.old.layer)
+    }
+
+    fn set_names(&mut self, members: &[Member]) -> io::Result<()> {
+        rewrite_hosts(&self.hosts_file, &self.addresses.with_moved(members).hosts_file(&self.roster.layout))
+    }
+}

@@ -1,0 +1,173 @@
+//! The families of faults.
+
+use std::fmt;
+
+use strum::{EnumMessage, IntoStaticStr, VariantArray};
+
+use super::Phase;
+
+/// A kind of fault. Random schedules draw its faults together.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
+)]
+#[strum(serialize_all = "kebab-case")]
+pub enum FaultFamily {
+    /// Links drop all packets, in every shape below.
+    Partition,
+    /// Nodes are stopped and resumed, before or after a failure detector notices.
+    Pause,
+    /// Nodes are killed and started again.
+    Kill,
+    /// Messages are lost, delayed, duplicated, reordered or held, in every way below.
+    Packet,
+    /// The members of the group change while it serves clients, in every way below.
+    Membership,
+    /// Nodes lose power: they are killed, and lose everything that they had not synced.
+    Power,
+    /// The disks of nodes are slow, full or broken, in most ways below.
+    Disk,
+    /// The wall clocks of nodes are skewed, jump or drift, in every way below.
+    Clock,
+    /// Nodes are short of CPU time, memory or file descriptors, in every way below.
+    Resource,
+    /// A node runs one of the actions of its manifest, such as a compaction or a backup.
+    Action,
+    /// Nodes are restarted with another version.
+    Upgrade,
+}
+
+/// The families that a protocol in Rust can get. It is part of a stable API, and so cannot grow as [`FaultFamily`] does.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
+)]
+#[strum(serialize_all = "kebab-case")]
+pub enum Family {
+    /// Links drop all packets, in every shape below.
+    Partition,
+    /// Nodes are stopped and resumed, before or after a failure detector notices.
+    Pause,
+    /// Nodes are killed and started again.
+    Kill,
+    /// Messages are lost, delayed, duplicated, reordered or held, in every way below.
+    Packet,
+    /// The members of the group change while it serves clients, in every way below.
+    Membership,
+    /// Nodes lose power: they are killed, and lose everything that they had not synced.
+    Power,
+    /// The disks of nodes are slow, full or broken, in most ways below.
+    Disk,
+    /// The wall clocks of nodes are skewed, jump or drift, in every way below.
+    Clock,
+    /// Nodes are short of CPU time, memory or file descriptors, in every way below.
+    Resource,
+}
+
+impl FaultFamily {
+    /// Every family.
+    pub const ALL: &'static [Self] = Self::VARIANTS;
+
+    /// `partition`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Whether `all` means this family, too. Those that any system could get do not belong to it if they came later, so that old
+    /// commands keep their meaning.
+    pub const fn is_in_all(self) -> bool {
+        match self {
+            Self::Partition
+            | Self::Pause
+            | Self::Kill
+            | Self::Packet
+            | Self::Membership
+            | Self::Action
+            | Self::Upgrade => true,
+            Self::Power | Self::Disk | Self::Clock | Self::Resource => false,
+        }
+    }
+
+    /// Whether its faults are what an operator does on purpose.
+    pub const fn is_of_operator(self) -> bool {
+        matches!(self, Self::Membership | Self::Action | Self::Upgrade)
+    }
+
+    /// The name of this event in the journal.
+    pub const fn event(self, phase: Phase) -> &'static str {
+        match (self, phase) {
+            (Self::Partition, Phase::Begin) => "start-partition",
+            (Self::Partition, Phase::End) => "stop-partition",
+            (Self::Pause, Phase::Begin) => "pause",
+            (Self::Pause, Phase::End) => "resume",
+            (Self::Kill, Phase::Begin) => "kill",
+            (Self::Kill, Phase::End) => "start",
+            (Self::Packet, Phase::Begin) => "start-packet",
+            (Self::Packet, Phase::End) => "stop-packet",
+            (Self::Membership, Phase::Begin) => "change-members",
+            (Self::Membership, Phase::End) => "restore-members",
+            (Self::Power, Phase::Begin) => "lose-power",
+            (Self::Power, Phase::End) => "restore-power",
+            (Self::Disk, Phase::Begin) => "start-disk",
+            (Self::Disk, Phase::End) => "stop-disk",
+            (Self::Clock, Phase::Begin) => "set-clock",
+            (Self::Clock, Phase::End) => "reset-clock",
+            (Self::Resource, Phase::Begin) => "limit",
+            (Self::Resource, Phase::End) => "lift-limit",
+            (Self::Action, Phase::Begin) => "start-action",
+            (Self::Action, Phase::End) => "stop-action",
+            (Self::Upgrade, Phase::Begin) => "start-upgrade",
+            (Self::Upgrade, Phase::End) => "stop-upgrade",
+        }
+    }
+}
+
+impl Family {
+    /// Every family.
+    pub const ALL: &'static [Self] = Self::VARIANTS;
+
+    /// `partition`.
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// Whether `--nemesis all` includes it.
+    pub const fn is_in_all(self) -> bool {
+        self.widened().is_in_all()
+    }
+
+    /// The name of this event in the journal.
+    pub const fn event(self, phase: Phase) -> &'static str {
+        self.widened().event(phase)
+    }
+
+    const fn widened(self) -> FaultFamily {
+        match self {
+            Self::Partition => FaultFamily::Partition,
+            Self::Pause => FaultFamily::Pause,
+            Self::Kill => FaultFamily::Kill,
+            Self::Packet => FaultFamily::Packet,
+            Self::Membership => FaultFamily::Membership,
+            Self::Power => FaultFamily::Power,
+            Self::Disk => FaultFamily::Disk,
+            Self::Clock => FaultFamily::Clock,
+            Self::Resource => FaultFamily::Resource,
+        }
+    }
+}
+
+impl From<Family> for FaultFamily {
+    fn from(family: Family) -> Self {
+        family.widened()
+    }
+}
+
+impl fmt::Display for FaultFamily {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}
+
+impl fmt::Display for Family {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.name())
+    }
+}

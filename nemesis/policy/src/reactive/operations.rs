@@ -1,0 +1,131 @@
+//! Scenarios in which the operator acts, alone or while another fault strikes. Each returns `None` if it cannot continue.
+
+use std::time::Duration;
+
+use replication_core::NodeId;
+
+use super::observed::Observed;
+use super::script::{Injected, Script};
+use super::single::{Attacks, await_completion, await_reaction};
+use crate::fault::{Fault, FaultFamily, Rollout, Shape};
+use crate::target::Target;
+use crate::trigger::{Event, Trigger};
+
+/// The shortest time from the beginning of a task to a fault, unless that comes at once.
+const DELAY_MIN: Duration = Duration::from_millis(1);
+
+/// One fault of the operator, without another one. Those that can be undone last for `length_min`.
+pub(super) async fn alone(operator: &Attacks, script: &Script, length_min: Duration) -> Option<()> {
+    let (fault, injected) = operator.inject(script, None).await?;
+    let earliest_end = script.now() + length_min;
+    await_completion(script, &injected).await;
+    match fault {
+        Fault::Upgrade(Rollout::Rolling) => return continue_upgrade(script, injected).await,
+        Fault::Upgrade(_) => return Some(()),
+        Fault::Action(Some(name)) if !script.config().roster.runbook.action(name)?.has_undo => {
+            return Some(());
+        }
+        Fault::Action(_) => script.sleep(script.failovers(0.1..=2.0)).await,
+        _ => script.let_clients_work().await,
+    }
+    script.sleep(earliest_end.saturating_sub(script.now())).await;
+    Some(())
+}
+
+/// A fault of `other` strikes while a node performs a task, or right after the operator is done.
+pub(super) async fn overlapped(operator: &Attacks, other: &Attacks, script: &Script) -> Option<()> {
+    let (fault, operation) = operator.inject(script, None).await?;
+    let is_upgrade = fault.family() == FaultFamily::Upgrade;
+    // The tasks of an upgrade come at its end, and so do those that restore the members.
+    let restores_members = fault.family() == FaultFamily::Membership && 2 <= operation.nodes.len();
+    if is_upgrade || (restores_members && script.one_in(4)) {
+        await_completion(script, &operation).await;
+        script.end([operation.clone()]).await;
+    }
+    let node = await_task(script, fault).await?;
+    if script.one_in(4) {
+        script.until(script.config().recovery, Observed::is_operator_idle).await;
+    } else {
+        await_moment_in_task(script).await;
+    }
+    let victim = match script.number(1..=4) {
+        1 | 2 => Some(node),
+        3 => script.primary(),
+        _ => None,
+    };
+    let (fault, injected) = match victim.filter(|victim| !script.observed().is_absent(*victim)) {
+        Some(victim) => other.inject_at(script, victim).await?,
+        None => other.inject(script, None).await?,
+    };
+    if script.one_in(2) {
+        script.sleep(other.brief(script)).await;
+    } else {
+        await_reaction(script, fault, &injected).await;
+    }
+    script.end([injected]).await;
+    await_completion(script, &operation).await;
+    Some(())
+}
+
+/// A backup misses so many writes that the others have discarded that part of their logs. Actions such as a compaction help with that.
+pub(super) async fn lag(script: &Script) -> Option<()> {
+    let backup = script.pick(&script.replicas_except(&Vec::from_iter(script.primary())))?;
+    let mut absence = script.remove(&[backup]).await;
+    if absence.is_empty() {
+        absence.push(script.begin(Fault::Partition(Shape::One), script.target(&[backup])).await?);
+    }
+    let runbook = &script.config().roster.runbook;
+    let time_left = script.window().end.saturating_sub(script.now());
+    // Logs are cut in steps, so the oldest entry can be twice as old as the threshold.
+    let writes = runbook.snapshot_after.map_or(u32::MAX, |writes| writes.saturating_mul(2));
+    script.writes_within(writes, time_left.mul_f64(0.6)).await;
+    if script.allows(FaultFamily::Action) {
+        for action in runbook.actions.iter().filter(|action| !action.has_undo) {
+            if let Some(injected) = script.begin(Fault::Action(Some(action.name)), Target::Primaries).await {
+                let timeout = script.failovers(1.0..=1.0);
+                script.until(timeout, Observed::is_operator_idle).await;
+                script.end([injected]).await;
+            }
+        }
+    }
+    script.end(absence).await;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// Ends the upgrade of the `first` node. More nodes may follow, each when the one before it is ready.
+async fn continue_upgrade(script: &Script, first: Injected) -> Option<()> {
+    script.end([first]).await;
+    while script.one_in(2) {
+        script.until(script.config().recovery, Observed::is_operator_idle).await;
+        script.let_clients_work().await;
+        let next = script.begin(Fault::Upgrade(Rollout::Rolling), Target::One).await?;
+        await_completion(script, &next).await;
+        script.end([next]).await;
+    }
+    Some(())
+}
+
+/// Waits until a node begins a task of `fault`, and returns it. Most changes of the members have two.
+async fn await_task(script: &Script, fault: Fault) -> Option<NodeId> {
+    let timeout = script.failover_time().timeout();
+    let first = script.event(Trigger::next(Event::Task), timeout).await?;
+    if fault.family() == FaultFamily::Membership && script.one_in(2) {
+        let second = script.event(Trigger::next(Event::Task), script.failovers(1.0..=1.0)).await;
+        return second.unwrap_or(first).node;
+    }
+    first.node
+}
+
+/// A task may take a millisecond or several seconds, so every order of magnitude is as likely as any other.
+async fn await_moment_in_task(script: &Script) {
+    let longest = script.failovers(1.0..=1.0).max(DELAY_MIN);
+    if script.allows(FaultFamily::Power) && script.one_in(3) {
+        let sync = Trigger { count: script.number(1..=6), ..Trigger::next(Event::FileSync) };
+        script.event(sync, longest).await;
+    } else {
+        let doublings_max = (longest.as_millis() / DELAY_MIN.as_millis()).ilog2();
+        let delay = DELAY_MIN * 2_u32.saturating_pow(script.number(0..=doublings_max));
+        script.sleep(script.scaled(delay, 0.5..=1.0)).await;
+    }
+}
