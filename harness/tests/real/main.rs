@@ -38,6 +38,7 @@ mod machines;
 mod maelstrom;
 mod maelstrom_protocol;
 mod marks;
+mod operated_raft;
 mod partitions;
 mod probes;
 mod program;

@@ -10,8 +10,8 @@ use crate::turns::Kind;
 use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
-    images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, reactive, roles, runs,
-    scenario, series, shop, stale_reads, test_commands, traced, watches,
+    images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, reactive,
+    roles, runs, scenario, series, shop, stale_reads, test_commands, traced, watches,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -46,6 +46,11 @@ const LONG: &[&str] = &[
     "simulated_clients_see_the_flaws_that_real_runs_find",
     "a_simulated_group_makes_every_change_of_its_members",
     "a_frequent_failure_hides_no_other_of_its_kind",
+    "two_overlapping_changes_of_members_split_a_raft_group",
+    "a_wiped_raft_node_that_keeps_its_id_elects_a_stale_one",
+    "a_field_that_an_old_raft_node_drops_is_missed_when_it_leads",
+    "a_stalled_sync_blocks_writes_until_the_fault_ends",
+    "bit_rot_is_verified_in_the_files",
     "an_excuse_names_its_alarm_or_its_exit_message",
     "a_failure_that_needs_a_snapshot_is_not_blamed_on_the_system",
     "a_campaign_counts_the_cpu_time_of_simulated_programs",
@@ -196,6 +201,7 @@ const COMPUTING: &[&[Test]] = &[
     causality::TESTS,
     stale_reads::TESTS,
     reactive::SIMULATED,
+    operated_raft::SIMULATED,
     flaws::SIMULATED,
     foreign::SIMULATED,
     runs::SIMULATED,

@@ -1,0 +1,82 @@
+//! The bugs of the Raft server that need a change of members or of versions. Its nodes make the changes themselves, at fixed times.
+
+use buggy_raft::Bug;
+
+use crate::program::Workdir;
+use crate::runner::Test;
+
+pub(crate) const SIMULATED: &[Test] = &[
+    ("two_overlapping_changes_of_members_split_a_raft_group", || {
+        let script = "case {name} in n4) sleep 4; join n1;; n5) sleep 5; join n1;; *) serve old;; esac";
+        check(Bug::OverlappingChanges, script, &partition("1500ms", "7s", "'n1', 'n4', 'n5'"));
+    }),
+    ("a_wiped_raft_node_that_keeps_its_id_elects_a_stale_one", || {
+        let wipe = "serve old & sleep 3; ask remove n1 n4; kill $!; rm raft.*; echo became follower; init; serve old";
+        let script = format!(
+            "case {{name}} in n2) {wipe};; n4) sleep 2; join n1 n2;; n5) sleep 99;; *) serve old;; esac"
+        );
+        check(
+            Bug::VoteAfterWipe,
+            &script,
+            &(partition("500ms", "4s", "'n3'") + &partition("4s", "7s", "'n2', 'n3'")),
+        );
+    }),
+    ("a_field_that_an_old_raft_node_drops_is_missed_when_it_leads", || {
+        let script = "case {name} in n1) serve new;; n2|n3) serve old;; *) sleep 99;; esac";
+        check(Bug::DroppedField, script, &partition("2s", "5s", "'n1'"));
+    }),
+];
+
+/// Makes `n1` the first leader: it has the longest log, and `n3` starts late.
+const FIRST_LEADER: &str = r#"case {name} in
+n1) printf '%s\\n' '{"Term":{"term":1,"vote":0}}' '{"Entry":{"index":0,"entry":{"term":1,"request":null}}}' >raft.wal;;
+n3) sleep 2;;
+esac"#;
+
+/// Whether a client asks the right node in time depends on the seed.
+const SEEDS_MAX: u64 = 3;
+
+/// Checks that some seed finds `bug`, and that the same run is valid without it. Each of five nodes runs `script`.
+fn check(bug: Bug, script: &str, schedule: &str) {
+    let workdir = Workdir::new();
+    workdir.write("faults.toml", schedule);
+    workdir.write("buggy.toml", manifest(bug.into(), script));
+    workdir.write("correct.toml", manifest("correct", script));
+    let run = |system: &str, seed: u64| {
+        let options = "--world sim -w register -r 10 --concurrency 5 --schedule faults.toml --time-limit 8s";
+        workdir.run(&format!("-s {system}.toml {options} --seed {seed}"))
+    };
+    let mut runs = (1..=SEEDS_MAX).map(|seed| (seed, run("buggy", seed)));
+    let (seed, ended) = runs.find(|(_, ended)| !ended.is_valid()).expect("a seed finds the bug");
+    ended.exits(1).says(&["read"]);
+    run("correct", seed).exits(0);
+}
+
+fn manifest(bug: &str, script: &str) -> String {
+    let program = std::env::current_exe().expect("this binary has a path");
+    let base = buggy_raft::manifest(&program, None);
+    let kept: Vec<&str> =
+        base.lines().filter(|line| !line.starts_with("run ") && !line.starts_with("nodes ")).collect();
+    let kept = kept.join("\n");
+    let program = program.display();
+    format!(
+        r#"{kept}
+nodes = 5
+spares = 0
+run = """
+serve() {{ exec '{program}' raft-member $1 {bug} {{name}} n1 n2 n3; }}
+init() {{ '{program}' raft-admin init {bug} {{name}}; }}
+ask() {{ change=$1; shift; until '{program}' raft-admin $change {{name}} "$@"; do sleep 0.2; done; }}
+join() {{ init; ask add "$@" & serve old; }}
+{FIRST_LEADER}
+{script}
+"""
+"#
+    )
+}
+
+fn partition(from: &str, until: &str, nodes: &str) -> String {
+    format!(
+        "[[fault]]\nfrom = '{from}'\nuntil = '{until}'\nfault = 'partition.majority'\ntarget = [{nodes}]\n"
+    )
+}
