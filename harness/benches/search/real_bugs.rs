@@ -40,6 +40,8 @@ pub(crate) enum Version {
     Libraries(&'static str),
     /// The `--target` of pip.
     Python(&'static str),
+    /// Two environments of conda-forge. The manifest finds the programs of the second in `$UPGRADE`.
+    Upgrade(&'static str, &'static str),
 }
 
 impl System {
@@ -54,13 +56,15 @@ impl System {
 }
 
 impl Version {
-    /// A search path, and the directory in that of `--versions` with which it must begin.
-    pub(crate) fn search_path(self) -> Option<(&'static str, PathBuf)> {
+    /// Search paths, each with the directory in that of `--versions` with which it must begin.
+    pub(crate) fn search_paths(self) -> Vec<(&'static str, PathBuf)> {
+        let programs = |name| Path::new(name).join("bin");
         match self {
-            Self::Machine => None,
-            Self::Programs(name) => Some(("PATH", Path::new(name).join("bin"))),
-            Self::Libraries(name) => Some(("LD_LIBRARY_PATH", Path::new(name).join("lib"))),
-            Self::Python(name) => Some(("PYTHONPATH", name.into())),
+            Self::Machine => Vec::new(),
+            Self::Programs(name) => vec![("PATH", programs(name))],
+            Self::Libraries(name) => vec![("LD_LIBRARY_PATH", Path::new(name).join("lib"))],
+            Self::Python(name) => vec![("PYTHONPATH", name.into())],
+            Self::Upgrade(old, new) => vec![("PATH", programs(old)), ("UPGRADE", programs(new))],
         }
     }
 }
@@ -201,6 +205,59 @@ pub(crate) const ALL: &[RealBug] = &[
         "--workload register --nemesis pause,partition,packet --time-limit 15s",
         &["stale", "old value"],
     ),
+    bug(
+        "nats-4196",
+        System::Shipped("nats-jetstream"),
+        "--workload set --nemesis action,kill --rate 20 --time-limit 15s",
+        LOSS,
+    ),
+    bug(
+        "etcd-17780",
+        System::Checkout("harness/benches/search/systems/etcd-compaction.toml"),
+        "--workload lock --nemesis action,kill --rate 20 --time-limit 10s",
+        &["(violation)"],
+    ),
+    bug(
+        "ovsdb-join",
+        System::Shipped("ovsdb"),
+        "--workload append --nemesis membership,partition,packet --rate 5 --concurrency 3 --time-limit 20s",
+        &["join"],
+    ),
+    RealBug {
+        affected: Version::Upgrade("redis-server-7.0.12", "redis-server-7.2.3"),
+        fixed: Some(Version::Upgrade("redis-server-7.0.12", "redis-server-7.2.7")),
+        ..bug(
+            "redis-12761",
+            System::Checkout("harness/benches/search/systems/redis-upgrade.toml"),
+            "--workload append --nemesis upgrade,kill --rate 10 --time-limit 15s",
+            EXIT,
+        )
+    },
+    RealBug {
+        affected: Version::Upgrade("redis-server-6.2.6", "redis-server-7.2.2"),
+        ..bug(
+            "redis-12685",
+            System::Checkout("harness/benches/search/systems/redis-upgrade.toml"),
+            "--workload append --nemesis upgrade --rate 10 --time-limit 15s",
+            &["(unavailable)"],
+        )
+    },
+    bug(
+        "etcd-22340",
+        System::Shipped("etcd"),
+        "--workload register --nemesis membership,power --rate 20 --time-limit 15s",
+        &["snapshot file"],
+    ),
+    RealBug {
+        affected: Version::Programs("etcd-3.4.3"),
+        fixed: Some(Version::Machine),
+        ..bug(
+            "etcd-11613",
+            System::Shipped("etcd"),
+            "--workload lock --nemesis action,kill --rate 20 --time-limit 15s",
+            &["(violation)"],
+        )
+    },
     bug(
         "planted-compaction",
         System::Checkout("harness/tests/real/compacting.toml"),

@@ -100,7 +100,7 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
         .args(["--seed", &seed.to_string()])
         .args(case.options.split(' '))
         .args([Path::new("--system"), case.system.as_ref()?, Path::new("--store"), &store.join(&case.name)]);
-    if let Some((variable, directory)) = case.version.search_path() {
+    for (variable, directory) in case.version.search_paths() {
         let mut path = options.versions.as_ref()?.join(directory).canonicalize().ok()?.into_os_string();
         if let Some(inherited) = std::env::var_os(variable) {
             path.extend([":".into(), inherited]);

@@ -46,6 +46,15 @@ def do(f, key, value, object, alone=False, **_):
         else: return {"fail": "not-offered"}
         if replace(path, version, after): return {"ok": value}
 
+def administer(command: str, server: str = "") -> None:
+    """Performs `add SERVER`, `remove NUMBER` or `list`."""
+    connect()
+    if command != "list": zk.reconfig(joining=server if command == "add" else None, leaving=server if command == "remove" else None, new_members=None)
+    else: zk.set("/", b"")
+    if command == "list": print(zk.get("/zookeeper/config")[0].decode())
+
+if sys.argv[2:]: sys.exit(administer(*sys.argv[2:]))
+
 for line in sys.stdin:
     try:
         if zk is None: connect()
