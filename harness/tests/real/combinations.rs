@@ -15,20 +15,25 @@ use crate::runner::Test;
 use crate::wait::await_that;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_broken_system_does_not_pass_in_a_few_ways_to_run", || check(sample().take(SHORT_SAMPLE))),
+    ("a_broken_system_does_not_pass_in_a_few_ways_to_run", || check(sample(&FLAWS).take(SHORT_SAMPLE))),
     ("a_server_that_never_syncs_fails_with_every_seed", never_syncs),
     ("a_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("sim")),
     ("a_real_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("real")),
     ("no_way_to_run_passes_a_broken_system_or_fails_a_correct_one", many),
+    ("no_way_to_run_passes_a_system_that_its_operator_breaks", || {
+        check(sample(&OPERATOR_FLAWS).take(OPERATOR_SAMPLE))
+    }),
 ];
 
 const SHORT_SAMPLE: usize = 2;
 const LONG_SAMPLE: usize = 28;
+const OPERATOR_SAMPLE: usize = 8;
 
 /// The distance between two combinations of the sample. It is a prime, so the sample goes through all ways and all flaws.
 const STRIDE: usize = 97;
 
 const FLAWS: [Flaw; 4] = [Flaw::Forgets, Flaw::NeverReady, Flaw::FinalCheckFails, Flaw::NeverSyncs];
+const OPERATOR_FLAWS: [Flaw; 3] = [Flaw::ActionDestroysData, Flaw::UpgradeForgets, Flaw::UpgradeNeverReady];
 const SHAPES: [Shape; 5] = [Shape::Plain, Shape::Roles, Shape::TestCommands, Shape::Image, Shape::Compose];
 
 const COMPOSE_FILE: &str = "services:
@@ -62,6 +67,9 @@ enum Flaw {
     NeverReady,
     FinalCheckFails,
     NeverSyncs,
+    ActionDestroysData,
+    UpgradeForgets,
+    UpgradeNeverReady,
 }
 
 /// What the manifest has besides the server.
@@ -95,16 +103,17 @@ struct Trial {
 
 fn many() {
     if std::env::var_os("TRIBUNAL_COMBINATIONS").is_some_and(|value| value == "all") {
-        check(all("sim").into_iter().chain(all("real")));
+        let flaws = [&FLAWS[..], &OPERATOR_FLAWS].concat();
+        check(all("sim", &flaws).into_iter().chain(all("real", &flaws)));
     } else {
-        check(sample().skip(SHORT_SAMPLE).take(LONG_SAMPLE));
+        check(sample(&FLAWS).skip(SHORT_SAMPLE).take(LONG_SAMPLE));
     }
 }
 
 /// With some of these seeds, every power loss would keep all unsynced data if the nemesis left that to chance.
 fn never_syncs() {
     let is_wanted = |it: &Combination| it.is_broken && it.flaw == Flaw::NeverSyncs;
-    let trial = Trial::new(all("sim").into_iter().find(is_wanted).expect("there is one"));
+    let trial = Trial::new(all("sim", &FLAWS).into_iter().find(is_wanted).expect("there is one"));
     let settings = "--system kv.toml --world sim --workload append --rate 20 --time-limit 2s";
     for seed in 1..=skipped::by_size(3, 12) {
         trial.workdir.call(&format!("run {settings} --nemesis power --seed {seed}")).exits(1);
@@ -130,11 +139,11 @@ fn idle_partition(world: &str) {
     }
 }
 
-fn all(world: &'static str) -> Vec<Combination> {
+fn all(world: &'static str, flaws: &[Flaw]) -> Vec<Combination> {
     let mut all = Vec::new();
     for shape in SHAPES {
         for is_broken in [true, false] {
-            for flaw in FLAWS {
+            for &flaw in flaws {
                 for &(way, execute) in WAYS {
                     all.push(Combination { way, execute, flaw, is_broken, shape, world, seed: all.len() });
                 }
@@ -144,8 +153,8 @@ fn all(world: &'static str) -> Vec<Combination> {
     all
 }
 
-fn sample() -> impl Iterator<Item = Combination> {
-    let all = all("sim");
+fn sample(flaws: &[Flaw]) -> impl Iterator<Item = Combination> {
+    let all = all("sim", flaws);
     (0..).map(move |number| all[number * STRIDE % all.len()])
 }
 
@@ -283,11 +292,17 @@ impl Trial {
 
 impl Combination {
     fn settings(self) -> [(&'static str, &'static str); 8] {
+        let nemesis = match self.flaw {
+            Flaw::Forgets | Flaw::NeverReady | Flaw::FinalCheckFails => "kill",
+            Flaw::NeverSyncs => "power",
+            Flaw::ActionDestroysData => "action,kill",
+            Flaw::UpgradeForgets | Flaw::UpgradeNeverReady => "upgrade",
+        };
         [
             ("system", "kv.toml"),
             ("world", self.world),
             ("workload", "append"),
-            ("nemesis", if self.flaw == Flaw::NeverSyncs { "power" } else { "kill" }),
+            ("nemesis", nemesis),
             ("time-limit", "3s"),
             ("rate", "20"),
             ("concurrency", "2"),
@@ -297,9 +312,9 @@ impl Combination {
 
     fn manifest(self) -> String {
         let flaw = match (self.is_broken, self.flaw) {
-            (false, _) | (true, Flaw::FinalCheckFails) => "none",
-            (true, Flaw::Forgets) => "forgets",
-            (true, Flaw::NeverReady) => "never-ready",
+            (false, _) | (true, Flaw::FinalCheckFails | Flaw::ActionDestroysData) => "none",
+            (true, Flaw::Forgets | Flaw::UpgradeForgets) => "forgets",
+            (true, Flaw::NeverReady | Flaw::UpgradeNeverReady) => "never-ready",
             (true, Flaw::NeverSyncs) => "never-syncs",
         };
         let program = if matches!(self.shape, Shape::Image | Shape::Compose) { "server" } else { "./server" };
@@ -309,7 +324,17 @@ impl Combination {
         if self.flaw == Flaw::FinalCheckFails {
             server += &format!("tests.audit = {{ run = '{}', kind = 'eventually' }}\n", !self.is_broken);
         }
-        let common = "detects-within = '200ms'\n\
+        let operator = match self.flaw {
+            Flaw::ActionDestroysData => {
+                format!("actions.compact = ': >{}'\n", if self.is_broken { "log" } else { "other" })
+            }
+            Flaw::UpgradeForgets | Flaw::UpgradeNeverReady => {
+                format!("upgrade.from.run = ['{program}', 'old']\n")
+            }
+            Flaw::Forgets | Flaw::NeverReady | Flaw::FinalCheckFails | Flaw::NeverSyncs => String::new(),
+        };
+        let common = operator
+            + "detects-within = '200ms'\n\
              client = { protocol = 'http', port = 8000, operations.read = { path = '/{key}' }, \
              operations.append = { method = 'POST', path = '/{key}/{value|text}' } }\n";
         match self.shape {

@@ -39,6 +39,7 @@ mod maelstrom;
 mod maelstrom_protocol;
 mod marks;
 mod operated_raft;
+mod operator;
 mod partitions;
 mod probes;
 mod program;

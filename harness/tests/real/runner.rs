@@ -10,8 +10,8 @@ use crate::turns::Kind;
 use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
-    images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, reactive,
-    roles, runs, scenario, series, shop, stale_reads, test_commands, traced, watches,
+    images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, operator,
+    reactive, roles, runs, scenario, series, shop, stale_reads, test_commands, traced, watches,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -19,6 +19,11 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_real_upgrade_replaces_the_image_and_keeps_the_volumes",
+    "a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes",
+    "a_backup_lags_until_it_needs_a_snapshot",
+    "a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong",
+    "no_way_to_run_passes_a_system_that_its_operator_breaks",
     "a_service_of_a_compose_file_starts_as_in_docker",
     "a_campaign_in_a_mounted_directory_does_not_mount_its_own_files",
     "a_name_of_several_nodes_spreads_its_connections",
@@ -181,6 +186,7 @@ const WAITING: &[&[Test]] = &[
     coverage::TESTS,
     foreign_logs::TESTS,
     images::TESTS,
+    operator::TESTS,
     invariants::TESTS,
     fail_fast::TESTS,
     kafka::TESTS,
@@ -217,6 +223,7 @@ const COMPUTING: &[&[Test]] = &[
     invariants::SIMULATED,
     kafka::SIMULATED,
     watches::SIMULATED,
+    operator::SIMULATED,
     builtin_clients::SIMULATED,
     roles::SIMULATED,
     compose::SIMULATED,

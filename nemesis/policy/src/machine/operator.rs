@@ -113,6 +113,10 @@ impl Operator {
                     self.to_undo.insert(id, (node, name));
                 }
             }
+            // Two members that swap their hosts would have to leave at once.
+            Action::Rejoin { node, host } if node != host && self.has_moved_member() => {
+                self.news.outcomes.push((id, Err("another member had moved".to_owned())));
+            }
             Action::Change(_) | Action::Rejoin { .. } => {
                 self.changes.insert(id, action.clone());
                 self.awaited.insert(id, action.clone());
@@ -205,6 +209,12 @@ impl Operator {
 
     fn is_busy(&self) -> bool {
         !self.tasks.is_empty() || self.step.is_some() || self.next_change().is_some()
+    }
+
+    /// Whether a member has another name than its host, or is to get one.
+    fn has_moved_member(&self) -> bool {
+        let is_move = |action: &Action| matches!(action, Action::Rejoin { node, host } if node != host);
+        self.changes.values().any(is_move) || self.members.iter().any(|(host, name)| host != name)
     }
 
     fn unfinished(&self) -> Option<UnfinishedTask> {

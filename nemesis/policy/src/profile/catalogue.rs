@@ -5,7 +5,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 
 use strum::EnumMessage;
 
-use crate::fault::{DiskFault, Fault, FaultFamily, PacketFault, Shape};
+use crate::fault::{DiskFault, Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
 use crate::roster::Roster;
 use crate::runbook::ActionName;
 use crate::target::Target;
@@ -210,7 +210,11 @@ impl Nemesis {
                 reason = other_world.to_string();
                 continue;
             }
-            if self.is_family() && !fault.is_usual_at(visibility) {
+            let needs_manifest =
+                matches!(fault, Fault::Membership(Reconfiguration::Wipe | Reconfiguration::Move));
+            if self.is_family()
+                && (!fault.is_usual_at(visibility) || (needs_manifest && roster.runbook.is_empty()))
+            {
                 continue;
             }
             let fits = |target: &&Target| {

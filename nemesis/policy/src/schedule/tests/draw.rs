@@ -8,7 +8,7 @@ use strum::VariantArray;
 
 use super::{draw, profile, roster};
 use crate::episode::Episode;
-use crate::fault::{Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
+use crate::fault::{Family, Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
 use crate::profile::{Profile, ProfileError, catalogue};
 use crate::roster::Roster;
 use crate::schedule::Schedule;
@@ -58,7 +58,7 @@ fn the_schedule_of_a_seed_has_not_changed() {
 
 /// The families that `all` means.
 fn usual_families() -> Vec<FaultFamily> {
-    FaultFamily::ALL.iter().copied().filter(|family| family.is_in_all()).collect()
+    Family::ALL.iter().copied().map(FaultFamily::from).filter(|family| family.is_in_all()).collect()
 }
 
 #[test]
