@@ -40,7 +40,7 @@ pub(crate) enum Version {
     Libraries(&'static str),
     /// The `--target` of pip.
     Python(&'static str),
-    /// Two environments of conda-forge. The manifest finds the programs of the second in `$UPGRADE`.
+    /// Two environments of conda-forge. The manifest upgrades to the programs of the second, which follow in `PATH`.
     Upgrade(&'static str, &'static str),
 }
 
@@ -56,15 +56,15 @@ impl System {
 }
 
 impl Version {
-    /// Search paths, each with the directory in that of `--versions` with which it must begin.
-    pub(crate) fn search_paths(self) -> Vec<(&'static str, PathBuf)> {
+    /// A search path, and the directories in that of `--versions` with which it must begin.
+    pub(crate) fn search_path(self) -> Option<(&'static str, Vec<PathBuf>)> {
         let programs = |name| Path::new(name).join("bin");
         match self {
-            Self::Machine => Vec::new(),
-            Self::Programs(name) => vec![("PATH", programs(name))],
-            Self::Libraries(name) => vec![("LD_LIBRARY_PATH", Path::new(name).join("lib"))],
-            Self::Python(name) => vec![("PYTHONPATH", name.into())],
-            Self::Upgrade(old, new) => vec![("PATH", programs(old)), ("UPGRADE", programs(new))],
+            Self::Machine => None,
+            Self::Programs(name) => Some(("PATH", vec![programs(name)])),
+            Self::Libraries(name) => Some(("LD_LIBRARY_PATH", vec![Path::new(name).join("lib")])),
+            Self::Python(name) => Some(("PYTHONPATH", vec![name.into()])),
+            Self::Upgrade(old, new) => Some(("PATH", vec![programs(old), programs(new)])),
         }
     }
 }
@@ -204,6 +204,12 @@ pub(crate) const ALL: &[RealBug] = &[
         System::Shipped("etcd"),
         "--workload register --nemesis pause,partition,packet --time-limit 15s",
         &["stale", "old value"],
+    ),
+    bug(
+        "etcd-15247",
+        System::Shipped("etcd"),
+        "--workload lease --nemesis stalled-sync --rate 5 --time-limit 20s",
+        &["expired early"],
     ),
     bug(
         "nats-4196",

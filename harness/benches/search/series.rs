@@ -100,8 +100,10 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
         .args(["--seed", &seed.to_string()])
         .args(case.options.split(' '))
         .args([Path::new("--system"), case.system.as_ref()?, Path::new("--store"), &store.join(&case.name)]);
-    for (variable, directory) in case.version.search_paths() {
-        let mut path = options.versions.as_ref()?.join(directory).canonicalize().ok()?.into_os_string();
+    if let Some((variable, directories)) = case.version.search_path() {
+        let versions = options.versions.as_ref()?;
+        let installed = directories.iter().map(|directory| versions.join(directory).canonicalize().ok());
+        let mut path = std::env::join_paths(installed.collect::<Option<Vec<_>>>()?).ok()?;
         if let Some(inherited) = std::env::var_os(variable) {
             path.extend([":".into(), inherited]);
         }
