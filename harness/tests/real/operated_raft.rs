@@ -1,4 +1,5 @@
-//! The bugs of the Raft server that need a change of members or of versions. Its nodes make the changes themselves, at fixed times.
+//! The bugs of the Raft server that need a change of members or of versions. To show them, its nodes make the changes themselves, at
+//! fixed times.
 
 use buggy_raft::Bug;
 
@@ -25,6 +26,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         let script = "case {name} in n1) serve new;; n2|n3) serve old;; *) sleep 99;; esac";
         check(Bug::DroppedField, script, &partition("2s", "5s", "'n1'"));
     }),
+    ("a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator", under_nemesis),
 ];
 
 /// Makes `n1` the first leader: it has the longest log, and `n3` starts late.
@@ -35,6 +37,21 @@ esac"#;
 
 /// Whether a client asks the right node in time depends on the seed.
 const SEEDS_MAX: u64 = 3;
+
+fn under_nemesis() {
+    let workdir = Workdir::new();
+    let program = std::env::current_exe().expect("this binary has a path");
+    workdir.write("raft.toml", buggy_raft::operated_manifest(&program, None));
+    workdir.run("-s raft.toml --world sim -w append -r 20 --nemesis membership,upgrade,kill,partition --time-limit 15s --seed 2").exits(0);
+    let results = workdir.json("store/latest/results.json");
+    let faults = results["faults"].as_array().expect("it has faults");
+    for family in ["membership", "upgrade"] {
+        assert!(
+            faults.iter().any(|fault| fault["family"] == family && fault["verified"] == true),
+            "{family}"
+        );
+    }
+}
 
 /// Checks that some seed finds `bug`, and that the same run is valid without it. Each of five nodes runs `script`.
 fn check(bug: Bug, script: &str, schedule: &str) {

@@ -169,7 +169,8 @@ fn lag() {
         "run --system app.toml --workload echo.toml --world sim -r 20 --time-limit 9s --seed 2 --nemesis lag",
     );
     let fault = &workdir.json("store/latest/results.json")["faults"][0];
-    let length_ms = (fault["end_ns"].as_u64().unwrap() - fault["begin_ns"].as_u64().unwrap()) / 1_000_000;
+    let ms = |time: &str| fault[time].as_u64().expect("it is a time") / 1_000_000;
+    let length_ms = ms("end_ns") - ms("begin_ns");
     assert!(
         fault["nodes"] != json!(["n1"]) && (2_000..4_200).contains(&length_ms),
         "60 writes take 3 s: {fault}"

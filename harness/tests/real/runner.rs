@@ -19,6 +19,9 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator",
+    "two_manifests_are_enough_for_an_upgrade",
+    "members_join_and_leave_although_commands_fail_and_nodes_are_killed",
     "a_real_upgrade_replaces_the_image_and_keeps_the_volumes",
     "a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes",
     "a_backup_lags_until_it_needs_a_snapshot",

@@ -87,6 +87,7 @@ pub struct Snapshot {
 
 /// What the nemesis wants done now.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(clippy::large_enum_variant, reason = "there is one at a time")]
 pub enum Command {
     /// Injects a fault. `that_node` is the node of the event at which it begins.
     Begin {

@@ -99,7 +99,7 @@ struct BuiltinClient {
 
 /// The connections and the state of one client.
 enum Session {
-    Etcd(Etcd),
+    Etcd(Box<Etcd>),
     Redis(Redis),
     Postgres(Postgres),
     Http(Http),
@@ -128,7 +128,7 @@ impl BuiltinClients {
 
     fn client(&self, node: NodeId, scope: Scope) -> BuiltinClient {
         let session = match &self.shared.settings {
-            Builtin::Etcd(settings) => Session::Etcd(Etcd::new(settings.clone())),
+            Builtin::Etcd(settings) => Session::Etcd(Box::new(Etcd::new(settings.clone()))),
             Builtin::Redis(settings) => Session::Redis(Redis::new(settings.clone())),
             Builtin::Postgres(settings) => Session::Postgres(Postgres::new(settings.clone())),
             Builtin::Http(settings) => Session::Http(Http::new(settings.clone())),

@@ -36,6 +36,9 @@ const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
 const OVERLAP_WEIGHT: f64 = 60.0;
 const LAG_WEIGHT: f64 = 15.0;
 
+/// An upgrade reaches all members within this share of the run.
+const UPGRADE_SHARE: f64 = 0.7;
+
 /// So often, the nodes that a simple scenario has crashed lose power once they are ready again.
 const INTERRUPTED_RECOVERY_ONE_IN: u32 = 2;
 
@@ -159,6 +162,9 @@ impl Scheduler {
         let is_spared = script.one_in(LAST_COPY_SPARED_ONE_IN);
         let mut last_copy_at = (is_risked && !is_spared).then(|| end - (end - begin) / 5);
         while script.fault_count() + SCENARIO_FAULTS_MAX < Episode::COUNT_MAX {
+            if let Some(upgrade) = self.overdue_upgrade() {
+                self.play(upgrade).await;
+            }
             let last_copy_due = last_copy_at.take_if(|at| *at <= script.now());
             match (last_copy_due, self.next()) {
                 (Some(_), _) => self.play(Scenario::LastCopy).await,
@@ -195,6 +201,29 @@ impl Scheduler {
             round.push(Scenario::BareQuorum);
         }
         round
+    }
+
+    /// The next step of an upgrade that is behind. A run should have every mixed cluster, and end with the new version.
+    fn overdue_upgrade(&self) -> Option<Scenario> {
+        let index = self.attacks.iter().position(|attacks| attacks.family == FaultFamily::Upgrade)?;
+        let Range { start: begin, end } = self.script.window();
+        let progress =
+            self.script.now().saturating_sub(begin).div_duration_f64((end - begin).mul_f64(UPGRADE_SHARE));
+        let members = self.script.replicas();
+        let upgraded = self.script.observed().snapshot.cluster_state.operator.upgraded.clone();
+        let count = members.iter().filter(|member| upgraded.contains(member)).count();
+        ((count as f64) < progress.min(1.0) * members.len() as f64)
+            .then_some(Scenario::Single(index, Length::Brief))
+    }
+
+    /// Half of all scenarios begin with an action, and do not wait for it. Most actions take so little time that they need no share.
+    async fn begin_action(&self) {
+        let actions = self.attacks.iter().find(|attacks| attacks.family == FaultFamily::Action);
+        if let Some(actions) = actions
+            && self.script.one_in(2)
+        {
+            actions.inject(&self.script, None).await;
+        }
     }
 
     fn next(&self) -> Option<Scenario> {
@@ -265,6 +294,9 @@ impl Scheduler {
         let script = self.script.clone();
         let begin = script.now();
         script.begin_scenario();
+        if scenario != Scenario::Overlap {
+            self.begin_action().await;
+        }
         // A scenario that cannot continue ends early. Its faults so far still count.
         let _ = self.steps(scenario).await;
         let crashed = script.down_nodes();

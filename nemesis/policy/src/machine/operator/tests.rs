@@ -5,6 +5,8 @@ use super::*;
 use crate::Runbook;
 use crate::runbook::{DescribedAction, MembershipClaims, Place};
 
+const ALL_CHANGES: MembershipClaims = MembershipClaims { can_leave: true, can_move: true };
+
 /// An operator, and nodes that complete their oldest task when they are told to.
 struct Fixture {
     operator: Operator,
@@ -27,14 +29,14 @@ fn drain_on(number: usize) -> Action {
 }
 
 impl Fixture {
-    fn new(can_leave: bool) -> Self {
+    fn new(claims: MembershipClaims) -> Self {
         let runbook = Runbook {
             actions: vec![DescribedAction {
                 name: "drain".parse().unwrap(),
                 has_undo: true,
                 place: Place::AnyMember,
             }],
-            membership: Some(MembershipClaims { can_leave, can_move: true }),
+            membership: Some(claims),
             ..Runbook::default()
         };
         let roster = Roster {
@@ -88,7 +90,7 @@ fn each_change_has_its_steps_and_is_undone_at_its_end() {
         (Action::Rejoin { node: n(2), host: n(4) }, "n2 leave, n4 join", "n4 leave, n2 join"),
         (drain_on(3), "n3 drain", "n3 drain.undo"),
     ] {
-        let mut fixture = Fixture::new(true);
+        let mut fixture = Fixture::new(ALL_CHANGES);
         fixture.operator.begin(FaultId(1), &action);
         assert_eq!(fixture.complete_all(), steps);
         assert_eq!(fixture.outcomes, [(FaultId(1), Ok(()))]);
@@ -100,7 +102,7 @@ fn each_change_has_its_steps_and_is_undone_at_its_end() {
 
 #[test]
 fn a_change_whose_outcome_is_unknown_is_completed_before_it_is_undone() {
-    let mut fixture = Fixture::new(true);
+    let mut fixture = Fixture::new(ALL_CHANGES);
     let grow = change(&[4], &[]);
     fixture.operator.begin(FaultId(1), &grow);
     fixture.advance();
@@ -114,7 +116,7 @@ fn a_change_whose_outcome_is_unknown_is_completed_before_it_is_undone() {
 
 #[test]
 fn a_system_that_is_not_told_loses_a_disk_only_while_all_others_are_healthy() {
-    let mut fixture = Fixture::new(false);
+    let mut fixture = Fixture::new(MembershipClaims { can_leave: false, ..ALL_CHANGES });
     fixture.situation.sound.remove(&n(3));
     fixture.operator.begin(FaultId(1), &Action::Rejoin { node: n(1), host: n(1) });
     assert_eq!(fixture.complete_all(), "");
@@ -124,7 +126,7 @@ fn a_system_that_is_not_told_loses_a_disk_only_while_all_others_are_healthy() {
 
 #[test]
 fn an_action_is_undone_before_its_node_leaves() {
-    let mut fixture = Fixture::new(true);
+    let mut fixture = Fixture::new(ALL_CHANGES);
     fixture.operator.begin(FaultId(1), &drain_on(1));
     fixture.operator.begin(FaultId(2), &change(&[4], &[1]));
     assert_eq!(fixture.complete_all(), "n1 drain, n4 join, n1 drain.undo, n1 leave");
@@ -136,7 +138,7 @@ fn an_action_is_undone_before_its_node_leaves() {
 fn overlapping_changes_go_one_at_a_time_and_end_with_the_first_members() {
     for seed in 0..300 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        let mut fixture = Fixture::new(true);
+        let mut fixture = Fixture::new(ALL_CHANGES);
         let first = fixture.operator.members.clone();
         let mut active: Vec<(FaultId, Action)> = Vec::new();
         for id in (1..=12).map(FaultId) {

@@ -122,8 +122,8 @@ mod tests {
         (times, times[0], Function::Txn, name, json!({"key": key}), outcome)
     }
 
-    fn answer(times: [u64; 2], name: &'static str, answer: bool) -> Row<'static> {
-        row(times, name, "a", Outcome::Ok(json!(answer)))
+    fn answer(times: [u64; 2], name: &'static str, answer: impl Into<serde_json::Value>) -> Row<'static> {
+        row(times, name, "a", Outcome::Ok(answer.into()))
     }
 
     /// A lease of 2 s is granted at 0 s, renewed at 1.5 s and seen at 3 s. Then come the `rest`.
