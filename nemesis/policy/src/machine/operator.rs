@@ -264,7 +264,8 @@ impl Operator {
         goal
     }
 
-    /// The node that joins or leaves next. Joins come first, so that the group is never smaller than it has to be.
+    /// The node that joins or leaves next. Joins come first, and then the leaves that make one possible, so that the group is
+    /// never smaller than it has to be.
     fn next_change(&self) -> Option<(NodeId, Task)> {
         let goal = self.goal();
         let can_join = |(host, name): &(&NodeId, &NodeId)| {
@@ -273,7 +274,12 @@ impl Operator {
         let must_leave =
             |(host, name): &(&NodeId, &NodeId)| self.to_wipe.contains(host) || goal.get(host) != Some(name);
         let join = goal.iter().find(can_join).map(|(host, _)| (*host, Task::Join));
-        join.or_else(|| self.members.iter().find(must_leave).map(|(host, _)| (*host, Task::Leave)))
+        let is_in_the_way = |(host, name): &(&NodeId, &NodeId)| {
+            goal.contains_key(host) || goal.values().any(|wanted| wanted == *name)
+        };
+        let leaving = self.members.iter().filter(must_leave);
+        let leave = leaving.clone().find(is_in_the_way).or_else(|| leaving.clone().next());
+        join.or(leave.map(|(host, _)| (*host, Task::Leave)))
     }
 
     /// A system that keeps its data on disks, and is told about the change, has to refuse an unsafe one by itself.
