@@ -195,7 +195,9 @@ impl Node<'_> {
         let mut log = EventLog::open(&events, self.id)?;
         let output = Output::open(service, home, records, &log)?;
         let watcher = watcher(home, records)?;
-        if let Some(watcher) = watcher.as_ref().filter(|_| manifest.has_tasks()) {
+        if let Some(watcher) = &watcher
+            && manifest.has_tasks()
+        {
             watcher.watch_operator(&home.join(ORDERS))?;
         }
         let tasks = manifest.has_tasks().then(|| Tasks::open(self)).transpose()?;
@@ -404,7 +406,7 @@ impl Watch<'_> {
             }
             self.poll_tasks(&woken)?;
             if let Some(code) = ended
-                .filter(|_| !self.server.is_stopping() && self.tasks.as_ref().is_some_and(Tasks::is_leaving))
+                && self.is_part_of_leaving(code)
             {
                 self.note_exit_while_leaving(code)?;
             } else if let Some(code) = ended {
@@ -447,6 +449,13 @@ impl Watch<'_> {
             self.poll_tasks(&Woken::default())?;
         }
         Ok(self.probes.due())
+    }
+
+    /// Whether the server may have exited with `code` because it was removed. A crash is a failure even then.
+    fn is_part_of_leaving(&self, code: u8) -> bool {
+        let is_leaving = !self.server.is_stopping() && self.tasks.as_ref().is_some_and(Tasks::is_leaving);
+        let has_crashed = || server::is_fatal_signal(code) || (code != 0 && self.output.ends_with_error());
+        is_leaving && (self.has_left_with_server || !has_crashed())
     }
 
     /// The node stays up without its server, until it has completed the task.

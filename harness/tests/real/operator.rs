@@ -15,6 +15,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("an_action_is_undone_and_one_that_never_succeeds_is_a_gap", actions),
     ("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
     ("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
+    ("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
+    ("a_node_with_an_image_joins_without_its_writable_layer", wiped_image),
     ("two_manifests_are_enough_for_an_upgrade", two_manifests),
     ("a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes", simulated_images),
     ("a_backup_lags_until_it_needs_a_snapshot", lag),
@@ -61,6 +63,8 @@ fn actions() {
         .says(&["the action `compact` (it never succeeded: no space)", "log line `snapshot`"])
         .omits(&["`drain`", "`resumed`"]);
     assert_eq!(printed(&workdir, "n2"), "drained\nresumed\n");
+    let brief = "{ from = '0.201s', until = '0.202s', fault = 'action.drain', target = ['n2'] }";
+    simulate(&workdir, &[brief], "--time-limit 2s").exits(0);
     simulate(&workdir, &[compact], "--time-limit 2s")
         .exits(2)
         .says(&["the operator's commands did not succeed"]);
@@ -92,7 +96,8 @@ fn stuck_join() {
     let grow = "{ from = '0.2s', until = '1s', fault = 'grow' }";
     let keys = format!("{SERVER}\nmembership.leave = 'true'\n");
     let workdir = app(&format!("{keys}membership.admit = 'echo refused; exit 1'"));
-    simulate(&workdir, &[grow], "--time-limit 2s --recovery 1s")
+    let late_kill = "{ from = '0.5s', until = '0.6s', fault = 'kill', target = ['n1'] }";
+    simulate(&workdir, &[grow, late_kill], "--time-limit 2s --recovery 1s")
         .exits(2)
         .says(&["n4 had not joined the group: refused"]);
 
@@ -103,6 +108,23 @@ fn stuck_join() {
     simulate(&workdir, &[grow, kill], "--time-limit 2s --recovery 1s")
         .exits(1)
         .says(&["n4 had not joined the group: mkdir"]);
+}
+
+fn exit_while_leaving() {
+    let shrink = "{ from = '0.2s', until = '1s', fault = 'shrink', target = ['n3'] }";
+    for (end, code) in [("exit 1", 0), ("kill -SEGV $$", 1), ("echo panic: no such peer; exit 2", 1)] {
+        let run = format!("run = 'until [ -e removed ]; do sleep 0.1; done; {end}'");
+        let workdir = app(&format!("{run}\nmembership.leave = 'touch removed; sleep 0.3'"));
+        simulate(&workdir, &[shrink], "--time-limit 2s").exits(code);
+    }
+}
+
+fn wiped_image() {
+    let workdir = two_images("membership = {}");
+    workdir.write("app.toml", workdir.read("app.toml").replace("nodes = 1", "nodes = 3"));
+    let wipe = "{ from = '0.3s', until = '1s', fault = 'wipe', target = ['n1'] }";
+    simulate(&workdir, &[wipe], "--time-limit 1.5s").exits(0);
+    assert!(printed(&workdir, "n1").starts_with("1\n1\n"), "{}", printed(&workdir, "n1"));
 }
 
 /// The new version cannot read the file of the old one. Both programs have the same name.

@@ -150,6 +150,8 @@ pub trait Supervisors {
     fn take_reports(&mut self) -> Vec<TaskReport>;
     /// Gives `node`, which is down, the root directory of `version`, if it has an image.
     fn install(&mut self, node: NodeId, version: Version) -> io::Result<()>;
+    /// Empties the writable layer of `node`, which is down, if it has an image.
+    fn renew(&mut self, node: NodeId) -> io::Result<()>;
     /// Makes the name of each of the `members` resolve to its host.
     fn set_names(&mut self, members: &[Member]) -> io::Result<()>;
 }

@@ -29,6 +29,11 @@ pub struct Root {
     pub mounts: Vec<RootMount>,
 }
 
+impl Root {
+    /// The `upperdir` and the `workdir` of overlayfs, which lie in [`Self::layer`].
+    pub const LAYER_DIRECTORIES: [&str; 2] = ["upper", "work"];
+}
+
 /// What happens when a program in a [`Root`] asks for its ids, or changes them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Users {

@@ -10,6 +10,7 @@ use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, Function, History, Operation, Verdict};
+use record::fault::Task;
 use record::results::{Cause, NodeExit, PartialOutage, Results};
 use record::text::duration::nanos;
 use report::wording::{Excuse, Inconclusive, Phase, Violation};
@@ -68,15 +69,17 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
     killed.into_iter().chain([exits, unanswered]).chain(stuck_task(facts)).collect()
 }
 
-/// After the last fault has ended, the operator completes its tasks. One that has never worked may just have a wrong command.
-fn stuck_task(facts @ Facts { observations, .. }: Facts<'_>) -> Option<Check> {
+/// After the last fault has ended, the operator completes its tasks. One that has never worked may just have a wrong command,
+/// unless it has worked in the run from which this one was shrunk.
+fn stuck_task(facts @ Facts { test, observations, .. }: Facts<'_>) -> Option<Check> {
     let StuckTask { task, begin, waited } = observations.stuck_task.as_ref()?;
     let has_exited = observations.unexpected_exits.iter().any(|exit| exit.node == task.node);
     if has_exited || observations.was_cut_short() || observations.has_malformed_reply {
         return None;
     }
     let violation = Violation::StuckTask { task, waited: *waited };
-    Some(if task.blames_system {
+    let is_change = matches!(task.task, Task::Join | Task::Leave);
+    Some(if task.blames_system || (is_change && test.shrunk) {
         unless_busy(vec![Missing::answer(*begin, *waited, &violation)], facts, Cause::Unavailable)
     } else {
         Check::unknown(Cause::BrokenProgram, format!("{violation}; check the manifest with `tribunal try`"))

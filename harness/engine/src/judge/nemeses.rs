@@ -46,9 +46,15 @@ fn failed_actions(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> V
 }
 
 /// The replicas that an upgrade has not reached. One that has joined again since then has the new version too.
+///
+/// If it has reached none, the new version has never run, whatever other faults there were.
 fn partial_upgrade(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Option<Gap> {
-    let first = injected.iter().position(|fault| fault.is_upgrade() && fault.verified)?;
     let mut old = test.system.roster.replicas.clone();
+    let Some(first) = injected.iter().position(|fault| fault.is_upgrade() && fault.verified) else {
+        let is_named = |nemesis: &Nemesis| test.nemesis.iter().any(|name| name == nemesis.name);
+        let is_requested = catalogue().iter().any(|it| it.family == FaultFamily::Upgrade && is_named(it));
+        return is_requested.then(|| CoverageGap::PartialUpgrade(&old).essential());
+    };
     for fault in &injected[first..] {
         if fault.verified && (fault.is_upgrade() || fault.is_of(Family::Membership)) {
             old.retain(|node| !fault.nodes.contains(node));
@@ -175,6 +181,13 @@ mod tests {
             &["the nemesis `partition` (nothing was sent over the affected links)"],
         );
         check(&["partition"], &[idle(), fault("partition", "one", None)], &[]);
+    }
+
+    #[test]
+    fn no_other_fault_makes_up_for_an_upgrade() {
+        let faults = [fault("kill", "kill", None)];
+        let expected = ["the nemesis `upgrade`", "!an upgrade of every node (none of n1, n2, n3)"];
+        check(&["kill", "upgrade"], &faults, &expected);
     }
 
     #[test]

@@ -21,8 +21,8 @@ use crate::judge::run_log::SystemFacts;
 
 /// Counts what succeeded while faults were active, and says whether that shows anything.
 ///
-/// While all replicas are down, paused or without a working disk, nothing can succeed. What such a fault has done shows afterwards, so
-/// for the verdict it counts until the end of the load.
+/// While all replicas are down, paused or without a working disk, nothing can succeed, and an action or an upgrade may be over between
+/// two operations. What such a fault has done shows afterwards, so for the verdict it counts until the end of the load.
 pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results: &mut Results) -> Check {
     let progress = Progress::of(history, &[windows(observations, |fault| fault.end_ns)]);
     results.under_fault = ok_counts(&progress);
@@ -31,7 +31,12 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
         let replicas = &test.system.roster.replicas;
         let load_ns = nanos(observations.load);
         let shown_until = |fault: &FaultRecord| {
-            if stops_all(fault, replicas) { fault.end_ns.max(load_ns) } else { fault.end_ns }
+            let is_done_by_operator = fault.verified && (fault.is_upgrade() || fault.action_name().is_some());
+            if is_done_by_operator || stops_all(fault, replicas) {
+                fault.end_ns.max(load_ns)
+            } else {
+                fault.end_ns
+            }
         };
         verdict = Progress::of(history, &[windows(observations, shown_until)]).verdict;
     }

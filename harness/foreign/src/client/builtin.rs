@@ -154,7 +154,8 @@ impl Servers {
             |node: NodeId| self.layout.names(node).iter().any(|name| name.eq_ignore_ascii_case(host));
         let found =
             self.addresses.0.iter().find(|(node, address)| Some(address.ip()) == ip || has_name(**node));
-        found.map(|(node, _)| *node).ok_or_else(|| {
+        let host_of = |node: NodeId| if ip.is_some() { node } else { self.nodes.host_of(node) };
+        found.map(|(node, _)| host_of(*node)).ok_or_else(|| {
             Failure::Unavailable(format!(
                 "the server redirects to {:?}, which is not a node",
                 attempt::excerpt(host)

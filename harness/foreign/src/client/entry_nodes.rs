@@ -12,12 +12,14 @@ use crate::lock;
 pub(crate) struct EntryNodes {
     /// Never empty.
     nodes: Arc<Mutex<Vec<NodeId>>>,
-    are_members: bool,
+    /// The first members. `None` if clients talk to other nodes.
+    first_members: Option<Vec<NodeId>>,
 }
 
 impl EntryNodes {
     pub(crate) fn new(nodes: Vec<NodeId>, roster: &Roster) -> Self {
-        Self { are_members: nodes.iter().all(|node| roster.replicas.contains(node)), ..Self::from(nodes) }
+        let are_members = nodes.iter().all(|node| roster.replicas.contains(node));
+        Self { first_members: are_members.then(|| roster.replicas.clone()), ..Self::from(nodes) }
     }
 
     pub(super) fn current(&self) -> Vec<NodeId> {
@@ -25,8 +27,19 @@ impl EntryNodes {
     }
 
     pub(super) fn set_members(&self, members: &[NodeId]) {
-        if self.are_members && !members.is_empty() {
+        if self.first_members.is_some() && !members.is_empty() {
             *lock(&self.nodes) = members.to_vec();
+        }
+    }
+
+    /// The node that answers to the `name` of a first member. One that has moved runs on a reserve node.
+    pub(super) fn host_of(&self, name: NodeId) -> NodeId {
+        let nodes = lock(&self.nodes);
+        match &self.first_members {
+            Some(first) if first.contains(&name) && !nodes.contains(&name) => {
+                nodes.iter().copied().rfind(|node| !first.contains(node)).unwrap_or(name)
+            }
+            Some(_) | None => name,
         }
     }
 
@@ -47,6 +60,20 @@ impl EntryNodes {
 impl From<Vec<NodeId>> for EntryNodes {
     /// Nodes that never change.
     fn from(nodes: Vec<NodeId>) -> Self {
-        Self { nodes: Arc::new(Mutex::new(nodes)), are_members: false }
+        Self { nodes: Arc::new(Mutex::new(nodes)), first_members: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_moved_member_leads_to_its_new_host() {
+        let [n1, n2, n3] = [1, 2, 3].map(NodeId::replica);
+        let nodes = EntryNodes { first_members: Some(vec![n1, n2]), ..EntryNodes::from(vec![n1, n2]) };
+        assert_eq!([n1, n2].map(|name| nodes.host_of(name)), [n1, n2]);
+        nodes.set_members(&[n2, n3]);
+        assert_eq!([n1, n2].map(|name| nodes.host_of(name)), [n3, n2]);
     }
 }

@@ -81,8 +81,10 @@ impl Manifest {
     /// The service of `node`, as it runs in this `version`.
     pub fn service_at(&self, node: NodeId, version: Version) -> &Service {
         let old = self.service_of(node);
-        let new = self.upgraded_services.iter().find(|new| new.name == old.name);
-        new.filter(|_| version == Version::New).unwrap_or(old)
+        match version {
+            Version::Old => old,
+            Version::New => self.upgraded_services.iter().find(|new| new.name == old.name).unwrap_or(old),
+        }
     }
 
     /// Every service, and those of the main role again as they run after an upgrade.

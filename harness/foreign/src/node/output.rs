@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use contract::event_log::{Batch, EventLog as Tail};
 use contract::system::{LIFETIME, NodeLifetime};
+use nemesis::safe_open;
 use replication::NodeId;
 use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
@@ -45,10 +46,15 @@ const SAID_CHARS_MAX: usize = 300;
 const ALARMS_MAX: usize = 1_000;
 const ALARM_CHARS_MAX: usize = 2_000;
 
+/// An error is looked for in so much of the end of a log, which its backtraces may fill.
+const ERROR_BYTES_MAX: u64 = 1 << 20;
+
 /// The output of one incarnation of a server.
 #[derive(Debug)]
 pub(super) struct Output<'a> {
     streams: [Stream; 2],
+    /// The path of each, and its length when the server started.
+    beginnings: [(PathBuf, u64); 2],
     assertions: Assertions,
     cursor: StateFile,
     reader: Reader<'a>,
@@ -103,8 +109,10 @@ impl<'a> Output<'a> {
             tail: Tail::at_end(home.join(name), LINE_BYTES_MAX),
             lines: LineCount { source, read: 0 },
         });
+        let beginnings = [0, 1].map(|index| (home.join(LOGS[index].0), streams[index].tail.offset()));
         let output = Self {
             streams,
+            beginnings,
             assertions: Assertions::at(home, log.incarnation(), 0),
             cursor: StateFile::open(&records.join(CURSOR))?,
             reader: Reader::new(service),
@@ -146,6 +154,15 @@ impl<'a> Output<'a> {
         }
         log.write_changes(self.assertions.drain())?;
         self.save_cursor(log)
+    }
+
+    /// Whether the server has printed a panic, a failed assertion or an uncaught exception near its end.
+    pub(super) fn ends_with_error(&self) -> bool {
+        self.beginnings.iter().any(|(path, begin)| {
+            let printed = path.metadata().map_or(0, |file| file.len().saturating_sub(*begin));
+            let end = safe_open::read_end(path, printed.min(ERROR_BYTES_MAX)).unwrap_or_default();
+            contract::error_line(&String::from_utf8_lossy(&end)).is_some()
+        })
     }
 
     /// Records how far it has read, and that it has run until now.

@@ -174,6 +174,12 @@ impl<'a> Server<'a> {
     }
 }
 
+/// Whether a shell reports this `code` for a process that has crashed. An operator would not send those signals.
+pub(super) fn is_fatal_signal(code: u8) -> bool {
+    let signals = [Signal::ILL, Signal::TRAP, Signal::ABORT, Signal::BUS, Signal::FPE, Signal::SEGV];
+    signals.iter().any(|signal| i32::from(code) == 128 + signal.as_raw())
+}
+
 /// The exit code that a shell would report: 128 and the signal's number for a process that was killed.
 fn code(status: ExitStatus) -> u8 {
     let code = status.code().or_else(|| status.signal().map(|signal| 128 + signal));

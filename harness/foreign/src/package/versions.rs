@@ -43,7 +43,7 @@ impl Package {
     fn save_version(&self, source: &str, name: &str, directory: &Path) -> io::Result<Table> {
         let mut keys = Table::new();
         if !describes_system(source) {
-            let own = self.directory.clone().filter(|_| !Path::new(source).exists());
+            let own = if Path::new(source).exists() { None } else { self.directory.clone() };
             let images = Images::new(
                 &own.map_or_else(std::env::current_dir, Ok)?,
                 [source].into_iter(),

@@ -10,9 +10,6 @@ use nemesis::node_files::{Files, Root};
 use nemesis::runbook::{ORDERS, Order, Version};
 use replication_core::NodeId;
 
-/// The directories of overlayfs in the writable layer of an image.
-const OVERLAY: [&str; 2] = ["upper", "work"];
-
 /// The root directories of a node whose upgrade replaces its image.
 #[derive(Debug)]
 pub struct Roots {
@@ -59,6 +56,6 @@ pub fn rewrite_hosts(path: &Path, text: &str) -> io::Result<()> {
 pub fn renew_layer(layer: &Path) -> io::Result<()> {
     let aside = layer.join(format!("replaced-{}", fs::read_dir(layer)?.count()));
     fs::create_dir(&aside)?;
-    let mut existing = OVERLAY.into_iter().filter(|name| layer.join(name).exists());
+    let mut existing = Root::LAYER_DIRECTORIES.into_iter().filter(|name| layer.join(name).exists());
     existing.try_for_each(|name| fs::rename(layer.join(name), aside.join(name)))
 }

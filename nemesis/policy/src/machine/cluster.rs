@@ -121,6 +121,7 @@ fn follow_operator(machine: &mut impl Machine) -> io::Result<()> {
         match instruction {
             Instruction::Send(node, order) => supervisors(machine)?.order(node, &order)?,
             Instruction::Install(node, version) => supervisors(machine)?.install(node, version)?,
+            Instruction::Renew(node) => supervisors(machine)?.renew(node)?,
             Instruction::SetNames(members) => supervisors(machine)?.set_names(&members)?,
             Instruction::Start(node) => {
                 let faults = &mut machine.desired_state().faults;

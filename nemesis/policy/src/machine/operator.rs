@@ -17,9 +17,6 @@ use crate::{Action, Change, ClusterState, FaultId, OperatorNews, Roster};
 /// Clients stop using a member this long before it leaves.
 const DRAIN_TIME: Duration = Duration::from_millis(100);
 
-/// A fault within this time from the beginning of a task may be the reason why it is never completed.
-const INTERFERENCE_TIME: Duration = Duration::from_secs(2);
-
 #[derive(Debug)]
 pub(super) struct Operator {
     roster: Roster,
@@ -57,9 +54,10 @@ struct OpenTask {
     task: Task,
     /// The fault whose outcome depends on it, unless that is a change.
     fault: Option<FaultId>,
-    /// `None` until the operator has first seen the time.
-    since: Option<Duration>,
-    has_met_fault: bool,
+    /// The members without a fault at its beginning. `None` until the operator has seen them.
+    sound: Option<BTreeSet<NodeId>>,
+    /// Whether a fault has hit one of those before its first failure. A wrong command fails without that.
+    was_interrupted: bool,
     failure: Option<String>,
 }
 
@@ -68,6 +66,8 @@ struct OpenTask {
 pub(super) enum Instruction {
     Send(NodeId, Order),
     Install(NodeId, Version),
+    /// The node gets a new writable layer, if it has an image.
+    Renew(NodeId),
     SetNames(Vec<Member>),
     /// The node may run from now on.
     Start(NodeId),
@@ -154,10 +154,10 @@ impl Operator {
     /// Takes the next step towards the members that the faults ask for, if one is possible.
     pub(super) fn advance(&mut self, situation: &Situation) {
         let now = situation.now;
-        let has_fault = self.members.keys().any(|member| !situation.sound.contains(member));
-        for open in self.tasks.values_mut() {
-            let since = *open.since.get_or_insert(now);
-            open.has_met_fault |= has_fault && now < since + INTERFERENCE_TIME;
+        for open in self.tasks.values_mut().filter(|open| open.failure.is_none()) {
+            let sound_members = || self.members.keys().copied().filter(|it| situation.sound.contains(it));
+            let before = open.sound.get_or_insert_with(|| sound_members().collect());
+            open.was_interrupted |= !before.is_subset(&situation.sound);
         }
         self.conclude_changes();
         match (self.step, self.next_change()) {
@@ -195,7 +195,9 @@ impl Operator {
         let hosts = self.roster.replicas.iter().chain(&self.roster.reserve).copied();
         let changing = self.step.map(Step::node);
         // Its data is about to be erased. No copies would mean that the system is durable.
-        if let Some(node) = changing.filter(|_| 1 < state.copies.len()) {
+        if let Some(node) = changing
+            && 1 < state.copies.len()
+        {
             state.copies.remove(&node);
         }
         let operator = OperatorState {
@@ -218,14 +220,14 @@ impl Operator {
     }
 
     fn unfinished(&self) -> Option<UnfinishedTask> {
-        let Some(OpenTask { node, task, failure, has_met_fault, .. }) = self.tasks.values().next() else {
+        let Some(OpenTask { node, task, failure, was_interrupted, .. }) = self.tasks.values().next() else {
             let node = self.step.map(Step::node).or_else(|| Some(self.next_change()?.0))?;
             let failure = Some("the other members were not ready".to_owned());
             return Some(UnfinishedTask { node, task: Task::Leave, failure, blames_system: false });
         };
         let blames_system = match task {
             Task::Run(_) | Task::Undo(_) => false,
-            Task::Join | Task::Leave => *has_met_fault || self.proven.contains(task),
+            Task::Join | Task::Leave => *was_interrupted || self.proven.contains(task),
             Task::Restart => true,
         };
         Some(UnfinishedTask { node: *node, task: *task, failure: failure.clone(), blames_system })
@@ -293,6 +295,7 @@ impl Operator {
     fn begin_join(&mut self, node: NodeId) {
         let is_upgrading = self.members.keys().any(|member| self.upgraded.contains(member));
         self.set_version(node, if is_upgrading { Version::New } else { Version::Old });
+        self.instructions.push(Instruction::Renew(node));
         self.members.insert(node, self.goal()[&node]);
         self.step = Some(Step::Joining(node));
         self.publish_members();
@@ -390,7 +393,7 @@ impl Operator {
         self.last_id.0 += 1;
         let id = self.last_id;
         self.tasks
-            .insert(id, OpenTask { node, task, fault, since: None, has_met_fault: false, failure: None });
+            .insert(id, OpenTask { node, task, fault, sound: None, was_interrupted: false, failure: None });
         self.instructions.push(Instruction::Send(node, Order::Perform { id, task }));
     }
 }

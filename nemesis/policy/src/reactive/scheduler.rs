@@ -156,6 +156,9 @@ impl Scheduler {
         self.usual_success_rate = script.observed().success_rate();
         for scenario in self.first_round() {
             self.play(scenario).await;
+            if let Some(upgrade) = self.overdue_upgrade() {
+                self.play(upgrade).await;
+            }
         }
         // After this scenario a run may show nothing else, so it comes late, and not in every run.
         let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(FaultFamily::Kill);

@@ -57,8 +57,7 @@ impl<'a> OpenRoot<'a> {
     pub(super) fn mount_overlay(&self) -> io::Result<()> {
         let [image, layer] =
             [&self.image, &self.layer].map(|file| format!("/proc/self/fd/{}", file.as_raw_fd()));
-        let upper = format!("{layer}/upper");
-        let work = format!("{layer}/work");
+        let [upper, work] = Root::LAYER_DIRECTORIES.map(|name| format!("{layer}/{name}"));
         for directory in [ROOT, &upper, &work].map(Path::new).into_iter().filter(|path| !path.exists()) {
             create_directory(directory)?;
         }

@@ -57,7 +57,7 @@ fn faults(roster: &Roster) -> Vec<Fault> {
     let fits = |fault: &Fault| fault.fits(&fault.target_default(), roster).is_ok();
     let actions = roster.runbook.actions.iter().map(|action| Fault::Action(Some(action.name)));
     let changes = [Reconfiguration::Grow, Reconfiguration::Wipe].map(Fault::Membership);
-    let changes = changes.into_iter().filter(|_| roster.runbook.membership.is_some());
+    let changes = roster.runbook.membership.iter().flat_map(|_| changes);
     let upgrades = [Rollout::Rolling, Rollout::Downgrade].map(Fault::Upgrade);
     actions.chain(changes).chain(upgrades).filter(fits).collect()
 }

@@ -26,7 +26,11 @@ impl Supervisors for TracedCluster {
 
     fn install(&mut self, node: NodeId, version: Version) -> io::Result<()> {
         let has_other_image = self.hosts.select_image(node, version);
-        if !has_other_image {
+        if has_other_image { self.renew(node) } else { Ok(()) }
+    }
+
+    fn renew(&mut self, node: NodeId) -> io::Result<()> {
+        if !self.hosts.has_image(self.hosts.id(node)) {
             return Ok(());
         }
         let layer = Path::new(LAYER).strip_prefix(STORAGE).expect("it lies in the storage");

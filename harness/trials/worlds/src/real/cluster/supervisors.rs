@@ -23,7 +23,11 @@ impl Supervisors for RealCluster {
         let Some(roots) = self.images.get(&node) else { return Ok(()) };
         let command = self.commands.get_mut(&node).expect("every node has a command");
         roots.select(version, &mut command.files);
-        renew_layer(&roots.old.layer)
+        self.renew(node)
+    }
+
+    fn renew(&mut self, node: NodeId) -> io::Result<()> {
+        self.commands[&node].files.root().map_or(Ok(()), |root| renew_layer(&root.layer))
     }
 
     fn set_names(&mut self, members: &[Member]) -> io::Result<()> {
