@@ -38,6 +38,7 @@ mod single;
 mod steps;
 mod windows;
 
+pub(crate) use self::files::pattern;
 pub use self::windows::Focus;
 
 /// A run offers one branch for so much of its time limit.

@@ -9,6 +9,8 @@ use std::str::FromStr;
 use replication_core::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
 
+use crate::disk::FileOp;
+use crate::reactive::pattern;
 use crate::unknown_name::UnknownName;
 
 #[doc(hidden)]
@@ -190,6 +192,12 @@ impl Trigger {
         }
     }
 
+    /// The next `op` on the file at `path`, or on one of its successors.
+    pub fn before(op: FileOp, path: &str) -> Self {
+        let name = path.rsplit('/').next().unwrap_or(path);
+        Self { detail: pattern(name), ..Self::next(op.into()) }
+    }
+
     /// Whether it counts an `event` with this `detail`.
     pub fn concerns(&self, event: Event, detail: &str) -> bool {
         self.event == event
@@ -198,6 +206,16 @@ impl Trigger {
                 event if event.is_of_file() => self.detail.is_empty() || matches(&self.detail, detail),
                 _ => self.detail.is_empty() || self.detail == detail,
             }
+    }
+}
+
+impl From<FileOp> for Event {
+    fn from(op: FileOp) -> Self {
+        match op {
+            FileOp::Write => Self::FileWrite,
+            FileOp::Sync => Self::FileSync,
+            FileOp::Rename => Self::FileRename,
+        }
     }
 }
 

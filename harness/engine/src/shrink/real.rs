@@ -1,6 +1,7 @@
 //! The smaller cases to try for a real run. Each attempt takes seconds and may pass by chance, so the order matters: the proposals that are
 //! short and likely to fail come first, and none is repeated before all have been tried.
 
+mod anchors;
 mod pauses;
 pub(super) mod prefixes;
 mod replacements;
@@ -51,6 +52,8 @@ enum Step {
     Reseeded(BTreeSet<FaultId>, u64),
     /// The one with this position among [`replacements::of`] replaces all faults, with the seed of this number.
     Replaced(usize, u64),
+    /// Only the last crash, at its operation on a file, with the choices of this number.
+    Anchored(usize),
     /// The run itself, up to this fault.
     Before(FaultId),
     OnlyNode(FaultId, NodeId),
@@ -92,6 +95,9 @@ impl Proposals {
             if let Step::Before(cut) = step {
                 return prefixes::before(exact, evidence, cut, round);
             }
+            if let Step::Anchored(number) = step {
+                return anchors::of(case, evidence, round as usize * anchors::COUNTS.len() + number);
+            }
             let smaller = step.apply(case, round, &replacements).filter(|smaller| smaller != case)?;
             Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
@@ -122,7 +128,9 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     if case.test.execution().has_snapshots() && !suspects.is_empty() {
         let replacements = replacements::of(case, evidence).len();
         let mut cuts = prefixes::cuts(evidence).into_iter();
+        let mut anchored = (0..anchors::COUNTS.len()).map(Step::Anchored);
         for number in 1..=SUSPECT_SEEDS {
+            steps.extend(anchored.next());
             steps.push(Step::Reseeded(suspects.clone(), number));
             steps.extend((0..replacements).map(|position| Step::Replaced(position, number)));
             // If no short case fails, the longer ones must still get their turn.
@@ -187,7 +195,7 @@ impl Step {
             Self::Replaced(position, number) => {
                 replacements.get(*position)?.apply(case, round * SUSPECT_SEEDS + number - 1)
             }
-            Self::Before(_) => None,
+            Self::Anchored(_) | Self::Before(_) => None,
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
             }

@@ -126,7 +126,7 @@ async fn await_moment(script: &Script) -> bool {
 }
 
 /// A pattern for `name` and its successors: `000012.log` gives `*.log`.
-pub(super) fn pattern(name: &str) -> String {
+pub(crate) fn pattern(name: &str) -> String {
     if NAME_BYTES_MAX < name.len() {
         return "*".to_owned();
     }

@@ -36,12 +36,8 @@ impl FileTriggers {
     }
 
     /// The event of an operation on a file.
-    pub const fn event(op: FileOp) -> Event {
-        match op {
-            FileOp::Write => Event::FileWrite,
-            FileOp::Sync => Event::FileSync,
-            FileOp::Rename => Event::FileRename,
-        }
+    pub fn event(op: FileOp) -> Event {
+        op.into()
     }
 }
 
