@@ -47,6 +47,8 @@ pub struct Cli {
 enum Command {
     /// Tests a system and prints the verdict
     Run(Box<run::RunArgs>),
+    /// Finds the bugs of a system without hints: chooses workloads and faults, and shrinks what fails
+    Search(Box<campaign::SearchArgs>),
     /// Executes thousands of runs within a time budget, groups the failures, and reports to CI
     Campaign(Box<campaign::CampaignArgs>),
     /// Tests a storage engine at every point at which the power can fail, without a server or a manifest
@@ -125,6 +127,7 @@ impl Cli {
         let done = match self.command {
             Command::Run(args) => args.execute(registry),
             Command::Campaign(args) => args.execute(registry),
+            Command::Search(args) => args.execute(registry),
             Command::Crash(args) => args.execute(),
             Command::Replay(args) => args.execute(registry),
             Command::Shrink(args) => args.execute(registry),

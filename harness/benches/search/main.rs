@@ -36,6 +36,9 @@ struct Options {
     /// Search for each bug with simulated runs on all CPUs, for at most --seconds, also in real systems
     #[arg(long)]
     series: bool,
+    /// With --series: give `tribunal search` only the system, instead of giving a series the options of the case
+    #[arg(long, requires = "series")]
+    without_hints: bool,
     /// With --series: a directory with particular versions of servers, such as etcd-3.4.16
     #[arg(long)]
     versions: Option<PathBuf>,

@@ -1,13 +1,16 @@
 //! Measures how long a series of simulated runs needs for a bug, on all CPUs. A case names no fault, only families.
+//! Without hints, `tribunal search` gets nothing but the system.
 
 use std::error::Error;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use campaign::CampaignDirectory;
+use record::aggregate::shard::Group;
 use record::exit_code::BAD_ARGUMENTS;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -22,6 +25,8 @@ const BROKEN_PROGRAM: &str = "UNKNOWN (broken-program)";
 
 /// Between the first seeds of two searches, so that they share no run.
 const SEED_DISTANCE: u64 = 10_000;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A system with a bug, or its control.
 struct Case {
@@ -41,6 +46,12 @@ enum Search {
     FoundAfter(Duration),
     NotFound,
     NotInstalled,
+}
+
+impl Case {
+    fn is_shown_by(&self, report: &str) -> bool {
+        self.symptoms.is_empty() || self.symptoms.iter().any(|words| report.contains(words))
+    }
 }
 
 impl Search {
@@ -95,11 +106,13 @@ fn cases_of(bug: &RealBug, options: &Options) -> Vec<Case> {
 /// The series of `case`. `None` if its manifest or its version is not there.
 fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Command> {
     let mut command = Command::new(&options.program);
-    command
-        .args(["run", "--world", "sim", "--runs", "1000000", "--progress", "none"])
-        .args(["--seed", &seed.to_string()])
-        .args(case.options.split(' '))
-        .args([Path::new("--system"), case.system.as_ref()?, Path::new("--store"), &store.join(&case.name)]);
+    if options.without_hints {
+        command.args(["search", "--budget", &format!("{}s", options.seconds)]);
+    } else {
+        command.args(["run", "--world", "sim", "--runs", "1000000"]).args(case.options.split(' '));
+    }
+    command.args(["--progress", "none", "--seed", &seed.to_string()]);
+    command.args([Path::new("--system"), case.system.as_ref()?, Path::new("--store"), store]);
     if let Some((variable, directories)) = case.version.search_path() {
         let versions = options.versions.as_ref()?;
         let installed = directories.iter().map(|directory| versions.join(directory).canonicalize().ok());
@@ -113,14 +126,16 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
 }
 
 fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
+    let store = &store.join(format!("{}-{seed}", case.name));
     let Some(mut command) = command(case, seed, options, store) else { return Ok(Search::NotInstalled) };
+    if options.without_hints {
+        return watch_search(case, command.stdout(Stdio::null()).spawn()?, store);
+    }
     let began = Instant::now();
     let mut series = command.stdout(Stdio::piped()).spawn()?;
     let lines = BufReader::new(series.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     let counts = |line: &String| {
-        line.starts_with(BROKEN_PROGRAM)
-            || line.starts_with("INVALID (")
-                && (case.symptoms.is_empty() || case.symptoms.iter().any(|words| line.contains(words)))
+        line.starts_with(BROKEN_PROGRAM) || line.starts_with("INVALID (") && case.is_shown_by(line)
     };
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
@@ -144,4 +159,33 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
             }
         }
     })
+}
+
+/// Reads the results of a `search` in `store` until they have the bug. It writes them every two seconds.
+fn watch_search(case: &Case, mut search: Child, store: &Path) -> Result<Search, Box<dyn Error>> {
+    let began = Instant::now();
+    loop {
+        let status = search.try_wait()?;
+        let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
+        let groups = shard.flatten().into_iter().flat_map(|shard| shard.failures.into_values());
+        let mut reports = groups.filter(Group::is_invalid).map(|group| {
+            let sentences = group.symptoms.iter().flat_map(|run| run.failures.iter());
+            let sentences = Vec::from_iter(sentences.map(|symptom| symptom.sentence.as_str())).join("; ");
+            format!("INVALID ({}): {}; {sentences}", group.failure.cause, group.failure.reason)
+        });
+        if let Some(report) = reports.find(|report| case.is_shown_by(report)) {
+            let took = began.elapsed();
+            eprintln!("{report:.250}");
+            if status.is_none() {
+                kill_process(Pid::from_child(&search), Signal::TERM)?;
+                search.wait()?;
+            }
+            return Ok(Search::FoundAfter(took));
+        }
+        match status.map(|status| status.code()) {
+            None => thread::sleep(POLL_INTERVAL),
+            Some(code) if code == Some(BAD_ARGUMENTS.into()) => return Ok(Search::NotInstalled),
+            Some(_) => return Ok(Search::NotFound),
+        }
+    }
 }

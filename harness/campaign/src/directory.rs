@@ -1,5 +1,6 @@
 //! The directories of campaigns, and the files in them. Every file is written whole or not at all.
 
+use std::collections::BTreeMap;
 use std::fs::TryLockError;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -126,12 +127,17 @@ impl CampaignDirectory {
     }
 
     fn copy_workloads(&self, cells: &mut [Cell]) -> io::Result<()> {
+        let mut copies: BTreeMap<String, String> = BTreeMap::new();
         let workloads = cells.iter_mut().map(|cell| &mut cell.settings.workload);
-        for (number, file) in workloads.filter(|name| is_manifest(name)).enumerate() {
-            let own = CustomWorkload::load(Path::new(file)).map_err(io::Error::other)?;
-            let directory = Path::new(SYSTEMS).join(format!("workload-{number}"));
-            own.save(&self.path.join(&directory))?;
-            *file = directory.join(Path::new(file).file_name().unwrap_or_default()).display().to_string();
+        for file in workloads.filter(|name| is_manifest(name)) {
+            if !copies.contains_key(file) {
+                let own = CustomWorkload::load(Path::new(file)).map_err(io::Error::other)?;
+                let directory = Path::new(SYSTEMS).join(format!("workload-{}", copies.len()));
+                own.save(&self.path.join(&directory))?;
+                let copy = directory.join(Path::new(file).file_name().unwrap_or_default());
+                copies.insert(file.clone(), copy.display().to_string());
+            }
+            *file = copies[file].clone();
         }
         Ok(())
     }

@@ -3,6 +3,7 @@
 mod error;
 mod source;
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -26,6 +27,7 @@ use self::source::Source;
 use crate::canary::Canary;
 use crate::known::Known;
 use crate::plan::{Cell, Goals};
+use crate::search;
 
 pub use error::{FileError, Location};
 
@@ -93,7 +95,7 @@ pub struct CellEntry {
     pub system: Names,
     pub workload: Names,
     pub nemesis: Names,
-    /// By default, systems with a manifest run in the real world, and all others in the simulated one.
+    /// By default, systems with a manifest run in the real world, unless they are searched, and all others in the simulated one.
     pub world: Option<WorldKind>,
     /// Share of the time of all these combinations together, compared with other entries.
     #[serde(deserialize_with = "weight")]
@@ -101,6 +103,8 @@ pub struct CellEntry {
     /// Number of runs of each combination.
     #[serde(deserialize_with = "runs")]
     pub runs: Option<u64>,
+    /// Whether the settings that are not given here are chosen by a search.
+    pub search: bool,
     /// Further options of `tribunal run`.
     #[serde(flatten)]
     pub options: Table,
@@ -193,13 +197,23 @@ impl CampaignFile {
     pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, FileError> {
         let mut cases = Vec::new();
         for (number, entry) in self.entries().iter().enumerate() {
-            let cells = entry.systems(registry).and_then(|systems| entry.cells(&systems));
-            for cell in cells.map_err(|error| self.refuse(number, error))? {
+            let systems = entry.systems(registry).map_err(|error| self.refuse(number, error))?;
+            let mut cells = entry.cells(&systems).map_err(|error| self.refuse(number, error))?;
+            // A search has checked its cells. The machine must allow each set of faults, but need not allow real runs.
+            let mut seen = BTreeSet::new();
+            let world = entry.world.unwrap_or(WorldKind::Sim);
+            cells.retain(|cell| {
+                let faults = (cell.system.clone(), cell.settings.nemesis.clone());
+                !cell.is_of_search || (cell.settings.world == world && seen.insert(faults))
+            });
+            for cell in cells {
+                let system = systems.iter().find(|it| SystemName::of(&***it) == cell.settings.system);
+                let system = system.expect("the cell was made for one of them").clone();
                 let refuse = |option: &str, reason: &dyn Display| {
                     self.refuse(number, SettingsError::new(option, &format!("{}: {reason}", cell.name())))
                 };
                 let template =
-                    cell.settings.template(registry).map_err(|error| refuse(&error.option, &error))?;
+                    cell.settings.template_of(system).map_err(|error| refuse(&error.option, &error))?;
                 cases.push(template.case(seed, 0).map_err(|error| refuse("nemesis", &error))?);
             }
         }
@@ -241,7 +255,16 @@ impl Default for CellEntry {
         let world = None;
         let options = Table::new();
         let all = || Names::parse(ALL);
-        Self { system: all(), workload: all(), nemesis: all(), world, weight: 1.0, runs: None, options }
+        Self {
+            system: all(),
+            workload: all(),
+            nemesis: all(),
+            world,
+            weight: 1.0,
+            runs: None,
+            search: false,
+            options,
+        }
     }
 }
 
@@ -271,26 +294,47 @@ impl CellEntry {
         }
         let mut cells = Vec::new();
         for system in systems {
-            let offered = || {
-                if system.has_clients() {
-                    Workload::offered_by(&**system).map(WorkloadChoice::Known).collect()
-                } else {
-                    vec![WorkloadChoice::Own(CustomWorkload::of_commands())]
-                }
-            };
-            for workload in self.workload.or_all("workload", offered, str::parse)? {
-                let settings = self.settings(system, &workload)?;
-                cells.push(Cell::new(
-                    system.name().to_owned(),
-                    workload.to_string(),
-                    self.weight,
-                    self.runs,
-                    settings,
-                ));
-            }
+            cells.extend(if self.search { self.search_of(system)? } else { self.cells_of(system)? });
         }
-        let weight = self.weight / cells.len() as f64;
-        Ok(cells.into_iter().map(|cell| Cell { weight, ..cell }).collect())
+        let parts = if self.search { systems.len() } else { cells.len() };
+        let weight = self.weight / parts as f64;
+        Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight * weight, ..cell }).collect())
+    }
+
+    fn cells_of(&self, system: &SystemUnderTest) -> Result<Vec<Cell>, SettingsError> {
+        let offered = || Workload::offered_by(&**system).map(WorkloadChoice::Known).collect();
+        let cell = |(workload, settings): (WorkloadChoice, Settings)| {
+            Cell::new(system.name().to_owned(), workload.to_string(), 1.0, self.runs, settings)
+        };
+        Ok(self.workloads(system, offered)?.into_iter().map(cell).collect())
+    }
+
+    fn search_of(&self, system: &SystemUnderTest) -> Result<Vec<Cell>, SettingsError> {
+        let fixed = [("runs", self.runs.is_some()), ("schedule", self.options.contains_key("schedule"))];
+        if let Some((option, _)) = fixed.into_iter().find(|(_, is_given)| *is_given) {
+            return Err(SettingsError::new(option, &format!("a search chooses its {option} itself")));
+        }
+        let given = self.options.get("consistency").map(|name| Settings::default().with("consistency", name));
+        let consistency = given.transpose()?.map(|settings| settings.consistency);
+        let workloads = self.workloads(system, || search::cells::workloads(system, consistency))?;
+        search::cells::Request { system, workloads, has_chosen_world: self.world.is_some() }.cells()
+    }
+
+    /// The workloads that are named, or else the `usual` ones, each with its settings.
+    fn workloads(
+        &self,
+        system: &SystemUnderTest,
+        usual: impl FnOnce() -> Vec<WorkloadChoice>,
+    ) -> Result<Vec<(WorkloadChoice, Settings)>, SettingsError> {
+        let all = || {
+            if system.has_clients() {
+                usual()
+            } else {
+                vec![WorkloadChoice::Own(CustomWorkload::of_commands())]
+            }
+        };
+        let with_settings = |workload| self.settings(system, &workload).map(|settings| (workload, settings));
+        self.workload.or_all("workload", all, str::parse)?.into_iter().map(with_settings).collect()
     }
 
     fn settings(
@@ -298,7 +342,8 @@ impl CellEntry {
         system: &SystemUnderTest,
         workload: &WorkloadChoice,
     ) -> Result<Settings, SettingsError> {
-        let world = self.world.unwrap_or(if system.is_external() { WorldKind::Real } else { WorldKind::Sim });
+        let is_real = system.is_external() && !self.search;
+        let world = self.world.unwrap_or(if is_real { WorldKind::Real } else { WorldKind::Sim });
         let is_shortened = world == WorldKind::Sim
             && !system.is_external()
             && SIMULATED < workload.kind().definition().defaults.time_limit;
@@ -310,6 +355,7 @@ impl CellEntry {
             time_limit: is_shortened.then_some(SIMULATED),
             ..Settings::default()
         };
+        settings.adopt_consistency(system);
         for (option, value) in &self.options {
             if NOT_OF_CELLS.contains(&option.as_str()) {
                 return Err(SettingsError::new(

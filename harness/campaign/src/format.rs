@@ -1,11 +1,14 @@
 //! The summary of a campaign in each output format. Untrusted text is escaped by the function of [`record::text::quoting`] for that format.
 
 mod junit;
+mod page;
 
 use record::text::quoting::{annotation, code, markdown, plain};
 use report::terminal::banner;
 
 use crate::summary::{Failure, Summary};
+
+pub use self::page::page;
 
 /// Who reads a summary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +36,7 @@ impl Format {
 fn for_terminals(summary: &Summary) -> String {
     let head = format!("\n{}  {}", banner(summary.verdict), summary.reasons.join(", "));
     let mut text = format!("{}\n", head.trim_end());
-    for failure in &summary.failures {
+    for failure in summary.notable_failures() {
         text += &format!("\n{}\n  {}\n", plain(&failure.headline()), plain(&failure.reason));
         text.extend(failure.facts().iter().map(|(name, fact)| format!("  {name:<10}{}\n", plain(fact))));
     }
@@ -55,7 +58,7 @@ fn in_markdown(summary: &Summary) -> String {
     if !summary.reasons.is_empty() {
         text += &format!("{}.\n\n", summary.reasons.join(", "));
     }
-    for failure in &summary.failures {
+    for failure in summary.notable_failures() {
         text += &format!("### {}\n\n{}\n\n", markdown(&failure.headline()), markdown(&failure.reason));
         text.extend(failure.facts().iter().map(|(name, fact)| format!("* {name}: {}\n", code(fact))));
         text.push('\n');

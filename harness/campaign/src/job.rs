@@ -32,8 +32,9 @@ pub(crate) enum Job {
     Run { cell: usize, seed: u64, options: SeedOptions },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
-    /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it.
-    Shrink { run: PathBuf, within_s: f64 },
+    /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it. If that case is
+    /// deterministic, it is then explained for at most `explain_s`.
+    Shrink { run: PathBuf, within_s: f64, explain_s: f64 },
     /// Runs the recorded case in a directory, and keeps the run if it is not valid.
     Replay { case: PathBuf },
     /// Runs a system with a flaw until that is found.
@@ -78,7 +79,7 @@ impl Job {
                 RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
             // When the time is over, the current attempt still ends.
-            Self::Shrink { run, within_s } => Duration::try_from_secs_f64(*within_s)
+            Self::Shrink { run, within_s, explain_s } => Duration::try_from_secs_f64(within_s + explain_s)
                 .unwrap_or(Duration::MAX)
                 .saturating_add(recorded_load(run)),
             Self::Replay { case } => recorded_load(case),
@@ -122,7 +123,7 @@ mod tests {
         let test = Test { time_limit: Duration::from_mins(40), ..test };
         let schedule = test.parse_schedule("none", "").expect("it has no faults");
         Case { test, schedule }.write(&RunDirectory::open(directory.path())).expect("it can be written");
-        let shrink = Job::Shrink { run: directory.path().to_owned(), within_s: 600.0 };
+        let shrink = Job::Shrink { run: directory.path().to_owned(), within_s: 600.0, explain_s: 0.0 };
         assert_eq!(shrink.planned(&setup), Duration::from_mins(50));
     }
 }

@@ -4,7 +4,8 @@
 //! ([`work`]). Its results are written every few seconds, so that it can be continued after its process was killed. A [`summary`] merges
 //! the shards and gives the verdict.
 //!
-//! The runs are done by worker processes. A [`series`] uses the same [`pool`] for one cell, with one seed after another.
+//! The runs are done by worker processes. A [`series`] uses the same [`pool`] for one cell, with one seed after another. A
+//! search is a campaign whose cells are generated, and get their time by what they have shown.
 
 pub mod base;
 pub mod canary;
@@ -20,10 +21,12 @@ pub mod history;
 mod job;
 pub mod known;
 mod lease;
+mod part;
 pub mod plan;
 pub mod pool;
 pub mod progress;
 pub mod regressions;
+mod search;
 pub mod series;
 pub mod summary;
 mod table;

@@ -10,7 +10,7 @@ use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
 use record::text::quoting::shell;
 use serde::{Deserialize, Serialize, de};
-use trials::config::test::{COMMIT, WorldKind};
+use trials::config::test::{COMMIT, SAME_START_STEP, SEEDS_PER_START, WorldKind};
 use trials::{Registry, Settings};
 use twox_hash::XxHash64;
 
@@ -58,6 +58,8 @@ pub struct Cell {
     /// The number of runs that must be made. Without it, the budget decides.
     pub runs: Option<u64>,
     pub settings: Settings,
+    /// Whether a search has generated it. Such a cell need not be run.
+    pub is_of_search: bool,
     /// A copy of `settings.nemesis`.
     #[doc(hidden)]
     pub nemesis: String,
@@ -82,6 +84,8 @@ struct StoredCell {
     options: Vec<String>,
     /// Earlier versions wrote only the options.
     settings: Option<Settings>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    search: bool,
 }
 
 /// A campaign as it was planned.
@@ -139,6 +143,10 @@ impl Goals {
         failures
     }
 
+    pub(crate) fn has_search(&self) -> bool {
+        self.cells.iter().any(|cell| cell.is_of_search)
+    }
+
     /// Turns off `fail-fast`, because it is not clear until the end which failures count. Returns whether it was on.
     pub fn never_fail_fast(&mut self) -> bool {
         let was_on = self.fail_fast.is_some() || self.cells.iter().any(|cell| cell.settings.fail_fast);
@@ -166,6 +174,17 @@ impl Plan {
         self.first_seed.wrapping_add(index * self.shards + shard)
     }
 
+    /// The same for this `cell`. Most cells of a search get only one run, so each has other seeds, which share their starts.
+    pub(crate) fn seed_in(&self, cell: usize, shard: u64, index: u64) -> u64 {
+        if !self.goals.cells[cell].is_of_search {
+            return self.seed(shard, index);
+        }
+        let cell = cell as u64;
+        let number = index * self.shards + shard;
+        let start = self.first_seed.wrapping_add(number / SEEDS_PER_START).wrapping_mul(SEEDS_PER_START);
+        start.wrapping_add(cell * SAME_START_STEP + (cell + number) % SEEDS_PER_START)
+    }
+
     /// The search for `expected`, whose seeds count from the first one of the campaign.
     pub(crate) fn search(&self, expected: &Canary) -> Canary {
         Canary { start: self.first_seed.wrapping_add(expected.start), ..expected.clone() }
@@ -190,6 +209,7 @@ impl Cell {
             workload,
             weight,
             runs,
+            is_of_search: false,
             nemesis: settings.nemesis.clone(),
             world: settings.world,
             options: settings.arguments(),
@@ -225,7 +245,7 @@ impl Cell {
 }
 
 impl From<Cell> for StoredCell {
-    fn from(Cell { system, workload, weight, runs, settings, .. }: Cell) -> Self {
+    fn from(Cell { system, workload, weight, runs, settings, is_of_search, .. }: Cell) -> Self {
         Self {
             system,
             workload,
@@ -235,6 +255,7 @@ impl From<Cell> for StoredCell {
             runs,
             options: settings.arguments(),
             settings: Some(settings),
+            search: is_of_search,
         }
     }
 }
@@ -243,7 +264,7 @@ impl TryFrom<StoredCell> for Cell {
     type Error = de::value::Error;
 
     fn try_from(
-        StoredCell { system, workload, weight, runs, options, settings, .. }: StoredCell,
+        StoredCell { system, workload, weight, runs, options, settings, search, .. }: StoredCell,
     ) -> Result<Self, Self::Error> {
         let settings = match settings {
             Some(settings) => settings,
@@ -251,7 +272,7 @@ impl TryFrom<StoredCell> for Cell {
                 de::Error::custom(format_args!("the options {options:?}: {}", error.kind()))
             })?,
         };
-        Ok(Self::new(system, workload, weight, runs, settings))
+        Ok(Self { is_of_search: search, ..Self::new(system, workload, weight, runs, settings) })
     }
 }
 

@@ -38,6 +38,11 @@ pub(crate) trait Scheduler {
 
     fn done(&mut self, purpose: Self::Purpose, answer: Answer) -> io::Result<()>;
 
+    /// Whether its time is up. Jobs in progress are then interrupted, and it gets the failures that they have found.
+    fn is_over(&self) -> bool {
+        false
+    }
+
     /// Called several times a second.
     fn tick(&mut self) -> io::Result<()>;
 }
@@ -93,6 +98,10 @@ pub(crate) fn run<S: Scheduler>(
                 collect_failures(tasks, scheduler)?;
             }
             return Ok(End::Interrupted);
+        }
+        if scheduler.is_over() {
+            collect_failures(tasks, scheduler)?;
+            return Ok(End::Done);
         }
         let now = machine_time();
         if ticked + TICK <= now {

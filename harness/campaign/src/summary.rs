@@ -25,7 +25,8 @@ use crate::directory::CampaignDirectory;
 use crate::excuse::unexcused;
 use crate::flaw_stats::FlawStats;
 use crate::plan::Plan;
-use crate::table::Table;
+use crate::search::Search;
+use crate::table::{Table, distinct};
 
 /// The most details of a failure that are printed.
 const DETAILS_MAX: usize = 10;
@@ -104,6 +105,8 @@ pub struct Detail {
     pub seed: u64,
     pub reason: String,
     pub record: Option<PathBuf>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shrunk: Option<Shrunk>,
 }
 
 /// Repetitions of a failing run with another build.
@@ -171,13 +174,17 @@ impl Summary {
         let (new, rest): (Vec<&Group>, Vec<&Group>) =
             total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
         let causes = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
-        let failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
+        let mut failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
+        // A wrong answer is worse than none.
+        failures.sort_by_key(|it| (it.status != Status::New, it.groups[0].failure.cause != Cause::Violation));
+        let mut warnings = broad_excuses(&plan, &total);
+        warnings.extend(Search::all(&plan, &total).iter().flat_map(|search| search.omissions(&plan, &total)));
         let flaws = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
             verdict: VerdictKind::Unknown,
             exit_code: UNKNOWN,
             reasons: Vec::new(),
-            warnings: broad_excuses(&plan, &total),
+            warnings,
             failures,
             regressions: total.regressions.iter().map(Check::of_regression).collect(),
             canaries: flaws.iter().map(Check::of_flaw).collect(),
@@ -220,7 +227,7 @@ impl Summary {
 
     /// The run that `latest` stands for: that of the first new failure, or else of any failure.
     pub fn first_run(&self) -> Option<&Path> {
-        self.new_failures().chain(&self.failures).find_map(Failure::run)
+        self.new_failures().chain(self.notable_failures()).find_map(Failure::run)
     }
 
     /// Number and rate of the runs, in a sentence.
@@ -252,9 +259,24 @@ impl Summary {
     fn runs_by_world(&self) -> String {
         let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
         for (cell, counts) in self.plan.goals.cells.iter().zip(&self.total.cells) {
-            *runs.entry(cell.run_noun()).or_default() += counts.runs;
+            if 0 < counts.runs || !cell.is_of_search || runs.is_empty() {
+                *runs.entry(cell.run_noun()).or_default() += counts.runs;
+            }
         }
         Vec::from_iter(runs.into_iter().map(|(noun, runs)| counted(runs, noun))).join(" and ")
+    }
+
+    /// The failures for people. A search does not list the runs that tested too little, or that it has given up: they do not count.
+    pub(crate) fn notable_failures(&self) -> Vec<&Failure> {
+        let counted = BTreeSet::from_iter(self.parts().iter().flat_map(|part| part.cells(&self.total)));
+        let is_notable = |group: &Group| {
+            let is_vacuous = group.failure.cause == Cause::Vacuous;
+            let counts = |cell: &usize| {
+                !self.plan.goals.cells[*cell].is_of_search || (counted.contains(cell) && !is_vacuous)
+            };
+            group.failure.cause == Cause::Unsupported || group.runs.keys().any(counts)
+        };
+        self.failures.iter().filter(|failure| failure.groups.iter().any(is_notable)).collect()
     }
 
     /// All regressions, the canaries that were missed, and what was not carried out.
@@ -285,11 +307,11 @@ impl Failure {
             base: None,
             not_on_base: BTreeSet::new(),
             runs: groups.iter().map(|group| group.count()).sum(),
-            cells: cells.into_iter().map(|cell| plan.goals.cells[cell].name()).collect(),
+            cells: distinct(cells.into_iter().map(|cell| plan.goals.cells[cell].name())),
             seed: first.seed,
             reason: group.failure.reason.clone(),
             record: group.failure.record.clone(),
-            shrunk: group.shrunk.clone(),
+            shrunk: group.first_shrunk().cloned(),
             command: command(plan, &group.symptom_sets()[0]),
             groups: groups.iter().copied().cloned().collect(),
         }
@@ -339,9 +361,12 @@ impl Failure {
             let also: Vec<String> = self.also.iter().map(ToString::to_string).collect();
             facts.push(("also as", also.join(", ")));
         }
-        for Detail { identity, seed, record, .. } in self.details.iter().take(DETAILS_MAX) {
-            let run = record.as_ref().map_or_else(|| format!("seed {seed}"), |record| path(record));
-            let place = if self.details.len() == 1 { String::new() } else { format!(", in {run}") };
+        for Detail { identity, seed, record, shrunk, .. } in self.details.iter().take(DETAILS_MAX) {
+            let record = shrunk.as_ref().map(|shrunk| &shrunk.record).or(record.as_ref());
+            let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
+            let needs = shrunk.as_ref().and_then(|shrunk| shrunk.needs.as_ref());
+            let needs = needs.map_or_else(String::new, |needs| format!(", needs {needs}"));
+            let place = if self.details.len() == 1 { String::new() } else { format!("{needs}, in {run}") };
             facts.push(("detail", format!("{}{place}", identity.failure())));
         }
         if DETAILS_MAX < self.details.len() {
@@ -371,7 +396,9 @@ impl Failure {
             facts.push(("unknown", format!("apart from this failure: {}", undecided.reason)));
         }
         if let Some(shrunk) = &self.shrunk {
+            facts.extend(shrunk.needs.clone().map(|needs| ("needs", needs)));
             facts.push(("smallest", shrunk.size.clone()));
+            facts.extend(shrunk.decided.clone().map(|decided| ("decided", decided)));
         }
         if let Some(record) = self.run() {
             facts.push(("report", path(&record.join("report.html"))));
@@ -385,6 +412,10 @@ impl Failure {
 impl Detail {
     fn all_of(groups: &[&Group]) -> Vec<Self> {
         let mut details: Vec<Self> = Vec::new();
+        let shrunk = |Identity { signature, detail }: &Identity| {
+            let group = groups.iter().find(|group| group.failure.signature == *signature)?;
+            group.shrunk_details.get(detail.as_ref()?).cloned()
+        };
         for symptoms in groups.iter().flat_map(|group| group.symptom_sets()) {
             for symptom in symptoms.failures.iter().filter(|symptom| symptom.identity.detail.is_some()) {
                 if details.iter().all(|known| known.identity != symptom.identity) {
@@ -393,6 +424,7 @@ impl Detail {
                         seed: symptoms.run.seed,
                         reason: symptom.sentence.clone(),
                         record: symptoms.record.clone(),
+                        shrunk: shrunk(&symptom.identity),
                     });
                 }
             }

@@ -1,10 +1,11 @@
-//! A table as text or Markdown, and the runs of a campaign as one: systems down, workloads across.
+//! A table as text or Markdown, and the runs of a campaign as one: systems down, workloads across. A search has a row for
+//! each set of faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 
 use record::aggregate::shard::{Counts, Shard};
-use record::text::quoting::{markdown, plain};
+use record::text::quoting::{html, markdown, plain};
 use trials::config::test::WorldKind;
 
 use crate::flaw_stats::{FlawStats, Runs};
@@ -16,18 +17,23 @@ pub(crate) struct Table(Vec<Vec<String>>);
 impl Table {
     /// The number of runs of each system and workload, and how many of them are not valid.
     pub(crate) fn of_runs(plan: &Plan, shard: &Shard) -> Self {
-        let cells = &plan.goals.cells;
+        let cells = plan.goals.cells.iter().zip(&shard.cells);
+        let cells = Vec::from_iter(cells.filter(|(cell, counts)| !cell.is_of_search || 0 < counts.runs));
         let mut sums: BTreeMap<(String, &str), Counts> = BTreeMap::new();
-        for (cell, counts) in cells.iter().zip(&shard.cells) {
+        for (cell, counts) in &cells {
             sums.entry((row(cell), &cell.workload)).or_default().merge(counts);
         }
-        let workloads = distinct(cells.iter().map(|cell| cell.workload.clone()));
+        let workloads = distinct(cells.iter().map(|(cell, _)| cell.workload.clone()));
         let head = once("runs".to_owned()).chain(workloads.clone()).collect();
         let line = |system: String| {
             let of = |workload: &String| sums.get(&(system.clone(), workload)).map_or_else(String::new, runs);
             once(system.clone()).chain(workloads.iter().map(of)).collect()
         };
-        Self(once(head).chain(distinct(cells.iter().map(row)).into_iter().map(line)).collect())
+        Self(
+            once(head)
+                .chain(distinct(cells.iter().map(|(cell, _)| row(cell))).into_iter().map(line))
+                .collect(),
+        )
     }
 
     /// One table for each system: how many searches found each of its flaws, and after how many runs. The flaws that are hardest to see for
@@ -63,6 +69,25 @@ impl Table {
         lines.concat()
     }
 
+    pub(crate) fn html(&self) -> String {
+        let line = |(index, row): (usize, &Vec<String>)| {
+            let tag = if index == 0 { "th" } else { "td" };
+            let cells = row.iter().map(|cell| format!("<{tag}>{}", html(cell)));
+            format!("<tr>{}\n", cells.collect::<String>())
+        };
+        format!(
+            "<table class=\"counts\">\n{}</table>\n",
+            self.0.iter().enumerate().map(line).collect::<String>()
+        )
+    }
+
+    /// For each invariant, assertion and log line, how many runs have reached it.
+    pub(crate) fn of_properties(counts: &Counts) -> Option<Self> {
+        let head = vec!["reached".to_owned(), format!("runs of {}", counts.runs)];
+        let rows = counts.reached.iter().map(|(property, runs)| vec![property.clone(), runs.to_string()]);
+        (!counts.reached.is_empty()).then(|| Self(once(head).chain(rows).collect()))
+    }
+
     /// The rows with cells as `quote` prepares them, in columns of equal width: the first one to the left and the others to the right.
     fn aligned(&self, quote: fn(&str) -> String) -> impl Iterator<Item = Vec<String>> {
         let width = |column: usize| self.0.iter().map(|row| quote(&row[column]).chars().count()).max();
@@ -76,9 +101,10 @@ impl Table {
 }
 
 fn row(cell: &Cell) -> String {
+    let faults = if cell.is_of_search { format!(" {}", cell.settings.nemesis) } else { String::new() };
     match cell.settings.world {
-        WorldKind::Sim => cell.system.clone(),
-        WorldKind::Real => format!("{} (real)", cell.system),
+        WorldKind::Sim => format!("{}{faults}", cell.system),
+        WorldKind::Real => format!("{}{faults} (real)", cell.system),
     }
 }
 
@@ -91,7 +117,7 @@ fn runs(counts: &Counts) -> String {
 }
 
 /// Each of `names` once, in the order in which they first appear.
-fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
+pub(crate) fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
     let mut seen = BTreeSet::new();
     names.filter(|name| seen.insert(name.clone())).collect()
 }

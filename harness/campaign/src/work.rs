@@ -1,4 +1,5 @@
-//! Works on a shard: first the recorded cases and the canaries, then the cells, and finally the failing runs are stored and shrunk.
+//! Works on a shard: first the recorded cases and the canaries, then the cells, and finally the failing runs are stored and shrunk. A
+//! search does that as soon as it finds them.
 //!
 //! Results are written every few seconds, in the order of the runs. So a shard can be continued after its process was killed.
 
@@ -16,12 +17,12 @@ use processes::host::machine_time;
 use record::aggregate::shard::Shard;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
-use trials::config::test::WorldKind::{Real, Sim};
+use trials::config::test::WorldKind::{self, Real, Sim};
 use trials::runner::interrupt;
 
 use self::cells::Cells;
 use self::checks::Checks;
-use self::failures::Failures;
+use self::failures::{Failures, LastFailures};
 use crate::directory::{CampaignDirectory, Lock};
 use crate::event::{Event, Reporter};
 use crate::job::Setup;
@@ -37,6 +38,12 @@ const REAL_RUNS_PER_PROCESSOR: usize = 4;
 /// Share of the budget that is kept for failures, once there are any.
 const FOR_FAILURES: f64 = 0.1;
 
+/// Share of the budget that a search keeps for ending its runs, and for its summary.
+const FOR_THE_END: f64 = 0.02;
+
+/// With less time than this, a search leaves a failure as it is.
+const SHRINK_TIME_MIN: Duration = Duration::from_millis(500);
+
 /// The work on a shard. All phases share it.
 struct Work<'a> {
     directory: &'a CampaignDirectory,
@@ -46,6 +53,7 @@ struct Work<'a> {
     shard: Shard,
     /// Directories of runs that are deleted once the shard's file no longer names them.
     unneeded: Vec<PathBuf>,
+    failures: Failures,
     /// The time of the machine's clock at which nothing would have been done yet.
     began: Duration,
     written: Duration,
@@ -79,7 +87,9 @@ pub fn execute(
     let unneeded = Vec::new();
     let written = Duration::ZERO;
     let renewed = Duration::ZERO;
-    let mut work = Work { directory, plan, number, lock, shard, unneeded, began, written, renewed, reporter };
+    let failures = Failures::default();
+    let mut work =
+        Work { directory, plan, number, lock, shard, unneeded, failures, began, written, renewed, reporter };
     work.shard.finished = work.all_phases(workers, &interrupted)?;
     work.write()?;
     Store::at(directory.runs(number)).repair_latest()?;
@@ -94,9 +104,24 @@ impl Work<'_> {
         let setup = &Setup { cells, known, store: self.directory.runs(self.number) };
         let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
-            && pool::run(workers, setup, interrupted, &mut Cells::new(Sim, workers, self))? == End::Done
-            && pool::run(real, setup, interrupted, &mut Cells::new(Real, real, self))? == End::Done
-            && pool::run(workers, setup, interrupted, &mut Failures::new(workers, self))? == End::Done)
+            && self.run_cells(Sim, workers, setup, interrupted)? == End::Done
+            && self.run_cells(Real, real, setup, interrupted)? == End::Done
+            && pool::run(workers, setup, interrupted, &mut LastFailures::new(workers, self))? == End::Done)
+    }
+
+    fn run_cells(
+        &mut self,
+        world: WorldKind,
+        workers: usize,
+        setup: &Setup,
+        interrupted: &AtomicBool,
+    ) -> io::Result<End> {
+        let mut cells = Cells::new(world, workers, self);
+        let end = pool::run(workers, setup, interrupted, &mut cells)?;
+        if end == End::Done {
+            cells.count_waiting();
+        }
+        Ok(end)
     }
 
     /// How long the shard has been worked on.
@@ -107,8 +132,22 @@ impl Work<'_> {
     /// The time that runs may take until this `share` of the budget is spent.
     fn limit(&self, share: f64) -> Duration {
         let Some(budget) = self.plan.goals.budget else { return Duration::MAX };
-        let has_failures = self.new_failures() != 0;
-        budget.mul_f64(if has_failures { share * (1.0 - FOR_FAILURES) } else { share })
+        let kept = match (self.plan.goals.has_search(), self.new_failures()) {
+            (true, _) => FOR_THE_END,
+            (false, 0) => 0.0,
+            (false, _) => FOR_FAILURES,
+        };
+        budget.mul_f64(share * (1.0 - kept))
+    }
+
+    /// How long a search may shrink a failure from now on. `None` if not even a few runs would fit.
+    fn time_to_shrink(&self) -> Option<Duration> {
+        let budget = self.plan.goals.budget?;
+        let time = (self.limit(1.0).saturating_sub(self.spent()) / 2).min(budget / 4);
+        let cells = self.shard.cells.iter();
+        let trials: u64 = cells.clone().map(|counts| counts.runs + counts.branches).sum();
+        let trial_s = cells.map(|counts| counts.cpu_s).sum::<f64>() / trials.max(1) as f64;
+        (SHRINK_TIME_MIN <= time && 3.0 * trial_s <= time.as_secs_f64()).then_some(time)
     }
 
     /// Number of different failures that are not known.
@@ -120,7 +159,7 @@ impl Work<'_> {
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
         self.directory.write_shard(self.plan, self.number, &self.shard)?;
-        for directory in self.unneeded.drain(..) {
+        for directory in self.unneeded.extract_if(.., |run| !self.failures.is_shrinking(run)) {
             remove_run(&RunDirectory::open(directory));
         }
         self.written = machine_time();

@@ -1,5 +1,8 @@
 //! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
 
+mod cells;
+mod reducer;
+
 use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -8,32 +11,28 @@ use contract::Recording;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use processes::pool::send;
-use record::aggregate::failure::Failure;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
-use record::aggregate::shard::{Finding, Shrunk};
-use record::aggregate::signature::Signature;
-use record::results::{Cause, Results, VerdictKind};
+use record::aggregate::shard::Finding;
+use record::results::{Cause, VerdictKind};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::time::{ClockId, clock_gettime};
 use trials::config::template::CaseTemplate;
 use trials::flaw_search::{FlawSearch, templates};
-use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
 use trials::search::{Explored, ExploredRun, Search};
-use trials::shrink::{Attempts, Shrinker, exact_schedule};
-use trials::{Case, Registry, RunOptions, Settings, StoredRun};
+use trials::shrink::exact_schedule;
+use trials::{Case, Registry, RunOptions};
 
+use self::cells::Cells;
+use self::reducer::Reducer;
 use crate::canary::Canary;
 use crate::excuse;
 use crate::job::{Answer, Job, SeedOptions, Setup};
 use crate::pool::remove_records;
-
-/// The most smaller cases that are tried for a failure.
-const SHRINK_TRIES_MAX: u64 = 10_000;
 
 /// How many real runs are replaced by one of another seed because they showed nothing.
 const REDRAWN_MAX: u32 = 2;
@@ -47,16 +46,10 @@ const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
 /// What a worker needs for its jobs.
 struct Worker<'a> {
     registry: &'a Registry,
-    cells: Vec<Cell>,
+    cells: Cells<'a>,
     known: IdentitySet,
     store: Store,
     search: Search,
-}
-
-/// What the cases of a cell are made from, and how they are run.
-struct Cell {
-    template: CaseTemplate,
-    options: RunOptions,
 }
 
 /// Answers all jobs, with the systems of `registry`.
@@ -68,11 +61,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
     }
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
     let Setup { cells, known, store } = serde_json::from_str(&setup?)?;
-    let cell = |settings: &Settings| {
-        let template = settings.template(registry).map_err(io::Error::other)?;
-        Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
-    };
-    let cells = cells.iter().map(cell).collect::<io::Result<_>>()?;
+    let cells = Cells::new(cells, registry);
     let mut worker = Worker { registry, cells, known, store: Store::at(store), search: Search::default() };
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
@@ -91,16 +80,24 @@ fn is_input_closed() -> io::Result<bool> {
 
 impl Worker<'_> {
     fn answer(&mut self, job: &Job) -> io::Result<Answer> {
-        if !matches!(job, Job::Run { cell, .. } if self.cells[*cell].template.test.execution().has_processes())
-        {
+        let keeps_snapshot = match job {
+            Job::Run { cell, .. } => self.cells.get(*cell)?.template.test.execution().has_processes(),
+            Job::Keep { .. } | Job::Shrink { .. } | Job::Replay { .. } | Job::Find(_) => false,
+        };
+        if !keeps_snapshot {
             self.search.release();
         }
         let before = self.cpu_time()?;
         let mut answer = match job {
             Job::Run { cell, seed, options } => self.run(*cell, *seed, options)?,
-            Job::Keep { cell, seed, digest } => self.keep(&self.cells[*cell].template, *seed, *digest)?,
-            Job::Shrink { run, within_s } => {
-                Answer::Shrunk(self.shrink(&RunDirectory::open(run), Duration::from_secs_f64(*within_s))?)
+            Job::Keep { cell, seed, digest } => {
+                let cell = self.cells.get(*cell)?;
+                self.keep(&cell.template, *seed, *digest)?
+            }
+            Job::Shrink { run, within_s, explain_s } => {
+                let reducer = Reducer { registry: self.registry, known: &self.known, store: &self.store };
+                let [shrink, explain] = [*within_s, *explain_s].map(Duration::from_secs_f64);
+                Answer::Shrunk(reducer.reduce(&RunDirectory::open(run), shrink, explain)?)
             }
             Job::Replay { case } => {
                 let directory = RunDirectory::open(case);
@@ -121,7 +118,7 @@ impl Worker<'_> {
     }
 
     fn run(&mut self, cell: usize, seed: u64, options: &SeedOptions) -> io::Result<Answer> {
-        let template = &self.cells[cell].template;
+        let template = &self.cells.get(cell)?.template;
         if template.test.execution().has_processes() {
             return self.run_processes(cell, seed, options);
         }
@@ -133,7 +130,7 @@ impl Worker<'_> {
 
     /// Runs the case of `seed` with processes. If the run and its branches show nothing, another seed is tried.
     fn run_processes(&mut self, cell: usize, seed: u64, options: &SeedOptions) -> io::Result<Answer> {
-        let cell = &self.cells[cell];
+        let cell = self.cells.get(cell)?;
         let mut known = self.known.clone();
         known.identities.extend(options.reported.identities.iter().cloned());
         let mut redrawn = 0;
@@ -178,36 +175,6 @@ impl Worker<'_> {
             )));
         }
         Ok(Answer::Kept(simulated.keep(&self.store)?.path().to_owned()))
-    }
-
-    /// The smallest case that fails like the run in `directory`, with the same signature.
-    fn shrink(&self, directory: &RunDirectory, within: Duration) -> io::Result<Shrunk> {
-        let results = Results::read(&directory.results())?;
-        let valid = || io::Error::other("the run is valid");
-        let mut new = Outcome::of(&results, None).failure.ok_or_else(valid)?;
-        excuse::apply(&self.known, &mut new);
-        // Beside a known failure, a smaller case only has to show a new one.
-        let mut without_known = results.clone();
-        without_known
-            .anomalies
-            .retain(|anomaly| new.symptoms.iter().any(|symptom| symptom.kind == anomaly.kind));
-        let failure = Failure::of(&without_known).ok_or_else(valid)?;
-        let signature = Signature::of(&results).filter(|signature| *signature == new.signature);
-        let symptoms = new.symptoms;
-        let mut tries =
-            Attempts { signature, ..Attempts::new(self.store.clone(), Some(within)) }.with_symptoms(symptoms);
-        let case = Case::load(directory, self.registry)?;
-        let shrinker = Shrinker::new(&mut tries, failure, SHRINK_TRIES_MAX)
-            .with_exact_schedule(exact_schedule(&case, directory)?);
-        let shrunk = shrinker.shrink_failing(case, results, |_, _| {})?;
-        let StoredRun { folder: smaller, results } = tries.keep(&shrunk, &self.store)?;
-        directory.link_shrunk(&smaller)?;
-        rewrite_page(&smaller)?;
-        rewrite_page(directory)?;
-        let faults = shrunk.case.schedule.episodes().len();
-        let clients = shrunk.case.test.concurrency;
-        let size = format!("faults {faults}, clients {clients}, operations {}", results.ops.invoked);
-        Ok(Shrunk { record: smaller.path().to_owned(), size })
     }
 }
 

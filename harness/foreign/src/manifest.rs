@@ -4,6 +4,7 @@
 
 mod client;
 mod command_line;
+mod consistency;
 mod container;
 mod document;
 mod health_check;
@@ -39,6 +40,7 @@ pub use contract::user_file::ManifestError;
 pub use self::client::{Builtin, Client, EtcdSettings, HttpSettings, PostgresSettings, RedisSettings};
 pub(crate) use self::client::{Encoding, HttpOperation, LOCAL_READ, Matcher, SentinelSettings};
 pub use self::command_line::CommandLine;
+pub use self::consistency::Consistencies;
 pub(crate) use self::container::{HOME_IN_ROOT, check_target};
 pub use self::container::{Ulimit, Ulimits, Volume, VolumeContents};
 use self::document::Document;
@@ -116,6 +118,9 @@ pub struct Manifest {
     pub client: Option<Client>,
     /// Operations that the client offers. [`Self::offered`] has the default.
     pub offers: Option<Vec<Function>>,
+    /// What it promises about its answers.
+    #[serde(default)]
+    pub consistency: Consistencies,
     /// What its queues promise.
     #[serde(default)]
     pub delivery: Delivery,

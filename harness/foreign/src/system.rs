@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use contract::{Delivery, FlawNote, System};
 use histories::Function;
+use histories::promise::Consistency;
 use nemesis::Roster;
 use nemesis::programs::is_installed;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
@@ -129,6 +130,10 @@ impl System for ExternalSystem {
 
     fn offered_workload_files(&self) -> &'static [&'static str] {
         self.package.manifest.offered_workload_files()
+    }
+
+    fn consistencies(&self) -> &[Consistency] {
+        &self.package.manifest.consistency.0
     }
 
     fn delivery(&self) -> Delivery {

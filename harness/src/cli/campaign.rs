@@ -4,8 +4,10 @@ mod base;
 mod results;
 #[cfg(feature = "schedulers")]
 mod scheduler;
+mod search;
 mod selection;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -25,6 +27,7 @@ use trials::{Registry, SystemName};
 use self::results::ResultArgs;
 #[cfg(feature = "schedulers")]
 use self::scheduler::SchedulerArgs;
+pub(super) use self::search::SearchArgs;
 pub(super) use self::selection::STARTS_MAX;
 use self::selection::{Machines, Selection};
 use super::CliError;
@@ -250,7 +253,9 @@ impl WorkArgs {
             )));
         }
         // Otherwise every run would fail, and the shard would be finished.
-        for cell in &plan.goals.cells {
+        let mut searched = BTreeSet::new();
+        for cell in plan.goals.cells.iter().filter(|cell| !cell.is_of_search || searched.insert(&cell.system))
+        {
             let missing =
                 |error| CliError::arguments(format!("this machine cannot run {}: {error}", cell.name()));
             cell.settings.template(registry).map_err(missing)?;

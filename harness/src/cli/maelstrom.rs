@@ -24,7 +24,7 @@ use trials::workload::custom::SHIPPED;
 use trials::{Registry, Settings};
 
 use super::CliError;
-use super::run::{RUNS_MAX, RunArgs, UpgradeArgs};
+use super::run::{ConsistencySource, RUNS_MAX, RunArgs, UpgradeArgs};
 
 /// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is mistaken for one.
 const DIRECTORY: &str = "maelstrom/inputs";
@@ -222,6 +222,7 @@ impl MaelstromArgs {
         let mut code = VALID;
         for consistency in test.consistencies()? {
             let run = RunArgs {
+                consistency_source: ConsistencySource::User,
                 upgrade: UpgradeArgs::default(),
                 settings: test.settings(&files, consistency)?,
                 runs: test.runs,

@@ -1,5 +1,6 @@
 //! `tribunal run`: tests a system.
 
+mod consistency;
 mod upgrade;
 
 use std::path::PathBuf;
@@ -9,9 +10,10 @@ use clap::Args;
 use record::store::Store;
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
-use trials::config::settings::NO_PACKETS;
+use trials::config::settings::{NO_PACKETS, SettingsError};
 use trials::{Registry, RunOptions, Settings};
 
+pub(super) use self::consistency::ConsistencySource;
 pub(super) use self::upgrade::UpgradeArgs;
 use super::CliError;
 use super::output::console::{Console, Form};
@@ -28,6 +30,9 @@ pub(super) const JOBS_MAX: u64 = 4_096;
     after_help = "Example: tribunal run --system pb --workload append --nemesis partition,pause,kill --time-limit 30s"
 )]
 pub struct RunArgs {
+    // It comes first, because the settings take their values out of the matches.
+    #[command(flatten)]
+    pub(super) consistency_source: ConsistencySource,
     #[command(flatten)]
     pub(super) settings: Settings,
     #[command(flatten)]
@@ -56,7 +61,13 @@ impl RunArgs {
     /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(mut self, registry: &Registry) -> Result<u8, CliError> {
         self.upgrade.apply(&mut self.settings, registry, &self.store)?;
-        let template = self.settings.template(registry)?;
+        let system = registry
+            .installed(&self.settings.system)
+            .map_err(|error| SettingsError::of_system(&self.settings.system, &error))?;
+        if self.consistency_source == ConsistencySource::System {
+            self.settings.adopt_consistency(&system);
+        }
+        let template = self.settings.template_of(system)?;
         if self.settings.workload.is_empty() {
             self.settings.workload = template.test.workload_name();
         }

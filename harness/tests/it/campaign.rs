@@ -446,3 +446,14 @@ fn latest_is_the_failure_of_the_last_campaign() {
     }
     assert!(home.path().join(LATEST).join("shard-0/runs/latest/results.json").is_file());
 }
+
+#[test]
+fn a_search_finds_a_flaw_and_says_which_faults_it_needs() {
+    let home = Home::new();
+    home.write(
+        "search.toml",
+        "fail-fast = 1\nshrink = '300ms'\n[[cells]]\nsearch = true\nsystem = 'pb'\nflaw = 'pb-get-local-read'\ntime-limit = '3s'",
+    );
+    home.run("campaign search.toml --budget 1h --seed 1").prints(1, &["  needs     ", "pb all"]);
+    home.run("search --system pb --rate 0").complains(254, &["rate"]);
+}

@@ -50,6 +50,7 @@ mod roles;
 mod runner;
 mod runs;
 mod scenario;
+mod search;
 mod series;
 mod shop;
 mod stale_reads;

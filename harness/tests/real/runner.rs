@@ -11,7 +11,7 @@ use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
     images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, operator,
-    reactive, roles, runs, scenario, series, shop, stale_reads, test_commands, traced, watches,
+    reactive, roles, runs, scenario, search, series, shop, stale_reads, test_commands, traced, watches,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -19,6 +19,9 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_search_finds_and_shrinks_a_bug_with_only_the_system",
+    "shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted",
+    "a_node_with_an_image_joins_without_its_writable_layer",
     "a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator",
     "two_manifests_are_enough_for_an_upgrade",
     "members_join_and_leave_although_commands_fail_and_nodes_are_killed",
@@ -206,6 +209,7 @@ const COMPUTING: &[&[Test]] = &[
     traced::TESTS,
     branches::TESTS,
     series::TESTS,
+    search::TESTS,
     combinations::TESTS,
     causality::TESTS,
     stale_reads::TESTS,

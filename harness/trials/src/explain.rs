@@ -2,6 +2,7 @@
 //!
 //! In a future, all that the simulation draws follows another seed. Active faults end when they did in the run, and no other begins.
 
+use std::io;
 use std::time::Duration;
 
 use engine::bisection::{Bisection, Ending};
@@ -12,9 +13,10 @@ use record::aggregate::symptoms::Symptoms;
 use record::causality::Causality;
 use record::fault::FaultRecord;
 use record::results::Cause;
-use record::store::Store;
+use record::store::{RunDirectory, Store, files};
 use record::text::duration::nanos;
 
+use crate::judge::analyzed_run::rewrite_page;
 use crate::runner::executors::runner;
 use crate::{Case, RunOptions, StoredRun};
 
@@ -90,4 +92,10 @@ impl Question<'_> {
         }
         Ok(causality)
     }
+}
+
+/// Stores `causality` with the run in `directory`, and adds it to the page.
+pub fn keep(causality: &Causality, directory: &RunDirectory) -> io::Result<()> {
+    files::write(&directory.causality(), files::json(causality)?)?;
+    rewrite_page(directory)
 }

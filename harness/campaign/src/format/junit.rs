@@ -1,4 +1,4 @@
-//! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, signature, recorded case and canary, none
+//! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, search, signature, recorded case and canary, none
 //! for a seed. A test case fails only if it makes the campaign fail.
 
 use std::time::Duration;
@@ -14,14 +14,15 @@ use crate::summary::{Check, Failure, Status, Summary};
 /// The text of `junit.xml`.
 pub(super) fn junit(summary: &Summary) -> String {
     let mut cells = TestSuite::new("cells");
-    for (index, (cell, counts)) in summary.plan.goals.cells.iter().zip(&summary.total.cells).enumerate() {
-        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = *counts;
-        let problem = summary.problem_of(index);
+    let parts = summary.parts();
+    for part in &parts {
+        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = part.counts(&summary.total);
+        let problem = summary.problem_of(part);
         let status =
             problem.map_or_else(TestCaseStatus::success, |problem| with(NonSuccessKind::Error, &problem, ""));
-        let mut case = TestCase::new(xml(&cell.name()), status);
+        let mut case = TestCase::new(xml(&part.name(&summary.plan)), status);
         case.set_time(Duration::try_from_secs_f64(cpu_s).unwrap_or_default());
-        let runs = counted(runs, cell.run_noun());
+        let runs = counted(runs, part.first_cell(&summary.plan).run_noun());
         case.set_system_out(format!("{runs}, {valid} valid, {unknown} unknown, {invalid} invalid"));
         cells.add_test_case(case);
     }
@@ -29,7 +30,7 @@ pub(super) fn junit(summary: &Summary) -> String {
     failures.add_test_cases(summary.failures.iter().map(of_failure));
     let mut checks = TestSuite::new("checks");
     checks.add_test_cases(summary.regressions.iter().chain(&summary.canaries).map(of_check));
-    let is_cell = |check: &Check| summary.plan.goals.cells.iter().any(|cell| cell.name() == check.name);
+    let is_cell = |check: &Check| parts.iter().any(|part| part.name(&summary.plan) == check.name);
     checks.add_test_cases(summary.unfulfilled.iter().filter(|check| !is_cell(check)).map(of_check));
     let mut report = Report::new("tribunal");
     report.set_time(Duration::try_from_secs_f64(summary.total.seconds).unwrap_or_default());

@@ -1,16 +1,16 @@
 //! Compares each part of a campaign's plan with what happened: the cells, the recorded cases, the canaries and the shards.
 
-use record::aggregate::shard::Counts;
 use record::aggregate::tally::{Conclusion, Tally, Thresholds};
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN};
 use record::results::VerdictKind;
 
 use super::{Check, Status, Summary};
+use crate::part::Part;
 
 impl Summary {
     pub(crate) fn judge(&mut self) {
-        let cells = (0..self.total.cells.len()).map(|cell| self.conclusion_of(cell));
+        let cells = self.parts().into_iter().map(|part| self.conclusion_of(&part));
         let mut regressions = Tally::default();
         self.total.regressions.values().for_each(|outcome| regressions.merge(outcome.tally()));
         let canaries = Tally {
@@ -34,12 +34,35 @@ impl Summary {
         self.reasons = self.what_is_wrong();
     }
 
-    fn conclusion_of(&self, cell: usize) -> Conclusion {
-        self.tally(cell).conclusion(self.plan.goals.cells[cell].runs.unwrap_or(1), Thresholds::CAMPAIGN)
+    pub(crate) fn parts(&self) -> Vec<Part> {
+        Part::all(&self.plan, &self.total)
+    }
+
+    fn conclusion_of(&self, part: &Part) -> Conclusion {
+        let planned = part.first_cell(&self.plan).runs.unwrap_or(1);
+        let conclusion = self.tally(part).conclusion(planned, part.thresholds());
+        if self.untried_nemeses(part).is_empty() {
+            conclusion
+        } else {
+            conclusion.max(Conclusion::Incomplete)
+        }
+    }
+
+    fn untried_nemeses(&self, part: &Part) -> Vec<&str> {
+        match part {
+            Part::Cell(_) => Vec::new(),
+            Part::Search(search) => search.untried_nemeses(&self.plan, &self.total),
+        }
+    }
+
+    fn tally(&self, part: &Part) -> Tally {
+        let mut tally = Tally::default();
+        part.cells(&self.total).into_iter().for_each(|cell| tally.merge(self.tally_of_cell(cell)));
+        tally
     }
 
     /// The runs of `cell`. One with only known or old failures counts as it would without them.
-    fn tally(&self, cell: usize) -> Tally {
+    fn tally_of_cell(&self, cell: usize) -> Tally {
         let mut tally = Tally { invalid: 0, failed: 0, ..self.total.cells[cell].tally() };
         for failure in &self.failures {
             for group in &failure.groups {
@@ -65,9 +88,9 @@ impl Summary {
 
     fn what_is_unfulfilled(&self) -> Vec<Check> {
         let check = |name: String, result: String| Check { name, exit_code: UNKNOWN, result };
-        let cells = self.plan.goals.cells.iter().enumerate();
+        let parts = self.parts().into_iter();
         let mut all = Vec::from_iter(
-            cells.filter_map(|(index, cell)| Some(check(cell.name(), self.problem_of(index)?))),
+            parts.filter_map(|part| Some(check(part.name(&self.plan), self.problem_of(&part)?))),
         );
         let not_run = self.plan.regressions.iter().filter(|name| !self.total.regressions.contains_key(*name));
         all.extend(not_run.map(|name| check(name.clone(), "it was not run".to_owned())));
@@ -89,14 +112,19 @@ impl Summary {
         all
     }
 
-    /// Why the runs of `cell` do not show that it is valid, apart from their failures.
-    pub(crate) fn problem_of(&self, cell: usize) -> Option<String> {
-        let Tally { runs, unknown, aborted, .. } = self.tally(cell);
+    /// Why the runs of `part` do not show that it is valid, apart from their failures.
+    pub(crate) fn problem_of(&self, part: &Part) -> Option<String> {
+        let Tally { runs, unknown, aborted, .. } = self.tally(part);
         let all = counted(runs, "run");
-        match self.conclusion_of(cell) {
+        let untried = self.untried_nemeses(part).join(", ");
+        match self.conclusion_of(part) {
             Conclusion::Valid | Conclusion::Invalid | Conclusion::HarnessFailed => None,
+            Conclusion::NothingTested if 0 < runs => Some(format!("each of its {all} tested too little")),
             Conclusion::NothingTested => Some("it was never run".to_owned()),
-            Conclusion::Aborted if self.total.cells[cell].never_starts() => {
+            Conclusion::Incomplete if !untried.is_empty() => {
+                Some(format!("no run had these faults: {untried}; raise `budget`, or narrow `nemesis`"))
+            }
+            Conclusion::Aborted if part.counts(&self.total).never_starts() => {
                 Some(format!("it was given up after {all} that did not start"))
             }
             Conclusion::Aborted => {
@@ -104,7 +132,7 @@ impl Summary {
             }
             Conclusion::TooManyUnknown => Some(format!("{} of {all} remained undecided", unknown.min(runs))),
             Conclusion::Incomplete => {
-                let planned = self.plan.goals.cells[cell].runs.unwrap_or(1);
+                let planned = part.first_cell(&self.plan).runs.unwrap_or(1);
                 let is_over_budget = self.unfinished.is_empty() && !self.total.is_cut_short;
                 let advice = if is_over_budget { "; raise `budget`, or lower or omit `runs`" } else { "" };
                 Some(format!("only {runs} of {planned} planned runs were made{advice}"))
@@ -117,10 +145,11 @@ impl Summary {
             |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
         let cases = |code| count(&self.regressions, code);
         let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
-        let cells = |conclusion| {
-            (0..self.total.cells.len()).filter(|cell| self.conclusion_of(*cell) == conclusion).count()
-        };
-        let without_run = self.total.cells.iter().filter(|Counts { runs, .. }| *runs == 0).count();
+        let (searches, parts): (Vec<Part>, Vec<Part>) =
+            self.parts().into_iter().partition(|part| matches!(part, Part::Search(_)));
+        let cells = |conclusion| parts.iter().filter(|part| self.conclusion_of(part) == conclusion).count();
+        let without_run = parts.iter().filter(|part| self.tally(part).runs == 0).count();
+        let undecided_searches = searches.iter().filter(|part| self.problem_of(part).is_some()).count();
         let planned_checks = self.plan.regressions.len() + self.plan.goals.canaries.len();
         let missing_checks =
             planned_checks.saturating_sub(self.total.regressions.len() + self.total.canaries.len());
@@ -152,6 +181,7 @@ impl Summary {
                 "undecided cell",
                 "undecided cells",
             ),
+            (undecided_searches, "undecided search", "undecided searches"),
             (usize::from(self.has_stopped_for_nothing()), "search that ended at an excused failure", ""),
         ];
         let found = findings.into_iter().filter(|(count, ..)| *count != 0);

@@ -1,4 +1,4 @@
-//! The runs of all cells of one world. Each cell gets time by its weight.
+//! The runs of all cells of one world. Each [`Part`] gets time by its weight.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -8,13 +8,19 @@ use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
 use record::aggregate::shard::Counts;
+use record::results::{Cause, VerdictKind};
+use record::store::RunDirectory;
+use record::store::tidy::remove_run;
 use trials::config::test::WorldKind;
 
 use super::Work;
 use super::capacity::Capacity;
+use super::failures::Task;
 use crate::job::{Answer, Job, SeedOptions};
+use crate::part::Part;
 use crate::plan::Cell;
 use crate::pool::Scheduler;
+use crate::search::choice;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
@@ -24,12 +30,14 @@ const COST_S_MIN: f64 = 0.001;
 
 /// The runs of all cells of one world.
 pub(super) struct Cells<'a, 'b> {
+    world: WorldKind,
     /// By the index of the cell in the plan.
     queues: BTreeMap<usize, Queue>,
     /// Share of the budget after which these cells end.
     share: f64,
-    /// Number of runs that take place now.
+    /// Number of runs that take place now, and the most that may.
     under_way: usize,
+    runs_max: usize,
     /// How many the machine can sustain, if their timing depends on it.
     capacity: Option<Capacity>,
     work: &'a mut Work<'b>,
@@ -38,8 +46,15 @@ pub(super) struct Cells<'a, 'b> {
 /// The runs of a cell.
 struct Queue {
     runs: RunQueue<Outcome>,
+    /// Their number, with those of earlier processes.
+    begun: u64,
     /// How long the runs took that failed without a measurement.
     lost: Duration,
+}
+
+pub(super) enum Purpose {
+    Run(Run),
+    Failure(Task),
 }
 
 /// A run by its cell, and its index among the runs of that cell in this shard.
@@ -52,83 +67,142 @@ pub(super) struct Run {
 impl<'a, 'b> Cells<'a, 'b> {
     /// The runs of one `world`, of which at most `runs_max` take place at a time.
     pub(super) fn new(world: WorldKind, runs_max: usize, work: &'a mut Work<'b>) -> Self {
+        let plan = work.plan;
         let queue = |(index, cell): (usize, &Cell)| {
             let begun = work.shard.cells[index].runs;
-            let planned = work.plan.runs(cell, work.number).unwrap_or(u64::MAX);
-            (index, Queue { runs: RunQueue::new(begun..planned), lost: Duration::ZERO })
+            let planned = plan.runs(cell, work.number).unwrap_or(u64::MAX);
+            (index, Queue { runs: RunQueue::new(begun..planned), begun, lost: Duration::ZERO })
         };
-        let cells = &work.plan.goals.cells;
-        let queues: BTreeMap<_, _> =
-            cells.iter().enumerate().filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
-        let is_measured = world == WorldKind::Real && work.plan.goals.real_runs.is_none();
-        let capacity = (is_measured && !queues.is_empty()).then(|| Capacity::measured(runs_max));
+        let cells = plan.goals.cells.iter().enumerate();
+        let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
         // Simulated runs come first, with their share of the time; real ones have the rest.
-        let own: f64 = queues.keys().map(|index| cells[*index].weight).sum();
-        let all: f64 = cells.iter().map(|cell| cell.weight).sum();
+        let parts = Part::all(plan, &work.shard);
+        let own = parts.iter().filter(|part| part.first_cell(plan).settings.world == world);
+        let own: f64 = own.map(|part| part.weight(plan)).sum();
+        let all: f64 = parts.iter().map(|part| part.weight(plan)).sum();
         let share = if world == WorldKind::Sim { own / all.max(f64::MIN_POSITIVE) } else { 1.0 };
-        Self { queues, share, under_way: 0, capacity, work }
+        let is_measured = world == WorldKind::Real && plan.goals.real_runs.is_none();
+        let capacity = (is_measured && 0.0 < own).then(|| Capacity::measured(runs_max));
+        work.failures.abandon();
+        Self { world, queues, share, under_way: 0, runs_max, capacity, work }
     }
 
-    fn has_enough_failures(&self) -> bool {
-        self.work.plan.goals.fail_fast.is_some_and(|enough| enough <= self.work.new_failures())
+    /// A search shrinks its failures with at most half of its workers, while the others go on.
+    fn next_failure(&mut self) -> Option<(Task, Job)> {
+        let goals = &self.work.plan.goals;
+        if !goals.has_search() || self.runs_max.div_ceil(2) <= self.work.failures.in_progress() {
+            return None;
+        }
+        let time = self.work.time_to_shrink();
+        self.work.failures.next(goals, &self.work.shard, time)
+    }
+
+    fn next_run(&mut self) -> Option<(Run, Job)> {
+        let Work { plan, shard, number, .. } = &*self.work;
+        let parts = Part::all(plan, shard).into_iter();
+        let own = parts.filter(|part| part.first_cell(plan).settings.world == self.world);
+        let open = own.filter_map(|part| self.offer_of(&part));
+        let (_, cell) = open.min_by(|one, other| one.0.total_cmp(&other.0))?;
+        if plan.goals.fail_fast.is_some_and(|enough| enough <= self.work.new_failures()) {
+            self.work.shard.is_cut_short = true;
+            return None;
+        }
+        let queue = self.queues.get_mut(&cell)?;
+        let index = queue.runs.begin()?;
+        queue.begun += 1;
+        self.under_way += 1;
+        let job =
+            Job::Run { cell, seed: plan.seed_in(cell, *number, index), options: SeedOptions::default() };
+        Some((Run { cell, index, began: machine_time() }, job))
+    }
+
+    /// The time spent on `part` divided by its weight, and the cell that it would run next.
+    fn offer_of(&self, part: &Part) -> Option<(f64, usize)> {
+        let Work { plan, shard, .. } = &*self.work;
+        let mut counts = Counts::default();
+        let mut begun = 0;
+        let mut lost = Duration::ZERO;
+        for cell in part.cells(shard) {
+            counts.runs += shard.cells[cell].runs;
+            counts.not_started += shard.cells[cell].not_started;
+            counts.cpu_s += shard.cells[cell].cpu_s;
+            begun += self.queues[&cell].begun;
+            lost += self.queues[&cell].lost;
+        }
+        if counts.never_starts() {
+            return None;
+        }
+        let is_eligible = |cell: usize| self.queues[&cell].runs.peek().is_some() && self.is_in_time(cell);
+        let cell = match part {
+            Part::Cell(cell) => is_eligible(*cell).then_some(*cell)?,
+            Part::Search(search) => {
+                choice::next_cell(search, plan, shard, |cell| self.queues[&cell].begun, is_eligible)?
+            }
+        };
+        Some((begun as f64 * cost_s(&counts, lost) / part.weight(plan), cell))
     }
 
     /// Whether another run of `cell` is likely to end in time. Real runs take as long as their clients send operations, or longer.
     fn is_in_time(&self, cell: usize) -> bool {
         let Counts { runs, length_s, .. } = self.work.shard.cells[cell];
-        self.work.plan.goals.cells[cell].settings.world == WorldKind::Sim
+        self.world == WorldKind::Sim
             || runs == 0
             || self.work.spent().as_secs_f64() + length_s / runs as f64
                 <= self.work.limit(self.share).as_secs_f64()
     }
 
-    /// The time spent on the cell before this run, divided by its weight.
-    fn served(&self, run: &Run) -> f64 {
-        let cost_s = cost_s(&self.work.shard.cells[run.cell], self.queues[&run.cell].lost);
-        run.index as f64 * cost_s / self.work.plan.goals.cells[run.cell].weight
-    }
-}
-
-impl Scheduler for Cells<'_, '_> {
-    type Purpose = Run;
-
-    fn next(&mut self) -> Option<(Run, Job)> {
-        let has_room = self.capacity.as_ref().is_none_or(|capacity| capacity.has_room(self.under_way));
-        if self.work.limit(self.share) <= self.work.spent() || !has_room {
-            return None;
-        }
-        let open = self
-            .queues
-            .iter()
-            .filter(|(cell, _)| self.is_in_time(**cell) && !self.work.shard.cells[**cell].never_starts());
-        let began = machine_time();
-        let open = open.filter_map(|(&cell, queue)| Some(Run { cell, index: queue.runs.peek()?, began }));
-        let run = open.min_by(|one, other| self.served(one).total_cmp(&self.served(other)))?;
-        if self.has_enough_failures() {
-            self.work.shard.is_cut_short = true;
-            return None;
-        }
-        self.queues.get_mut(&run.cell)?.runs.begin();
-        self.under_way += 1;
-        let seed = self.work.plan.seed(self.work.number, run.index);
-        let job = Job::Run { cell: run.cell, seed, options: SeedOptions::default() };
-        Some((run, job))
-    }
-
-    fn done(&mut self, Run { cell, index, began }: Run, answer: Answer) -> io::Result<()> {
+    fn count(&mut self, Run { cell, index, began }: Run, answer: Answer) {
+        let is_over = self.is_over();
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
-        let seed = plan.seed(*number, index);
-        let Queue { runs, lost } = self.queues.get_mut(&cell).expect("the run is of these cells");
+        let seed = plan.seed_in(cell, *number, index);
+        let Queue { runs, lost, .. } = self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);
         }
-        runs.end(index, answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason)));
+        let outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason));
+        runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
         while let Some(outcome) = runs.take() {
             unneeded.extend(shard.add(cell, outcome));
         }
         self.under_way -= 1;
+    }
+
+    /// Counts the runs that wait for an earlier one of their cell, which the end of the budget has interrupted.
+    pub(super) fn count_waiting(mut self) {
+        for (cell, queue) in &mut self.queues {
+            for outcome in queue.runs.take_waiting().into_values() {
+                self.work.unneeded.extend(self.work.shard.add(*cell, outcome));
+            }
+        }
+    }
+}
+
+impl Scheduler for Cells<'_, '_> {
+    type Purpose = Purpose;
+
+    fn next(&mut self) -> Option<(Purpose, Job)> {
+        let has_room = self.capacity.as_ref().is_none_or(|capacity| capacity.has_room(self.under_way));
+        if self.work.limit(self.share) <= self.work.spent() || !has_room {
+            return None;
+        }
+        if let Some((task, job)) = self.next_failure() {
+            return Some((Purpose::Failure(task), job));
+        }
+        self.next_run().map(|(run, job)| (Purpose::Run(run), job))
+    }
+
+    fn done(&mut self, purpose: Purpose, answer: Answer) -> io::Result<()> {
+        match purpose {
+            Purpose::Run(run) => self.count(run, answer),
+            Purpose::Failure(task) => self.work.failures.done(&task, answer, &mut self.work.shard)?,
+        }
         Ok(())
+    }
+
+    /// A search keeps its budget. Other campaigns let their last runs end, because each cell needs one.
+    fn is_over(&self) -> bool {
+        self.work.plan.goals.has_search() && self.work.limit(1.0) <= self.work.spent()
     }
 
     fn tick(&mut self) -> io::Result<()> {
@@ -137,6 +211,22 @@ impl Scheduler for Cells<'_, '_> {
         }
         self.work.tick()
     }
+}
+
+/// `outcome` without the runs that the end of the budget has interrupted. If its trunk is one, a failing branch takes its place.
+fn without_interruptions(mut outcome: Outcome) -> Outcome {
+    let is_interrupted = |run: &Outcome| run.cause() == Some(Cause::Interrupted);
+    let mut branches = std::mem::take(&mut outcome.branch_outcomes);
+    let mut dropped = Vec::from_iter(branches.extract_if(.., |branch| is_interrupted(branch)));
+    let failing = branches.iter().position(|branch| branch.verdict == VerdictKind::Invalid);
+    if let Some(failing) = failing
+        && is_interrupted(&outcome)
+    {
+        let branch = Outcome { branches: outcome.branches, cpu_s: outcome.cpu_s, ..branches.remove(failing) };
+        dropped.push(std::mem::replace(&mut outcome, branch));
+    }
+    dropped.iter().flat_map(Outcome::records).for_each(|run| _ = remove_run(&RunDirectory::open(run)));
+    Outcome { branch_outcomes: branches, ..outcome }
 }
 
 /// What a run of a cell costs on average, in seconds.

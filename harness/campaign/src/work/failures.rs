@@ -1,11 +1,12 @@
-//! The last part of the work: the first run of each new signature is repeated with the nodes' event logs, kept, and shrunk.
+//! The first run of each new failure is repeated with the nodes' event logs, kept, and shrunk.
 
-use std::collections::VecDeque;
+use std::collections::BTreeSet;
 use std::io;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{FailingRun, Group};
+use record::aggregate::shard::{FailingRun, Group, Shard};
 use record::aggregate::signature::Signature;
 use record::results::Results;
 use record::store::RunDirectory;
@@ -13,6 +14,7 @@ use trials::config::test::WorldKind;
 
 use super::Work;
 use crate::job::{Answer, Job};
+use crate::plan::Goals;
 use crate::pool::Scheduler;
 
 /// How long a simulated case may be shrunk, unless the campaign says otherwise. It is shorter if the budget ends before.
@@ -21,69 +23,168 @@ const SHRINK_SIMULATED: Duration = Duration::from_mins(1);
 /// The same for a real case. Each attempt takes as long as its load.
 const SHRINK_REAL: Duration = Duration::from_mins(10);
 
-/// The failures that are still to be kept or shrunk.
-pub(super) struct Failures<'a, 'b> {
-    to_do: VecDeque<Signature>,
+/// The same in a search, and the share of that time for which it then explains the smallest case.
+const SHRINK_IN_SEARCH: Duration = Duration::from_mins(2);
+const EXPLAIN_SHARE: f64 = 0.3;
+
+/// What this process has done about failures. Nothing is tried twice.
+#[derive(Debug, Default)]
+pub(super) struct Failures {
+    kept: BTreeSet<Signature>,
+    /// Each failure by its signature and its detail.
+    shrunk: BTreeSet<(Signature, Option<String>)>,
+    in_progress: Vec<Task>,
+}
+
+/// A failure that a worker keeps or shrinks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Task {
+    signature: Signature,
+    /// Those that its run shows.
+    details: Vec<String>,
+    /// `None` if it is yet to be kept.
+    run: Option<PathBuf>,
+}
+
+/// The last part of the work: the failures that are left.
+pub(super) struct LastFailures<'a, 'b> {
     /// The share of the remaining budget that each failure has.
     share: Duration,
     work: &'a mut Work<'b>,
 }
 
-impl<'a, 'b> Failures<'a, 'b> {
-    pub(super) fn new(workers: usize, work: &'a mut Work<'b>) -> Self {
-        let goals = &work.plan.goals;
-        let rounds = work.new_failures().div_ceil(workers).max(1) as u32;
-        let share = goals.budget.map_or(Duration::MAX, |budget| budget.saturating_sub(work.spent()) / rounds);
-        let to_do = work.shard.failures.iter().filter(|(_, group)| !group.failure.is_known);
-        Self { to_do: to_do.map(|(signature, _)| signature.clone()).collect(), share, work }
+impl Failures {
+    /// The next thing to do about a failure of `shard`. Shrinking takes at most `time`, and is left out without any.
+    pub(super) fn next(
+        &mut self,
+        goals: &Goals,
+        shard: &Shard,
+        time: Option<Duration>,
+    ) -> Option<(Task, Job)> {
+        let mut groups = shard.failures.values().filter(|group| !group.failure.is_known);
+        let (task, job) =
+            groups.find_map(|group| self.keep(group).or_else(|| self.shrink(group, goals, time?)))?;
+        self.in_progress.push(task.clone());
+        Some((task, job))
     }
 
-    /// What is to be done next about a `group`. `None` if nothing was recorded, or everything is done.
-    fn job(&self, group: &Group) -> Option<Job> {
-        let goals = &self.work.plan.goals;
-        let FailingRun { cell, seed } = group.first();
-        let settings = &goals.cells[cell].settings;
-        // Only the runs of built-in systems have a digest.
-        let is_quick = settings.world == WorldKind::Sim && group.failure.digest.is_some();
-        let within = goals.shrink.unwrap_or(if is_quick { SHRINK_SIMULATED } else { SHRINK_REAL });
-        match (&group.failure.record, group.failure.digest) {
-            (None, digest @ Some(_)) => Some(Job::Keep { cell, seed, digest }),
-            (Some(run), _) if group.is_invalid() && group.shrunk.is_none() => {
-                Some(Job::Shrink { run: run.clone(), within_s: within.min(self.share).as_secs_f64() })
-            }
-            _ => None,
-        }
-    }
-}
-
-impl Scheduler for Failures<'_, '_> {
-    type Purpose = Signature;
-
-    fn next(&mut self) -> Option<(Signature, Job)> {
-        let signature = self.to_do.pop_front()?;
-        let job = self.job(&self.work.shard.failures[&signature]);
-        job.map(|job| (signature, job)).or_else(|| self.next())
-    }
-
-    fn done(&mut self, signature: Signature, answer: Answer) -> io::Result<()> {
-        let group = self.work.shard.failures.get_mut(&signature).expect("it was found there");
+    pub(super) fn done(&mut self, task: &Task, answer: Answer, shard: &mut Shard) -> io::Result<()> {
+        self.in_progress.retain(|other| other != task);
+        let group = shard.failures.get_mut(&task.signature).expect("it was found there");
         match answer {
             Answer::Kept(record) => {
                 // The cause is known now that the nodes' event logs were recorded.
                 let results = Results::read(&RunDirectory::open(&record).results())?;
-                if let Some(failure) =
-                    Outcome::of(&results, None).failure.filter(|failure| failure.signature == signature)
-                {
+                let failure = Outcome::of(&results, None).failure;
+                if results.seed != group.first().seed {
+                    // Another run has taken its place meanwhile.
+                    self.kept.remove(&task.signature);
+                    record::store::tidy::remove_run(&RunDirectory::open(&record));
+                    return Ok(());
+                }
+                if let Some(failure) = failure.filter(|failure| failure.signature == task.signature) {
                     group.failure.reason = failure.reason;
                 }
                 group.failure.record = Some(record);
-                self.to_do.push_back(signature);
+                self.kept.remove(&task.signature);
             }
-            Answer::Shrunk(shrunk) => group.shrunk = Some(shrunk),
+            Answer::Shrunk(shrunk) => {
+                group
+                    .shrunk_details
+                    .extend(task.details.iter().map(|detail| (detail.clone(), shrunk.clone())));
+                group.shrunk.get_or_insert(shrunk);
+            }
             // The verdict stands; there is a command to repeat the run.
             Answer::Failed(reason) => group.failure.reason += &format!(" ({reason})"),
             answer => unreachable!("a worker kept or shrank a run, and answered {answer:?}"),
         }
+        Ok(())
+    }
+
+    pub(super) const fn in_progress(&self) -> usize {
+        self.in_progress.len()
+    }
+
+    pub(super) fn is_shrinking(&self, run: &Path) -> bool {
+        self.in_progress.iter().any(|task| task.run.as_deref() == Some(run))
+    }
+
+    /// Forgets the tasks whose workers were ended.
+    pub(super) fn abandon(&mut self) {
+        for task in self.in_progress.drain(..) {
+            self.kept.remove(&task.signature);
+        }
+    }
+
+    /// Only the runs of built-in systems have a digest. They were not recorded.
+    fn keep(&mut self, group: &Group) -> Option<(Task, Job)> {
+        let signature = &group.failure.signature;
+        if group.failure.record.is_some() || group.failure.digest.is_none() || self.kept.contains(signature) {
+            return None;
+        }
+        self.kept.insert(signature.clone());
+        let FailingRun { cell, seed } = group.first();
+        let task = Task { signature: signature.clone(), details: Vec::new(), run: None };
+        Some((task, Job::Keep { cell, seed, digest: group.failure.digest }))
+    }
+
+    /// A search shrinks a run of each detail, and any other campaign only the first run.
+    fn shrink(&mut self, group: &Group, goals: &Goals, time: Duration) -> Option<(Task, Job)> {
+        if !group.is_invalid() {
+            return None;
+        }
+        let signature = &group.failure.signature;
+        let cell = &goals.cells[group.first().cell];
+        let runs = group.symptom_sets().into_iter().take(if cell.is_of_search { usize::MAX } else { 1 });
+        for symptoms in runs {
+            let Some(run) = symptoms.record.clone() else { continue };
+            let own = symptoms.identities().into_iter().filter(|identity| identity.signature == *signature);
+            let details = Vec::from_iter(own.filter_map(|identity| identity.detail));
+            let is_open = |detail: &String| {
+                !group.shrunk_details.contains_key(detail)
+                    && !self.shrunk.contains(&(signature.clone(), Some(detail.clone())))
+            };
+            let is_first = group.shrunk.is_none() && !self.shrunk.contains(&(signature.clone(), None));
+            if is_first || (cell.is_of_search && details.iter().any(is_open)) {
+                let all = details.iter().cloned().map(Some).chain([None]);
+                self.shrunk.extend(all.map(|detail| (signature.clone(), detail)));
+                let is_quick = cell.settings.world == WorldKind::Sim && group.failure.digest.is_some();
+                let usual = match (is_quick, cell.is_of_search) {
+                    (true, _) => SHRINK_SIMULATED,
+                    (false, true) => SHRINK_IN_SEARCH,
+                    (false, false) => SHRINK_REAL,
+                };
+                let within_s = goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
+                let explain_s = if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 };
+                let job = Job::Shrink { run: run.clone(), within_s, explain_s };
+                return Some((Task { signature: signature.clone(), details, run: Some(run) }, job));
+            }
+        }
+        None
+    }
+}
+
+impl<'a, 'b> LastFailures<'a, 'b> {
+    pub(super) fn new(workers: usize, work: &'a mut Work<'b>) -> Self {
+        let rounds = work.new_failures().div_ceil(workers).max(1) as u32;
+        let budget = work.plan.goals.budget;
+        let share = budget.map_or(Duration::MAX, |budget| budget.saturating_sub(work.spent()) / rounds);
+        work.failures.abandon();
+        Self { share, work }
+    }
+}
+
+impl Scheduler for LastFailures<'_, '_> {
+    type Purpose = Task;
+
+    fn next(&mut self) -> Option<(Task, Job)> {
+        let time =
+            if self.work.plan.goals.has_search() { self.work.time_to_shrink() } else { Some(self.share) };
+        self.work.failures.next(&self.work.plan.goals, &self.work.shard, time)
+    }
+
+    fn done(&mut self, task: Task, answer: Answer) -> io::Result<()> {
+        self.work.failures.done(&task, answer, &mut self.work.shard)?;
         self.work.write()
     }
 

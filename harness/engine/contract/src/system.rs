@@ -7,6 +7,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use histories::Function;
+use histories::promise::Consistency;
 use nemesis_policy::runbook::Member;
 use nemesis_policy::{Layout, Roster};
 use replication_core::NodeId;
@@ -92,6 +93,11 @@ pub trait System: fmt::Debug + Send + Sync {
     /// The shipped workload files whose operations its clients are known to offer, and that `tribunal try` performs unasked.
     fn offered_workload_files(&self) -> &'static [&'static str] {
         &[]
+    }
+
+    /// What it promises about its answers, unless the user says otherwise.
+    fn consistencies(&self) -> &[Consistency] {
+        &[Consistency::Linearizable]
     }
 
     /// What its queues promise.

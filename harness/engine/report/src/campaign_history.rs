@@ -7,16 +7,20 @@ const HEAD: &str = "<!doctype html>
 <html lang=\"en\">
 <meta charset=\"utf-8\">
 <meta name=\"viewport\" content=\"width=device-width\">
-<title>tribunal: campaigns</title>
 <style>
 :root { color-scheme: light dark; font: 15px/1.5 system-ui, sans-serif }
 body { margin: 2rem auto; max-width: 70rem; padding: 0 1rem }
 table { border-collapse: collapse; width: 100% }
 th, td { padding: .3rem .8rem .3rem 0; text-align: left; vertical-align: top; border-bottom: 1px solid #8884 }
 td.number { text-align: right; font-variant-numeric: tabular-nums }
+table.counts { width: auto; margin: 1rem 0 }
+.counts :is(th, td):not(:first-child) { text-align: right; font-variant-numeric: tabular-nums }
+th { white-space: nowrap } td { overflow-wrap: anywhere } h2 { font-size: 1.15rem; margin-top: 2rem }
 .valid { color: #2a8a3e } .invalid { color: #d33 } .unknown { color: #b80 }
 </style>
-<h1>Campaigns</h1>
+";
+
+const TABLE: &str = "<h1>Campaigns</h1>
 <table>
 <tr><th>start<th>commit<th>verdict<th>runs<th>CPU time<th>failures<th>flaws caught<th>runs until caught
 ";
@@ -24,7 +28,12 @@ td.number { text-align: right; font-variant-numeric: tabular-nums }
 /// The page with a row for each of `entries`.
 pub fn page(entries: impl Iterator<Item = Entry>) -> String {
     let rows: String = entries.map(row).collect();
-    format!("{HEAD}{rows}</table>\n</html>\n")
+    format!("{}{TABLE}{rows}</table>\n</html>\n", head("campaigns"))
+}
+
+/// The beginning of this page, and of that of a campaign.
+pub fn head(title: &str) -> String {
+    format!("{HEAD}<title>tribunal: {}</title>\n", html(title))
 }
 
 fn row(entry: Entry) -> String {

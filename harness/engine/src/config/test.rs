@@ -79,7 +79,7 @@ const TRACED_RATE_MAX: f64 = 50.0;
 pub const SAME_START_STEP: u64 = 1_000_000;
 
 /// Runs with the same start also share what their programs have drawn until then, such as the first election timeouts.
-const SEEDS_PER_START: u64 = 16;
+pub const SEEDS_PER_START: u64 = 16;
 
 /// The settings of a run. Together with a schedule of faults they make a [`crate::config::case::Case`].
 ///
@@ -647,6 +647,14 @@ impl SystemUnderTest {
             Some(missing) => Err(SystemError::MissingProgram(missing)),
             None => Ok(()),
         }
+    }
+
+    /// What it promises for `workload`: an isolation level if that can be judged, or else another consistency. `None` if none can.
+    #[must_use]
+    pub fn consistency_for(&self, workload: Workload) -> Option<Consistency> {
+        let promised = self.consistencies().iter().filter_map(|promised| Consistency::of(*promised));
+        let judged = promised.filter(|consistency| (workload.definition().can_show)(*consistency));
+        judged.min_by_key(|consistency| consistency.level().is_none())
     }
 
     /// What `--system` was, or can be.

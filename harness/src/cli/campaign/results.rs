@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-use campaign::format::Format;
+use campaign::format::{Format, page};
 use campaign::plan::Goals;
 use campaign::{CampaignDirectory, Summary};
 use clap::Args;
@@ -74,6 +74,7 @@ impl Output<'_> {
         directory.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
         directory.write("summary.md", &markdown)?;
         directory.write("junit.xml", &xml)?;
+        directory.write("report.html", &page(&summary, directory.path()))?;
         if let Some(run) = summary.first_run() {
             Store::at(directory.path()).point_latest_to(run)?;
         }

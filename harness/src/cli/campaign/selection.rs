@@ -75,6 +75,11 @@ pub(super) struct Selection {
     /// The first random seed [default: random, and written to the plan]
     #[arg(long, help_heading = "Runs")]
     pub(super) seed: Option<u64>,
+    /// What `tribunal search` has been asked for.
+    #[arg(skip)]
+    search: Option<Box<CellEntry>>,
+    #[arg(skip)]
+    fail_fast: Option<usize>,
 }
 
 /// Which machines work on a campaign.
@@ -94,20 +99,41 @@ impl Selection {
         flaw: Option<String>,
         repetitions: Count<STARTS_MAX>,
     ) -> Self {
+        Self { system: Some(system.to_string()), flaws: true, flaw, repetitions, ..Self::without_options() }
+    }
+
+    pub(super) fn of_search(
+        entry: CellEntry,
+        budget: Duration,
+        seed: Option<u64>,
+        fail_fast: Option<usize>,
+    ) -> Self {
+        Self {
+            search: Some(Box::new(entry)),
+            budget: Some(budget),
+            seed,
+            fail_fast,
+            ..Self::without_options()
+        }
+    }
+
+    fn without_options() -> Self {
         Self {
             file: None,
-            system: Some(system.to_string()),
+            system: None,
             workload: None,
             nemesis: None,
             world: None,
             time_limit: None,
             runs: None,
-            flaws: true,
-            flaw,
-            repetitions,
+            flaws: false,
+            flaw: None,
+            repetitions: Count::new(1),
             budget: None,
             real_jobs: None,
             seed: None,
+            search: None,
+            fail_fast: None,
         }
     }
 
@@ -126,6 +152,7 @@ impl Selection {
             Goals { recorded_cases, ..file.goals(registry).map_err(CliError::arguments)? }
         };
         goals.budget = self.budget.or(goals.budget);
+        goals.fail_fast = self.fail_fast.or(goals.fail_fast);
         goals.real_runs = self.real_jobs.map(Count::size).or(goals.real_runs);
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
             goals.budget.get_or_insert(BUDGET_DEFAULT);
@@ -137,7 +164,7 @@ impl Selection {
     fn file(&self) -> Result<CampaignFile, CliError> {
         match &self.file {
             Some(path) => CampaignFile::read(path).map_err(CliError::arguments),
-            None => Ok(CampaignFile::of(self.entry())),
+            None => Ok(CampaignFile::of(self.search.as_deref().cloned().unwrap_or_else(|| self.entry()))),
         }
     }
 

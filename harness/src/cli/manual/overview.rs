@@ -9,7 +9,7 @@ use crate::cli::Cli;
 
 /// The headings, and the commands under each.
 const GROUPS: [(&str, &[&str]); 5] = [
-    ("Test", &["run", "campaign", "crash", "maelstrom"]),
+    ("Test", &["search", "run", "campaign", "crash", "maelstrom"]),
     ("Recorded runs", &["inspect", "replay", "shrink", "explain", "pack", "serve", "tidy"]),
     ("Histories", &["check", "verify", "convert"]),
     ("Set up", &["list", "doctor", "init", "try"]),

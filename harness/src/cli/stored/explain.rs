@@ -11,13 +11,12 @@ use record::causality::Causality;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::results::{Results, VerdictKind};
+use record::store::RunDirectory;
 use record::store::scratch::Scratch;
-use record::store::{RunDirectory, files};
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::terminal;
 use trials::explain::{CausalityError, Question};
-use trials::judge::analyzed_run::rewrite_page;
 use trials::{Case, Registry, RunOptions, StoredRun};
 
 use crate::cli::stored::replay::find;
@@ -103,8 +102,7 @@ fn show_progress(causality: &Causality, refusal: Option<&str>) {
 
 fn conclude(StoredRun { folder: directory, results }: &StoredRun, causality: &Causality) -> io::Result<u8> {
     terminal::print(&format!("\n{}", report::causality::text(causality, results, &shell(directory.path()))))?;
-    files::write(&directory.causality(), files::json(causality)?)?;
-    rewrite_page(directory)?;
+    trials::explain::keep(causality, directory)?;
     terminal::print(&format!("  page      {}\n", path(&directory.report())))?;
     Ok(if causality.jump.is_some() { INVALID } else { UNKNOWN })
 }

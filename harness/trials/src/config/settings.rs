@@ -54,8 +54,8 @@ pub struct Settings {
     /// [default: commands, for a system without a client]
     #[arg(short, long, default_value = "", hide_default_value = true, help_heading = "Workload")]
     pub workload: String,
-    /// Consistency that the system has to provide
-    #[arg(long, value_parser = ConsistencyParser, default_value = "linearizable", help_heading = "What must hold")]
+    /// Consistency that the system has to provide [default: as its manifest says, or else linearizable]
+    #[arg(long, value_parser = ConsistencyParser, default_value = "linearizable", hide_default_value = true, help_heading = "What must hold")]
     pub consistency: Consistency,
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as its manifest
     /// says, or else in-order]
@@ -265,6 +265,14 @@ impl Settings {
         let system = registry
             .installed(&self.system)
             .map_err(|error| SettingsError::of_system(&self.system, &error))?;
+        self.template_of(system)
+    }
+
+    /// The same for its `system`, which has been looked up already.
+    ///
+    /// # Errors
+    /// When a file has an error, or the settings are inconsistent.
+    pub fn template_of(&self, system: SystemUnderTest) -> Result<CaseTemplate, SettingsError> {
         let workload = self.chosen_workload(&system)?;
         if self.world == WorldKind::Sim && self.pcap {
             return Err(SettingsError::new("pcap", &NO_PACKETS));
@@ -289,6 +297,12 @@ impl Settings {
         let randomized =
             (!execution.has_processes() && self.draws_settings()).then(|| self.randomized(&workload));
         Ok(CaseTemplate { test, nemeses, free: randomized, schedule })
+    }
+
+    /// Takes the consistency that `system` promises for the workload, if there is one. For settings whose user has named none.
+    pub fn adopt_consistency(&mut self, system: &SystemUnderTest) {
+        let promised = self.chosen_workload(system).ok().and_then(|it| system.consistency_for(it.kind()));
+        self.consistency = promised.unwrap_or(self.consistency);
     }
 
     fn chosen_workload(&self, system: &SystemUnderTest) -> Result<WorkloadChoice, SettingsError> {

@@ -23,9 +23,6 @@ const SEEDS_MAX: usize = 20;
 /// The most runs of a signature that are kept, each for a failure with other details.
 const RECORDS_MAX: usize = 10;
 
-/// If so many runs have not started, and none has, no further one is tried.
-const FAILED_STARTS_MAX: u64 = 3;
-
 /// The results of a shard so far.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct Shard {
@@ -98,6 +95,9 @@ pub struct Counts {
     /// The invariants and assertions that some run has exercised. That is enough, so they are not in `not_exercised`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub exercised: BTreeSet<String>,
+    /// For each of those, the number of runs that have exercised it, by themselves or in a branch.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub reached: BTreeMap<String, u64>,
 }
 
 /// What became of the branches that were not valid.
@@ -136,6 +136,9 @@ pub struct Group {
     pub otherwise_unknown: BTreeMap<usize, Tally>,
     /// The smallest case that fails in the same way, and its size in words.
     pub shrunk: Option<Shrunk>,
+    /// The same for each detail of the failure that was shrunk, by that detail.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub shrunk_details: BTreeMap<String, Shrunk>,
 }
 
 /// The signatures of the anomalies that some runs show together.
@@ -169,6 +172,12 @@ pub struct Shrunk {
     pub record: PathBuf,
     /// `2 faults, 3 clients, 17 operations`.
     pub size: String,
+    /// The families of its faults, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub needs: Option<String>,
+    /// When its failure became inevitable, in words.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub decided: Option<String>,
 }
 
 impl Shard {
@@ -231,6 +240,9 @@ impl Shard {
 }
 
 impl Counts {
+    /// If so many runs have not started, and none has, no further one is tried.
+    pub const FAILED_STARTS_MAX: u64 = 3;
+
     /// Counts one more run, and its branches.
     pub fn add(&mut self, outcome: &Outcome) {
         self.runs += 1;
@@ -250,13 +262,17 @@ impl Counts {
         for situation in &outcome.not_exercised {
             *self.not_exercised.entry(situation.clone()).or_default() += 1;
         }
-        self.add_exercised(&outcome.exercised);
-        outcome.branch_outcomes.iter().for_each(|branch| self.add_exercised(&branch.exercised));
+        let of_branches = outcome.branch_outcomes.iter().flat_map(|branch| &branch.exercised);
+        let exercised = BTreeSet::from_iter(outcome.exercised.iter().chain(of_branches).cloned());
+        self.add_exercised(&exercised);
+        for property in exercised {
+            *self.reached.entry(property).or_default() += 1;
+        }
     }
 
     /// Whether further runs would be a waste of time, because several have failed before their first operation and none got further.
     pub const fn never_starts(&self) -> bool {
-        FAILED_STARTS_MAX <= self.runs && self.not_started == self.runs
+        Self::FAILED_STARTS_MAX <= self.runs && self.not_started == self.runs
     }
 
     fn add_exercised(&mut self, exercised: &BTreeSet<String>) {
@@ -297,6 +313,9 @@ impl Counts {
             *self.not_exercised.entry(situation.clone()).or_default() += runs;
         }
         self.add_exercised(&other.exercised);
+        for (property, runs) in &other.reached {
+            *self.reached.entry(property.clone()).or_default() += runs;
+        }
     }
 }
 
@@ -376,6 +395,7 @@ impl Group {
             symptoms,
             otherwise_unknown,
             shrunk: None,
+            shrunk_details: BTreeMap::new(),
         }
     }
 
@@ -401,6 +421,15 @@ impl Group {
     pub fn identities(&self) -> BTreeSet<Identity> {
         let all = self.symptom_sets().into_iter().flat_map(|symptoms| symptoms.identities());
         all.filter(|identity| identity.signature == self.failure.signature).collect()
+    }
+
+    /// The smallest case of the failure that represents it. Another detail may have been found and shrunk earlier.
+    pub fn first_shrunk(&self) -> Option<&Shrunk> {
+        let own = self.failure.symptoms.iter().find(|it| it.identity.signature == self.failure.signature);
+        match own.and_then(|symptom| symptom.identity.detail.as_ref()) {
+            Some(detail) if !self.shrunk_details.is_empty() => self.shrunk_details.get(detail),
+            Some(_) | None => self.shrunk.as_ref(),
+        }
     }
 
     fn records(&self) -> BTreeSet<PathBuf> {
@@ -436,6 +465,9 @@ impl Group {
             first.seeds = first.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
             first.always.retain(|signature| rest.always.contains(signature));
             first.shrunk = first.shrunk.or(rest.shrunk);
+            for (detail, shrunk) in rest.shrunk_details {
+                first.shrunk_details.entry(detail).or_insert(shrunk);
+            }
         }
         for (cell, runs) in rest.runs {
             *first.runs.entry(cell).or_default() += runs;

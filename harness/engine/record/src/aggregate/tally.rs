@@ -66,6 +66,9 @@ impl Thresholds {
     /// A cell of a campaign, whose real runs share a busy machine.
     pub const CAMPAIGN: Self = Self { unknown_percent_max: 10, vacuous: VacuousRuns::AsUnknown };
 
+    /// A search, which tries short runs on purpose.
+    pub const SEARCH: Self = Self { vacuous: VacuousRuns::Ignored, ..Self::CAMPAIGN };
+
     /// `tribunal_test::Trial::check`: one run that shows something is enough.
     pub const LIBRARY: Self = Self { unknown_percent_max: 0, vacuous: VacuousRuns::Ignored };
 }

@@ -1,0 +1,138 @@
+//! A search: many small cells of one system, which differ in their workload, their faults, their nodes and their load.
+//!
+//! [`cells`] generates them for the plan. There are more than any budget can try, so [`choice`] decides which one runs next. It knows
+//! only the results of the shard, so a search can be continued like any other campaign.
+
+pub(crate) mod cells;
+pub(crate) mod choice;
+
+use std::collections::BTreeMap;
+
+use record::aggregate::shard::{Counts, Shard};
+use record::counted;
+use record::results::Cause;
+use trials::config::test::WorldKind;
+
+use crate::plan::{Cell, Plan};
+
+/// The cells of a search that belong to one system, by their indexes in the plan.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Search {
+    /// Those of the world in which it runs.
+    pub(crate) cells: Vec<usize>,
+    /// Those among them whose workload or number of nodes does not start, although another one may.
+    pub(crate) given_up: Vec<usize>,
+    /// Whether it has left the simulation, which cannot run the system.
+    pub(crate) has_fallen_back: bool,
+}
+
+/// The settings with which a cluster starts. Runs that agree in them can begin at one snapshot.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Start<'a> {
+    workload: &'a str,
+    nodes: Option<u64>,
+}
+
+impl Search {
+    /// The search of each system of `plan`, after the runs of `shard`.
+    pub(crate) fn all(plan: &Plan, shard: &Shard) -> Vec<Self> {
+        let mut by_system: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        for (index, cell) in plan.goals.cells.iter().enumerate().filter(|(_, cell)| cell.is_of_search) {
+            by_system.entry(&cell.system).or_default().push(index);
+        }
+        by_system.into_values().map(|cells| Self::of(cells, plan, shard)).collect()
+    }
+
+    fn of(cells: Vec<usize>, plan: &Plan, shard: &Shard) -> Self {
+        let (simulated, real): (Vec<usize>, Vec<usize>) =
+            cells.into_iter().partition(|cell| plan.goals.cells[*cell].settings.world == WorldKind::Sim);
+        let has_fallen_back = !real.is_empty() && cannot_be_simulated(&simulated, shard);
+        let cells = if simulated.is_empty() || has_fallen_back { real } else { simulated };
+        let given_up = without_start(&cells, plan, shard);
+        Self { cells, given_up, has_fallen_back }
+    }
+
+    /// The cells whose runs count. If none has started, that is the result.
+    pub(crate) fn counted_cells(&self, shard: &Shard) -> Vec<usize> {
+        let others = Vec::from_iter(self.open_cells());
+        if others.iter().all(|cell| shard.cells[*cell].runs == 0) { self.cells.clone() } else { others }
+    }
+
+    pub(crate) fn open_cells(&self) -> impl Iterator<Item = usize> {
+        self.cells.iter().copied().filter(|cell| self.given_up.binary_search(cell).is_err())
+    }
+
+    /// The names of the nemeses that no run has had.
+    pub(crate) fn untried_nemeses<'a>(&self, plan: &'a Plan, shard: &Shard) -> Vec<&'a str> {
+        let names = |cell: usize| plan.goals.cells[cell].settings.nemesis.split(',');
+        let tried = self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).flat_map(names);
+        untried(self.open_cells().flat_map(names), tried.chain([nemesis_policy::Selection::NONE]))
+    }
+
+    /// What it has left out, in sentences.
+    pub(crate) fn omissions(&self, plan: &Plan, shard: &Shard) -> Vec<String> {
+        let cells = &plan.goals.cells;
+        let system = &cells[self.cells[0]].system;
+        let mut sentences = Vec::new();
+        if self.has_fallen_back {
+            sentences.push(format!("{system} cannot be simulated, so its runs were real ones"));
+        }
+        if self.open_cells().all(|cell| shard.cells[cell].runs == 0) {
+            return sentences;
+        }
+        let given_up = untried(self.given_up.iter().map(|cell| Start::of(&cells[*cell])), []);
+        if !given_up.is_empty() {
+            let starts = Vec::from_iter(given_up.into_iter().map(Start::in_words)).join(", ");
+            sentences.push(format!("{system} does not start with {starts}; `tribunal try` says why"));
+        }
+        let workload = |cell: usize| cells[cell].workload.as_str();
+        let tried = self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).map(workload);
+        let workloads = untried(self.open_cells().map(workload), tried);
+        if !workloads.is_empty() {
+            sentences
+                .push(format!("no time was left for these workloads of {system}: {}", workloads.join(", ")));
+        }
+        sentences
+    }
+}
+
+impl<'a> Start<'a> {
+    pub(crate) fn of(cell: &'a Cell) -> Self {
+        Self { workload: &cell.workload, nodes: cell.settings.nodes.map(|nodes| nodes.get()) }
+    }
+
+    fn in_words(self) -> String {
+        let nodes = self.nodes.map_or_else(String::new, |nodes| format!(" on {}", counted(nodes, "node")));
+        format!("`{}`{nodes}", self.workload)
+    }
+}
+
+/// Whether the first runs of these `cells` have all met something that the simulation does not support.
+fn cannot_be_simulated(cells: &[usize], shard: &Shard) -> bool {
+    let sum = |count: fn(&Counts) -> u64| cells.iter().map(|cell| count(&shard.cells[*cell])).sum::<u64>();
+    let groups = shard.failures.values().filter(|group| group.failure.cause == Cause::Unsupported);
+    let unsupported: u64 =
+        groups.flat_map(|group| cells.iter().filter_map(|cell| group.runs.get(cell))).sum();
+    let runs = sum(|counts| counts.runs);
+    Counts::FAILED_STARTS_MAX <= runs && runs <= unsupported && sum(|counts| counts.unknown) == runs
+}
+
+/// Those of `cells` whose [`Start`] was tried, and has never worked.
+fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
+    let start_of = |cell: &usize| Start::of(&plan.goals.cells[*cell]);
+    let mut has_worked: BTreeMap<Start<'_>, bool> = BTreeMap::new();
+    for cell in cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
+        let Counts { runs, not_started, .. } = shard.cells[*cell];
+        *has_worked.entry(start_of(cell)).or_default() |= not_started < runs;
+    }
+    cells.iter().copied().filter(|cell| has_worked.get(&start_of(cell)) == Some(&false)).collect()
+}
+
+/// Each of `all` that is not among the `tried` ones, once and in order.
+fn untried<T: Ord + Copy>(all: impl Iterator<Item = T>, tried: impl IntoIterator<Item = T>) -> Vec<T> {
+    let mut seen = std::collections::BTreeSet::from_iter(tried);
+    all.filter(|item| seen.insert(*item)).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,49 @@
+//! The cells of a worker. Each is prepared at its first job, because a search runs few of those that it has.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::Rc;
+
+use trials::config::settings::SettingsError;
+use trials::config::template::CaseTemplate;
+use trials::config::test::SystemUnderTest;
+use trials::{Registry, RunOptions, Settings};
+
+pub(super) struct Cells<'a> {
+    registry: &'a Registry,
+    settings: Vec<Settings>,
+    prepared: BTreeMap<usize, Rc<Cell>>,
+    systems: BTreeMap<String, SystemUnderTest>,
+}
+
+/// What the cases of a cell are made from, and how they are run.
+pub(super) struct Cell {
+    pub(super) template: CaseTemplate,
+    pub(super) options: RunOptions,
+}
+
+impl<'a> Cells<'a> {
+    pub(super) const fn new(settings: Vec<Settings>, registry: &'a Registry) -> Self {
+        Self { registry, settings, prepared: BTreeMap::new(), systems: BTreeMap::new() }
+    }
+
+    pub(super) fn get(&mut self, index: usize) -> io::Result<Rc<Cell>> {
+        if !self.prepared.contains_key(&index) {
+            let cell = self.prepare(index).map_err(io::Error::other)?;
+            self.prepared.insert(index, Rc::new(cell));
+        }
+        Ok(Rc::clone(&self.prepared[&index]))
+    }
+
+    fn prepare(&mut self, index: usize) -> Result<Cell, SettingsError> {
+        let settings = &self.settings[index];
+        let name = settings.system.to_string();
+        if !self.systems.contains_key(&name) {
+            let system = self.registry.installed(&settings.system);
+            let system = system.map_err(|error| SettingsError::of_system(&settings.system, &error))?;
+            self.systems.insert(name.clone(), system);
+        }
+        let template = settings.template_of(self.systems[&name].clone())?;
+        Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
+    }
+}

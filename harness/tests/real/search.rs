@@ -1,0 +1,66 @@
+//! `tribunal search` on systems with a manifest. These searches end at their first failure, so their budget does not matter.
+
+use crate::branches::planted;
+use crate::program::Workdir;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_search_finds_and_shrinks_a_bug_with_only_the_system", finds_a_bug),
+    ("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
+    ("a_manifest_says_which_consistency_is_judged", consistency),
+    ("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
+];
+
+const RESULTS: &str = "store/campaigns/latest";
+
+fn finds_a_bug() {
+    let workdir = planted("rewrite");
+    workdir.write(
+        "search.toml",
+        "fail-fast = 1\nshrink = '20s'\n[[cells]]\nsearch = true\nsystem = 'planted.toml'",
+    );
+    workdir
+        .call("campaign search.toml --budget 1h --seed 1 --jobs 1")
+        .exits(1)
+        .says(&["planted kill", "run again"]);
+    let page = workdir.read(&format!("{RESULTS}/report.html"));
+    let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
+    assert!(workdir.path(&format!("{RESULTS}/{link}")).is_file(), "{link}");
+    assert!(workdir.read(&format!("{RESULTS}/junit.xml")).contains("search of planted"));
+    workdir.call("replay latest").exits(1);
+}
+
+fn cannot_start() {
+    let workdir = Workdir::new();
+    workdir.write("kv.toml", "run = 'echo no such option; exit 1'\nclient = { protocol = 'redis' }");
+    workdir.call("search --system kv.toml --budget 1h").exits(2).says(&["did not start", "no such option"]);
+}
+
+fn consistency() {
+    let workdir = planted("correct");
+    workdir.write("planted.toml", workdir.read("planted.toml") + "consistency = 'sequential'");
+    for (option, is_promised) in [("", true), ("--consistency linearizable", false)] {
+        workdir.run(&format!("-s planted.toml -w register --world sim -c 1 --time-limit 1s {option}"));
+        assert_eq!(workdir.read("store/latest/test.toml").contains("sequential"), is_promised);
+    }
+}
+
+/// The log is compacted after many writes. Without the earlier faults, that moment comes sooner.
+fn rare_moment() {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("compacting_late.py"));
+    workdir.write(
+        "kv.toml",
+        "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
+         client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
+         operations.append = { method = 'POST', path = '/{key}/{value|text}' } }",
+    );
+    let pause = |from: u64| format!("{{ from = '{from}s', until = '{from}.9s', fault = 'pause' }}");
+    let loss = "{ from = '4s', until = '9s', on = 'file-sync log.new', lasts = '1ms', fault = 'power' }";
+    workdir.write("faults.toml", format!("fault = [{}, {}, {}, {loss}]", pause(0), pause(1), pause(2)));
+    workdir
+        .run("-s kv.toml -w append --world sim -c 1 -r 20 --time-limit 9s --schedule faults.toml --seed 1")
+        .exits(1);
+    workdir.call("shrink latest --jobs 1 --runs 6").exits(1);
+    assert_eq!(workdir.read("store/latest/schedule.toml").matches("[[fault]]").count(), 1);
+}
