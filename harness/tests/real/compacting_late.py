@@ -9,7 +9,7 @@ COMPACT_AFTER = 20
 name = "log.new" if os.path.exists("log.new") else "log"
 log = open(name, "a+")
 log.seek(0)
-entries = [json.loads(line) for line in log if line.endswith("]\n")]
+entries = [json.loads(line) for line in log]
 
 
 def sync_directory():

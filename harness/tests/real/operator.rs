@@ -114,7 +114,7 @@ fn exit_while_leaving() {
     let shrink = "{ from = '0.2s', until = '1s', fault = 'shrink', target = ['n3'] }";
     for (end, code) in [("exit 1", 0), ("kill -SEGV $$", 1), ("echo panic: no such peer; exit 2", 1)] {
         let run = format!("run = 'until [ -e removed ]; do sleep 0.1; done; {end}'");
-        let workdir = app(&format!("{run}\nmembership.leave = 'touch removed; sleep 0.3'"));
+        let workdir = app(&format!("{run}\nnodes = 4\nmembership.leave = 'touch removed; sleep 0.3'"));
         simulate(&workdir, &[shrink], "--time-limit 2s").exits(code);
     }
 }

@@ -45,10 +45,12 @@ pub fn append_order(home: &Path, order: &Order) -> io::Result<()> {
 }
 
 /// Replaces the text of a hosts file that programs have mounted, and may be reading. So it is never empty.
+///
+/// It gets longer each time. Go reads it again only if its length or its time has changed, and a simulation does not show this write's time.
 pub fn rewrite_hosts(path: &Path, text: &str) -> io::Result<()> {
     let mut file = safe_open::open_with(path, OpenOptions::new().write(true))?;
-    file.write_all(text.as_bytes())?;
-    file.set_len(text.len() as u64)
+    let padding = (file.metadata()?.len() as usize + 1).saturating_sub(text.len());
+    file.write_all((text.to_owned() + &"\n".repeat(padding)).as_bytes())
 }
 
 /// Empties the writable `layer` of a node that is down, as a new container would have it. The old files are only moved aside, because
@@ -58,4 +60,17 @@ pub fn renew_layer(layer: &Path) -> io::Result<()> {
     fs::create_dir(&aside)?;
     let mut existing = Root::LAYER_DIRECTORIES.into_iter().filter(|name| layer.join(name).exists());
     existing.try_for_each(|name| fs::rename(layer.join(name), aside.join(name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_address_changes_the_length_of_a_hosts_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(file.path(), "10.0.0.2 n2\n").unwrap();
+        rewrite_hosts(file.path(), "10.0.0.4 n2\n").unwrap();
+        assert_eq!(fs::read_to_string(file.path()).unwrap(), "10.0.0.4 n2\n\n");
+    }
 }

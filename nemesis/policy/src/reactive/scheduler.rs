@@ -156,9 +156,6 @@ impl Scheduler {
         self.usual_success_rate = script.observed().success_rate();
         for scenario in self.first_round() {
             self.play(scenario).await;
-            if let Some(upgrade) = self.overdue_upgrade() {
-                self.play(upgrade).await;
-            }
         }
         // After this scenario a run may show nothing else, so it comes late, and not in every run.
         let is_risked = script.config().last_copy == LastCopy::Risked && script.allows(FaultFamily::Kill);
@@ -200,6 +197,9 @@ impl Scheduler {
             round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
         }
         round.shuffle(&mut *self.script.rng());
+        // A run that does not get to its upgrade has not tested the new version at all.
+        let is_upgrade = |index: usize| self.attacks[index].family == FaultFamily::Upgrade;
+        round.sort_by_key(|scenario| !matches!(*scenario, Scenario::Single(index, _) if is_upgrade(index)));
         if self.script.focus() == Some(Focus::BareQuorum) {
             round.push(Scenario::BareQuorum);
         }
