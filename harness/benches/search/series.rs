@@ -20,6 +20,10 @@ use crate::subject::Subject;
 
 const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
 
+/// The field that an old version drops is a number, and only registers have those.
+const OPERATED_RAFT_OPTIONS: &str =
+    "--workload register --nemesis membership,upgrade,partition --rate 20 --time-limit 20s";
+
 /// A system that does not start must not count as one in which nothing was found.
 const BROKEN_PROGRAM: &str = "UNKNOWN (broken-program)";
 
@@ -73,10 +77,12 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
     {
         let manifest = store.join(format!("{}.toml", subject.name()));
         fs::write(&manifest, subject.manifest(&std::env::current_exe()?, &options.program))?;
+        let is_operated = subject == Subject::OperatedRaft
+            || matches!(subject, Subject::Raft(Some(bug)) if bug.needs_operator());
         cases.push(Case {
             name: subject.name(),
             system: Some(manifest),
-            options: RAFT_OPTIONS,
+            options: if is_operated { OPERATED_RAFT_OPTIONS } else { RAFT_OPTIONS },
             symptoms: &[],
             version: Version::Machine,
         });

@@ -21,10 +21,10 @@ impl Part {
     }
 
     /// The indexes of the cells whose runs count. There is at least one.
-    pub(crate) fn cells(&self, shard: &Shard) -> Vec<usize> {
+    pub(crate) fn cells(&self, plan: &Plan) -> Vec<usize> {
         match self {
             Self::Cell(cell) => vec![*cell],
-            Self::Search(search) => search.counted_cells(shard),
+            Self::Search(search) => search.counted_cells(plan),
         }
     }
 
@@ -44,9 +44,9 @@ impl Part {
         }
     }
 
-    pub(crate) fn counts(&self, shard: &Shard) -> Counts {
+    pub(crate) fn counts(&self, plan: &Plan, shard: &Shard) -> Counts {
         let mut sum = Counts::default();
-        self.cells(shard).into_iter().for_each(|cell| sum.merge(&shard.cells[cell]));
+        self.cells(plan).into_iter().for_each(|cell| sum.merge(&shard.cells[cell]));
         sum
     }
 

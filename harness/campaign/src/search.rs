@@ -6,8 +6,9 @@
 pub(crate) mod cells;
 pub(crate) mod choice;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use nemesis_policy::Selection;
 use record::aggregate::shard::{Counts, Shard};
 use record::counted;
 use record::results::Cause;
@@ -21,9 +22,9 @@ pub(crate) struct Search {
     /// Those of the world in which it runs.
     pub(crate) cells: Vec<usize>,
     /// Those among them whose workload or number of nodes does not start, although another one may.
-    pub(crate) given_up: Vec<usize>,
+    given_up: Vec<usize>,
     /// Whether it has left the simulation, which cannot run the system.
-    pub(crate) has_fallen_back: bool,
+    has_fallen_back: bool,
 }
 
 /// The settings with which a cluster starts. Runs that agree in them can begin at one snapshot.
@@ -52,21 +53,27 @@ impl Search {
         Self { cells, given_up, has_fallen_back }
     }
 
-    /// The cells whose runs count. If none has started, that is the result.
-    pub(crate) fn counted_cells(&self, shard: &Shard) -> Vec<usize> {
-        let others = Vec::from_iter(self.open_cells());
-        if others.iter().all(|cell| shard.cells[*cell].runs == 0) { self.cells.clone() } else { others }
+    /// The cells whose runs count. A system need not start with a number of nodes that only the search has chosen.
+    pub(crate) fn counted_cells(&self, plan: &Plan) -> Vec<usize> {
+        let nodes = |cell: usize| plan.goals.cells[cell].settings.nodes;
+        let counts = |cell: &usize| nodes(*cell) == nodes(self.cells[0]) || !self.has_given_up(*cell);
+        self.cells.iter().copied().filter(counts).collect()
     }
 
     pub(crate) fn open_cells(&self) -> impl Iterator<Item = usize> {
-        self.cells.iter().copied().filter(|cell| self.given_up.binary_search(cell).is_err())
+        self.cells.iter().copied().filter(|cell| !self.has_given_up(*cell))
     }
 
-    /// The names of the nemeses that no run has had.
+    fn has_given_up(&self, cell: usize) -> bool {
+        self.given_up.binary_search(&cell).is_ok()
+    }
+
+    /// The names of the nemeses that no run with a verdict has had.
     pub(crate) fn untried_nemeses<'a>(&self, plan: &'a Plan, shard: &Shard) -> Vec<&'a str> {
         let names = |cell: usize| plan.goals.cells[cell].settings.nemesis.split(',');
-        let tried = self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).flat_map(names);
-        untried(self.open_cells().flat_map(names), tried.chain([nemesis_policy::Selection::NONE]))
+        let has_verdict = |cell: &usize| shard.cells[*cell].unknown < shard.cells[*cell].runs;
+        let tried = self.open_cells().filter(has_verdict).flat_map(names);
+        untried(self.open_cells().flat_map(names), tried.chain([Selection::NONE]))
     }
 
     /// What it has left out, in sentences.
@@ -83,7 +90,8 @@ impl Search {
         let given_up = untried(self.given_up.iter().map(|cell| Start::of(&cells[*cell])), []);
         if !given_up.is_empty() {
             let starts = Vec::from_iter(given_up.into_iter().map(Start::in_words)).join(", ");
-            sentences.push(format!("{system} does not start with {starts}; `tribunal try` says why"));
+            sentences
+                .push(format!("{system} does not start with {starts}; `offers` and --nodes leave those out"));
         }
         let workload = |cell: usize| cells[cell].workload.as_str();
         let tried = self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).map(workload);
@@ -130,7 +138,7 @@ fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
 
 /// Each of `all` that is not among the `tried` ones, once and in order.
 fn untried<T: Ord + Copy>(all: impl Iterator<Item = T>, tried: impl IntoIterator<Item = T>) -> Vec<T> {
-    let mut seen = std::collections::BTreeSet::from_iter(tried);
+    let mut seen = BTreeSet::from_iter(tried);
     all.filter(|item| seen.insert(*item)).collect()
 }
 

@@ -266,9 +266,9 @@ impl Summary {
         Vec::from_iter(runs.into_iter().map(|(noun, runs)| counted(runs, noun))).join(" and ")
     }
 
-    /// The failures for people. A search does not list the runs that tested too little, or that it has given up: they do not count.
+    /// The failures for people. A search does not list the runs that tested too little, or whose cells do not count.
     pub(crate) fn notable_failures(&self) -> Vec<&Failure> {
-        let counted = BTreeSet::from_iter(self.parts().iter().flat_map(|part| part.cells(&self.total)));
+        let counted = BTreeSet::from_iter(self.parts().iter().flat_map(|part| part.cells(&self.plan)));
         let is_notable = |group: &Group| {
             let is_vacuous = group.failure.cause == Cause::Vacuous;
             let counts = |cell: &usize| {
@@ -366,7 +366,8 @@ impl Failure {
             let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
             let needs = shrunk.as_ref().and_then(|shrunk| shrunk.needs.as_ref());
             let needs = needs.map_or_else(String::new, |needs| format!(", needs {needs}"));
-            let place = if self.details.len() == 1 { String::new() } else { format!("{needs}, in {run}") };
+            let is_shown_below = self.details.len() == 1 || (shrunk.is_some() && *shrunk == self.shrunk);
+            let place = if is_shown_below { String::new() } else { format!("{needs}, in {run}") };
             facts.push(("detail", format!("{}{place}", identity.failure())));
         }
         if DETAILS_MAX < self.details.len() {

@@ -83,7 +83,7 @@ fn a_long_list_of_options_has_headings() {
 fn the_overview_lists_every_command_under_a_heading() {
     let home = Home::new();
     let overview = home.run("--help");
-    overview.prints(0, &["Test:\n  run ", "Histories:\n  check ", "--version"]).omits(&["Commands:"]);
+    overview.prints(0, &["Test:\n  search ", "Histories:\n  check ", "--version"]).omits(&["Commands:"]);
     for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
         assert_eq!(overview.out.matches(&format!("\n  {command} ")).count(), 1, "{command}");
     }

@@ -50,6 +50,7 @@ const WAYS: &[(&str, fn(&Trial) -> Ended)] = &[
     ("interrupted series", |trial| trial.interrupt(&trial.run_line("--runs 100000"), "store/latest")),
     ("campaign", |trial| trial.campaign("", "runs = 2", "")),
     ("campaign with a budget", |trial| trial.campaign("budget = '1s'", "", "")),
+    ("search", |trial| trial.campaign("budget = '4s'", "search = true", "")),
     ("resumed campaign", resumed),
     ("shards", shards),
     ("regression", regression),

@@ -16,7 +16,7 @@ pub(super) fn junit(summary: &Summary) -> String {
     let mut cells = TestSuite::new("cells");
     let parts = summary.parts();
     for part in &parts {
-        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = part.counts(&summary.total);
+        let Counts { runs, valid, unknown, invalid, cpu_s, .. } = part.counts(&summary.plan, &summary.total);
         let problem = summary.problem_of(part);
         let status =
             problem.map_or_else(TestCaseStatus::success, |problem| with(NonSuccessKind::Error, &problem, ""));

@@ -1,5 +1,3 @@
-use std::collections::{BTreeMap, BTreeSet};
-
 use record::aggregate::outcome::Outcome;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
 use record::results::{Results, VerdictKind};
@@ -88,7 +86,8 @@ fn it_is_valid_only_once_it_has_tried_every_fault() {
     let long = search(&plan, 300, |_| None);
     assert_eq!((long.exit_code, &long.warnings), (VALID, &Vec::new()));
     assert_eq!(runs_with(&long, |cell| cell.settings.world == WorldKind::Real), 0);
-    assert_eq!(search(&plan, 30, |_| Some(Cause::Vacuous)).exit_code, UNKNOWN);
+    let idle_clock = |cell: &Cell| (cell.settings.nemesis == "clock").then_some(Cause::Vacuous);
+    assert_eq!(search(&plan, 100, idle_clock).exit_code, UNKNOWN);
 }
 
 #[test]
@@ -102,12 +101,14 @@ fn faults_that_keep_failing_give_their_time_to_others() {
 }
 
 #[test]
-fn a_workload_that_does_not_start_is_given_up_and_named() {
+fn what_does_not_start_is_given_up_and_counts_unless_it_is_a_number_of_nodes() {
     let plan = plan("", "");
     let summary = search(&plan, 100, |cell| (cell.workload == "set").then_some(Cause::BrokenProgram));
-    assert_eq!((summary.exit_code, runs_with(&summary, |cell| cell.workload == "set")), (VALID, 1));
+    assert_eq!((summary.exit_code, runs_with(&summary, |cell| cell.workload == "set")), (UNKNOWN, 1));
     assert!(summary.warnings[0].starts_with("kv does not start with `set`;"), "{:?}", summary.warnings);
-    assert_eq!(search(&plan, 100, |_| Some(Cause::BrokenProgram)).exit_code, UNKNOWN);
+    let summary = search(&plan, 200, |cell| cell.settings.nodes.map(|_| Cause::BrokenProgram));
+    assert_eq!((summary.exit_code, summary.notable_failures().len()), (VALID, 0));
+    assert!(summary.warnings[0].contains("`append` on 1 node"), "{:?}", summary.warnings);
 }
 
 #[test]

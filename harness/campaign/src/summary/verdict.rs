@@ -57,7 +57,7 @@ impl Summary {
 
     fn tally(&self, part: &Part) -> Tally {
         let mut tally = Tally::default();
-        part.cells(&self.total).into_iter().for_each(|cell| tally.merge(self.tally_of_cell(cell)));
+        part.cells(&self.plan).into_iter().for_each(|cell| tally.merge(self.tally_of_cell(cell)));
         tally
     }
 
@@ -121,10 +121,10 @@ impl Summary {
             Conclusion::Valid | Conclusion::Invalid | Conclusion::HarnessFailed => None,
             Conclusion::NothingTested if 0 < runs => Some(format!("each of its {all} tested too little")),
             Conclusion::NothingTested => Some("it was never run".to_owned()),
-            Conclusion::Incomplete if !untried.is_empty() => {
-                Some(format!("no run had these faults: {untried}; raise `budget`, or narrow `nemesis`"))
-            }
-            Conclusion::Aborted if part.counts(&self.total).never_starts() => {
+            Conclusion::Incomplete if !untried.is_empty() => Some(format!(
+                "no run with a verdict had these faults: {untried}; raise `budget`, or narrow `nemesis`"
+            )),
+            Conclusion::Aborted if part.counts(&self.plan, &self.total).never_starts() => {
                 Some(format!("it was given up after {all} that did not start"))
             }
             Conclusion::Aborted => {

@@ -122,7 +122,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let mut counts = Counts::default();
         let mut begun = 0;
         let mut lost = Duration::ZERO;
-        for cell in part.cells(shard) {
+        for cell in part.cells(plan) {
             counts.runs += shard.cells[cell].runs;
             counts.not_started += shard.cells[cell].not_started;
             counts.cpu_s += shard.cells[cell].cpu_s;
