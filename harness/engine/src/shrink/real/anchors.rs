@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use nemesis_policy::disk::Call;
 use nemesis_policy::{Episode, FaultId, Target, Trigger, Triggers};
 use record::fault::FaultRecord;
 
@@ -13,6 +14,9 @@ use crate::shrink::reduction::with_faults;
 
 /// By turns, the crash comes at this repetition of the operation.
 pub(super) const COUNTS: [u32; 4] = [1, 1, 2, 3];
+
+/// The name by which a trigger knows the data directory itself. The path of a call is relative to it.
+const DATA_DIRECTORY: &str = "data";
 
 /// The shortest fault.
 const BRIEF: Duration = Duration::from_millis(1);
@@ -51,5 +55,7 @@ fn moment(episode: &Episode, fault: &FaultRecord) -> Option<Trigger> {
     let awaited =
         awaited.map(|trigger| Trigger { detail: trigger.detail.clone(), ..Trigger::next(trigger.event) });
     let mut in_flight = fault.losses.iter().flat_map(|node| &node.loss.in_flight);
-    awaited.or_else(|| in_flight.next().map(|call| Trigger::before(call.op, &call.path)))
+    let interrupted =
+        |call: &Call| Trigger::before(call.op, if call.path == "." { DATA_DIRECTORY } else { &call.path });
+    awaited.or_else(|| in_flight.next().map(interrupted))
 }
