@@ -1,10 +1,10 @@
-"""Lists in a log that is compacted once, after 20 appends. The old log is removed before the new one is synced."""
+"""Lists in a log that is compacted once, after 100 appends. The old log is removed before the new one is synced."""
 
 import json
 import os
 import socket
 
-COMPACT_AFTER = 20
+COMPACT_AFTER = 100
 
 name = "log.new" if os.path.exists("log.new") else "log"
 log = open(name, "a+")
@@ -24,13 +24,13 @@ def write(new):
 
 def append(entry):
     global log
-    entries.append(entry)
-    write([entry])
     if len(entries) == COMPACT_AFTER and name == "log":
         log = open("log.new", "w")
         os.remove("log")
         sync_directory()
         write(entries)
+    entries.append(entry)
+    write([entry])
 
 
 sync_directory()

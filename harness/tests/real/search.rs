@@ -45,7 +45,7 @@ fn consistency() {
     }
 }
 
-/// The log is compacted after many writes. Without the earlier faults, that moment comes sooner.
+/// The log is compacted after five seconds. The first smaller case moves the power loss up, and so misses that.
 fn rare_moment() {
     let workdir = Workdir::new();
     workdir.write("server.py", include_str!("compacting_late.py"));
@@ -56,11 +56,11 @@ fn rare_moment() {
          operations.append = { method = 'POST', path = '/{key}/{value|text}' } }",
     );
     let pause = |from: u64| format!("{{ from = '{from}s', until = '{from}.9s', fault = 'pause' }}");
-    let loss = "{ from = '4s', until = '9s', on = 'file-sync log.new', lasts = '1ms', fault = 'power' }";
+    let loss = "{ from = '4.5s', until = '7s', on = 'file-sync log.new', lasts = '1ms', fault = 'power' }";
     workdir.write("faults.toml", format!("fault = [{}, {}, {}, {loss}]", pause(0), pause(1), pause(2)));
     workdir
         .run("-s kv.toml -w append --world sim -c 1 -r 20 --time-limit 9s --schedule faults.toml --seed 1")
         .exits(1);
-    workdir.call("shrink latest --jobs 1 --runs 6").exits(1);
+    workdir.call("shrink latest --jobs 1 --runs 2").exits(1);
     assert_eq!(workdir.read("store/latest/schedule.toml").matches("[[fault]]").count(), 1);
 }
