@@ -120,7 +120,9 @@ fn collect_failures<S: Scheduler>(mut tasks: Pool<Task<S::Purpose>>, scheduler: 
         let Some(Answered { purpose: task, answer: Ok(Answer::Ran(outcome)), .. }) = tasks.wait(TICK)? else {
             continue;
         };
-        if outcome.worst_verdict() == VerdictKind::Invalid && outcome.records().next().is_some() {
+        // A run of a built-in system has no directory yet. At the end of a budget, there is still time to keep it.
+        let can_be_shown = scheduler.is_over() || outcome.records().next().is_some();
+        if outcome.worst_verdict() == VerdictKind::Invalid && can_be_shown {
             scheduler.done(task.purpose, Answer::Ran(outcome))?;
         } else {
             remove_records(&outcome);

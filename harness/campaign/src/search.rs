@@ -15,6 +15,7 @@ use record::results::Cause;
 use trials::config::test::WorldKind;
 
 use crate::plan::{Cell, Plan};
+use crate::table::distinct;
 
 /// The cells of a search that belong to one system, by their indexes in the plan.
 #[derive(Debug, Clone, Default)]
@@ -87,7 +88,7 @@ impl Search {
         if self.open_cells().all(|cell| shard.cells[cell].runs == 0) {
             return sentences;
         }
-        let given_up = untried(self.given_up.iter().map(|cell| Start::of(&cells[*cell])), []);
+        let given_up = distinct(self.given_up.iter().map(|cell| Start::of(&cells[*cell])));
         if !given_up.is_empty() {
             let starts = Vec::from_iter(given_up.into_iter().map(Start::in_words)).join(", ");
             sentences
@@ -138,8 +139,8 @@ fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
 
 /// Each of `all` that is not among the `tried` ones, once and in order.
 fn untried<T: Ord + Copy>(all: impl Iterator<Item = T>, tried: impl IntoIterator<Item = T>) -> Vec<T> {
-    let mut seen = BTreeSet::from_iter(tried);
-    all.filter(|item| seen.insert(*item)).collect()
+    let tried = BTreeSet::from_iter(tried);
+    distinct(all.filter(|item| !tried.contains(item)))
 }
 
 #[cfg(test)]

@@ -117,7 +117,7 @@ fn runs(counts: &Counts) -> String {
 }
 
 /// Each of `names` once, in the order in which they first appear.
-pub(crate) fn distinct(names: impl Iterator<Item = String>) -> Vec<String> {
+pub(crate) fn distinct<T: Ord + Clone>(names: impl Iterator<Item = T>) -> Vec<T> {
     let mut seen = BTreeSet::new();
     names.filter(|name| seen.insert(name.clone())).collect()
 }
