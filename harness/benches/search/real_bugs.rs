@@ -264,6 +264,36 @@ pub(crate) const ALL: &[RealBug] = &[
             &["(violation)"],
         )
     },
+    RealBug {
+        affected: Version::Programs("etcd-3.5.1"),
+        fixed: Some(Version::Machine),
+        ..bug(
+            "etcd-13766",
+            System::Shipped("etcd"),
+            "--workload append --nemesis stall,kill --rate 20 --concurrency 3 --time-limit 15s",
+            &["(violation)"],
+        )
+    },
+    RealBug {
+        affected: Version::Programs("memcached-1.4.5"),
+        fixed: Some(Version::Programs("memcached-1.5.14")),
+        ..bug(
+            "memcached-incr",
+            System::Checkout("harness/benches/search/systems/memcached.toml"),
+            "--workload counter --nemesis stall --time-limit 10s",
+            &[],
+        )
+    },
+    RealBug {
+        affected: Version::Programs("memcached-1.5.12"),
+        fixed: Some(Version::Programs("memcached-1.5.14")),
+        ..bug(
+            "memcached-469",
+            System::Checkout("harness/benches/search/systems/memcached-delete.toml"),
+            "--nemesis stall --time-limit 10s",
+            &["deleted"],
+        )
+    },
     bug(
         "planted-compaction",
         System::Checkout("harness/tests/real/compacting.toml"),

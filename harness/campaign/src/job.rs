@@ -22,6 +22,8 @@ pub(crate) struct Setup {
     pub known: IdentitySet,
     /// Directory in which runs are kept.
     pub store: PathBuf,
+    /// Directory in which simulated servers note the functions that they enter.
+    pub coverage: Option<PathBuf>,
 }
 
 /// What a worker is asked to do.
@@ -115,7 +117,12 @@ mod tests {
     #[test]
     fn a_long_run_is_planned_to_take_long() {
         let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
-        let setup = Setup { cells: vec![settings], known: IdentitySet::default(), store: PathBuf::new() };
+        let setup = Setup {
+            cells: vec![settings],
+            known: IdentitySet::default(),
+            store: PathBuf::new(),
+            coverage: None,
+        };
         let run = Job::Run { cell: 0, seed: 1, options: SeedOptions::default() };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let directory = tempfile::tempdir().expect("there is room for temporary files");

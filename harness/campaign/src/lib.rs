@@ -31,6 +31,7 @@ pub mod series;
 pub mod summary;
 mod table;
 mod totals;
+mod unreached;
 pub mod work;
 pub mod worker_main;
 

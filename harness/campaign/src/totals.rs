@@ -20,6 +20,8 @@ use report::terminal::banner;
 use serde_json::{Value, json};
 use trials::config::fail_fast::FailFast;
 
+use crate::unreached::UnreachedCode;
+
 /// The runs of a series so far, counted in the order of their seeds.
 #[derive(Debug, Default)]
 pub struct Totals {
@@ -32,6 +34,8 @@ pub struct Totals {
     pub(crate) counts: Counts,
     /// The directories of the runs that were kept, by seed.
     pub(crate) kept: BTreeMap<u64, BTreeSet<PathBuf>>,
+    /// `None` if it was not measured.
+    pub(crate) unreached: Option<UnreachedCode>,
     first_seed: u64,
     /// Number of seeds before the last one that were not counted, because the series was interrupted.
     skipped: u64,
@@ -104,6 +108,7 @@ impl Totals {
             }),
             self.services(),
             self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
+            self.unreached(),
             format!("  done        {}, {}\n", counted(operations, "operation"), counted(faults, "fault")),
             format!("  time        {took_s:.1} s"),
             pace(runs, took_s).map_or_else(String::new, |pace| format!(": {pace}")),
@@ -115,6 +120,16 @@ impl Totals {
             "\n\n".to_owned(),
         ]
         .concat()
+    }
+
+    /// A failure matters more, and may have cut the series short.
+    fn unreached(&self) -> String {
+        match &self.unreached {
+            Some(unreached) if self.counts.invalid == 0 => {
+                unreached.summary(self.latest().map(PathBuf::as_path))
+            }
+            Some(_) | None => String::new(),
+        }
     }
 
     /// What each service got in the last run that was kept.
@@ -147,7 +162,7 @@ impl Totals {
             "first_seed": self.first_seed, "last_seed": self.last_seed(),
             "operations": operations, "faults": faults, "branches": self.counts.branches,
             "branch_verdicts": self.counts.branch_verdicts, "redrawn": self.redrawn, "duration_s": length_s,
-            "not_exercised": self.counts.not_exercised,
+            "not_exercised": self.counts.not_exercised, "unreached": self.unreached.as_ref().map(UnreachedCode::json),
             "not_valid": not_valid.collect::<Value>(), "results": results.collect::<io::Result<Vec<_>>>()?,
         }))
     }

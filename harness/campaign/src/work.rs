@@ -101,7 +101,7 @@ impl Work<'_> {
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
         let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
         let known = self.plan.goals.known_failures();
-        let setup = &Setup { cells, known, store: self.directory.runs(self.number) };
+        let setup = &Setup { cells, known, store: self.directory.runs(self.number), coverage: None };
         let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
         Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
             && self.run_cells(Sim, workers, setup, interrupted)? == End::Done

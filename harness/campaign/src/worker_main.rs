@@ -60,9 +60,10 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         return Ok(());
     }
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
-    let Setup { cells, known, store } = serde_json::from_str(&setup?)?;
+    let Setup { cells, known, store, coverage } = serde_json::from_str(&setup?)?;
     let cells = Cells::new(cells, registry);
-    let mut worker = Worker { registry, cells, known, store: Store::at(store), search: Search::default() };
+    let mut worker =
+        Worker { registry, cells, known, store: Store::at(store), search: Search::with_coverage(coverage) };
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));

@@ -147,6 +147,7 @@ impl Node<'_> {
         let mut log = EventLog::open(&events, self.id)?;
         log.write(Event::Erased)?;
         data.erase()?;
+        self.remove_files()?;
         self.set_up_files()?;
         let mut wakeup = Wakeup::new(None, Duration::ZERO)?;
         tasks.poll(&Woken::default(), ServerState::NotStarted, &mut log)?;
@@ -260,6 +261,7 @@ impl Node<'_> {
 
     fn server_command(&self, log: &EventLog) -> Command {
         let mut command = self.with_sdk_file(self.launcher.server(), log);
+        launcher::put_under_test(&mut command);
         if self.package.manifest.protocol.is_some() {
             command.stdin(Stdio::piped()).stdout(Stdio::piped());
         }

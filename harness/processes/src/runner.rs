@@ -5,6 +5,7 @@ mod futures;
 
 use std::fmt::Debug;
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 
 use engine::{Case, Executor};
@@ -33,6 +34,11 @@ pub trait Runner: Executor + Debug {
     ) -> io::Result<Explored> {
         let _ = (known, early_stop);
         self.run(case, store).map(Explored::from)
+    }
+
+    /// From now on, the servers of the cases that it explores note the functions that they enter in `directory`, if it can see that.
+    fn measure_coverage(&mut self, directory: &Path) {
+        let _ = directory;
     }
 
     /// Begins `case`, which is in `directory` already, in a fork that starts from a snapshot. That sends a [`Reply`] with the results.

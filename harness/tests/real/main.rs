@@ -54,6 +54,7 @@ mod search;
 mod series;
 mod shop;
 mod stale_reads;
+mod stalls;
 mod test_commands;
 mod traced;
 mod trial;

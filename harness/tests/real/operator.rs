@@ -16,6 +16,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
     ("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
     ("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
+    ("a_node_joins_with_the_files_of_its_manifest_as_they_were", wiped_files),
     ("a_node_with_an_image_joins_without_its_writable_layer", wiped_image),
     ("two_manifests_are_enough_for_an_upgrade", two_manifests),
     ("a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes", simulated_images),
@@ -117,6 +118,13 @@ fn exit_while_leaving() {
         let workdir = app(&format!("{run}\nnodes = 4\nmembership.leave = 'touch removed; sleep 0.3'"));
         simulate(&workdir, &[shrink], "--time-limit 2s").exits(code);
     }
+}
+
+fn wiped_files() {
+    let workdir = app("run = 'cat conf; echo rewritten >conf; exec sleep 1000'\nfiles.conf = 'first '\nmembership = {}");
+    let wipe = "{ from = '0.3s', until = '1s', fault = 'wipe', target = ['n1'] }";
+    simulate(&workdir, &[wipe], "--time-limit 1.5s").exits(0);
+    assert_eq!(printed(&workdir, "n1").trim_end(), "first first");
 }
 
 fn wiped_image() {

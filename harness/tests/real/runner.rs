@@ -11,7 +11,7 @@ use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
     images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, operator,
-    reactive, roles, runs, scenario, search, series, shop, stale_reads, test_commands, traced, watches,
+    reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands, traced, watches,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.
@@ -19,6 +19,12 @@ pub(crate) type Test = (&'static str, fn());
 
 /// The tests that only the full suite runs, in addition to those on a cluster. Shorter tests cover the same features.
 const LONG: &[&str] = &[
+    "a_race_in_c_is_found_and_shrinks_to_one_stall_in_its_window",
+    "a_race_in_stripped_go_is_found_and_shrinks_to_one_stall_in_its_window",
+    "a_race_of_a_stripped_program_in_an_image_is_found",
+    "programs_without_a_race_survive_their_stalls",
+    "a_series_lists_the_functions_of_go_that_no_run_has_entered",
+    "go_has_parked_goroutines_and_two_cpus_in_most_seeds",
     "a_search_finds_and_shrinks_a_bug_with_only_the_system",
     "shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted",
     "a_node_with_an_image_joins_without_its_writable_layer",
@@ -210,6 +216,7 @@ const COMPUTING: &[&[Test]] = &[
     branches::TESTS,
     series::TESTS,
     search::TESTS,
+    stalls::TESTS,
     combinations::TESTS,
     causality::TESTS,
     stale_reads::TESTS,

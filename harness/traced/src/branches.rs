@@ -22,7 +22,7 @@ use report::progress_bar::ProgressMode;
 use serde::{Deserialize, Serialize};
 
 use crate::children::{self, Parent, Side};
-use crate::run::{Outputs, Purpose, Simulated, SimulationProgress, Simulator, conclude, keep, run_with};
+use crate::run::{Outputs, Purpose, Simulated, Simulator, conclude, keep, run_with};
 use crate::stored_cases::StoredCases;
 use crate::world::{Brancher, TracedWorld};
 
@@ -47,6 +47,7 @@ pub(crate) struct Branches<P> {
     jobs: usize,
     outputs: Outputs,
     early_stop: EarlyStop,
+    coverage: Option<PathBuf>,
     state: RefCell<State<P>>,
 }
 
@@ -121,6 +122,7 @@ impl<P: Plan + 'static> Branches<P> {
             jobs,
             outputs: simulator.outputs.clone(),
             early_stop: simulator.early_stop.clone(),
+            coverage: simulator.coverage().map(PathBuf::from),
             state: RefCell::new(state),
         })
     }
@@ -161,7 +163,7 @@ impl<P: Plan + 'static> Branches<P> {
             }
             let directory = self.create(&branch)?;
             let case = self.cases.load(&directory)?;
-            let mut simulator = Simulator::new(&case, SimulationProgress::silent())?;
+            let mut simulator = Simulator::in_series(&case, self.coverage.as_deref())?;
             simulator.early_stop = self.early_stop.clone();
             let results = run_with(simulator, &case, &directory, Purpose::Trial)?;
             let path = directory.path().to_owned();

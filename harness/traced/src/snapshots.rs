@@ -1,5 +1,6 @@
 //! Keeps a cluster that has just started, so that further runs with the same start can begin there.
 
+use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -8,7 +9,7 @@ use processes::pool::Worker;
 use record::store::RunDirectory;
 
 use crate::children::{self, Parent, Side};
-use crate::run::{Purpose, SimulationProgress, Simulator, StartSettings, run_with};
+use crate::run::{Purpose, Simulator, StartSettings, run_with};
 
 /// At most one snapshot, of the latest start. While there is one, this thread is pinned to a CPU.
 #[derive(Default)]
@@ -16,6 +17,8 @@ pub(crate) struct Snapshots {
     start: Option<(StartSettings, Simulator)>,
     /// A start that could not be copied, and why.
     refused: Option<(StartSettings, String)>,
+    /// See [`Simulator::in_series`].
+    pub(crate) coverage: Option<PathBuf>,
 }
 
 /// Where a run goes on.
@@ -65,7 +68,8 @@ impl Snapshots {
 
     /// Copies the started cluster of `case`. It is started from the `stored` case, if that is needed.
     pub(crate) fn resume(&mut self, case: &Case, stored: &Case) -> io::Result<Resumed> {
-        let new = || Simulator::new(stored, SimulationProgress::silent());
+        let coverage = self.coverage.clone();
+        let new = || Simulator::in_series(stored, coverage.as_deref());
         let settings = StartSettings::of(case);
         let kept = self.start.take().filter(|(kept, _)| *kept == settings);
         if self.refusal(case).is_some() {

@@ -1,6 +1,7 @@
 //! The runner of simulated processes.
 
 use std::io;
+use std::path::Path;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -80,6 +81,10 @@ impl Runner for Tracer {
         early_stop: &EarlyStop,
     ) -> io::Result<Explored> {
         search::explore(&self.cases, &mut self.snapshots, case, store, known, early_stop)
+    }
+
+    fn measure_coverage(&mut self, directory: &Path) {
+        self.snapshots.coverage = Some(directory.to_owned());
     }
 
     fn fork_for(&mut self, case: &Case, directory: &RunDirectory) -> io::Result<Option<Worker>> {

@@ -207,6 +207,7 @@ impl TracedWorld {
         if let Reply::Checked(Err(reason)) = warmed_up {
             return Err(BrokenProgram::error(reason));
         }
+        self.cluster.simulation.note_servers()?;
         // How the nodes are installed is not under test.
         self.cluster.simulation.sync_disks()?;
         self.start = self.cluster.simulation.now();

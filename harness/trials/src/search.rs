@@ -1,6 +1,7 @@
 //! Runs the seeds of a series or a campaign, one after another.
 
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use processes::runner::Runner;
@@ -19,9 +20,15 @@ pub struct Search {
     kept: Option<(Execution, Box<dyn Runner>)>,
     /// The last that a runner has reported.
     cpu_time_of_programs: Duration,
+    coverage: Option<PathBuf>,
 }
 
 impl Search {
+    /// See [`Runner::measure_coverage`].
+    pub fn with_coverage(directory: Option<PathBuf>) -> Self {
+        Self { coverage: directory, ..Self::default() }
+    }
+
     /// See [`Runner::explore`].
     pub fn run(
         &mut self,
@@ -31,7 +38,10 @@ impl Search {
         known: &IdentitySet,
         early_stop: &EarlyStop,
     ) -> io::Result<Explored> {
-        self.runner_of(case, options)?.explore(case, store, known, early_stop)
+        let coverage = self.coverage.clone();
+        let runner = self.runner_of(case, options)?;
+        coverage.iter().for_each(|directory| runner.measure_coverage(directory));
+        runner.explore(case, store, known, early_stop)
     }
 
     /// See [`Runner::cpu_time_of_programs`].

@@ -10,6 +10,7 @@ use crate::change::Change;
 use crate::clock::Shift;
 use crate::disk::{Failure, Loss};
 use crate::disturbance::Disturbance;
+use crate::fault::Site;
 use crate::limit::Limit;
 use crate::link::Link;
 use crate::runbook::{ActionName, Runbook, Version};
@@ -46,6 +47,8 @@ pub enum Action {
     Run { node: NodeId, name: ActionName },
     /// These nodes get SIGTERM. At the end, those that still run are killed, and all are started with this version.
     Install { nodes: BTreeSet<NodeId>, version: Version },
+    /// The next thread of a node that reaches `site` stays there. Without one, `seed` chooses among the sites that run.
+    Stall { node: NodeId, site: Option<Site>, seed: u64 },
 }
 
 /// What to do for a fault that is due.

@@ -8,6 +8,7 @@ use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::damage::Damage;
 use crate::episode::FaultId;
+use crate::fault::StalledThread;
 use crate::link::Link;
 use crate::roster::Roster;
 use crate::runbook::UnfinishedTask;
@@ -91,6 +92,17 @@ pub trait Cluster {
     /// Lets the operator of a system with a runbook take its next steps. Call it often. Returns what has happened since the last call.
     fn operate(&mut self) -> io::Result<OperatorNews> {
         Ok(OperatorNews::default())
+    }
+
+    /// The running nodes with a program in which a thread can be stalled.
+    fn nodes_to_stall(&mut self) -> io::Result<Vec<NodeId>> {
+        Ok(Vec::new())
+    }
+
+    /// The thread that the active fault `id` has stalled, if it has.
+    fn stalled_thread(&mut self, id: FaultId, action: &Action) -> Option<StalledThread> {
+        let _ = (id, action);
+        None
     }
 
     /// Undoes fault `id`.

@@ -26,6 +26,7 @@ mod partition;
 mod process;
 mod resource;
 mod spec;
+mod stall;
 mod upgrade;
 
 pub use clock::ClockFault;
@@ -35,6 +36,7 @@ pub use membership::Reconfiguration;
 pub use packet::PacketFault;
 pub use partition::Shape;
 pub use resource::ResourceFault;
+pub use stall::{STALL_PREFIX, Site, StalledThread};
 pub use upgrade::Rollout;
 
 /// What comes before the name of an action in `--nemesis` and in schedules.
@@ -71,6 +73,8 @@ pub enum Fault {
     /// One node of the target runs this action, or else one that the seed chooses.
     Action(Option<ActionName>),
     Upgrade(Rollout),
+    /// The next thread of one node of the target that reaches this site, or else one that the seed chooses, stays there.
+    Stall(Option<Site>),
 }
 
 /// The beginning or the end of a fault.
@@ -121,7 +125,8 @@ impl Fault {
         let machines = [Self::Power].into_iter().chain(disks).chain(clocks).chain(resources);
         let rollouts = Rollout::VARIANTS.iter().copied().map(Self::Upgrade);
         let of_operator = [Self::Action(None)].into_iter().chain(rollouts);
-        partitions.chain(processes).chain(packets).chain(changes).chain(machines).chain(of_operator).collect()
+        let others = machines.chain(of_operator).chain([Self::Stall(None)]);
+        partitions.chain(processes).chain(packets).chain(changes).chain(others).collect()
     }
 
     /// The family it belongs to.
@@ -143,6 +148,7 @@ impl Fault {
             Self::Resource(_) => FaultFamily::Resource,
             Self::Action(_) => FaultFamily::Action,
             Self::Upgrade(_) => FaultFamily::Upgrade,
+            Self::Stall(_) => FaultFamily::Stall,
         }
     }
 
@@ -166,6 +172,7 @@ impl Fault {
             Self::Clock(fault) => fault.into(),
             Self::Resource(fault) => fault.into(),
             Self::Action(_) => "action",
+            Self::Stall(_) => "stall",
             Self::Upgrade(rollout) => rollout.into(),
         }
     }
@@ -186,6 +193,7 @@ impl Fault {
             Self::Resource(fault) => fault.get_documentation(),
             Self::Upgrade(rollout) => rollout.get_documentation(),
             Self::Action(_)
+            | Self::Stall(_)
             | Self::Power
             | Self::Pause
             | Self::PauseOne
@@ -220,6 +228,7 @@ impl Fault {
             Self::Clock(_) => ClockFault::SPEC,
             Self::Resource(fault) => fault.spec(),
             Self::Action(_) => maintenance::SPEC,
+            Self::Stall(_) => stall::SPEC,
             Self::Upgrade(rollout) => rollout.spec(),
         }
     }
@@ -244,6 +253,7 @@ impl Fault {
             Self::Resource(fault) => fault.plan(target, now),
             Self::Action(name) => maintenance::plan(name, target, now),
             Self::Upgrade(rollout) => rollout.plan(target, now),
+            Self::Stall(site) => stall::plan(site, target, now),
         }
     }
 
@@ -297,6 +307,9 @@ impl FromStr for Fault {
         if let Some(name) = text.strip_prefix(ACTION_PREFIX).and_then(|name| name.parse().ok()) {
             return Ok(Self::Action(Some(name)));
         }
+        if let Some(site) = text.strip_prefix(STALL_PREFIX).and_then(|site| site.parse().ok()) {
+            return Ok(Self::Stall(Some(site)));
+        }
         Self::all()
             .into_iter()
             .find(|fault| text == fault.to_string() || text == fault.name())
@@ -309,10 +322,15 @@ impl fmt::Display for Fault {
         if let Self::Action(Some(name)) = self {
             return write!(f, "{ACTION_PREFIX}{name}");
         }
+        if let Self::Stall(Some(site)) = self {
+            return write!(f, "{STALL_PREFIX}{site}");
+        }
         match self.family() {
-            FaultFamily::Pause | FaultFamily::Kill | FaultFamily::Power | FaultFamily::Action => {
-                f.write_str(self.name())
-            }
+            FaultFamily::Pause
+            | FaultFamily::Kill
+            | FaultFamily::Power
+            | FaultFamily::Action
+            | FaultFamily::Stall => f.write_str(self.name()),
             family @ (FaultFamily::Partition
             | FaultFamily::Packet
             | FaultFamily::Membership

@@ -53,7 +53,7 @@ pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};
 pub use fault::{
     ClockFault, DiskFault, Family, Fault, FaultFamily, PacketFault, Phase, Reconfiguration, ResourceFault,
-    Rollout, Shape,
+    Rollout, Shape, Site, StalledThread,
 };
 pub use grudge::Grudge;
 pub use layout::Layout;

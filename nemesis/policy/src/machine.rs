@@ -16,7 +16,10 @@ use self::member_changes::MemberChanges;
 use self::operator::Operator;
 use crate::observer::ClusterObserver;
 use crate::runbook::{Member, Order, TaskReport, Version};
-use crate::{Damage, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift};
+use crate::{
+    Damage, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift, Site,
+    StalledThread,
+};
 
 pub use active_faults::{ActiveFaults, LinkState};
 pub use trigger_watch::TriggerWatch;
@@ -105,6 +108,11 @@ pub trait Machine {
         None
     }
 
+    /// The means to stall threads, if this world has them.
+    fn threads(&mut self) -> Option<&mut dyn Threads> {
+        None
+    }
+
     /// The replicas, except those that have ended because of their disks.
     fn surviving_replicas(&mut self) -> Vec<NodeId> {
         let running = self.running();
@@ -161,4 +169,15 @@ pub trait Resources {
     fn set_limits(&mut self, node: NodeId, limits: Limits) -> io::Result<()>;
     /// Checks whether the processes of a node have this limit.
     fn check_limit(&mut self, node: NodeId, limit: Limit) -> Result<(), String>;
+}
+
+/// Stalls single threads of nodes.
+pub trait Threads {
+    /// Whether `node` runs a program in which a thread can be stalled.
+    fn can_stall(&mut self, node: NodeId) -> io::Result<bool>;
+    /// See [`Action::Stall`](crate::Action::Stall).
+    fn request_stall(&mut self, id: FaultId, node: NodeId, site: Option<Site>, seed: u64);
+    fn has_stalled(&self, id: FaultId, node: NodeId) -> bool;
+    fn stalled_thread(&self, id: FaultId, node: NodeId) -> Option<StalledThread>;
+    fn end_stall(&mut self, id: FaultId, node: NodeId);
 }

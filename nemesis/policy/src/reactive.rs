@@ -1,7 +1,7 @@
 //! The nemesis of real runs: it draws each fault during the run, in reaction to what the system does.
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
-//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`] and [`operations`] define them.
+//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`] and [`stalls`] define them.
 //! A simulated run also offers moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
@@ -35,6 +35,7 @@ mod restarts;
 mod scheduler;
 mod script;
 mod single;
+mod stalls;
 mod steps;
 mod windows;
 
@@ -84,6 +85,8 @@ pub struct Snapshot {
     pub pending: BTreeSet<FaultId>,
     /// See [`crate::Cluster::uses_datagrams`].
     pub uses_datagrams: bool,
+    /// See [`crate::Cluster::nodes_to_stall`].
+    pub nodes_to_stall: Vec<NodeId>,
 }
 
 /// What the nemesis wants done now.
@@ -163,7 +166,7 @@ impl Reactive {
         let has_time = now + (2 * failover).min(time_limit / 4) < script.window().end;
         let offers_max = time_limit.as_millis() / TIME_PER_BRANCH.as_millis();
         // A new state may come late, and only once. So it has a share of its own.
-        let is_new_state = matches!(moment.activity, Activity::InNewState(_));
+        let is_new_state = matches!(moment.activity, Activity::InNewState(_) | Activity::InTask(_));
         let offers = if is_new_state { &mut self.offers_in_new_states } else { &mut self.offers };
         if !is_in_focus || !has_time || offers_max <= u128::from(*offers) {
             return None;

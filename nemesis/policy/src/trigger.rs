@@ -50,6 +50,8 @@ pub enum Event {
     FirstMessage,
     /// A node begins the given task of the operator: an action, `join`, `leave`, or the `restart` of an upgrade.
     Task,
+    /// The fault `stall` has stopped a thread of a node. Only for simulated processes.
+    Stalled,
 }
 
 /// What a world can see of the system, and can hold back.
@@ -180,6 +182,7 @@ impl Trigger {
             Event::Ready => format!("{node} had just become ready"),
             Event::FirstMessage => format!("{node} had just sent its first message"),
             Event::Task => format!("{node} had just begun {}", one("task")),
+            Event::Stalled => format!("a thread of {node} had just stalled"),
         }
     }
 
@@ -233,7 +236,8 @@ impl Event {
             | Self::FileRename
             | Self::Ready
             | Self::FirstMessage
-            | Self::Task => Visibility::BlackBox,
+            | Self::Task
+            | Self::Stalled => Visibility::BlackBox,
             Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Visibility::WhiteBox,
         }
     }
@@ -245,7 +249,7 @@ impl Event {
 
     /// Whether only real runs have it.
     pub(crate) const fn is_real(self) -> bool {
-        self.is_of_file() || matches!(self, Self::Ready | Self::FirstMessage | Self::Task)
+        self.is_of_file() || matches!(self, Self::Ready | Self::FirstMessage | Self::Task | Self::Stalled)
     }
 
     pub(crate) const fn has_node(self) -> bool {
@@ -265,7 +269,8 @@ impl Event {
             | Self::FileWrite
             | Self::FileSync
             | Self::FileRename
-            | Self::Task => true,
+            | Self::Task
+            | Self::Stalled => true,
         }
     }
 }

@@ -34,10 +34,11 @@ const WORKLOADS: [(&str, f64); 10] = [
 const MAIN_WORKLOADS: usize = 2;
 
 /// The sets of faults for processes, in the order in which they are first tried. One with a name that the system lacks is left out.
-const FAULT_SETS: [(&str, f64); 19] = [
+const FAULT_SETS: [(&str, f64); 21] = [
     ("kill", 3.0),
     ("partition", 3.0),
     ("power", 3.0),
+    ("stall", 1.5),
     ("upgrade,kill", 2.0),
     ("action,kill", 2.0),
     ("pause,partition,packet", 1.5),
@@ -45,6 +46,7 @@ const FAULT_SETS: [(&str, f64); 19] = [
     ("clock", 1.0),
     ("disk", 0.5),
     ("kill,partition", 2.0),
+    ("stall,kill", 1.5),
     ("all,power", 2.0),
     ("kill,pause,power", 1.0),
     ("membership,kill,power", 1.5),
@@ -60,7 +62,7 @@ const FAULT_SETS: [(&str, f64); 19] = [
 const LAG: &str = "lag";
 
 /// A single node is tested only with these, because it has no peers.
-const FAULTS_OF_ONE_NODE: [&str; 4] = ["kill", "pause", "power", "action"];
+const FAULTS_OF_ONE_NODE: [&str; 5] = ["kill", "pause", "power", "action", "stall"];
 
 /// The weight of a single node and that of two more nodes, compared with the usual number.
 const ONE_NODE_WEIGHT: f64 = 0.2;

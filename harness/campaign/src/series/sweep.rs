@@ -13,6 +13,7 @@ use record::aggregate::run_queue::RunQueue;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
+use tempfile::TempDir;
 use trials::config::fail_fast::FailFast;
 use trials::runner::interrupt;
 use trials::search::EarlyStop;
@@ -21,6 +22,7 @@ use super::{Series, Totals};
 use crate::event::{Event, Reporter};
 use crate::job::{Answer, Job, SeedOptions, Setup};
 use crate::pool::{self, End, Scheduler, remove_records};
+use crate::unreached::UnreachedCode;
 
 /// The most runs with the same kinds of anomalies that are kept in directories, unless they show a failure for the first time.
 const KEPT_PER_FAILURE: usize = 5;
@@ -50,10 +52,13 @@ pub(super) fn run(
     totals: &mut Totals,
     reporter: &mut dyn Reporter,
 ) -> io::Result<()> {
+    let has_servers = series.template.test.execution().has_snapshots();
+    let coverage = has_servers.then(|| TempDir::with_prefix("tribunal-coverage-")).transpose()?;
     let setup = Setup {
         cells: vec![series.settings.clone()],
         known: IdentitySet::default(),
         store: series.store.root().to_owned(),
+        coverage: coverage.as_ref().map(|directory| directory.path().to_owned()),
     };
     let mut sweep = Sweep::new(&series.template.test.fail_fast, totals, reporter);
     if pool::run(jobs, &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
@@ -62,6 +67,12 @@ pub(super) fn run(
     }
     // These began after the run that has ended the series.
     sweep.runs.take_waiting().values().flatten().for_each(remove_records);
+    if let Some(directory) = &coverage {
+        totals.unreached = Some(UnreachedCode::read(directory.path())?);
+    }
+    if let Some((unreached, run)) = totals.unreached.as_ref().zip(totals.latest()) {
+        unreached.write(&RunDirectory::open(run))?;
+    }
     totals.latest().map_or(Ok(()), |run| series.store.make_latest(&RunDirectory::open(run).name()))
 }
 

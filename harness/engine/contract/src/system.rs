@@ -41,6 +41,9 @@ pub const SHARED_VOLUMES: &str = "shared-volumes";
 /// The environment variable that the programs of a simulated run have, with the value 1.
 pub const SIMULATED_VARIABLE: &str = "TRIBUNAL_SIMULATED";
 
+/// The one that only its servers and test commands have. Their threads may be stalled, and those of probes and actions are not.
+pub const UNDER_TEST_VARIABLE: &str = "TRIBUNAL_UNDER_TEST";
+
 /// When a simulated node ran last, by the clock of the event logs.
 #[derive(Debug, Clone, Copy, serde::Serialize, serde::Deserialize)]
 pub struct NodeLifetime {

@@ -86,8 +86,11 @@ impl FaultRecord {
         self.losses.iter().any(|node| !node.loss.is_empty())
     }
 
-    /// Its family. `None` for an action, an upgrade, and a family that only a later version knows.
+    /// Its family. A stall counts as a pause. `None` for an action, an upgrade, and a family that only a later version knows.
     pub fn family(&self) -> Option<Family> {
+        if self.is_stall() {
+            return Some(Family::Pause);
+        }
         Family::ALL.iter().copied().find(|family| family.name() == self.family)
     }
 
@@ -153,6 +156,11 @@ impl FaultRecord {
     /// Whether a branch has paused only one thread of its node.
     pub fn is_thread_stall(&self) -> bool {
         self.fault == THREAD_STALL
+    }
+
+    /// Whether it has held one thread at a place in its code. [`Self::resolved`] names that.
+    pub fn is_stall(&self) -> bool {
+        self.family == FaultFamily::Stall.name()
     }
 
     /// Whether it is the kill at the end of every run.

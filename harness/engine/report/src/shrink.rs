@@ -99,6 +99,11 @@ impl fmt::Display for SmallestCase<'_> {
             writeln!(f, "  all the time  {condition}")?;
         }
         writeln!(f, "\nThen: {}.", results.reason.as_deref().unwrap_or("the reason is unknown"))?;
+        if let [only] = Vec::from_iter(results.injected().filter(|fault| fault.is_stall()))[..]
+            && self.search.end == End::LocalMinimum
+        {
+            writeln!(f, "The failure needs a thread to stall in {}.", only.resolved)?;
+        }
         writeln!(f, "\n{}; {}.", self.search, self.reliability())?;
         writeln!(f, "  schedule  {}\n  run again {}\n", path(&self.directory.schedule()), self.replay)
     }
@@ -164,6 +169,9 @@ impl fmt::Display for Search {
 fn injected(fault: &FaultRecord) -> String {
     let from = fault.begin_ns as f64 / 1e9;
     let until = fault.end_ns as f64 / 1e9;
+    if fault.is_stall() {
+        return format!("from {from:.3} s to {until:.3} s  {} in {}", fault.label(), fault.resolved);
+    }
     // What a partition did is in the last part. Some have the names of targets.
     let name = if fault.is_of(Family::Partition) { &fault.family } else { &fault.fault };
     let usual = if fault.is_final() { " (as at the end of every run)" } else { "" };

@@ -127,8 +127,8 @@ fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
         | Action::Freeze { nodes, .. }
         | Action::Install { nodes, .. }
         | Action::Limit { nodes, .. } => failed.extend(nodes),
-        // An action may block its node, as a defragmentation does.
-        Action::Run { node, .. } => failed.extend([*node]),
+        // An action may block its node, as a defragmentation does, and a stalled thread may hold a lock.
+        Action::Run { node, .. } | Action::Stall { node, .. } => failed.extend([*node]),
         // Afterwards the group has its first members again, because the fault lasts until the operator is done.
         action @ (Action::Change(_) | Action::Rejoin { .. }) if action.is_of_operator(&roster.runbook) => {
             conflicts.exclude_all()

@@ -5,6 +5,7 @@ mod anchors;
 mod pauses;
 pub(super) mod prefixes;
 mod replacements;
+mod stalls;
 mod subsets;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,6 +33,9 @@ const SIMPLER_REPETITIONS_MAX: u64 = 2;
 /// valuable one, and a failure that needs a race shows in only a few of its runs.
 const SUSPECT_SEEDS: u64 = 16;
 
+/// All stalls are tried alone within so many of those turns.
+const STALL_TURNS: usize = 4;
+
 /// See [`with_last_faults`].
 const LAST_FAULT_COUNTS: [usize; 3] = [3, 6, 12];
 const MANY_FAULTS: usize = 10;
@@ -54,6 +58,8 @@ enum Step {
     Replaced(usize, u64),
     /// Only the last crash, at its operation on a file, with the choices of this number.
     Anchored(usize),
+    /// Only this stall, for a longer time.
+    OnlyStall(FaultId),
     /// The run itself, up to this fault.
     Before(FaultId),
     OnlyNode(FaultId, NodeId),
@@ -98,7 +104,11 @@ impl Proposals {
             if let Step::Anchored(number) = step {
                 return anchors::of(case, evidence, round as usize * anchors::COUNTS.len() + number);
             }
-            let smaller = step.apply(case, round, &replacements).filter(|smaller| smaller != case)?;
+            let smaller = match step {
+                Step::OnlyStall(id) => stalls::alone(case, evidence, id),
+                _ => step.apply(case, round, &replacements),
+            };
+            let smaller = smaller.filter(|smaller| smaller != case)?;
             Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
         })
     }
@@ -129,7 +139,10 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
         let replacements = replacements::of(case, evidence).len();
         let mut cuts = prefixes::cuts(evidence).into_iter();
         let mut anchored = (0..anchors::COUNTS.len()).map(Step::Anchored);
+        let mut stalls = stalls::of(case, evidence).into_iter().map(Step::OnlyStall);
+        let stalls_per_turn = stalls.len().div_ceil(STALL_TURNS);
         for number in 1..=SUSPECT_SEEDS {
+            steps.extend(stalls.by_ref().take(stalls_per_turn));
             steps.extend(anchored.next());
             steps.push(Step::Reseeded(suspects.clone(), number));
             steps.extend((0..replacements).map(|position| Step::Replaced(position, number)));
@@ -195,7 +208,7 @@ impl Step {
             Self::Replaced(position, number) => {
                 replacements.get(*position)?.apply(case, round * SUSPECT_SEEDS + number - 1)
             }
-            Self::Anchored(_) | Self::Before(_) => None,
+            Self::Anchored(_) | Self::Before(_) | Self::OnlyStall(_) => None,
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
             }

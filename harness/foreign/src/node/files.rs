@@ -29,6 +29,12 @@ impl Node<'_> {
         Ok(())
     }
 
+    /// Removes the manifest's `files`. A server that has rewritten one may keep its identity there.
+    pub(super) fn remove_files(&self) -> io::Result<()> {
+        let paths = self.service.files.keys().map(|name| self.launcher.data().join(name));
+        paths.filter(|path| path.is_file()).try_for_each(fs::remove_file)
+    }
+
     /// A link to a file of the other version is replaced.
     fn link_files(&self, data: &Path) -> io::Result<()> {
         let directory = self.package.directory.as_deref().expect("a node's manifest is a file");

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use std::{fs, io};
 
-use contract::system::SIMULATED_VARIABLE;
+use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
 use nemesis::in_root::resolve;
 use nemesis::lab::{OpenFiles, RootEntry};
 use nemesis::node_files::ROOT;
@@ -219,6 +219,13 @@ impl Root {
         }
         command.envs(self.container.config.env.iter().filter_map(|variable| variable.split_once('=')));
         self.entry.apply(command);
+    }
+}
+
+/// Tells a simulation that `command` is a part of the system, and no probe.
+pub(super) fn put_under_test(command: &mut Command) {
+    if is_simulated() {
+        command.env(UNDER_TEST_VARIABLE, "1");
     }
 }
 

@@ -86,6 +86,7 @@ impl Step<'_> {
             setsid | setpgid => self.change_group(),
             kill | tkill | tgkill | rt_sigqueueinfo | rt_tgsigqueueinfo => self.send_signal(call),
             pause | rt_sigsuspend | rt_sigtimedwait => self.wait_for_signal(call),
+            rt_sigaction => self.set_trap_action(call),
             signalfd | signalfd4 => self.create_signalfd(call),
 
             socket => self.create_socket(call),

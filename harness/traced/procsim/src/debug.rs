@@ -7,20 +7,20 @@ mod address_space;
 pub(crate) mod breakpoint;
 pub(crate) mod call_details;
 pub(crate) mod core_file;
-mod elf;
-mod go;
-mod module;
+pub(crate) mod goroutines;
 pub(crate) mod threads;
 mod unwind;
 
 use std::io;
 use std::path::PathBuf;
 
+use binaries::printable;
 use nix::sys::signal::{SigSet, Signal};
 
 pub(crate) use address_space::Modules;
 pub use breakpoint::{Breakpoint, Cause, Ending};
 pub use core_file::CoreFile;
+pub use goroutines::Goroutine;
 pub use threads::{Frame, Stack};
 
 /// A process of a host.
@@ -53,14 +53,4 @@ pub trait Console {
 /// From now on, Ctrl-C does not reach the calling thread. It still reaches a debugger that the thread starts.
 pub fn block_interrupts() -> io::Result<()> {
     Ok(SigSet::from(Signal::SIGINT).thread_block()?)
-}
-
-/// A name that a program has chosen, with escapes for everything that a terminal would obey.
-fn printable(name: &[u8]) -> String {
-    let name = String::from_utf8_lossy(name);
-    let escape = |char: char| match char {
-        ' '..='~' => char.to_string(),
-        _ => char.escape_debug().to_string(),
-    };
-    name.chars().map(escape).collect()
 }

@@ -36,7 +36,6 @@ const UNTRAPPED: &[Sysno] = &[
     Sysno::mremap,
     Sysno::munmap,
     Sysno::prlimit64,
-    Sysno::rt_sigaction,
     Sysno::rt_sigprocmask,
     Sysno::rt_sigreturn,
     Sysno::set_robust_list,
@@ -116,6 +115,15 @@ pub(crate) fn instructions(software: Software) -> Vec<sock_filter> {
     for request in UNTRAPPED_IOCTL {
         program.extend(allow_if(Sysno::ioctl, &[Test { argument: 1, mask: !0, value: request as i32 }]));
     }
+    // Breakpoints need to know only the action of SIGTRAP.
+    program.extend(allow_if(Sysno::rt_sigaction, &[Test { argument: 1, mask: !0, value: 0 }]));
+    program.extend([
+        load(NUMBER),
+        skip_unless(Sysno::rt_sigaction.id() as u32, 3),
+        load(ARGUMENTS),
+        sock_filter { jt: 1, ..skip_unless(libc::SIGTRAP as u32, 0) },
+        action(libc::SECCOMP_RET_ALLOW),
+    ]);
     // Go's scheduler polls without a timeout before every wait. A loop of such polls ends through its reads of the clock.
     program.extend(allow_if(Sysno::epoll_pwait, &[Test { argument: 3, mask: !0, value: 0 }]));
     program.push(action(libc::SECCOMP_RET_TRACE));

@@ -26,6 +26,9 @@ use rand_chacha::ChaCha8Rng;
 use crate::buffered::Buffer;
 use crate::calls::FutexQueue;
 use crate::clock::{Clock, Readings};
+use crate::code::coverage::Coverage;
+use crate::code::files::Binaries;
+use crate::code::stalls::{Site, Stalls};
 use crate::descriptor::{DescriptorsVersion, FlagsVersion, Inode};
 use crate::devices::Devices;
 use crate::disk::Disk;
@@ -75,14 +78,14 @@ pub struct HostConfig {
     pub software: Software,
 }
 
-/// How often a thread is stalled a few instructions after a system call. That reaches races whose window contains no call.
+/// Whether threads are stalled for a moment without a fault, as if they had lost their CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Preemption {
     /// Threads are switched only at system calls, and never stalled.
     Never,
-    /// The seed decides how often. Most seeds choose never, because each stall costs as much as a hundred calls.
+    /// They are stalled at system calls, as often as the seed decides.
     Seeded,
-    /// After one in so many calls.
+    /// They are also stalled between calls. Each round of the search for such a place lasts for so many calls.
     OneIn(NonZeroU32),
 }
 
@@ -97,6 +100,8 @@ pub enum Event {
     AboutTo { host: HostId, operation: FileOp, name: String },
     /// A program has sent data to another host, and both are watched.
     Sent { host: HostId },
+    /// A stall has begun.
+    Stalled { host: HostId, site: Site },
 }
 
 /// What all hosts share.
@@ -110,6 +115,11 @@ pub(crate) struct Shared {
     pub(crate) file_filter: Option<Box<dyn Filter>>,
     pub(crate) spins: Detector,
     pub(crate) profiler: Profiler,
+    pub(crate) binaries: Binaries,
+    pub(crate) coverage: Coverage,
+    /// The environment variable that marks the programs under test. Without one, all are.
+    pub(crate) variable_under_test: Option<&'static str>,
+    pub(crate) cpus_of_go: u8,
 }
 
 pub(crate) struct Host {
@@ -127,6 +137,7 @@ pub(crate) struct Host {
     /// Without the thread that makes a step.
     pub(crate) threads: BTreeMap<ThreadId, Box<Thread>>,
     pub(crate) scheduler: Scheduler,
+    pub(crate) stalls: Stalls,
     pub(crate) futexes: FutexQueue,
     pub(crate) segments: Segments,
     pub(crate) timers: Timers,
@@ -160,7 +171,7 @@ pub(crate) struct Host {
     /// The highest inode number that programs have used, by device.
     last_inodes: BTreeMap<u64, u64>,
     buffer: Buffer,
-    first_role: Role,
+    pub(crate) first_role: Role,
     boot: Option<Boot>,
     steps_since_idle: u64,
     /// The thread of the last step.
@@ -183,6 +194,10 @@ impl Host {
         addresses: Rc<[Ipv4Addr]>,
         seed: u64,
     ) -> io::Result<Self> {
+        let preempt_one_in = match config.preemption {
+            Preemption::OneIn(calls) => Some(calls),
+            Preemption::Never | Preemption::Seeded => None,
+        };
         Ok(Self {
             id,
             name: config.name.clone(),
@@ -196,6 +211,7 @@ impl Host {
             processes: BTreeMap::new(),
             threads: BTreeMap::new(),
             scheduler: Scheduler::new(stream(seed, Purpose::Scheduling(id)), config.preemption),
+            stalls: Stalls::new(stream(seed, Purpose::Stalls(id)), preempt_one_in),
             futexes: FutexQueue::default(),
             segments: Segments::default(),
             timers: Timers::default(),
@@ -229,6 +245,7 @@ impl Host {
 
     pub(crate) fn reseed(&mut self, seed: u64) {
         self.scheduler.reseed(stream(seed, Purpose::Scheduling(self.id)));
+        self.stalls.reseed(stream(seed, Purpose::Stalls(self.id)));
         self.entropy = stream(seed, Purpose::Entropy(self.id));
     }
 
@@ -337,7 +354,7 @@ impl Host {
             return Ok(());
         }
         let mut thread = self.threads.remove(&id).expect("the scheduler knows only threads that exist");
-        if self.processes[&thread.process].is_stopped {
+        if self.processes[&thread.process].is_stopped || thread.stall.is_some() {
             self.scheduler.park(id, Wait::FOREVER);
             self.threads.insert(id, thread);
             return Ok(());
@@ -375,6 +392,7 @@ impl Host {
     }
 
     fn spend_call(&mut self) {
+        self.stalls.note_call();
         self.spend(if self.steps_since_idle < BUSY_STEPS { STEP_TIME } else { BUSY_STEP_TIME });
     }
 

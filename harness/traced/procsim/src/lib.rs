@@ -19,6 +19,7 @@
 mod buffered;
 mod calls;
 mod clock;
+mod code;
 mod cpu;
 mod cpu_time;
 mod cpuid;
@@ -54,6 +55,7 @@ mod vdso;
 
 pub use crate::calls::signals::Recipients;
 pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
+pub use code::stalls::{Site, StallId, StalledThread};
 pub use cpu_time::cpu_time_of_ended_programs;
 pub use cpuid::MaskedCpu;
 pub use error::{Error, Obstacle};

@@ -141,6 +141,12 @@ pub(crate) fn name(tid: Pid) -> String {
     read(&format!("/proc/{tid}/comm")).unwrap_or_default().trim_end().to_owned()
 }
 
+/// Whether a thread's program was started with the environment variable `name`.
+pub(crate) fn has_variable(tid: Pid, name: &str) -> bool {
+    let variables = read(&format!("/proc/{tid}/environ")).unwrap_or_default();
+    variables.split('\0').any(|variable| variable.split_once('=').is_some_and(|(found, _)| found == name))
+}
+
 pub(crate) fn is_watched_by_epoll(tid: Pid, descriptor: i32) -> io::Result<bool> {
     let watched = |line: &str| line.strip_prefix("tfd:")?.split_whitespace().next()?.parse::<i32>().ok();
     for entry in std::fs::read_dir(format!("/proc/{tid}/fdinfo"))? {

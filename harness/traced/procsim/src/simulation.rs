@@ -1,5 +1,6 @@
 //! The hosts of a simulation, the network between them, and the loop that runs them.
 
+mod code;
 mod debug;
 mod fork;
 
@@ -17,6 +18,8 @@ use disks::{Evidence, Failure, Filter, Loss, PowerCut, Volume};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::calls::signals::Recipients;
+use crate::code::coverage::Coverage;
+use crate::code::files::Binaries;
 use crate::cpu::Pin;
 use crate::descriptor::Inode;
 use crate::disk::Disk;
@@ -87,6 +90,10 @@ impl Simulation {
                 file_filter: None,
                 spins: Detector::new(config.spin_limit, Arc::clone(&config.interrupted)),
                 profiler: Profiler::new(),
+                binaries: Binaries::new(),
+                coverage: Coverage::default(),
+                variable_under_test: None,
+                cpus_of_go: 1,
             },
             watched_senders: BTreeSet::new(),
             interrupted: Arc::clone(&config.interrupted),
@@ -346,6 +353,7 @@ impl Simulation {
 
     /// Kills all programs, and completes the trace. The storage can still be read.
     pub fn finish(&mut self) -> io::Result<Summary> {
+        self.note_servers()?;
         self.hosts.iter_mut().for_each(Host::kill);
         self.shared.trace.finish()
     }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind, Register};
 use libc::user_regs_struct;
 
+use crate::buffered::trampoline::BREAKPOINT;
 use crate::error::{Obstacle, StepError};
 use crate::tracee::{Stop, Tracee};
 
@@ -159,7 +160,8 @@ impl Spin {
 /// Single-steps a thread to the beginning of `spin`. `None` if it does not take the `path`.
 fn follow(tracee: &Tracee, path: &[u64], spin: Spin) -> Result<Option<Halt>, StepError> {
     for address in path {
-        if tracee.registers()?.rip != *address {
+        // A breakpoint would look like the end of the single step.
+        if tracee.registers()?.rip != *address || tracee.read(*address, 1) == Ok(vec![BREAKPOINT]) {
             return Ok(None);
         }
         if let Some(stop) = step(tracee)? {

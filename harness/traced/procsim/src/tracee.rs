@@ -25,6 +25,9 @@ const ASLEEP_LOOKS_MAX: u32 = 150;
 
 pub(crate) const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
+/// ptrace reads and writes memory in units of this size.
+const WORD_BYTES: u64 = 8;
+
 /// The stop signal of a system call, with `PTRACE_O_TRACESYSGOOD`.
 const SYSCALL_STOP: i32 = libc::SIGTRAP | 0x80;
 
@@ -271,12 +274,6 @@ impl Tracee {
         }
     }
 
-    /// Runs one instruction, or the pending call.
-    pub(crate) fn single_step(&mut self) -> Result<Stop, StepError> {
-        self.position = Position::Elsewhere;
-        self.step_instruction()
-    }
-
     /// Runs one instruction of a thread that has no pending call.
     pub(crate) fn step_instruction(&self) -> Result<Stop, StepError> {
         sys::resume(self.tid, Resume::OneInstruction, 0)?;
@@ -408,9 +405,20 @@ impl Tracee {
         self.write(address, words.as_flattened())
     }
 
+    /// Replaces the byte of code at `address`, if that is `old`. Returns whether it was.
+    pub(crate) fn replace_code_byte(&self, address: u64, old: u8, new: u8) -> bool {
+        let offset = address % WORD_BYTES;
+        let start = (address - offset) as ptrace::AddressType;
+        let Ok(mut word) = ptrace::read(self.tid, start).map(i64::to_ne_bytes) else { return false };
+        if word[offset as usize] != old {
+            return false;
+        }
+        word[offset as usize] = new;
+        ptrace::write(self.tid, start, i64::from_ne_bytes(word)).is_ok()
+    }
+
     /// Replaces code, which is read-only.
     pub(crate) fn write_code(&self, address: u64, code: &[u8]) -> io::Result<()> {
-        const WORD_BYTES: u64 = 8;
         let end = address + code.len() as u64;
         for start in (address - address % WORD_BYTES..end).step_by(WORD_BYTES as usize) {
             let is_replaced = address <= start && start + WORD_BYTES <= end;

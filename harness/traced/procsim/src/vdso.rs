@@ -10,6 +10,11 @@ use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
+use binaries::write::constants::{
+    DT_HASH, DT_SONAME, DT_STRSZ, DT_STRTAB, DT_SYMENT, DT_SYMTAB, DT_VERDEF, DT_VERDEFNUM, DT_VERSYM,
+    ET_DYN, PF_R, PF_X, PT_DYNAMIC, PT_LOAD,
+};
+use binaries::write::{self, SYMBOL_BYTES, Segment, SymbolTable};
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 use crate::sys::snapshot::PROCSIM_SCRIPT_CODE;
@@ -46,16 +51,14 @@ const READS_BETWEEN_CALLS: u64 = 100;
 
 const SONAME: &str = "linux-vdso.so.1";
 
-/// The version of all symbols, and its ELF hash.
+/// The version of all symbols. Go's runtime crashes without one.
 const VERSION: &str = "LINUX_2.6";
-const VERSION_HASH: usize = 0x3ae_75f6;
 
 /// The functions in the order of their code, and the room that each has.
 const FUNCTIONS: [&str; 4] = ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time", "__vdso_getcpu"];
 pub(crate) const FUNCTION_BYTES: usize = 128;
 
 // The offsets of the parts of the image.
-const PROGRAM_HEADERS: usize = 0x40;
 const DYNAMIC: usize = 0xb0;
 const HASH_TABLE: usize = 0x180;
 const SYMBOL_VERSIONS: usize = 0x1a0;
@@ -128,91 +131,35 @@ impl Vdso {
 
 /// A minimal ELF shared object: one segment, whose offsets are its addresses.
 fn image() -> Vec<u8> {
-    const SYMBOL_BYTES: usize = 24;
-    let mut strings = format!("\0{SONAME}\0{VERSION}\0");
-    let mut symbols = vec![0; SYMBOL_BYTES];
+    let mut table = SymbolTable::new(SONAME);
+    let versions = table.define_version(VERSION);
     for (index, name) in FUNCTIONS.into_iter().enumerate() {
-        const GLOBAL_FUNCTION: usize = 0x12;
-        const SOME_SECTION: usize = 1;
-        let address = CODE + index * FUNCTION_BYTES;
-        symbols.extend(fields(&[(4, strings.len()), (2, GLOBAL_FUNCTION), (2, SOME_SECTION), (8, address)]));
-        symbols.extend(fields(&[(8, FUNCTION_BYTES)]));
-        strings.extend([name, "\0"]);
+        table.export(name, CODE + index * FUNCTION_BYTES, FUNCTION_BYTES);
     }
-    // One bucket, whose chain leads through symbols 1 to 4.
-    let hash_table = [1, FUNCTIONS.len() + 1, 1, 0, 2, 3, 4, 0].map(|word| (4, word));
-    let dynamic = [
-        [4, HASH_TABLE],                    // DT_HASH
-        [5, STRINGS],                       // DT_STRTAB
-        [6, SYMBOLS],                       // DT_SYMTAB
-        [10, strings.len()],                // DT_STRSZ
-        [11, SYMBOL_BYTES],                 // DT_SYMENT
-        [14, 1],                            // DT_SONAME
-        [0x6fff_fff0, SYMBOL_VERSIONS],     // DT_VERSYM
-        [0x6fff_fffc, VERSION_DEFINITIONS], // DT_VERDEF
-        [0x6fff_fffd, 2],                   // DT_VERDEFNUM
-        [0, 0],                             // DT_NULL
-    ];
-    let dynamic: Vec<(usize, usize)> = dynamic.into_iter().flatten().map(|word| (8, word)).collect();
+    let dynamic = write::dynamic_section(&[
+        (DT_HASH, HASH_TABLE),
+        (DT_STRTAB, STRINGS),
+        (DT_SYMTAB, SYMBOLS),
+        (DT_STRSZ, table.strings().len()),
+        (DT_SYMENT, SYMBOL_BYTES),
+        (DT_SONAME, SymbolTable::NAME),
+        (DT_VERSYM, SYMBOL_VERSIONS),
+        (DT_VERDEF, VERSION_DEFINITIONS),
+        (DT_VERDEFNUM, 2),
+    ]);
     let segments = [
-        program_header(libc::PT_LOAD, libc::PF_R | libc::PF_X, 0, PAGE_BYTES),
-        program_header(libc::PT_DYNAMIC, libc::PF_R, DYNAMIC, 8 * dynamic.len()),
+        Segment::of_shared_object(PT_LOAD, PF_R | PF_X, 0, PAGE_BYTES, 8),
+        Segment::of_shared_object(PT_DYNAMIC, PF_R, DYNAMIC, dynamic.len(), 8),
     ];
-    let mut image = vec![0; PAGE_BYTES];
-    let mut put = |offset: usize, bytes: &[u8]| image[offset..][..bytes.len()].copy_from_slice(bytes);
-    put(0, &elf_header(segments.len()));
-    put(PROGRAM_HEADERS, &segments.concat());
-    put(DYNAMIC, &fields(&dynamic));
-    put(SYMBOL_VERSIONS, &fields(&[0, 2, 2, 2, 2].map(|version| (2, version))));
-    put(VERSION_DEFINITIONS, &version_definitions());
-    put(HASH_TABLE, &fields(&hash_table));
-    put(SYMBOLS, &symbols);
-    put(STRINGS, strings.as_bytes());
-    put(CODE, &[&PROCSIM_VDSO_CODE[..], &SYSCALL_INSTRUCTION, &PROCSIM_SCRIPT_CODE].concat());
-    image
-}
-
-/// Version 1 stands for the file itself, and version 2 is [`VERSION`]. Go's runtime crashes without them.
-fn version_definitions() -> Vec<u8> {
-    const HEADER_BYTES: usize = 20;
-    const BASE_FLAG: usize = 1;
-    let definition = |flags, index, hash, next, name| {
-        fields(&[
-            (2, 1),
-            (2, flags),
-            (2, index),
-            (2, 1),
-            (4, hash),
-            (4, HEADER_BYTES),
-            (4, next),
-            (4, name),
-            (4, 0),
-        ])
-    };
-    [definition(BASE_FLAG, 1, 0, HEADER_BYTES + 8, 1), definition(0, 2, VERSION_HASH, 0, SONAME.len() + 2)]
-        .concat()
-}
-
-fn elf_header(segments: usize) -> Vec<u8> {
-    // 64 bits, little-endian, version 1.
-    let identification = b"\x7fELF\x02\x01\x01\0\0\0\0\0\0\0\0\0".to_vec();
-    let kind = fields(&[(2, libc::ET_DYN.into()), (2, libc::EM_X86_64.into()), (4, 1)]);
-    let offsets = fields(&[(8, 0), (8, PROGRAM_HEADERS), (8, 0), (4, 0)]);
-    let sizes = [
-        size_of::<libc::Elf64_Ehdr>(),
-        size_of::<libc::Elf64_Phdr>(),
-        segments,
-        size_of::<libc::Elf64_Shdr>(),
-    ];
-    [identification, kind, offsets, fields(&sizes.map(|size| (2, size)))].concat()
-}
-
-fn program_header(kind: u32, flags: u32, offset: usize, length: usize) -> Vec<u8> {
-    let extent = [offset, offset, offset, length, length, 8].map(|word| (8, word));
-    [fields(&[(4, kind as usize), (4, flags as usize)]), fields(&extent)].concat()
-}
-
-/// Little-endian numbers, each given by its width in bytes and its value.
-fn fields(fields: &[(usize, usize)]) -> Vec<u8> {
-    fields.iter().flat_map(|&(width, value)| value.to_le_bytes().into_iter().take(width)).collect()
+    write::file(&[
+        (0, &write::headers(ET_DYN, 0, &segments).expect("it has few segments")),
+        (DYNAMIC, &dynamic),
+        (HASH_TABLE, &table.hash_table()),
+        (SYMBOL_VERSIONS, [0, 2, 2, 2, 2].map(u16::to_le_bytes).as_flattened()),
+        (VERSION_DEFINITIONS, &versions),
+        (SYMBOLS, table.symbols()),
+        (STRINGS, table.strings()),
+        (CODE, &[&PROCSIM_VDSO_CODE[..], &SYSCALL_INSTRUCTION, &PROCSIM_SCRIPT_CODE].concat()),
+        (PAGE_BYTES, &[]),
+    ])
 }

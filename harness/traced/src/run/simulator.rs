@@ -1,7 +1,7 @@
 //! Simulates one case: starts its cluster, and runs its load.
 
 use std::io::{self, Cursor};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use contract::World;
@@ -9,7 +9,7 @@ use contract::observations::Observations;
 use engine::commands::TestCommands;
 use engine::config::fail_fast::FailFast;
 use engine::config::test_file;
-use engine::generator::Generator;
+use engine::generator::{Generator, GeneratorVersion};
 use engine::interpreter::faults::FaultContext;
 use engine::runner::size_limit::SizeLimited;
 use engine::runner::{Aborted, execute_with_commands};
@@ -27,11 +27,15 @@ use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
 use crate::world::{Trace, TracedConfig, TracedWorld};
 
+/// With two CPUs, other goroutines run while one is stalled. With one, they run in orders that two hardly give.
+const ONE_CPU_FOR_GO_ONE_IN: u64 = 4;
+
 /// A world, and what it has written so far.
 pub(crate) struct Simulator {
     pub(crate) world: TracedWorld,
     pub(crate) outputs: Outputs,
     pub(crate) early_stop: EarlyStop,
+    coverage: Option<PathBuf>,
     stopped_like: Option<FailFast>,
     progress: SimulationProgress,
     has_started: bool,
@@ -103,16 +107,35 @@ impl Simulator {
             progress: Rc::new(move |stage, now| line.show(stage, now)),
         };
         let mut world = TracedWorld::new(test.system.processes()?, &config)?;
+        let has_one_cpu = (test.seed + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN);
+        if GeneratorVersion::TWO_CPUS_FOR_GO <= test.generator && !has_one_cpu {
+            world.simulation().give_go_two_cpus();
+        }
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));
         Ok(Self {
             world,
             outputs,
             early_stop: EarlyStop::Never,
+            coverage: None,
             stopped_like: None,
             progress,
             has_started: false,
         })
+    }
+
+    /// A simulator for one of many runs. Its servers note the functions that they enter in the directory `coverage`.
+    pub(crate) fn in_series(case: &Case, coverage: Option<&Path>) -> io::Result<Self> {
+        let mut simulator = Self::new(case, SimulationProgress::silent())?;
+        if let Some(directory) = coverage {
+            simulator.world.simulation().measure_coverage(directory.to_owned());
+            simulator.coverage = Some(directory.to_owned());
+        }
+        Ok(simulator)
+    }
+
+    pub(crate) fn coverage(&self) -> Option<&Path> {
+        self.coverage.as_deref()
     }
 
     /// Compares each system call with that of the run in `earlier`.

@@ -1,6 +1,7 @@
 //! The nodes of a simulated external system, and the faults that are applied to them.
 
 mod supervisors;
+mod threads;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -10,14 +11,14 @@ use std::time::Duration;
 
 use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
-use contract::system::{EVENT_LOG, SUPERVISOR_ERROR};
+use contract::system::{EVENT_LOG, SUPERVISOR_ERROR, UNDER_TEST_VARIABLE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
 use contract::world::Traffic;
 use contract::{BrokenProgram, ClusterObserver, ProcessSystem};
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::layout::StopScope;
 use nemesis::machine::LinkState;
-use nemesis::machine::{DesiredState, Machine, Supervisors};
+use nemesis::machine::{DesiredState, Machine, Supervisors, Threads};
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
 use processes::cluster::{
     DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line, last_line_of_node,
@@ -71,6 +72,7 @@ impl TracedCluster {
             spin_limit: SPIN_LIMIT,
             interrupted: Arc::clone(&config.interrupted),
         })?;
+        simulation.test_programs_with(UNDER_TEST_VARIABLE);
         let hosts = Hosts::install(&simulation, system, &roster, config, shared_volumes)?;
         let mut homes = BTreeMap::new();
         for (id, node) in hosts.nodes() {
@@ -125,6 +127,9 @@ impl TracedCluster {
             }
             procsim::Event::Sent { host } => {
                 self.desired.watch.report_event(Event::AfterSend, "", self.hosts.name(host));
+            }
+            procsim::Event::Stalled { host, site } => {
+                self.desired.watch.report_event(Event::Stalled, &site.to_string(), self.hosts.name(host));
             }
             procsim::Event::Exited { host, status } => {
                 let node = self.hosts.name(host);
@@ -434,6 +439,10 @@ impl Machine for TracedCluster {
     }
 
     fn supervisors(&mut self) -> Option<&mut dyn Supervisors> {
+        Some(self)
+    }
+
+    fn threads(&mut self) -> Option<&mut dyn Threads> {
         Some(self)
     }
 

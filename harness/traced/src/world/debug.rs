@@ -12,7 +12,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 use std::{fs, io};
 
-use contract::system::SIMULATED_VARIABLE;
+use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
 use procsim::debug::Breakpoint;
 use procsim::{Event, HostId};
 use replication_core::NodeId;
@@ -22,7 +22,7 @@ use super::hosts::DATA;
 use super::{Environment, TracedWorld, export, io_error};
 
 pub use procsim::Divergence;
-pub use procsim::debug::{Console, CoreFile, Ending, Frame, ProcessInfo, Stack, block_interrupts};
+pub use procsim::debug::{Console, CoreFile, Ending, Frame, Goroutine, ProcessInfo, Stack, block_interrupts};
 
 /// Where a world stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -193,6 +193,11 @@ impl Stopped<'_> {
         self.cluster.simulation.stacks(self.host(node), process.id)
     }
 
+    /// The goroutines of a process that are on no thread.
+    pub fn goroutines(&mut self, node: NodeId, process: &ProcessInfo) -> io::Result<Vec<Goroutine>> {
+        self.cluster.simulation.goroutines(self.host(node), process.id)
+    }
+
     /// The number that gdb gives to the thread that is about to end `process`, when it attaches.
     pub fn ending_thread(&mut self, node: NodeId, process: &ProcessInfo) -> Option<usize> {
         let (_, ending) = self.ending().filter(|(ending, _)| *ending == node)?;
@@ -235,7 +240,7 @@ impl Stopped<'_> {
         let mut shell = Command::new("sh");
         match self.servers(node).iter().find_map(variables) {
             Some(variables) => {
-                shell.env_clear().envs(variables);
+                shell.env_clear().envs(variables).env_remove(UNDER_TEST_VARIABLE);
             }
             None => Environment::current().apply(shell.env_clear().env(SIMULATED_VARIABLE, "1")),
         }

@@ -398,6 +398,10 @@ impl Settings {
                     &format!("nemesis {name:?} cannot be simulated for {system}; use --world real"),
                 )
             }
+            SelectionError::NotHere(name) if name == FaultFamily::Stall.name() => SettingsError::new(
+                "nemesis",
+                &format!("nemesis {name:?} needs --world sim, and a system with a manifest"),
+            ),
             SelectionError::NotHere(name) => {
                 let lack = match name.parse::<Selection>().map(|named| named.nemeses()[0].family) {
                     Ok(FaultFamily::Action) => "it has no `actions`",

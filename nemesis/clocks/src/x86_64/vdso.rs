@@ -3,23 +3,14 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use object::LittleEndian as LE;
+use object::elf::{FileHeader64, PT_LOAD, ProgramHeader64, SHT_DYNSYM, STT_FUNC, Sym64};
+use object::pod::slice_from_bytes_mut;
+use object::read::elf::{FileHeader, SectionHeader, Sym};
+
 use crate::x86_64::code::{
     self, CLOCK_GETTIME, CODE, GETTIMEOFDAY, IMAGE, IMAGE_BYTES, OTHER_BYTES, TABLE_LENGTH,
 };
-
-/// Sizes and offsets in a 64-bit ELF file.
-mod elf {
-    pub(super) const PROGRAM_HEADERS: usize = 32;
-    pub(super) const PROGRAM_HEADER_COUNT: usize = 56;
-    pub(super) const PROGRAM_HEADER_BYTES: usize = 56;
-    pub(super) const SYMBOL_BYTES: usize = 24;
-    pub(super) const LOAD: u32 = 1;
-    pub(super) const DYNAMIC: u32 = 2;
-    pub(super) const STRING_TABLE: u64 = 5;
-    pub(super) const SYMBOL_TABLE: u64 = 6;
-    /// `STT_FUNC`, in the low bits of a symbol's `st_info`.
-    pub(super) const FUNCTION: u8 = 2;
-}
 
 /// The patched copy of the vDSO.
 #[derive(Debug)]
@@ -40,12 +31,6 @@ enum Reading {
     BySystemCall,
 }
 
-/// The offsets of the symbol table and the string table in an image.
-struct DynamicTables {
-    symbols: usize,
-    names: usize,
-}
-
 impl Vdso {
     /// Copies the vDSO of this process. It is the same in all 64-bit processes.
     pub(crate) fn copy() -> io::Result<Self> {
@@ -60,7 +45,7 @@ impl Vdso {
         let original = unsafe { std::slice::from_raw_parts(address as *const u8, size) };
         let mut image = original.to_vec();
         image.resize(IMAGE_BYTES, 0);
-        let functions = redirect(&mut image).ok_or_else(unknown)?;
+        let functions = redirect(original, &mut image).ok_or_else(unknown)?;
         image.extend_from_slice(code::code());
         image.resize(IMAGE_BYTES + code::CODE_BYTES, 0);
         Ok(Self { image, functions, reading: Reading::ByItself })
@@ -89,20 +74,23 @@ fn mapped_at(line: &str, address: usize) -> Option<usize> {
     (number(start)? == address).then(|| number(end).map(|end| end - address))?
 }
 
-/// Redirects the function symbols of the vDSO, and returns their original addresses in the order of the table.
-fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
-    let DynamicTables { symbols, names } = dynamic_tables(image)?;
+/// Redirects the function symbols in the copy `image`, and returns their addresses in the `original`, in the order of the table.
+fn redirect(original: &[u8], image: &mut [u8]) -> Option<Vec<u64>> {
+    let header = FileHeader64::<LE>::parse(original).ok()?;
+    include_code(header, image)?;
+    let sections = header.sections(LE, original).ok()?;
+    let table = sections.symbols(LE, original, SHT_DYNSYM).ok()?;
+    let offset = sections.section(table.section()).ok()?.sh_offset(LE) as usize;
+    let (symbols, _) = slice_from_bytes_mut::<Sym64<LE>>(image.get_mut(offset..)?, table.len()).ok()?;
     let ours = code::functions();
     let mut others: BTreeMap<u64, usize> = BTreeMap::new();
     let mut functions = vec![0; 2];
-    // The string table follows the symbol table in every vDSO.
-    for symbol in (symbols..names).step_by(elf::SYMBOL_BYTES) {
-        let value = read(image, symbol + 8)?;
-        if image.get(symbol + 4)? & 15 != elf::FUNCTION || value == 0 {
+    for symbol in symbols {
+        let value = symbol.st_value(LE);
+        if symbol.st_type() != STT_FUNC || value == 0 {
             continue;
         }
-        let name = names + u32::from_le_bytes(image.get(symbol..symbol + 4)?.try_into().ok()?) as usize;
-        let name = image.get(name..)?.split(|byte| *byte == 0).next()?;
+        let name = symbol.name(LE, table.strings()).ok()?;
         let new = match name.strip_prefix(b"__vdso_").unwrap_or(name) {
             b"clock_gettime" => {
                 functions[CLOCK_GETTIME] = value;
@@ -121,38 +109,20 @@ fn redirect(image: &mut [u8]) -> Option<Vec<u64>> {
                 ours.others + index * OTHER_BYTES
             }
         };
-        image[symbol + 8..symbol + 16].copy_from_slice(&(new as u64 - IMAGE as u64).to_le_bytes());
+        symbol.st_value.set(LE, new as u64 - IMAGE as u64);
     }
     let is_complete = functions[CLOCK_GETTIME] != 0 && functions[GETTIMEOFDAY] != 0;
     (is_complete && functions.len() <= TABLE_LENGTH).then_some(functions)
 }
 
-/// The offsets of the symbol table and the string table. Also extends the image to include the injected code.
-fn dynamic_tables(image: &mut [u8]) -> Option<DynamicTables> {
-    let headers = usize::try_from(read(image, elf::PROGRAM_HEADERS)?).ok()?;
-    let count = usize::from(*image.get(elf::PROGRAM_HEADER_COUNT)?);
-    let mut dynamic = None;
-    for header in (0..count).map(|number| headers + number * elf::PROGRAM_HEADER_BYTES) {
-        match u32::from_le_bytes(image.get(header..header + 4)?.try_into().ok()?) {
-            elf::LOAD => {
-                let end = (CODE + code::CODE_BYTES - IMAGE) as u64;
-                image[header + 32..header + 40].copy_from_slice(&end.to_le_bytes());
-                image[header + 40..header + 48].copy_from_slice(&end.to_le_bytes());
-            }
-            elf::DYNAMIC => dynamic = Some(usize::try_from(read(image, header + 8)?).ok()?),
-            _ => {}
-        }
-    }
-    let dynamic = dynamic?;
-    let entry = |tag| {
-        let mut entries = (dynamic..image.len()).step_by(16).map_while(|at| Some((read(image, at)?, at + 8)));
-        let (_, value) =
-            entries.by_ref().take_while(|(found, _)| *found != 0).find(|(found, _)| *found == tag)?;
-        usize::try_from(read(image, value)?).ok()
-    };
-    Some(DynamicTables { symbols: entry(elf::SYMBOL_TABLE)?, names: entry(elf::STRING_TABLE)? })
-}
-
-fn read(image: &[u8], at: usize) -> Option<u64> {
-    Some(u64::from_le_bytes(image.get(at..at + 8)?.try_into().ok()?))
+/// Extends the segment of the `image` to the end of the injected code.
+fn include_code(header: &FileHeader64<LE>, image: &mut [u8]) -> Option<()> {
+    let headers = image.get_mut(header.e_phoff(LE) as usize..)?;
+    let (segments, _) =
+        slice_from_bytes_mut::<ProgramHeader64<LE>>(headers, header.e_phnum(LE).into()).ok()?;
+    let segment = segments.iter_mut().find(|segment| segment.p_type.get(LE) == PT_LOAD)?;
+    let end = (CODE + code::CODE_BYTES - IMAGE) as u64;
+    segment.p_filesz.set(LE, end);
+    segment.p_memsz.set(LE, end);
+    Some(())
 }

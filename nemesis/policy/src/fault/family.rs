@@ -34,6 +34,8 @@ pub enum FaultFamily {
     Action,
     /// Nodes are restarted with another version.
     Upgrade,
+    /// One thread of a simulated process stands still in the middle of its code, while the others go on.
+    Stall,
 }
 
 /// The families that a protocol in Rust can get. It is part of a stable API, and so cannot grow as [`FaultFamily`] does.
@@ -71,8 +73,8 @@ impl FaultFamily {
         self.into()
     }
 
-    /// Whether `all` means this family, too. Those that any system could get do not belong to it if they came later, so that old
-    /// commands keep their meaning.
+    /// Whether `all` means this family, too. Those that came later do not belong to it if they ask more of a system or of the
+    /// machine, so that old commands keep their meaning. A stall asks less than a pause.
     pub const fn is_in_all(self) -> bool {
         match self {
             Self::Partition
@@ -81,7 +83,8 @@ impl FaultFamily {
             | Self::Packet
             | Self::Membership
             | Self::Action
-            | Self::Upgrade => true,
+            | Self::Upgrade
+            | Self::Stall => true,
             Self::Power | Self::Disk | Self::Clock | Self::Resource => false,
         }
     }
@@ -116,6 +119,8 @@ impl FaultFamily {
             (Self::Action, Phase::End) => "stop-action",
             (Self::Upgrade, Phase::Begin) => "start-upgrade",
             (Self::Upgrade, Phase::End) => "stop-upgrade",
+            (Self::Stall, Phase::Begin) => "start-stall",
+            (Self::Stall, Phase::End) => "stop-stall",
         }
     }
 }

@@ -64,8 +64,17 @@ impl ActiveFaults {
         let is_affected = links.any(|link| link.from == node || link.to == node);
         let is_failing = self.corrupt.contains(&node)
             || self.on(node).any(|action| matches!(action, Action::FailDisk { .. }));
+        let is_stalled = self
+            .actions
+            .values()
+            .any(|action| matches!(action, Action::Stall { node: other, .. } if *other == node));
         let is_right = self.clock(node) == Shift::None && self.limits(node) == Limits::default();
-        !recently && !is_affected && !is_failing && is_right && self.node_state(node) == NodeState::Running
+        !recently
+            && !is_affected
+            && !is_failing
+            && !is_stalled
+            && is_right
+            && self.node_state(node) == NodeState::Running
     }
 
     pub fn disk_failures(&self, node: NodeId) -> Vec<Failure> {
@@ -140,7 +149,8 @@ impl ActiveFaults {
     }
 }
 
-/// The nodes that `action` harms, unless it is aimed at links alone. Joining or leaving the group does not harm a node.
+/// The nodes that `action` harms, unless it is aimed at links alone. Joining or leaving the group does not harm a node, and a stall
+/// leaves nothing to recover from.
 const fn nodes_of(action: &Action) -> Option<&BTreeSet<NodeId>> {
     match action {
         Action::Pause(nodes)
@@ -156,7 +166,8 @@ const fn nodes_of(action: &Action) -> Option<&BTreeSet<NodeId>> {
         | Action::Disturb(_)
         | Action::Change(_)
         | Action::Rejoin { .. }
-        | Action::Run { .. } => None,
+        | Action::Run { .. }
+        | Action::Stall { .. } => None,
     }
 }
 
@@ -176,6 +187,7 @@ fn links_of(action: &Action) -> impl Iterator<Item = Link> {
         | Action::Change(_)
         | Action::Rejoin { .. }
         | Action::Run { .. }
+        | Action::Stall { .. }
         | Action::Install { .. } => None,
     };
     links.into_iter().flatten().copied()

@@ -8,11 +8,11 @@ use std::io;
 use replication_core::NodeId;
 
 use super::operator::{Instruction, Situation};
-use super::{ActiveFaults, Machine, Resources, Supervisors};
+use super::{ActiveFaults, Machine, Resources, Supervisors, Threads};
 use crate::observer::Health;
 use crate::{
     Action, ClusterState, Damage, Failure, FaultId, Link, Loss, NodeState, Occurrence, OperatorNews, Roster,
-    Trigger, Verification,
+    StalledThread, Trigger, Verification,
 };
 
 impl<M: Machine> crate::Cluster for M {
@@ -64,6 +64,20 @@ impl<M: Machine> crate::Cluster for M {
 
     fn operate(&mut self) -> io::Result<OperatorNews> {
         operate(self)
+    }
+
+    fn nodes_to_stall(&mut self) -> io::Result<Vec<NodeId>> {
+        let mut nodes = Vec::new();
+        for node in self.running() {
+            let can_stall = threads(self)?.can_stall(node)?;
+            nodes.extend(can_stall.then_some(node));
+        }
+        Ok(nodes)
+    }
+
+    fn stalled_thread(&mut self, id: FaultId, action: &Action) -> Option<StalledThread> {
+        let Action::Stall { node, .. } = action else { return None };
+        self.threads()?.stalled_thread(id, *node)
     }
 
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()> {
@@ -156,6 +170,7 @@ fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Resul
             return nodes.iter().try_for_each(|&node| machine.stop(node));
         }
         Action::Disturb(disturbance) => machine.disturb(id, disturbance)?,
+        Action::Stall { node, site, seed } => threads(machine)?.request_stall(id, *node, *site, *seed),
         Action::LosePower { nodes, loss } => machine.lose_power(id, nodes, *loss)?,
         Action::Cut(_)
         | Action::Pause(_)
@@ -200,6 +215,7 @@ fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<
             set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?;
         }
         Action::Disturb(disturbance) => machine.end_disturbance(id, disturbance)?,
+        Action::Stall { node, .. } => threads(machine)?.end_stall(id, *node),
         Action::FailDisk { nodes, failure } if failure.ends_programs() => {
             machine.lose_power(id, nodes, Loss::Whole)?
         }
@@ -245,7 +261,7 @@ fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
             set_nodes(machine, nodes)
         }
         Action::SetClock { nodes, .. } => set(machine, nodes, ActiveFaults::clock, M::set_clock),
-        Action::Disturb(_) | Action::Rejoin { .. } | Action::Run { .. } => Ok(()),
+        Action::Disturb(_) | Action::Rejoin { .. } | Action::Run { .. } | Action::Stall { .. } => Ok(()),
         Action::Change(_) => {
             let roster = machine.nodes().clone();
             let members = machine.desired_state().members.goal(&roster);
@@ -260,6 +276,11 @@ fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
 /// A test is refused before it starts if its world lacks a family of its faults, so this fails only after a bug.
 fn resources(machine: &mut impl Machine) -> io::Result<&mut dyn Resources> {
     machine.resources().ok_or_else(|| io::Error::other("this world cannot limit resources"))
+}
+
+/// See [`resources`].
+fn threads(machine: &mut impl Machine) -> io::Result<&mut dyn Threads> {
+    machine.threads().ok_or_else(|| io::Error::other("this world cannot stall threads"))
 }
 
 /// Gives each of some nodes or links the state that is `desired` of it.
@@ -294,6 +315,14 @@ fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -> Verificat
         Action::FailDisk { nodes, failure } => each(nodes, |node| machine.check_disk(node, *failure)),
         Action::SetClock { nodes, .. } => each(nodes, |node| machine.check_clock(node)),
         Action::Disturb(disturbance) => machine.check_disturbed(id, disturbance),
+        Action::Stall { node, site, .. } => {
+            if machine.threads().is_some_and(|threads| threads.has_stalled(id, *node)) {
+                return Verification::Holds;
+            }
+            let place =
+                site.map_or_else(|| "a place at which it can be stalled".to_owned(), |site| site.to_string());
+            return Verification::NotYet(format!("no thread of {node} reached {place}"));
+        }
         // A node may take longer to end than the fault lasts.
         Action::Stop(nodes) | Action::Install { nodes, .. } => {
             let late = |node| format!("{node} did not end in time after SIGTERM, and was killed");

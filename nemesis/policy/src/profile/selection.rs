@@ -161,7 +161,7 @@ mod tests {
         let error = "partition,kil".parse::<Selection>().unwrap_err().to_string();
         assert_eq!(
             error,
-            "unknown nemesis \"kil\", did you mean \"kill\"? (known: none, all, partition, pause, kill, packet, membership, power, disk, clock, resource, action, upgrade, one, majority, \
+            "unknown nemesis \"kil\", did you mean \"kill\"? (known: none, all, partition, pause, kill, packet, membership, power, disk, clock, resource, action, upgrade, stall, one, majority, \
              minority-third, majorities-ring, bridge, one-way-in, one-way-out, single-link, client-to-node, \
              primary-from-service, primaries, splits, turns, round, late-votes, common-node, unreliable-network, quick-restarts, stop, pause.one, kill.one, freeze, pause-primaries, pause-service, pause-clients, kill-primaries, kill-service, kill-last-copy, kill-all, \
              loss, delay, duplicate, reorder, hold, reply-loss, slow, corrupt, jitter, flapping, grow, shrink, replace, wipe, move, \

@@ -20,6 +20,8 @@ pub(super) struct Observed {
     pub(super) candidacies: BTreeMap<NodeId, u32>,
     /// Nodes that were restarted and are not ready yet.
     pub(super) starting: BTreeSet<NodeId>,
+    /// How many threads have stalled.
+    pub(super) stalls: u64,
 }
 
 /// How often the events have happened that are always observed.
@@ -58,6 +60,7 @@ impl Observed {
                 self.counts.acknowledgements += 1;
                 self.counts.writes += u64::from(detail == WRITE);
             }
+            (Event::Stalled, _) => self.stalls += 1,
             (Event::Ready, Some(node)) => drop(self.starting.remove(node)),
             _ => {}
         }

@@ -11,9 +11,6 @@ use crate::fault::{Fault, FaultFamily, Rollout, Shape};
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
 
-/// The shortest time from the beginning of a task to a fault, unless that comes at once.
-const DELAY_MIN: Duration = Duration::from_millis(1);
-
 /// One fault of the operator, without another one. Those that can be undone last for `length_min`.
 pub(super) async fn alone(operator: &Attacks, script: &Script, length_min: Duration) -> Option<()> {
     let (fault, injected) = operator.inject(script, None).await?;
@@ -107,7 +104,7 @@ async fn continue_upgrade(script: &Script, first: Injected) -> Option<()> {
 }
 
 /// Waits until a node begins a task of `fault`, and returns it. Most changes of the members have two.
-async fn await_task(script: &Script, fault: Fault) -> Option<NodeId> {
+pub(super) async fn await_task(script: &Script, fault: Fault) -> Option<NodeId> {
     let timeout = script.failover_time().timeout();
     let first = script.event(Trigger::next(Event::Task), timeout).await?;
     if fault.family() == FaultFamily::Membership && script.one_in(2) {
@@ -117,15 +114,13 @@ async fn await_task(script: &Script, fault: Fault) -> Option<NodeId> {
     first.node
 }
 
-/// A task may take a millisecond or several seconds, so every order of magnitude is as likely as any other.
+/// A task may take a millisecond or several seconds.
 async fn await_moment_in_task(script: &Script) {
-    let longest = script.failovers(1.0..=1.0).max(DELAY_MIN);
+    let longest = script.failovers(1.0..=1.0);
     if script.allows(FaultFamily::Power) && script.one_in(3) {
         let sync = Trigger { count: script.number(1..=6), ..Trigger::next(Event::FileSync) };
         script.event(sync, longest).await;
     } else {
-        let doublings_max = (longest.as_millis() / DELAY_MIN.as_millis()).ilog2();
-        let delay = DELAY_MIN * 2_u32.saturating_pow(script.number(0..=doublings_max));
-        script.sleep(script.scaled(delay, 0.5..=1.0)).await;
+        script.sleep(script.up_to(longest)).await;
     }
 }

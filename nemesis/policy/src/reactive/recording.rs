@@ -10,7 +10,7 @@ use replication_core::NodeId;
 
 use super::observed::Counts;
 use crate::episode::{Episode, FaultId, Triggers};
-use crate::fault::Fault;
+use crate::fault::{Fault, Site};
 use crate::target::Target;
 use crate::trigger::Trigger;
 
@@ -81,6 +81,16 @@ impl Recording {
     pub(super) fn begin(&mut self, episode: Episode, now: Mark) {
         self.active.insert(episode.id, now);
         self.episodes.push(episode);
+    }
+
+    /// The active stall has begun at `site`. A replay stalls a thread there, whatever else has changed.
+    pub(super) fn note_site(&mut self, site: Site) {
+        let is_open = |episode: &&mut Episode| {
+            episode.fault == Fault::Stall(None) && self.active.contains_key(&episode.id)
+        };
+        if let Some(episode) = self.episodes.iter_mut().rfind(is_open) {
+            episode.fault = Fault::Stall(Some(site));
+        }
     }
 
     /// Ends a fault `now`, at `start_condition` if there is one. In a replay, its events may come up to `slack` later.

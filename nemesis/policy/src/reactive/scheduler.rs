@@ -13,7 +13,7 @@ use rand_chacha::ChaCha8Rng;
 use super::observed::Observed;
 use super::script::Script;
 use super::single::{Attacks, Length};
-use super::{Focus, LastCopy, elections, files, operations, restarts};
+use super::{Focus, LastCopy, elections, files, operations, restarts, stalls};
 use crate::episode::Episode;
 use crate::fault::FaultFamily;
 use crate::schedule::DrawError;
@@ -35,6 +35,17 @@ const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
 /// The weights of faults during the operator's tasks, and of a backup that needs a snapshot.
 const OVERLAP_WEIGHT: f64 = 60.0;
 const LAG_WEIGHT: f64 = 15.0;
+
+/// The weights of stalls, if they are the only name of `--nemesis`. Each stall tries one of thousands of places, so there must be many.
+const STALLS: [(Scenario, f64); 4] = [
+    (Scenario::StallsUnderLoad, 120.0),
+    (Scenario::StallInRestart, 20.0),
+    (Scenario::StallInElection, 20.0),
+    (Scenario::StallInTask, 30.0),
+];
+
+/// No further stall is tried if none has begun in so many scenarios. The system then runs hardly any code that can be stalled.
+const FAILED_STALLS_MAX: u32 = 2;
 
 /// An upgrade reaches all members within this share of the run.
 const UPGRADE_SHARE: f64 = 0.7;
@@ -91,6 +102,10 @@ enum Scenario {
     /// A fault during a task of the operator.
     Overlap,
     Lag,
+    StallsUnderLoad,
+    StallInRestart,
+    StallInElection,
+    StallInTask,
     LastCopy,
 }
 
@@ -108,16 +123,20 @@ struct Share {
 #[derive(Debug)]
 pub(super) struct Scheduler {
     script: Script,
+    /// Without stalls, which have scenarios of their own.
     attacks: Vec<Attacks>,
     shares: Vec<Share>,
     /// The share of operations that succeeded before the first fault.
     usual_success_rate: f64,
+    /// How often [`Scenario::StallsUnderLoad`] was played.
+    stall_scenarios: u32,
 }
 
 impl Scheduler {
     pub(super) fn new(script: Script) -> Result<Self, DrawError> {
         let nemeses = script.config().nemeses.nemeses();
-        let attacks = nemeses.iter().map(|nemesis| Attacks::new(nemesis, &script));
+        let others = nemeses.iter().filter(|nemesis| nemesis.family != FaultFamily::Stall);
+        let attacks = others.map(|nemesis| Attacks::new(nemesis, &script));
         let attacks = attacks.collect::<Result<Vec<_>, _>>()?;
         let names = attacks.len() as f64;
         let singles = (0..attacks.len()).flat_map(|index| {
@@ -139,7 +158,10 @@ impl Scheduler {
             shares.push(share((Scenario::Lag, LAG_WEIGHT)));
         }
         shares.shuffle(&mut *script.rng());
-        Ok(Self { script, attacks, shares, usual_success_rate: 0.0 })
+        if script.allows(FaultFamily::Stall) {
+            shares.extend(STALLS.map(|(scenario, weight)| share((scenario, weight / (names + 1.0)))));
+        }
+        Ok(Self { script, attacks, shares, usual_success_rate: 0.0, stall_scenarios: 0 })
     }
 
     /// Returns when a schedule could not hold further faults. Usually the run ends before.
@@ -169,7 +191,8 @@ impl Scheduler {
             match (last_copy_due, self.next()) {
                 (Some(_), _) => self.play(Scenario::LastCopy).await,
                 (None, Some(scenario)) => self.play(scenario).await,
-                (None, None) => return,
+                // A test command may yet start a program that can be stalled.
+                (None, None) => script.sleep(GAP_MIN).await,
             }
         }
     }
@@ -202,6 +225,9 @@ impl Scheduler {
         round.sort_by_key(|scenario| !matches!(*scenario, Scenario::Single(index, _) if is_upgrade(index)));
         if self.script.focus() == Some(Focus::BareQuorum) {
             round.push(Scenario::BareQuorum);
+        }
+        if self.is_possible(Scenario::StallsUnderLoad) {
+            round.push(Scenario::StallsUnderLoad);
         }
         round
     }
@@ -251,7 +277,15 @@ impl Scheduler {
         let has_quorums = 3 <= script.replicas().len();
         let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
         let can_delay = script.allows_any(&[FaultFamily::Packet, FaultFamily::Partition]);
+        let can_stall = || {
+            let is_hopeless = script.observed().stalls == 0 && FAILED_STALLS_MAX <= self.stall_scenarios;
+            script.allows(FaultFamily::Stall) && !is_hopeless && !stalls::nodes(script).is_empty()
+        };
         match scenario {
+            Scenario::StallsUnderLoad => can_stall(),
+            Scenario::StallInRestart => can_stall() && script.allows_any(CRASHING),
+            Scenario::StallInElection => can_stall() && can_depose,
+            Scenario::StallInTask => can_stall() && self.attacks.iter().any(|it| it.needs_operator(script)),
             Scenario::Single(..) | Scenario::LastCopy => true,
             Scenario::Pair => 2 <= self.attacks.len(),
             Scenario::Succession => can_depose,
@@ -297,7 +331,8 @@ impl Scheduler {
         let script = self.script.clone();
         let begin = script.now();
         script.begin_scenario();
-        if scenario != Scenario::Overlap {
+        self.stall_scenarios += u32::from(scenario == Scenario::StallsUnderLoad);
+        if !matches!(scenario, Scenario::Overlap | Scenario::StallInTask) {
             self.begin_action().await;
         }
         // A scenario that cannot continue ends early. Its faults so far still count.
@@ -357,6 +392,13 @@ impl Scheduler {
                 operations::overlapped(script.pick(&operators)?, script.pick(&others)?, script).await
             }
             Scenario::Lag => operations::lag(script).await,
+            Scenario::StallsUnderLoad => stalls::under_load(script).await,
+            Scenario::StallInRestart => stalls::during_restart(script).await,
+            Scenario::StallInElection => stalls::during_election(script).await,
+            Scenario::StallInTask => {
+                let operators = Vec::from_iter(self.attacks.iter().filter(|it| it.needs_operator(script)));
+                stalls::during_task(script.pick(&operators)?, script).await
+            }
             Scenario::LastCopy => restarts::last_copy(script).await,
         }
     }
@@ -394,6 +436,6 @@ impl Scheduler {
     fn spacing(&self) -> Duration {
         let Range { start: begin, end } = self.script.window();
         let interval = self.script.config().interval.min((end - begin).div_f64(2.2));
-        interval.div_f64(self.attacks.len() as f64)
+        interval.div_f64(self.attacks.len().max(1) as f64)
     }
 }

@@ -323,6 +323,9 @@ impl Script {
         if self.config().roster.runbook.has_tasks() {
             triggers.push(Trigger::next(Event::Task));
         }
+        if self.allows(FaultFamily::Stall) {
+            triggers.push(Trigger::next(Event::Stalled));
+        }
         if let Wait::For { trigger, .. } = &self.0.control.borrow().wait {
             triggers.push(trigger.clone());
         }
@@ -342,6 +345,11 @@ impl Script {
         self.0.observed.borrow_mut().note(occurrence);
         self.file_moments().note(occurrence);
         let control = &mut *self.0.control.borrow_mut();
+        if occurrence.event == Event::Stalled
+            && let Ok(site) = occurrence.detail.parse()
+        {
+            control.recording.note_site(site);
+        }
         if let Wait::For { trigger, left, since } = &mut control.wait
             && trigger.concerns(occurrence.event, &occurrence.detail)
         {
@@ -434,6 +442,7 @@ fn restarted_after(action: Action) -> Option<BTreeSet<NodeId>> {
         | Action::Disturb(_)
         | Action::Change(_)
         | Action::Rejoin { .. }
-        | Action::Run { .. } => None,
+        | Action::Run { .. }
+        | Action::Stall { .. } => None,
     }
 }

@@ -44,6 +44,18 @@ impl Script {
         span.mul_f64(self.rng().random_range(factors))
     }
 
+    /// A time from about a millisecond to `longest`. Every order of magnitude is as likely as any other.
+    pub(super) fn up_to(&self, longest: Duration) -> Duration {
+        let doublings = self.number(0..=longest.as_millis().max(1).ilog2());
+        self.scaled(Duration::from_millis(2_u64.saturating_pow(doublings)), 0.5..=1.0)
+    }
+
+    /// The same from a millisecond up to the time that a failover takes.
+    pub(super) fn up_to_a_failover(&self) -> Duration {
+        let typical = self.failover_time().typical();
+        (2 * self.up_to(typical)).min(typical)
+    }
+
     /// A random multiple of the time that a failover takes.
     pub(super) fn failovers(&self, factors: RangeInclusive<f64>) -> Duration {
         let typical = self.failover_time().typical();

@@ -62,6 +62,8 @@ pub(super) enum Activity {
     ChangingRole,
     /// It is in a state in which no node has been before. They are numbered.
     InNewState(usize),
+    /// It performs a task of the operator, of a kind that no node has performed before.
+    InTask(usize),
     Serving,
     /// It serves, and no fault has begun yet.
     Undisturbed,
@@ -152,11 +154,11 @@ impl Windows {
                 return None;
             }
             Event::Change => {
-                self.note_change(node, detail, now..now + NEW_STATE_LENGTH);
+                self.note_change(node, detail, Activity::InNewState, now..now + NEW_STATE_LENGTH);
                 return None;
             }
             Event::Task => {
-                self.note_change(node, &format!("task {detail}"), now..now + length);
+                self.note_change(node, &format!("task {detail}"), Activity::InTask, now..now + length);
                 return None;
             }
             Event::Ready => {
@@ -179,13 +181,19 @@ impl Windows {
         in_new_state
     }
 
-    fn note_change(&mut self, node: NodeId, name: &str, during: Range<Duration>) {
+    fn note_change(
+        &mut self,
+        node: NodeId,
+        name: &str,
+        activity: fn(usize) -> Activity,
+        during: Range<Duration>,
+    ) {
         if KINDS_MAX <= self.changed.len() {
             return;
         }
         let is_first = self.changed.insert(name.to_owned());
         if is_first {
-            let activity = Activity::InNewState(self.changed.len());
+            let activity = activity(self.changed.len());
             self.of_new_states.entry(node).or_insert_with(|| Window::new(activity, during.start, during.end));
         }
     }

@@ -175,7 +175,8 @@ impl Pace {
                 | FaultFamily::Clock
                 | FaultFamily::Resource
                 | FaultFamily::Action
-                | FaultFamily::Upgrade,
+                | FaultFamily::Upgrade
+                | FaultFamily::Stall,
                 _,
             ) => (self.tenths(3), self.tenths(10)),
             (FaultFamily::Pause, Band::Below) => below(self.detector_ms / 10),

@@ -21,7 +21,9 @@ impl FaultRecord {
                     None => format!("partition {}", self.fault),
                 }
             }
-            Some(Family::Pause) if self.is_thread_stall() => format!("a thread of {nodes} stalled"),
+            Some(Family::Pause) if self.is_thread_stall() || self.is_stall() => {
+                format!("a thread of {nodes} stalled")
+            }
             Some(Family::Pause) => format!("{nodes} paused"),
             Some(Family::Kill) if self.is_stop() => format!("{nodes} stopped"),
             Some(Family::Kill) if self.is_final() => format!("{nodes} killed at the end"),
@@ -57,6 +59,9 @@ impl FaultRecord {
             }
             Some(Family::Pause) if self.is_thread_stall() => {
                 format!("a thread of {nodes} was stalled from {begin} to {end}")
+            }
+            Some(Family::Pause) if self.is_stall() => {
+                format!("a thread of {nodes} was stalled in {} from {begin} to {end}", self.resolved)
             }
             Some(Family::Pause) if self.names() == [CLIENTS] => {
                 format!("every second client was paused from {begin} to {end}")

@@ -20,7 +20,7 @@ use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 16] = [
+const FILES: [&str; 18] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -35,9 +35,15 @@ const FILES: [&str; 16] = [
     "calls.log",
     "causality.json",
     "services.json",
+    UNREACHED,
+    COVERAGE,
     SHRUNK,
     ORIGINAL,
 ];
+
+/// The functions that no run of a series has entered, as a list and as LCOV. Only its last run has them.
+pub const UNREACHED: &str = "unreached.txt";
+pub const COVERAGE: &str = "coverage.lcov";
 
 /// The directories at the top whose contents depend on the system or the workload.
 const TREES: [&str; 4] = ["system", "workload", "clients", "shared-volumes"];

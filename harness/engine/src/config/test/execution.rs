@@ -51,7 +51,7 @@ impl Execution {
         if self.has_processes() { Visibility::BlackBox } else { Visibility::WhiteBox }
     }
 
-    /// The families of faults that can be injected into `system`, apart from actions and upgrades.
+    /// The families of faults that can be injected into `system`, apart from actions, upgrades and stalls.
     pub fn families(self, system: &dyn System) -> Vec<Family> {
         let mut families = families(system);
         if self == Self::Traced {
@@ -69,6 +69,9 @@ impl Execution {
         }
         if runbook.upgrade.is_some() {
             families.push(FaultFamily::Upgrade);
+        }
+        if self == Self::Traced && system.is_external() {
+            families.push(FaultFamily::Stall);
         }
         families
     }

@@ -6,8 +6,8 @@ use std::time::Duration;
 use contract::Pause;
 use histories::journal::{self, FaultEdge};
 use nemesis_policy::{
-    Action, ClusterState, Damage, Disturbance, Episode, Event, FaultFamily, FaultId, Impact, Phase, Plan,
-    Target, Trigger, Verification,
+    Action, ClusterState, Damage, Disturbance, Episode, Event, Fault, FaultFamily, FaultId, Impact, Phase,
+    Plan, StalledThread, Target, Trigger, Verification,
 };
 use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
@@ -160,6 +160,10 @@ impl Faults {
             active.verify_again(id, record, context);
         }
         let Active { action, executor, family, packets_before, .. } = active;
+        if family == FaultFamily::Stall {
+            let stalled = context.world.cluster().stalled_thread(id, &action);
+            note_stall(record, stalled, context.world.now());
+        }
         if packets_before.is_some() && packets_sent(&action, context) == packets_before {
             record.no_effect = Some(NoEffect::NoTraffic);
         }
@@ -224,8 +228,20 @@ fn hits_only_clients(action: &Action, clients: NodeId) -> bool {
         | Action::Change(_)
         | Action::Rejoin { .. }
         | Action::Run { .. }
+        | Action::Stall { .. }
         | Action::Install { .. } => false,
     }
+}
+
+/// A stall that ends `now` has begun only when a thread reached its site.
+fn note_stall(record: &mut FaultRecord, stalled: Option<StalledThread>, now: Duration) {
+    let Some(StalledThread { age, site, place }) = stalled else {
+        record.begin_ns = nanos(now);
+        return;
+    };
+    record.begin_ns = record.begin_ns.max(nanos(now.saturating_sub(age)));
+    record.fault = Fault::Stall(Some(site)).to_string();
+    record.resolved = place;
 }
 
 /// Records what the beginning or the end of a fault has just done to disks.

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use nemesis_policy::reactive::{Command, Focus, LastCopy, ReactiveConfig, Snapshot};
-use nemesis_policy::{Action, FaultId, Reactive, Selection, Verification};
+use nemesis_policy::{Action, FaultFamily, FaultId, Reactive, Selection, Verification};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 
@@ -25,7 +25,7 @@ impl Faults {
         }
         // The nemesis takes a repaired fault for ended and a held one for begun, so it must not go on before that is true.
         while self.repaired.is_empty() && !self.awaits_reads() {
-            let snapshot = self.snapshot(context);
+            let snapshot = self.snapshot(context)?;
             let state = snapshot.cluster_state.clone();
             match self.reactive.as_mut().and_then(|reactive| reactive.step(snapshot)) {
                 Some(Command::Begin { episode, that_node }) => {
@@ -46,19 +46,22 @@ impl Faults {
         Ok(())
     }
 
-    fn snapshot(&self, context: &mut FaultContext<'_>) -> Snapshot {
+    fn snapshot(&self, context: &mut FaultContext<'_>) -> io::Result<Snapshot> {
         let cluster = context.world.cluster();
         let is_pending = |(id, fault): &(&FaultId, &Active)| {
             (matches!(fault.action, Action::Stop(_)) || fault.family.is_of_operator())
                 && matches!(cluster.verify(**id, &fault.action), Verification::NotYet(_))
         };
         let pending = self.active.iter().filter(is_pending).map(|(id, _)| *id).collect();
-        Snapshot {
+        let mut nemeses = self.reactive.iter().flat_map(|reactive| reactive.nemeses().nemeses());
+        let has_stalls = nemeses.any(|nemesis| nemesis.family == FaultFamily::Stall);
+        Ok(Snapshot {
             cluster_state: cluster.cluster_state(),
             pending,
             uses_datagrams: cluster.uses_datagrams(),
+            nodes_to_stall: if has_stalls { cluster.nodes_to_stall()? } else { Vec::new() },
             now: context.world.now(),
-        }
+        })
     }
 
     /// Records a skipped fault for each of `nemeses`, none of which has drawn one. Otherwise the run would pass for one without a nemesis.

@@ -12,7 +12,7 @@ use nix::unistd::User;
 
 use crate::antithesis::TEMPLATES;
 use crate::manifest::{CommandLine, Service};
-use crate::node::launcher::Launcher;
+use crate::node::launcher::{Launcher, put_under_test};
 
 /// An image that has this directory was prepared for Antithesis.
 const ANTITHESIS: &str = "/opt/antithesis";
@@ -80,6 +80,7 @@ impl Catalogue<'_> {
             }
         };
         let mut process = process.ok_or_else(|| io::Error::other("the node no longer has it"))?;
+        put_under_test(&mut process);
         if let Some(user) = self.user {
             process.uid(user.uid.as_raw()).gid(user.gid.as_raw());
         }

@@ -6,6 +6,7 @@
 //! * `syscall; cmp rax, N`: the jump replaces both. Other threads may be stopped between the two, and signal frames may return there. So
 //!   the trampoline is placed such that the jump has an `int3` at that address, and [`after_breakpoint`] tells where to go on.
 
+use crate::code::ProcessCode;
 use crate::instructions::{DISTANCE_MAX, decodings_from};
 use crate::procfs::Mapping;
 use crate::sys::{PROCSIM_TRAMPOLINE_CODE, TRAMPOLINE_BYTES};
@@ -54,9 +55,11 @@ enum Shape {
 
 impl Site {
     /// The site of `call`, which returns to `after_call`.
-    pub(crate) fn find(tracee: &Tracee, call: Call, after_call: u64) -> Option<Self> {
+    pub(crate) fn find(tracee: &Tracee, code: &ProcessCode, call: Call, after_call: u64) -> Option<Self> {
         let before_bytes = DISTANCE_MAX + JUMP_BYTES + SYSCALL_INSTRUCTION.len();
-        let before = tracee.read(after_call.wrapping_sub(before_bytes as u64), before_bytes).ok()?;
+        let start = after_call.wrapping_sub(before_bytes as u64);
+        let mut before = tracee.read(start, before_bytes).ok()?;
+        code.hide_breakpoints(start, &mut before);
         let mov: [u8; JUMP_BYTES] = *before[DISTANCE_MAX..].first_chunk()?;
         let is_mov = mov[0] == MOV_EAX
             && mov[1..] == (call.number as u32).to_le_bytes()

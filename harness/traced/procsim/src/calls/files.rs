@@ -293,6 +293,9 @@ impl Step<'_> {
             return Ok(Outcome::Pass);
         }
         let address = self.execute(call)?;
+        if 0 < address {
+            self.process().code.note_mapping(&(address as u64..address as u64 + call.args[1]));
+        }
         // All hosts share the result of a search, so it needs the real inode.
         let inode = if is_in_root(inode.device) { Inode::of(&fstat(&descriptor.file)?) } else { inode };
         let code = Code { inode, offset: call.args[5], length: call.args[1] };

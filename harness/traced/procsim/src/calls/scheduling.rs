@@ -1,6 +1,9 @@
 //! Priorities and affinities. Programs can set and read them as an ordinary user can, but the kernel never sees them: they would only
 //! change the speed of the real machine.
 
+use std::fs::File;
+
+use binaries::Binary;
 use nix::errno::Errno;
 use syscalls::Sysno;
 
@@ -18,11 +21,13 @@ const PRIO_PROCESS: i32 = 0;
 const TIME_SLICE_NS: u64 = 3_000_000;
 
 impl Step<'_> {
-    /// A host has one CPU.
+    /// A host has one CPU. A Go program may be told of more, because it would otherwise run all goroutines on one thread.
     pub(super) fn affinity(&mut self, call: Call) -> Handled {
         self.priority_of(call.int(0))?;
         if call.kind() == Some(Sysno::sched_getaffinity) {
-            self.thread.tracee.write_words(call.args[2], &[1])?;
+            let has_more = 1 < self.shared.cpus_of_go && self.process().code.is_under_test && self.runs_go();
+            let cpus = if has_more { self.shared.cpus_of_go } else { 1 };
+            self.thread.tracee.write_words(call.args[2], &[(1 << cpus) - 1])?;
             return Ok(Outcome::Return(size_of::<u64>() as i64));
         }
         let has_first_cpu = call.args[1] != 0 && self.thread.tracee.read(call.args[2], 1)?[0] & 1 != 0;
@@ -72,6 +77,11 @@ impl Step<'_> {
         }
         priority.nice = call.int(2).min(NICE_MAX);
         SUCCESS
+    }
+
+    fn runs_go(&self) -> bool {
+        let program = File::open(format!("/proc/{}/exe", self.thread.tracee.tid()));
+        program.ok().and_then(Binary::open).is_some_and(|program| program.is_go())
     }
 
     /// 0 is the calling thread.

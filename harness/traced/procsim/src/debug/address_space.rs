@@ -1,22 +1,25 @@
 //! Which file and which function an address of a process belongs to.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io;
 use std::rc::Rc;
 
+use binaries::{Binary, SourceFrame};
 use nix::unistd::Pid;
-use rustix::fs::{Mode, OFlags, ResolveFlags, openat2};
 
-use super::module::Module;
 use super::{Frame, printable};
+use crate::code::files::Binaries;
 use crate::descriptor::Inode;
 use crate::procfs::{self, Mapping};
 use crate::vdso;
 
-/// The files that have been parsed. `None` for those that are not ELF files, or cannot be opened.
+/// The files that have been parsed.
 #[derive(Debug, Default)]
-pub(crate) struct Modules(BTreeMap<Inode, Option<Rc<Module>>>);
+pub(crate) struct Modules {
+    /// `None` for those that are not ELF files, or cannot be opened.
+    by_inode: BTreeMap<Inode, Option<Rc<Binary>>>,
+    binaries: Binaries,
+}
 
 /// The executable mappings of a process.
 #[derive(Debug)]
@@ -27,14 +30,14 @@ pub(super) struct AddressSpace {
 
 /// An address in a file.
 pub(super) struct Located {
-    pub(super) module: Rc<Module>,
+    pub(super) module: Rc<Binary>,
     /// For which it was linked.
     pub(super) address: u64,
 }
 
 impl Modules {
     pub(crate) const fn new() -> Self {
-        Self(BTreeMap::new())
+        Self { by_inode: BTreeMap::new(), binaries: Binaries::new() }
     }
 }
 
@@ -51,15 +54,24 @@ impl AddressSpace {
 
     pub(super) fn locate(&self, address: u64, modules: &mut Modules) -> Option<Located> {
         let mapping = self.mapping(address)?;
-        let read = || Module::read(open_mapped(self.tid, mapping)?).map(Rc::new);
-        let module = modules.0.entry(mapping.inode?).or_insert_with(read).clone()?;
+        let read = || modules.binaries.of(self.tid, mapping).ok().flatten();
+        let module = modules.by_inode.entry(mapping.inode?).or_insert_with(read).clone()?;
         let address = module.address_of(mapping.offset.checked_add(address - mapping.addresses.start)?)?;
         Some(Located { module, address })
     }
 
+    /// The Go program of the process, and how much higher its addresses are than those for which it was linked.
+    pub(super) fn go_program(&self, modules: &mut Modules) -> Option<(Rc<Binary>, u64)> {
+        self.code.iter().find_map(|mapping| {
+            let Located { module, address } = self.locate(mapping.addresses.start, modules)?;
+            module.is_go().then(|| (module, mapping.addresses.start.wrapping_sub(address)))
+        })
+    }
+
     /// Describes the frame that goes on at `address`, and is at the instruction that contains the byte at `within`.
     pub(super) fn frame(&self, address: u64, within: u64, modules: &mut Modules) -> Frame {
-        let mut frame = Frame { address, function: None, offset: 0, source: None, file: None };
+        let mut frame =
+            Frame { address, function: None, offset: 0, source: None, file: None, is_inlined: false };
         if let Some((function, offset)) = vdso_function(within) {
             frame.function = Some(function.to_owned());
             frame.offset = offset + (address - within);
@@ -71,17 +83,28 @@ impl AddressSpace {
         };
         frame.file = mapping.path.rsplit('/').next().map(|name| printable(name.as_bytes()));
         let Some(Located { module, address: linked }) = self.locate(within, modules) else { return frame };
-        let (function, offset) = if let Some(place) = module.go.as_ref().and_then(|table| table.find(linked))
-        {
-            frame.source =
-                place.file().zip(place.line()).map(|(file, line)| format!("{}:{line}", printable(file)));
-            (place.function().map(printable), place.offset)
-        } else {
-            module.symbol(linked).map_or((None, linked), |(name, offset)| (Some(name), offset))
-        };
+        let (function, offset) =
+            module.symbol(linked).map_or((None, linked), |(name, offset)| (Some(name), offset));
         frame.function = function;
         frame.offset = offset.wrapping_add(address - within);
         frame
+    }
+
+    /// The same with its line, after the functions that were inlined there.
+    pub(super) fn frames_with_lines(&self, address: u64, within: u64, modules: &mut Modules) -> Vec<Frame> {
+        let frame = self.frame(address, within, modules);
+        let Some(Located { module, address: linked }) = self.locate(within, modules) else {
+            return vec![frame];
+        };
+        let mut sources = module.source(linked);
+        let outermost = sources.pop().unwrap_or_default();
+        let with = |SourceFrame { function, line }, is_inlined| Frame {
+            function,
+            source: line.map(|line| line.to_string()),
+            is_inlined,
+            ..frame.clone()
+        };
+        sources.into_iter().map(|source| with(source, true)).chain([with(outermost, false)]).collect()
     }
 }
 
@@ -91,16 +114,4 @@ pub(super) fn vdso_function(address: u64) -> Option<(&'static str, u64)> {
     let size = vdso::FUNCTION_BYTES as u64;
     let offset = address.checked_sub(vdso::SYSCALL_ADDRESS - NAMES.len() as u64 * size)?;
     Some((NAMES.get((offset / size) as usize)?, offset % size))
-}
-
-/// The regular file that is at the path of a mapping, as the process sees it. No link is followed.
-pub(super) fn open_mapped(tid: Pid, mapping: &Mapping) -> Option<File> {
-    let root = File::open(format!("/proc/{tid}/root")).ok()?;
-    let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-    let resolve = ResolveFlags::IN_ROOT | ResolveFlags::NO_SYMLINKS;
-    // The path of a mapping begins outside the root directory of an image.
-    let root_path = std::fs::read_link(format!("/proc/{tid}/root")).ok()?;
-    let path = std::path::Path::new(&mapping.path).strip_prefix(root_path).ok()?;
-    let file = File::from(openat2(root, path, flags, Mode::empty(), resolve).ok()?);
-    file.metadata().ok()?.is_file().then_some(file)
 }

@@ -11,7 +11,7 @@ use syscalls::Sysno;
 
 use super::Frame;
 use super::address_space::{AddressSpace, Modules};
-use super::unwind::Unwinder;
+use super::unwind::{Detail, Unwinder};
 use crate::buffered::{MARK, Record};
 use crate::error::StepError;
 use crate::host::Step;
@@ -67,6 +67,11 @@ struct Seen {
 impl Describer {
     pub(crate) const fn new() -> Self {
         Self { modules: Modules::new(), spaces: BTreeMap::new(), buffered: VecDeque::new() }
+    }
+
+    /// Before a thread runs.
+    pub(crate) fn forget_buffered(&mut self) {
+        self.buffered.clear();
     }
 
     /// For a call that is about to be made.
@@ -126,7 +131,8 @@ impl Describer {
             self.spaces.extend(AddressSpace::of(tid).map(|space| (tid, space)));
         }
         let Some(space) = self.spaces.get(&tid) else { return String::new() };
-        let frames = Unwinder { tracee, space, modules: &mut self.modules }.frames(regs, 2 * CALLERS_MAX);
+        let frames = Unwinder { tracee, space, modules: &mut self.modules, detail: Detail::Function }
+            .frames(regs, 2 * CALLERS_MAX);
         let is_wrapper = |name: &String| GO_WRAPPERS.iter().any(|prefix| name.starts_with(prefix));
         let names: Vec<String> =
             frames.iter().map(Frame::name).skip_while(is_wrapper).take(CALLERS_MAX).collect();
@@ -137,7 +143,6 @@ impl Describer {
 impl Step<'_> {
     /// Resumes the thread and waits for it, while calls are listed.
     pub(crate) fn resume_and_observe(&mut self, mut signal: i32) -> Result<Halt, StepError> {
-        self.shared.trace.describer.buffered.clear();
         if let Some(call) = self.thread.tracee.pending_call() {
             if !only_returns(call) {
                 self.thread.tracee.resume(signal)?;

@@ -9,12 +9,16 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 
+use binaries::write::constants::{
+    ET_CORE, NT_AUXV, NT_FILE, NT_PRFPREG, NT_PRPSINFO, NT_PRSTATUS, PF_R, PF_W, PF_X, PT_LOAD, PT_NOTE,
+    ProgramFlags,
+};
+use binaries::write::{self, FILE_HEADER_BYTES, SEGMENT_HEADER_BYTES, Segment, core_note};
 use nix::unistd::Pid;
 
-use super::address_space::open_mapped;
-use super::elf::{HEADER_BYTES, MAGIC, SEGMENT_HEADER_BYTES, u64_at};
 use super::threads::registers;
 use super::{Cause, Ending};
+use crate::code::files::open_mapped;
 use crate::host::{Process, ProcessId, Thread};
 use crate::procfs::{self, Mapping};
 use crate::sys::debug::{floating_point_bytes, register_bytes};
@@ -29,8 +33,6 @@ const PAGES_AT_ONCE: u64 = 4096;
 // The bits of such an entry.
 const IN_MEMORY_OR_SWAPPED: u64 = 3 << 62;
 const OF_FILE_OR_SHARED: u64 = 1 << 61;
-
-const NT_FILE: i32 = 0x4649_4c45;
 
 // The size of `elf_prstatus`, and the offsets of its fields.
 const STATUS_BYTES: usize = 336;
@@ -80,9 +82,16 @@ impl Dump<'_> {
         let core = File::create_new(&path)?;
         let pagemap = File::open(format!("/proc/{tid}/pagemap"))?;
 
-        let notes_offset = (HEADER_BYTES + (1 + mappings.len()) * SEGMENT_HEADER_BYTES) as u64;
-        let mut headers = file_header(1 + mappings.len())?;
-        headers.extend(segment_header(libc::PT_NOTE, 0, [notes_offset, 0, 0, notes.len() as u64, 0, 4]));
+        let notes_offset = (FILE_HEADER_BYTES + (1 + mappings.len()) * SEGMENT_HEADER_BYTES) as u64;
+        let mut segments = vec![Segment {
+            kind: PT_NOTE,
+            flags: ProgramFlags(0),
+            offset: notes_offset,
+            address: 0,
+            file_bytes: notes.len() as u64,
+            memory_bytes: 0,
+            alignment: 4,
+        }];
         let mut offset = (notes_offset + notes.len() as u64).next_multiple_of(PAGE);
         for mapping in &mappings {
             let size = mapping.addresses.end - mapping.addresses.start;
@@ -96,10 +105,19 @@ impl Dump<'_> {
                 0
             };
             copy_memory(tracee, &pagemap, mapping, stored, |at, page| core.write_all_at(page, offset + at))?;
-            let extent = [offset, mapping.addresses.start, 0, stored, size, PAGE];
-            headers.extend(segment_header(libc::PT_LOAD, flags(mapping), extent));
+            segments.push(Segment {
+                kind: PT_LOAD,
+                flags: flags(mapping),
+                offset,
+                address: mapping.addresses.start,
+                file_bytes: stored,
+                memory_bytes: size,
+                alignment: PAGE,
+            });
             offset += stored;
         }
+        let headers = write::headers(ET_CORE, 0, &segments);
+        let headers = headers.ok_or_else(|| io::Error::other("the process has too many mappings"))?;
         core.write_all_at(&[headers, notes].concat(), 0)?;
         core.set_len(offset)?;
         let program = fs::read_link(format!("/proc/{tid}/exe"))?;
@@ -114,7 +132,7 @@ impl Dump<'_> {
         let mut command = fs::read(format!("/proc/{tid}/cmdline"))?;
         command.iter_mut().filter(|byte| !byte.is_ascii_graphic()).for_each(|byte| *byte = b' ');
         put(&mut info[INFO_COMMAND], command.trim_ascii());
-        let mut notes = note(libc::NT_PRPSINFO, &info);
+        let mut notes = core_note(NT_PRPSINFO, &info);
         for thread in &self.threads {
             let mut status = [0; STATUS_BYTES];
             if let Some(Ending { cause: Cause::Signal(signal), .. }) = self.ending {
@@ -122,14 +140,14 @@ impl Dump<'_> {
             }
             put(&mut status[STATUS_THREAD..], &thread.id.0.to_le_bytes());
             put(&mut status[STATUS_REGISTERS..], &register_bytes(registers(&thread.tracee)?));
-            notes.extend(note(libc::NT_PRSTATUS, &status));
-            notes.extend(note(
-                libc::NT_PRFPREG,
+            notes.extend(core_note(NT_PRSTATUS, &status));
+            notes.extend(core_note(
+                NT_PRFPREG,
                 &floating_point_bytes(thread.tracee.floating_point_registers()?),
             ));
         }
-        notes.extend(note(libc::NT_AUXV, &self.process.auxv));
-        notes.extend(note(NT_FILE, &file_table(mappings, files)));
+        notes.extend(core_note(NT_AUXV, &self.process.auxv));
+        notes.extend(core_note(NT_FILE, &file_table(mappings, files)));
         Ok(notes)
     }
 }
@@ -201,7 +219,7 @@ fn copy_memory(
 fn page_entries(pagemap: &File, start: u64, end: u64) -> io::Result<Vec<u64>> {
     let mut bytes = vec![0; 8 * PAGES_AT_ONCE.min((end - start) / PAGE) as usize];
     pagemap.read_exact_at(&mut bytes, start / PAGE * 8)?;
-    Ok(bytes.chunks(8).filter_map(|entry| u64_at(entry, 0)).collect())
+    Ok(bytes.as_chunks().0.iter().copied().map(u64::from_ne_bytes).collect())
 }
 
 fn file_table(mappings: &[Mapping], files: &BTreeMap<&str, PathBuf>) -> Vec<u8> {
@@ -214,36 +232,11 @@ fn file_table(mappings: &[Mapping], files: &BTreeMap<&str, PathBuf>) -> Vec<u8> 
     words.chain(mapped.iter().flat_map(|(_, path)| [path.as_os_str().as_bytes(), b"\0"].concat())).collect()
 }
 
-fn file_header(segments: usize) -> io::Result<Vec<u8>> {
-    let segments =
-        u16::try_from(segments).map_err(|_| io::Error::other("the process has too many mappings"))?;
-    let mut header = vec![0; HEADER_BYTES];
-    // Both are versions.
-    header[6] = 1;
-    header[0x14] = 1;
-    put(&mut header, MAGIC);
-    put(&mut header[0x10..], [libc::ET_CORE, libc::EM_X86_64].map(u16::to_le_bytes).as_flattened());
-    put(&mut header[0x20..], &(HEADER_BYTES as u64).to_le_bytes());
-    let sizes = [HEADER_BYTES as u16, SEGMENT_HEADER_BYTES as u16, segments];
-    put(&mut header[0x34..], sizes.map(u16::to_le_bytes).as_flattened());
-    Ok(header)
-}
-
-/// `extent` has its offset, its virtual and physical address, its size in the file and in memory, and its alignment.
-fn segment_header(kind: u32, flags: u32, extent: [u64; 6]) -> Vec<u8> {
-    [[kind, flags].map(u32::to_le_bytes).as_flattened(), extent.map(u64::to_le_bytes).as_flattened()].concat()
-}
-
-fn flags(mapping: &Mapping) -> u32 {
-    let all = [('r', libc::PF_R), ('w', libc::PF_W), ('x', libc::PF_X)];
-    all.into_iter().filter(|(letter, _)| mapping.permissions.contains(*letter)).map(|(_, flag)| flag).sum()
-}
-
-fn note(kind: i32, contents: &[u8]) -> Vec<u8> {
-    let header = [c"CORE".count_bytes() as u32 + 1, contents.len() as u32, kind as u32].map(u32::to_le_bytes);
-    let mut note = [header.as_flattened(), b"CORE\0\0\0\0", contents].concat();
-    note.resize(note.len().next_multiple_of(4), 0);
-    note
+fn flags(mapping: &Mapping) -> ProgramFlags {
+    let all = [('r', PF_R), ('w', PF_W), ('x', PF_X)].into_iter();
+    ProgramFlags(
+        all.filter(|(letter, _)| mapping.permissions.contains(*letter)).map(|(_, flag)| flag.0).sum(),
+    )
 }
 
 /// Copies as much of `bytes` as fits.

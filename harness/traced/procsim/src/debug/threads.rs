@@ -8,13 +8,13 @@ use nix::unistd::Pid;
 
 use super::address_space::{AddressSpace, Modules};
 use super::printable;
-use super::unwind::{Unwinder, outside_trampoline};
+use super::unwind::{Detail, Unwinder, outside_trampoline};
 use crate::host::Thread;
 use crate::tracee::{SYSCALL_INSTRUCTION, Tracee};
 use crate::{procfs, sys};
 
 /// Of a deeper stack, only the innermost frames are given.
-const FRAMES_MAX: usize = 128;
+pub(super) const FRAMES_MAX: usize = 128;
 
 /// What a thread is doing.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,6 +28,8 @@ pub struct Stack {
     /// The arguments of that call.
     pub arguments: String,
     pub is_waiting: bool,
+    /// Whether a stall holds it.
+    pub is_stalled: bool,
     /// The innermost comes first. There is none if the thread is blocked in the kernel.
     pub frames: Vec<Frame>,
 }
@@ -45,6 +47,8 @@ pub struct Frame {
     pub source: Option<String>,
     /// The name of the program or library. Generated code has none.
     pub file: Option<String>,
+    /// Whether its code is part of that of the next frame.
+    pub is_inlined: bool,
 }
 
 impl Stack {
@@ -53,7 +57,7 @@ impl Stack {
         let space = AddressSpace::of(first.tracee.tid())?;
         let stack = |thread: &&Thread| {
             let tracee = &thread.tracee;
-            let mut unwinder = Unwinder { tracee, space: &space, modules };
+            let mut unwinder = Unwinder { tracee, space: &space, modules, detail: Detail::Source };
             let call = tracee.pending_call();
             Self {
                 thread: thread.id.0,
@@ -61,6 +65,7 @@ impl Stack {
                 call: call.map(|call| call.name()),
                 arguments: call.map(|call| super::call_details::arguments(tracee, call)).unwrap_or_default(),
                 is_waiting: thread.progress.has_waited,
+                is_stalled: thread.stall.is_some(),
                 frames: registers(tracee).map(|regs| unwinder.frames(&regs, FRAMES_MAX)).unwrap_or_default(),
             }
         };
@@ -77,6 +82,7 @@ impl Frame {
             offset: 0,
             source: None,
             file: None,
+            is_inlined: false,
         }
     }
 
@@ -94,7 +100,8 @@ impl fmt::Display for Frame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = self.name();
         match (&self.function, &self.source, &self.file) {
-            (Some(_), Some(source), _) => write!(f, "{name}  {source}"),
+            (_, Some(source), _) if self.is_inlined => write!(f, "{name} (inlined)  {source}"),
+            (_, Some(source), _) => write!(f, "{name}  {source}"),
             (Some(_), None, Some(file)) => write!(f, "{name}+{:#x}  {file}", self.offset),
             (None, _, None) => write!(f, "{name}  not in a file"),
             _ => write!(f, "{name}"),

@@ -1,10 +1,11 @@
 //! Walks the stack of a stopped thread: by `.eh_frame`, by Go's table of functions, and otherwise by frame pointers.
 
+use binaries::go;
 use gimli::{CfaRule, Register, RegisterRule, UnwindTableRow};
 use libc::user_regs_struct;
 
+use super::Frame;
 use super::address_space::{AddressSpace, Located, Modules, vdso_function};
-use super::{Frame, go};
 use crate::buffered::trampoline::{self, DONE};
 use crate::sys::{PROCSIM_TRAMPOLINE_CODE, TRAMPOLINE_BYTES};
 use crate::tracee::Tracee;
@@ -31,6 +32,23 @@ pub(super) struct Unwinder<'a> {
     pub(super) tracee: &'a Tracee,
     pub(super) space: &'a AddressSpace,
     pub(super) modules: &'a mut Modules,
+    pub(super) detail: Detail,
+}
+
+/// What is looked up for each frame.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    Function,
+    /// Also its line, and the functions that were inlined there.
+    Source,
+}
+
+/// Where the innermost frame is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Top {
+    Interrupted,
+    /// That call may be the last instruction of its function.
+    AfterCall,
 }
 
 /// The registers of a frame, by their numbers in DWARF.
@@ -40,10 +58,26 @@ struct Registers([u64; RIP + 1]);
 impl Unwinder<'_> {
     /// The innermost frame comes first.
     pub(super) fn frames(&mut self, regs: &user_regs_struct, count_max: usize) -> Vec<Frame> {
+        self.walk(Registers::of(regs), Top::Interrupted, count_max)
+    }
+
+    /// Those of a stack that no thread uses, and that goes on at `return_address`.
+    pub(super) fn frames_of_parked(
+        &mut self,
+        stack_pointer: u64,
+        return_address: u64,
+        count_max: usize,
+    ) -> Vec<Frame> {
+        let mut registers = Registers([0; _]);
+        registers.0[RSP] = stack_pointer;
+        registers.0[RIP] = return_address;
+        self.walk(registers, Top::AfterCall, count_max)
+    }
+
+    fn walk(&mut self, registers: Registers, top: Top, count_max: usize) -> Vec<Frame> {
         let mut frames = Vec::new();
-        let mut next = Some(Registers::of(regs));
-        // Otherwise the address follows a call, which may be the last instruction of its function.
-        let mut is_interrupted = true;
+        let mut next = Some(registers);
+        let mut is_interrupted = top == Top::Interrupted;
         while let Some(mut registers) = next
             && frames.len() < count_max
         {
@@ -58,7 +92,10 @@ impl Unwinder<'_> {
                 continue;
             }
             let within = if is_interrupted { address } else { address.saturating_sub(1) };
-            frames.push(self.space.frame(address, within, self.modules));
+            match self.detail {
+                Detail::Function => frames.push(self.space.frame(address, within, self.modules)),
+                Detail::Source => frames.extend(self.space.frames_with_lines(address, within, self.modules)),
+            }
             next = self.caller(registers, within).filter(|caller| {
                 self.space.mapping(caller.0[RIP]).is_some() && caller.0[RSP] != registers.0[RSP]
             });
@@ -80,7 +117,7 @@ impl Unwinder<'_> {
         let Some(Located { module, address }) = self.space.locate(within, self.modules) else {
             return self.by_frame_pointer(registers);
         };
-        match module.go.as_ref().and_then(|table| table.find(address)).map(go::Place::caller) {
+        match module.go().and_then(|table| table.find(address)).map(go::Place::caller) {
             Some(go::Caller::None) => None,
             Some(go::Caller::ByFramePointer) => self.by_frame_pointer(registers),
             Some(go::Caller::Above(0)) => self.return_from(registers, 0),

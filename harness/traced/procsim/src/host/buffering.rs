@@ -33,7 +33,8 @@ impl Step<'_> {
         if *stops != STOPS_BEFORE_REWRITING {
             return Ok(false);
         }
-        let Some(site) = Site::find(&self.thread.tracee, call, after_call) else { return Ok(false) };
+        let code = &self.host.processes[&self.thread.process].code;
+        let Some(site) = Site::find(&self.thread.tracee, code, call, after_call) else { return Ok(false) };
         let Some(entry) = site.place(&procfs::mappings(self.thread.tracee.tid())?) else { return Ok(false) };
         let address = trampoline::mapping_of(entry);
         let protection = (libc::PROT_READ | libc::PROT_EXEC) as u64;

@@ -71,7 +71,8 @@ impl Step<'_> {
             }
             step.map_vdso(regs)
         })?;
-        self.patch_code()
+        self.patch_code()?;
+        Ok(self.prepare_code()?)
     }
 
     /// Lets `work` make system calls with an instruction that is put at the entry point for the time being.

@@ -30,7 +30,7 @@ pub(crate) struct Monitor {
 
 impl Host {
     /// Wakes the monitor of `process` now, if it skips ticks.
-    pub(super) fn wake_monitor(&mut self, process: ProcessId) {
+    pub(crate) fn wake_monitor(&mut self, process: ProcessId) {
         if let Some(monitor) = self.processes.get_mut(&process).and_then(|process| process.monitor.take()) {
             self.scheduler.wake_by(monitor.thread, self.now);
         }
@@ -44,7 +44,7 @@ impl Step<'_> {
         let is_needed = siblings.any(|other| {
             let is_blocked = other.tracee.pending_call().is_some_and(is_watched)
                 && self.host.scheduler.deadline_of(other.id).is_some_and(|deadline| first_tick <= deadline);
-            is_blocked || other.spin.is_some()
+            is_blocked || other.spin.is_some() || other.stall.is_some()
         });
         if is_needed {
             return first_tick;

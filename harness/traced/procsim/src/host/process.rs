@@ -16,6 +16,8 @@ use super::monitor::Monitor;
 use crate::buffered;
 use crate::calls::Timeouts;
 use crate::clock::Deadline;
+use crate::code::ProcessCode;
+use crate::code::stalls::StallId;
 use crate::descriptor::{Descriptor, Kind};
 use crate::disk::OpenSync;
 use crate::profile::ProgramId;
@@ -39,6 +41,7 @@ pub(crate) struct Process {
     pub(crate) parent: ProcessId,
     pub(crate) descriptors: BTreeMap<i32, Rc<Descriptor>>,
     pub(crate) buffered: buffered::Descriptors,
+    pub(crate) code: ProcessCode,
     /// How often each site of a call that can be buffered has stopped, by its return address.
     pub(crate) stops_by_site: BTreeMap<u64, u32>,
     /// Whether it has mapped a file of the disk as shared and read-only, which `mprotect` can change.
@@ -85,6 +88,8 @@ pub(crate) struct Thread {
     pub(crate) may_have_signal: bool,
     /// The loop in which it is stalled.
     pub(crate) spin: Option<Spin>,
+    /// The stall that holds it.
+    pub(crate) stall: Option<StallId>,
     /// The futex that the kernel clears when the thread ends, or 0.
     pub(crate) exit_futex: u64,
     /// How often in a row it has waited for a futex, and then done nothing but sleep.
@@ -144,6 +149,7 @@ impl Process {
             parent: ProcessId::INIT,
             descriptors: BTreeMap::new(),
             buffered: buffered::Descriptors::new(),
+            code: ProcessCode::default(),
             stops_by_site: BTreeMap::new(),
             has_read_only_mapping: false,
             has_had_children: false,
@@ -166,6 +172,7 @@ impl Process {
         Ok(Self {
             parent: id,
             descriptors: self.descriptors.clone(),
+            code: self.code.clone(),
             has_read_only_mapping: self.has_read_only_mapping,
             auxv: Rc::clone(&self.auxv),
             credentials: self.credentials.clone(),
@@ -193,6 +200,7 @@ impl Process {
         self.descriptors.retain(|number, _| is_open(*number));
         self.async_sockets.retain(|number| is_open(*number));
         self.buffered = buffered::Descriptors::new();
+        self.code.forget_program();
         self.stops_by_site.clear();
         self.has_read_only_mapping = false;
         self.monitor = None;
@@ -208,6 +216,7 @@ impl Thread {
             progress: Progress::default(),
             may_have_signal: false,
             spin: None,
+            stall: None,
             exit_futex: 0,
             idle_rounds: 0,
             has_slept: false,

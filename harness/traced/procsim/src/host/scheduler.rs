@@ -26,9 +26,9 @@
 //!
 //! # Disturbances
 //!
-//! Switches at calls alone would miss the races that need a thread to fall far behind, or to be interrupted between two calls. So a chosen
-//! thread may be *stalled*, which parks it for some microseconds or milliseconds, or *preempted* some instructions after its call. Each
-//! seed draws its own [`Odds`] for switches, stalls and preemptions, and some have no stalls or preemptions at all, as in swarm testing.
+//! Switches at calls alone would miss the races that need a thread to fall far behind. So a chosen thread may be *stalled*, which parks it
+//! for some microseconds or milliseconds. Each seed draws its own [`Odds`] for switches and stalls, and some have no stalls at all, as in
+//! swarm testing. Stalls between two calls are in `code::stalls`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -36,7 +36,7 @@ use std::num::NonZeroU32;
 use std::rc::Rc;
 use std::time::Duration;
 
-use rand::RngExt;
+use rand::{Rng, RngExt};
 use rand_chacha::ChaCha8Rng;
 use rustix::event::{PollFd, PollFlags};
 
@@ -48,7 +48,6 @@ use crate::time::Time;
 /// The seed chooses one of each for a host.
 const SWITCH_ONE_IN: [u32; 3] = [3, 5, 10];
 const STALL_ONE_IN: [Option<NonZeroU32>; 3] = [None, NonZeroU32::new(1_000), NonZeroU32::new(100)];
-const PREEMPT_ONE_IN: [Option<NonZeroU32>; 4] = [None, None, None, NonZeroU32::new(1_000)];
 
 /// A stall lasts up to this long, as if the thread had lost its CPU.
 const STALL_US_MAX: u64 = 500;
@@ -59,9 +58,6 @@ const LONG_STALL_FACTOR: u64 = 40;
 
 /// A host starts its first program up to this much later.
 const START_DELAY_NS_MAX: u64 = 900_000;
-
-/// A preempted thread runs up to so many instructions after its call.
-const PREEMPT_INSTRUCTIONS_MAX: u32 = 300;
 
 /// What a thread waits for. It may also be woken earlier; the handler of its call then decides again.
 #[derive(Debug)]
@@ -86,12 +82,11 @@ pub(super) struct Stall {
     pub(super) address: Option<u64>,
 }
 
-/// At one in so many calls, a thread of a host is switched, stalled or preempted.
+/// At one in so many calls, a thread of a host is switched or stalled.
 #[derive(Debug, Clone, Copy)]
 struct Odds {
     switch: u32,
     stall: Option<NonZeroU32>,
-    preempt: Option<NonZeroU32>,
 }
 
 #[derive(Debug)]
@@ -110,7 +105,6 @@ pub(crate) struct Scheduler {
     urgent: Vec<ThreadId>,
     /// These run before all others whenever they can.
     compilers: BTreeSet<ThreadId>,
-    allows_buffering: bool,
     parked: BTreeMap<ThreadId, Parked>,
     deadlines: BTreeSet<(Time, ThreadId)>,
     polled: Vec<(ThreadId, Rc<Descriptor>, PollFlags)>,
@@ -132,12 +126,9 @@ impl Odds {
     fn draw(rng: &mut ChaCha8Rng, preemption: Preemption) -> Self {
         let switch = SWITCH_ONE_IN[rng.random_range(0..SWITCH_ONE_IN.len())];
         let stall = STALL_ONE_IN[rng.random_range(0..STALL_ONE_IN.len())];
-        let preempt = PREEMPT_ONE_IN[rng.random_range(0..PREEMPT_ONE_IN.len())];
-        match preemption {
-            Preemption::Never => Self { switch, stall: None, preempt: None },
-            Preemption::Seeded => Self { switch, stall, preempt },
-            Preemption::OneIn(calls) => Self { switch, stall, preempt: Some(calls) },
-        }
+        // Recorded cases have the draws that follow this one.
+        rng.next_u32();
+        Self { switch, stall: if preemption == Preemption::Never { None } else { stall } }
     }
 }
 
@@ -153,8 +144,6 @@ impl Scheduler {
             buffered_calls: 0,
             urgent: Vec::new(),
             compilers: BTreeSet::new(),
-            // A thread is preempted only after a stop.
-            allows_buffering: !matches!(preemption, Preemption::OneIn(_)),
             parked: BTreeMap::new(),
             deadlines: BTreeSet::new(),
             polled: Vec::new(),
@@ -202,20 +191,16 @@ impl Scheduler {
         if let (Some(thread), Some(one_in)) = (self.current, self.odds.stall)
             && self.rng.random_ratio(calls.min(one_in.get()), one_in.get())
         {
-            self.stall(thread, now, None);
+            let factor = if self.rng.random_ratio(1, LONG_STALL_ONE_IN) { LONG_STALL_FACTOR } else { 1 };
+            let length = Duration::from_micros(self.rng.random_range(1..=STALL_US_MAX * factor));
+            self.stall_for(thread, now, length, None);
         }
         Ok(self.current)
     }
 
     /// How many calls the current thread can make without a stop, because no other thread would be chosen at them.
     pub(super) fn calls_without_choice(&self) -> usize {
-        if !self.allows_buffering {
-            0
-        } else if self.runnable.len() <= 1 {
-            CALLS_MAX
-        } else {
-            self.calls_left.min(CALLS_MAX - 1)
-        }
+        if self.runnable.len() <= 1 { CALLS_MAX } else { self.calls_left.min(CALLS_MAX - 1) }
     }
 
     pub(super) const fn note_buffered_call(&mut self) {
@@ -256,14 +241,7 @@ impl Scheduler {
         self.compilers.iter().copied().find(|thread| self.runnable.contains(thread))
     }
 
-    /// Whether the current thread is preempted after its call, and after how many instructions.
-    pub(super) fn draw_preemption(&mut self) -> Option<u32> {
-        self.draw(self.odds.preempt).then(|| self.rng.random_range(1..=PREEMPT_INSTRUCTIONS_MAX))
-    }
-
-    pub(super) fn stall(&mut self, thread: ThreadId, now: Time, address: Option<u64>) {
-        let factor = if self.rng.random_ratio(1, LONG_STALL_ONE_IN) { LONG_STALL_FACTOR } else { 1 };
-        let length = Duration::from_micros(self.rng.random_range(1..=STALL_US_MAX * factor));
+    pub(crate) fn stall_for(&mut self, thread: ThreadId, now: Time, length: Duration, address: Option<u64>) {
         self.park(thread, Wait::until(now + length));
         self.stall = Some(Stall { thread, length, address });
     }
@@ -285,7 +263,7 @@ impl Scheduler {
         self.compilers.remove(&thread);
     }
 
-    pub(super) fn park(&mut self, thread: ThreadId, wait: Wait) {
+    pub(crate) fn park(&mut self, thread: ThreadId, wait: Wait) {
         self.take_off_cpu(thread);
         self.parked.insert(thread, Parked::Until(wait.deadline));
         if wait.deadline != Time::NEVER {
@@ -389,9 +367,5 @@ impl Scheduler {
             self.polled.retain(|(other, ..)| *other != thread);
         }
         true
-    }
-
-    fn draw(&mut self, one_in: Option<NonZeroU32>) -> bool {
-        one_in.is_some_and(|one_in| self.rng.random_ratio(1, one_in.get()))
     }
 }

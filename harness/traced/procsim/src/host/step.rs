@@ -12,20 +12,20 @@ use super::exit::Exit;
 use super::monitor;
 use super::process::Progress;
 use super::{Host, Process, ProcessId, Shared, Thread, ThreadId, Wait};
-use crate::buffered::trampoline::{self, BREAKPOINT};
+use crate::buffered::trampoline;
 use crate::clock::Clock;
+use crate::code::AfterTrap;
 use crate::error::StepError;
 use crate::launch::Role;
 use crate::procfs::Status;
 use crate::spin::{Halt, Spin};
 use crate::time::{Time, nanos};
 use crate::trace::Entry;
-use crate::tracee::{Call, SYSCALL_INSTRUCTION, Stop, Tracee};
+use crate::tracee::{Call, Stop, Tracee};
 use crate::{cpuid, hardware_rng, vdso};
 
 const RDTSC: [u8; 2] = [0x0f, 0x31];
 const RDTSCP: [u8; 3] = [0x0f, 0x01, 0xf9];
-const PUSHF: u8 = 0x9c;
 
 /// The time stamp counter runs at 2 GHz.
 const CYCLES_PER_NS: u64 = 2;
@@ -74,6 +74,7 @@ impl Step<'_> {
         if LONG_RUN_STEPS <= self.host.steps_since_idle {
             self.need_monitor_until(Time::NEVER);
         }
+        self.set_breakpoints()?;
         if let Some(spin) = self.thread.spin.take() {
             return self.continue_spin(spin);
         }
@@ -122,11 +123,6 @@ impl Step<'_> {
             self.thread.tracee.resume(0)?;
             return Ok(Some(Exit::Process));
         }
-        if is_simple(call)
-            && let Some(instructions) = self.host.scheduler.draw_preemption()
-        {
-            return self.preempt(instructions);
-        }
         self.run_on(Some(call))
     }
 
@@ -159,16 +155,30 @@ impl Step<'_> {
                 Next::Exit(exit) => return Ok(Some(exit)),
             };
             self.publish(self.host.scheduler.calls_without_choice());
+            let halt = self.resume_past_breakpoints(signal)?;
+            self.account()?;
+            next = halt.map_or(Ok(Next::EndStep), |halt| self.react_to_halt(halt, call))?;
+        }
+        Ok(None)
+    }
+
+    /// `None` if the thread is stalled at a breakpoint.
+    fn resume_past_breakpoints(&mut self, mut signal: i32) -> Result<Option<Halt>, StepError> {
+        self.shared.trace.describer.forget_buffered();
+        loop {
             let halt = if self.shared.trace.is_listing(self.host.now) {
                 self.resume_and_observe(signal)?
             } else {
                 self.thread.tracee.resume(signal)?;
                 self.shared.spins.wait(&self.thread.tracee)?
             };
-            self.account()?;
-            next = self.react_to_halt(halt, call)?;
+            let is_trap = matches!(halt, Halt::Stop(Stop::Signal(libc::SIGTRAP)));
+            match if is_trap { self.pass_breakpoint()? } else { AfterTrap::NotOurs } {
+                AfterTrap::NotOurs => return Ok(Some(halt)),
+                AfterTrap::GoesOn => signal = 0,
+                AfterTrap::IsStalled => return Ok(None),
+            }
         }
-        Ok(None)
     }
 
     fn continue_spin(&mut self, spin: Spin) -> Result<Option<Exit>, StepError> {
@@ -189,31 +199,6 @@ impl Step<'_> {
                 Ok(Next::EndStep)
             }
         }
-    }
-
-    /// Runs up to so many instructions one by one, which counts them exactly, and then stalls the thread.
-    fn preempt(&mut self, instructions: u32) -> Result<Option<Exit>, StepError> {
-        self.publish(0);
-        for _ in 0..instructions {
-            let code = self.code_at(self.thread.tracee.registers()?.rip);
-            let has_made_call = self.thread.tracee.pending_call().is_none();
-            // `pushf` would show the trap flag to the program, and a breakpoint would look like the end of the single step.
-            if has_made_call
-                && (code.starts_with(&SYSCALL_INSTRUCTION) || matches!(code[0], PUSHF | BREAKPOINT))
-            {
-                break;
-            }
-            let stop = self.thread.tracee.single_step()?;
-            if stop != Stop::Signal(libc::SIGTRAP) {
-                self.account()?;
-                let next = self.react(stop, None)?;
-                return self.run_from(next, None);
-            }
-        }
-        self.account()?;
-        let address = self.thread.tracee.registers()?.rip;
-        self.host.scheduler.stall(self.thread.id, self.host.now, Some(address));
-        Ok(None)
     }
 
     /// `call` is the one with which the step began.
@@ -376,13 +361,4 @@ impl Step<'_> {
         self.host.scheduler.note_descriptors_changed();
         self.account_buffered_calls()
     }
-}
-
-/// Whether a call is frequent, and creates or ends nothing.
-fn is_simple(call: Call) -> bool {
-    use Sysno::{fcntl, fdatasync, fsync, futex, pread64, pwrite64, read, recvfrom, sendto, write};
-    matches!(
-        call.kind(),
-        Some(fcntl | fdatasync | fsync | futex | pread64 | pwrite64 | read | recvfrom | sendto | write)
-    )
 }

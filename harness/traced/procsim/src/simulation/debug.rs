@@ -11,7 +11,9 @@ use rustix::io::{ioctl_fionbio, ioctl_fionread};
 use super::Simulation;
 use crate::debug::breakpoint::Watch;
 use crate::debug::core_file::Dump;
-use crate::debug::{Breakpoint, Cause, Console, CoreFile, Ending, Modules, ProcessInfo, Stack, threads};
+use crate::debug::{
+    Breakpoint, Cause, Console, CoreFile, Ending, Goroutine, Modules, ProcessInfo, Stack, goroutines, threads,
+};
 use crate::descriptor::Inode;
 use crate::host::{Process, ProcessId, Thread};
 use crate::net::LATENCY_MIN;
@@ -85,8 +87,16 @@ impl Simulation {
         stacks
     }
 
+    /// The goroutines of a process that are on no thread.
+    pub fn goroutines(&mut self, host: HostId, process: i32) -> io::Result<Vec<Goroutine>> {
+        let mut threads = self.hosts[usize::from(host.0)].threads.values();
+        let Some(thread) = threads.find(|thread| thread.process.0 == process) else { return Ok(Vec::new()) };
+        goroutines::parked(&thread.tracee, &mut self.shared.trace.describer.modules)
+    }
+
     /// Writes a core file of a process to `directory`, which exists.
     pub fn write_core(&self, host: HostId, process: i32, directory: &Path) -> io::Result<CoreFile> {
+        self.remove_breakpoints(host, process)?;
         let found = self.process(host, process)?;
         let ending = if found.is_stopped { self.last_ending(host, process) } else { None };
         Dump { id: ProcessId(process), process: found, threads: self.threads(host, process), ending }
@@ -97,6 +107,7 @@ impl Simulation {
     ///
     /// The process stays stopped. If it is resumed, its system calls fail. The simulation must not run any more.
     pub fn detach(&mut self, host: HostId, process: i32) -> io::Result<i32> {
+        self.remove_breakpoints(host, process)?;
         let pid = self.process(host, process)?.pid;
         self.threads(host, process).iter().try_for_each(|thread| threads::detach(pid, &thread.tracee))?;
         Ok(pid.as_raw())
@@ -161,6 +172,12 @@ impl Simulation {
             }
         }
         Ok(self.last_ending(host, guest.0).map_or(Cause::Signal(libc::SIGKILL), |ending| ending.cause).code())
+    }
+
+    /// A debugger should see the code as it is in the files.
+    fn remove_breakpoints(&self, host: HostId, process: i32) -> io::Result<()> {
+        let code = &self.process(host, process)?.code;
+        self.threads(host, process).first().map_or(Ok(()), |thread| code.remove_breakpoints(&thread.tracee))
     }
 
     fn watch(&mut self) -> &mut Watch {

@@ -47,7 +47,7 @@ impl Console for Script {
 }
 
 /// `None` if the compiler is not installed.
-fn build(name: &str, compiler: &mut Command, file: &str) -> Option<PathBuf> {
+pub(crate) fn build(name: &str, compiler: &mut Command, file: &str) -> Option<PathBuf> {
     let _alone = alone();
     // Another test process may be running the program of an earlier build.
     let fresh = built(name).with_extension(std::process::id().to_string());
@@ -131,6 +131,23 @@ fn each_thread_shows_its_functions_and_its_call() {
     assert_eq!((&*reader.name, reader.call.as_deref(), reader.is_waiting), ("reader", Some("read"), true));
     check(handler, &["pause", "in_handler", "<signal handler called>", "raise", "signal_self"]);
     assert_eq!(handler.name, "\\u{1b}[2Jhandler");
+}
+
+#[test]
+fn a_stack_has_lines_and_inlined_functions() {
+    let mut compiler = Command::new("cc");
+    compiler.args(["-O2", "-g", "-w", "-pthread", "-Dnoinline=always_inline"]);
+    let program = build("stacks-inlined", &mut compiler, "stacks.c").expect("there is a C compiler");
+    let Some(mut cluster) = started(&program, &["wait"]) else { return };
+    run_to(&mut cluster, at(1.5));
+    let frames = Vec::from_iter(stacks(&mut cluster, FIRST)[0].frames.iter().map(ToString::to_string));
+    let line_of = |text| 1 + include_str!("../programs/stacks.c").lines().position(|it| it.contains(text)).unwrap();
+    let file = source("stacks.c");
+    let expected = [
+        format!("fail (inlined)  {}:{}", file.display(), line_of("*nowhere : pause()")),
+        format!("main  {}:{}", file.display(), line_of("1 + fail(")),
+    ];
+    assert!(frames.windows(2).any(|pair| pair == expected), "{frames:#?}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Runs small programs in simulations.
 
 mod cluster;
+mod code;
 mod deadlines;
 mod debug;
 mod disks;

@@ -85,6 +85,7 @@ impl Session {
         for process in self.choose(stopped, node, stopped.processes(node))? {
             let threads = stopped.stacks(node, &process)?;
             terminal::print(&stacks::text(&process, &threads, ending))?;
+            terminal::print(&stacks::goroutines(&stopped.goroutines(node, &process)?))?;
         }
         Ok(terminal::print("\n")?)
     }

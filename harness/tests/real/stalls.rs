@@ -1,0 +1,137 @@
+//! Inside unmodified programs: threads that stall between system calls, and functions that no run has entered.
+
+use serde_json::Value;
+
+use crate::branches::{first_failure, planted};
+use crate::image_builder::ImageBuilder;
+use crate::program::Workdir;
+use crate::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    ("a_race_in_c_is_found_and_shrinks_to_one_stall_in_its_window", || shrinks(&in_c("-g"), "append", "race.c")),
+    ("a_race_in_stripped_go_is_found_and_shrinks_to_one_stall_in_its_window", || {
+        in_go().iter().for_each(|workdir| shrinks(workdir, "main.add", "race.go"));
+    }),
+    ("a_race_of_a_stripped_program_in_an_image_is_found", in_image),
+    ("programs_without_a_race_survive_their_stalls", fixed),
+    ("a_stall_that_stops_no_thread_is_no_test", no_stall),
+    ("a_series_lists_the_functions_of_c_that_no_run_has_entered", || {
+        unreached(&in_c("-g"), "forget_everything");
+    }),
+    ("a_series_lists_the_functions_of_go_that_no_run_has_entered", || {
+        in_go().iter().for_each(|workdir| unreached(workdir, "main.forgetEverything"));
+    }),
+    ("go_has_parked_goroutines_and_two_cpus_in_most_seeds", goroutines),
+];
+
+const SERVER: &str = "nodes = 1\ndurable = false\nready = { tcp = '{ip}:8000' }\n\
+    client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
+    operations.append = { method = 'POST', path = '/{key}/{value|text}' } }\n";
+
+const RUN: &str = "run --world sim --system kv.toml --workload append --seed 1";
+
+/// Nothing here says what kind of bug to look for.
+const SEARCH: &str = "--nemesis all --runs 100 --fail-fast --json";
+
+fn in_c(flag: &str) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("race.c", include_str!("race.c"));
+    workdir.spawn(workdir.command("cc").args(["-O2", "-pthread", flag, "-o", "race", "race.c"])).end().exits(0);
+    workdir.write("kv.toml", format!("run = ['./race']\n{SERVER}"));
+    workdir
+}
+
+/// `None` if Go is not installed.
+fn in_go() -> Option<Workdir> {
+    let workdir = Workdir::new();
+    workdir.write("race.go", include_str!("race.go"));
+    let mut go = workdir.command("go");
+    go.args(["build", "-ldflags=-s -w", "race.go"]).env("CGO_ENABLED", "0").env("GOCACHE", workdir.path("cache"));
+    let Ok(status) = go.status() else {
+        skipped::because("go", "it is not installed");
+        return None;
+    };
+    assert!(status.success());
+    workdir.write("kv.toml", format!("run = ['./race']\n{SERVER}"));
+    Some(workdir)
+}
+
+fn fix(workdir: &Workdir) {
+    workdir.write("kv.toml", format!("run = ['./race', 'fixed']\n{SERVER}"));
+}
+
+fn shrinks(workdir: &Workdir, function: &str, source: &str) {
+    let series = workdir.call(&format!("{RUN} {SEARCH}")).exits(1);
+    let (run, _) = first_failure(workdir, &series.printed);
+    assert_eq!(workdir.json(&format!("{run}/results.json"))["repetition"]["result"], "exact");
+    let line = 1 + workdir.read(source).lines().position(|line| line.contains("the window")).expect("it is marked");
+    let needs = format!("The failure needs a thread to stall in {function} (");
+    workdir.call(&format!("shrink {run} --jobs 1")).exits(1).says(&[&needs, &format!("{source}:{line})")]);
+    let schedule = workdir.read("store/latest/schedule.toml");
+    assert_eq!(["[[fault]]", "fault = \"stall.race+0x"].map(|text| schedule.matches(text).count()), [1, 1]);
+    workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
+    assert!(workdir.read("store/latest/report.html").contains(&format!("was stalled in {function}")));
+}
+
+fn in_image() {
+    let workdir = in_c("-s");
+    workdir.write("race.tar", ImageBuilder::with(&[]).program(&workdir.path("race")).archive("race"));
+    workdir.write("kv.toml", format!("image = 'race.tar'\nrun = ['race']\n{SERVER}"));
+    let series = workdir.call(&format!("{RUN} {SEARCH}")).exits(1);
+    let (run, _) = first_failure(&workdir, &series.printed);
+    workdir.call(&format!("inspect {run}")).says(&["was stalled in a function without a name (race+0x"]);
+    assert!(!workdir.path(&format!("{run}/unreached.txt")).exists());
+}
+
+fn fixed() {
+    for workdir in [in_c("-g")].into_iter().chain(in_go()) {
+        fix(&workdir);
+        workdir.call(&format!("{RUN} --nemesis stall --time-limit 5s --runs 8")).exits(0).omits(&["not exercised"]);
+        let faults = workdir.json("store/latest/results.json")["faults"].take();
+        let is_stall = |fault: &&Value| fault["family"] == "stall" && fault["verified"] == true;
+        assert!(3 < faults.as_array().expect("it is a list").iter().filter(is_stall).count(), "{faults}");
+    }
+}
+
+fn no_stall() {
+    let interpreted = planted("correct");
+    let options = "-s planted.toml -w register -c 1 -r 10 --time-limit 1s --nemesis stall";
+    interpreted.run(&format!("{options} --world sim")).exits(2);
+    interpreted.run(options).exits(254).says(&["needs --world sim"]);
+
+    let workdir = in_c("-g");
+    workdir.write("stall.toml", "fault = [{ from = '0s', until = '1s', fault = 'stall.race+0x1' }]");
+    let run = workdir.call(&format!("{RUN} -r 10 --time-limit 1s --schedule stall.toml"));
+    run.exits(2).says(&["no thread of n1 reached race+0x1"]);
+}
+
+fn unreached(workdir: &Workdir, function: &str) {
+    fix(workdir);
+    let options = "--nemesis stall --time-limit 2s --runs 2";
+    workdir.call(&format!("{RUN} {options}")).exits(0).says(&["unreached   1 function of race", function]);
+    let lcov = workdir.read("store/latest/coverage.lcov");
+    assert!(lcov.contains(&format!("FNDA:0,{function}\n")) && lcov.contains("serve\n"), "{lcov}");
+    assert_eq!(lcov.matches("FNDA:0").count(), 1, "{lcov}");
+    assert!(workdir.read("store/latest/unreached.txt").contains(function));
+    // A replay measures nothing.
+    workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+}
+
+fn goroutines() {
+    let Some(workdir) = in_go() else { return };
+    workdir.write("cpus.go", "package main\nimport \"runtime\"\nfunc main() { println(runtime.NumCPU(), \"CPUs\") }");
+    let mut go = workdir.command("go");
+    assert!(go.args(["build", "cpus.go"]).env("GOCACHE", workdir.path("cache")).status().is_ok_and(|it| it.success()));
+    workdir.write("kv.toml", format!("run = './cpus && exec ./race'\n{SERVER}"));
+    let run = "run --world sim --system kv.toml --workload append --time-limit 1s";
+    for (seed, cpus) in [(48, "1 CPUs"), (1, "2 CPUs")] {
+        workdir.call(&format!("{run} --seed {seed}")).exits(0);
+        assert!(workdir.read("store/latest/n1/stderr.log").contains(cpus));
+    }
+    workdir.call("inspect latest --at 0.5s --stacks").exits(0).says(&["goroutine 1: parked", "main.main  ", "(inlined)"]);
+
+    let test = workdir.read("store/latest/test.toml");
+    workdir.write("store/latest/test.toml", test.replace("generator = 5", "generator = 4"));
+    workdir.call("replay latest");
+    assert!(workdir.read("store/latest/n1/stderr.log").contains("1 CPUs"));
+}

@@ -1,0 +1,59 @@
+//! What the owner of a simulation can do inside the programs under test.
+
+use std::io;
+use std::path::PathBuf;
+
+use super::Simulation;
+use crate::{HostId, Site, StallId, StalledThread};
+
+impl Simulation {
+    /// Only the programs that are started with this environment variable are under test, and those that they start.
+    pub const fn test_programs_with(&mut self, variable: &'static str) {
+        self.shared.variable_under_test = Some(variable);
+    }
+
+    /// Go programs under test that start from now on see two CPUs. Their threads still take turns.
+    pub const fn give_go_two_cpus(&mut self) {
+        self.shared.cpus_of_go = 2;
+    }
+
+    /// The programs under test that start from now on note the functions that they enter in `directory`, for [`binaries::coverage`].
+    pub fn measure_coverage(&mut self, directory: PathBuf) {
+        self.shared.coverage.directory = Some(directory);
+    }
+
+    /// Notes for the coverage that the programs which run now are servers.
+    pub fn note_servers(&self) -> io::Result<()> {
+        let mut processes = self.hosts.iter().flat_map(|host| host.processes.values());
+        processes.try_for_each(|process| self.shared.coverage.note_server(&process.code))
+    }
+
+    /// Whether a program under test that runs on the host has code in which a thread can be stalled.
+    pub fn can_stall(&mut self, host: HostId) -> io::Result<bool> {
+        let host = &mut self.hosts[usize::from(host.0)];
+        for thread in host.threads.values() {
+            let process = host.processes.get_mut(&thread.process).expect("a thread belongs to a process");
+            let has_sites = process.code.has_sites(thread.tracee.tid(), &mut self.shared.binaries)?;
+            if has_sites {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Stalls the next thread of a host that reaches `site`, or else one at a site that `seed` chooses among those that run. That causes
+    /// [`Event::Stalled`](crate::Event::Stalled). The other threads go on. The request outlasts a restart of the host.
+    pub fn request_stall(&mut self, host: HostId, id: StallId, site: Option<Site>, seed: u64) {
+        self.host_at_present(host).stalls.request(id, site, seed);
+    }
+
+    /// The thread that a request has stalled, if it has. It may have been killed since.
+    pub fn stalled_thread(&self, host: HostId, id: StallId) -> Option<&StalledThread> {
+        self.host(host).stalls.begun(id)
+    }
+
+    /// Lets that thread go on, or withdraws the request.
+    pub fn end_stall(&mut self, host: HostId, id: StallId) {
+        self.host_at_present(host).end_stall(id);
+    }
+}

@@ -1,0 +1,42 @@
+//! Stalls single threads of simulated nodes.
+
+use std::io;
+
+use nemesis::machine::Threads;
+use nemesis::{FaultId, Site, StalledThread};
+use procsim::StallId;
+use replication_core::NodeId;
+
+use super::TracedCluster;
+
+impl Threads for TracedCluster {
+    fn can_stall(&mut self, node: NodeId) -> io::Result<bool> {
+        self.simulation.can_stall(self.hosts.id(node))
+    }
+
+    fn request_stall(&mut self, id: FaultId, node: NodeId, site: Option<Site>, seed: u64) {
+        let site = site.map(|site| procsim::Site { file: site.file().to_owned(), address: site.address });
+        self.simulation.request_stall(self.hosts.id(node), StallId(id.0), site, seed);
+    }
+
+    fn has_stalled(&self, id: FaultId, node: NodeId) -> bool {
+        self.simulation.stalled_thread(self.hosts.id(node), StallId(id.0)).is_some()
+    }
+
+    fn stalled_thread(&self, id: FaultId, node: NodeId) -> Option<StalledThread> {
+        let thread = self.simulation.stalled_thread(self.hosts.id(node), StallId(id.0))?;
+        Some(StalledThread {
+            age: self.simulation.now().saturating_sub(thread.since),
+            site: thread
+                .site
+                .to_string()
+                .parse()
+                .expect("the simulation shortens names to what a schedule can hold"),
+            place: thread.place(),
+        })
+    }
+
+    fn end_stall(&mut self, id: FaultId, node: NodeId) {
+        self.simulation.end_stall(self.hosts.id(node), StallId(id.0));
+    }
+}
