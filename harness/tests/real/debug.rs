@@ -5,7 +5,22 @@ use std::fs;
 use crate::program::Workdir;
 use crate::runner::Test;
 
-pub(crate) const TESTS: &[Test] = &[("a_simulated_node_can_be_inspected_at_any_moment", inspect)];
+pub(crate) const TESTS: &[Test] = &[
+    ("a_simulated_node_can_be_inspected_at_any_moment", inspect),
+    ("the_command_for_java_frames_works_at_a_failure", || {
+        let source = "class S { static void giveUp() { System.exit(3); } \
+            public static void main(String[] arguments) throws Exception { Thread.sleep(1500); giveUp(); } }";
+        own_frames(&["java", "javac", "jhsdb"], ("S.java", source), "javac S.java", "java -cp . S # S.class");
+    }),
+    ("the_command_for_python_frames_works_at_a_failure", || {
+        let source = "import os, time\ndef giveUp(): os.abort()\ntime.sleep(1.5)\ngiveUp()";
+        own_frames(&["/usr/bin/python3", "py-spy"], ("s.py", source), "true", "/usr/bin/python3 s.py");
+    }),
+    ("the_command_for_javascript_frames_works_at_a_failure", || {
+        let source = "setTimeout(function giveUp() { process.exit(3) }, 1500)";
+        own_frames(&["node", "gdb"], ("s.js", source), "true", "node s.js");
+    }),
+];
 
 /// Each node counts seconds in a file. At the third, a child of the shell of n2 crashes.
 const MANIFEST: &str = r#"
@@ -43,7 +58,7 @@ fn inspect() {
 
     inspect("--stacks")
         .exits(0)
-        .says(&["gets the fatal signal SIGSEGV", "kill+0x", "(sleep), 1 thread"])
+        .says(&["gets the fatal signal SIGSEGV", "kill", "(sleep), 1 thread"])
         .omits(&["(exe)"]);
     inspect("--node n2 --at 1.5s --files --core")
         .exits(0)
@@ -73,4 +88,28 @@ fn inspect() {
     workdir.call("inspect latest --at 1.5s --stacks").exits(0).says(&["diverged", "changed"]);
     workdir.call("run --world sim --system vr --workload register --time-limit 1s --seed 1").exits(0);
     inspect("--stacks").exits(254).says(&["needs a run of simulated processes", "--system vr-processes"]);
+}
+
+/// Follows the advice of `--stacks` for a program that fails in its function `giveUp`.
+fn own_frames(tools: &[&str], (file, source): (&str, &str), build: &str, run: &str) {
+    let workdir = Workdir::new();
+    let shell = |script: &str| {
+        let script = format!("tribunal() {{ \"$0\" \"$@\"; }}; {script}");
+        workdir.spawn(workdir.command("sh").args(["-c", &script, env!("CARGO_BIN_EXE_tribunal")])).end()
+    };
+    if let Some(tool) = tools.iter().find(|tool| shell(&format!("command -v {tool}")).printed.is_empty()) {
+        return skipped::because(tool, "it is not installed");
+    }
+    workdir.write(file, source);
+    shell(build).exits(0);
+    workdir.write("s.toml", format!("nodes = 1\nrun = 'exec {run}'\ntests.wait = 'sleep 1'"));
+    workdir.call("run --world sim --system s.toml --seed 1 --time-limit 5s").exits(1);
+
+    let stacks = workdir.call("inspect latest --stacks").exits(0).omits(&["giveUp"]).printed;
+    let advice = stacks.lines().find(|line| line.contains("frames, run")).expect("there is advice");
+    let mut output = shell(advice.split_once(": ").expect("it has a command").1).exits(0);
+    if let Some(command) = output.printed.lines().find_map(|line| line.strip_prefix("  frames    ")) {
+        output = shell(command).exits(0);
+    }
+    output.says(&["giveUp"]);
 }

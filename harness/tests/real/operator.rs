@@ -121,7 +121,9 @@ fn exit_while_leaving() {
 }
 
 fn wiped_files() {
-    let workdir = app("run = 'cat conf; echo rewritten >conf; exec sleep 1000'\nfiles.conf = 'first '\nmembership = {}");
+    let workdir = app(
+        "run = 'cat conf; echo rewritten >conf; exec sleep 1000'\nfiles.conf = 'first '\nmembership = {}",
+    );
     let wipe = "{ from = '0.3s', until = '1s', fault = 'wipe', target = ['n1'] }";
     simulate(&workdir, &[wipe], "--time-limit 1.5s").exits(0);
     assert_eq!(printed(&workdir, "n1").trim_end(), "first first");

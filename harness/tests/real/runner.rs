@@ -11,7 +11,8 @@ use crate::{
     DOCTOR, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
     images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, operator,
-    reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands, traced, watches,
+    reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands, traced,
+    watches,
 };
 
 /// A test: the claim that is its name, and the function that panics unless it holds.

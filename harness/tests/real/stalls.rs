@@ -8,7 +8,9 @@ use crate::program::Workdir;
 use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_race_in_c_is_found_and_shrinks_to_one_stall_in_its_window", || shrinks(&in_c("-g"), "append", "race.c")),
+    ("a_race_in_c_is_found_and_shrinks_to_one_stall_in_its_window", || {
+        shrinks(&in_c("-g"), "append", "race.c")
+    }),
     ("a_race_in_stripped_go_is_found_and_shrinks_to_one_stall_in_its_window", || {
         in_go().iter().for_each(|workdir| shrinks(workdir, "main.add", "race.go"));
     }),
@@ -36,7 +38,10 @@ const SEARCH: &str = "--nemesis all --runs 100 --fail-fast --json";
 fn in_c(flag: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.write("race.c", include_str!("race.c"));
-    workdir.spawn(workdir.command("cc").args(["-O2", "-pthread", flag, "-o", "race", "race.c"])).end().exits(0);
+    workdir
+        .spawn(workdir.command("cc").args(["-O2", "-pthread", flag, "-o", "race", "race.c"]))
+        .end()
+        .exits(0);
     workdir.write("kv.toml", format!("run = ['./race']\n{SERVER}"));
     workdir
 }
@@ -46,7 +51,9 @@ fn in_go() -> Option<Workdir> {
     let workdir = Workdir::new();
     workdir.write("race.go", include_str!("race.go"));
     let mut go = workdir.command("go");
-    go.args(["build", "-ldflags=-s -w", "race.go"]).env("CGO_ENABLED", "0").env("GOCACHE", workdir.path("cache"));
+    go.args(["build", "-ldflags=-s -w", "race.go"])
+        .env("CGO_ENABLED", "0")
+        .env("GOCACHE", workdir.path("cache"));
     let Ok(status) = go.status() else {
         skipped::because("go", "it is not installed");
         return None;
@@ -64,7 +71,8 @@ fn shrinks(workdir: &Workdir, function: &str, source: &str) {
     let series = workdir.call(&format!("{RUN} {SEARCH}")).exits(1);
     let (run, _) = first_failure(workdir, &series.printed);
     assert_eq!(workdir.json(&format!("{run}/results.json"))["repetition"]["result"], "exact");
-    let line = 1 + workdir.read(source).lines().position(|line| line.contains("the window")).expect("it is marked");
+    let line =
+        1 + workdir.read(source).lines().position(|line| line.contains("the window")).expect("it is marked");
     let needs = format!("The failure needs a thread to stall in {function} (");
     workdir.call(&format!("shrink {run} --jobs 1")).exits(1).says(&[&needs, &format!("{source}:{line})")]);
     let schedule = workdir.read("store/latest/schedule.toml");
@@ -86,7 +94,10 @@ fn in_image() {
 fn fixed() {
     for workdir in [in_c("-g")].into_iter().chain(in_go()) {
         fix(&workdir);
-        workdir.call(&format!("{RUN} --nemesis stall --time-limit 5s --runs 8")).exits(0).omits(&["not exercised"]);
+        workdir
+            .call(&format!("{RUN} --nemesis stall --time-limit 5s --runs 8"))
+            .exits(0)
+            .omits(&["not exercised"]);
         let faults = workdir.json("store/latest/results.json")["faults"].take();
         let is_stall = |fault: &&Value| fault["family"] == "stall" && fault["verified"] == true;
         assert!(3 < faults.as_array().expect("it is a list").iter().filter(is_stall).count(), "{faults}");
@@ -119,16 +130,28 @@ fn unreached(workdir: &Workdir, function: &str) {
 
 fn goroutines() {
     let Some(workdir) = in_go() else { return };
-    workdir.write("cpus.go", "package main\nimport \"runtime\"\nfunc main() { println(runtime.NumCPU(), \"CPUs\") }");
+    workdir.write(
+        "cpus.go",
+        "package main\nimport \"runtime\"\nfunc main() { println(runtime.NumCPU(), \"CPUs\") }",
+    );
     let mut go = workdir.command("go");
-    assert!(go.args(["build", "cpus.go"]).env("GOCACHE", workdir.path("cache")).status().is_ok_and(|it| it.success()));
+    assert!(
+        go.args(["build", "cpus.go"])
+            .env("GOCACHE", workdir.path("cache"))
+            .status()
+            .is_ok_and(|it| it.success())
+    );
     workdir.write("kv.toml", format!("run = './cpus && exec ./race'\n{SERVER}"));
     let run = "run --world sim --system kv.toml --workload append --time-limit 1s";
-    for (seed, cpus) in [(48, "1 CPUs"), (1, "2 CPUs")] {
+    for (seed, cpus) in [(32, "1 CPUs"), (1, "2 CPUs")] {
         workdir.call(&format!("{run} --seed {seed}")).exits(0);
         assert!(workdir.read("store/latest/n1/stderr.log").contains(cpus));
     }
-    workdir.call("inspect latest --at 0.5s --stacks").exits(0).says(&["goroutine 1: parked", "main.main  ", "(inlined)"]);
+    workdir.call("inspect latest --at 0.5s --stacks").exits(0).says(&[
+        "goroutine 1: parked",
+        "main.main  ",
+        "(inlined)",
+    ]);
 
     let test = workdir.read("store/latest/test.toml");
     workdir.write("store/latest/test.toml", test.replace("generator = 5", "generator = 4"));

@@ -75,6 +75,7 @@ fn anomaly(run: &CommandRun, faults: &[FaultRecord]) -> Option<Anomaly> {
     };
     let CommandFailure { status, output, log, .. } = failure;
     let mut labels = Vec::from_iter(during(run, faults).map(FaultRecord::label));
+    labels.dedup();
     labels.drain(..labels.len().saturating_sub(FAULTS_MAX));
     let under = if labels.is_empty() { "no fault".to_owned() } else { labels.join(", ") };
     let mut sentence =

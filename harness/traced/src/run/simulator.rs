@@ -27,8 +27,8 @@ use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
 use crate::world::{Trace, TracedConfig, TracedWorld};
 
-/// With two CPUs, other goroutines run while one is stalled. With one, they run in orders that two hardly give.
-const ONE_CPU_FOR_GO_ONE_IN: u64 = 4;
+/// With two CPUs, other goroutines run while one is stalled. With one, a program makes far fewer system calls.
+const ONE_CPU_FOR_GO_ONE_IN: u64 = 3;
 
 /// A world, and what it has written so far.
 pub(crate) struct Simulator {

@@ -94,11 +94,6 @@ async fn stall(script: &Script, node: NodeId) -> Option<()> {
         Some(pause) => pause,
         None => script.cut_off(&[node]).await?,
     };
-    // A new primary would forget a change of the members that has got stuck.
-    if script.observed().snapshot.cluster_state.operator.changing == Some(node) {
-        script.sleep(script.failovers(2.0..=4.0)).await;
-        return Some(());
-    }
     script.end_by_ids(earlier).await;
     if script.primary() == Some(node) {
         script.failover(&[node]).await?;

@@ -36,7 +36,7 @@ const FILES_WEIGHT_OF_ONE_NODE: f64 = 120.0;
 const OVERLAP_WEIGHT: f64 = 60.0;
 const LAG_WEIGHT: f64 = 15.0;
 
-/// The weights of stalls, if they are the only name of `--nemesis`. Each stall tries one of thousands of places, so there must be many.
+/// The weights of stalls, which are divided by the number of other names in `--nemesis`. Each stall tries one of thousands of places, so there must be many.
 const STALLS: [(Scenario, f64); 4] = [
     (Scenario::StallsUnderLoad, 120.0),
     (Scenario::StallInRestart, 20.0),
@@ -159,7 +159,7 @@ impl Scheduler {
         }
         shares.shuffle(&mut *script.rng());
         if script.allows(FaultFamily::Stall) {
-            shares.extend(STALLS.map(|(scenario, weight)| share((scenario, weight / (names + 1.0)))));
+            shares.extend(STALLS.map(|(scenario, weight)| share((scenario, weight / names.max(1.0)))));
         }
         Ok(Self { script, attacks, shares, usual_success_rate: 0.0, stall_scenarios: 0 })
     }

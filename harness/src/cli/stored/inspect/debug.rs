@@ -1,6 +1,7 @@
 //! Looks inside the nodes of a run of simulated processes, by replaying it up to a moment.
 
 mod console;
+mod runtimes;
 mod session;
 mod stacks;
 
@@ -43,7 +44,8 @@ impl InspectArgs {
         recorded.restore_schedule(&mut case)?;
         let nodes = case.test.roster().all_nodes();
         let node = self.node.as_deref().map(|name| find_node(&nodes, name)).transpose()?;
-        let target = target(self.around.unwrap_or(At::Failure), node, &directory, &results)?;
+        let at = self.around.unwrap_or(At::Failure);
+        let target = target(at, node, &directory, &results)?;
         let node = match (node, target, &nodes[..]) {
             (Some(node), ..) | (None, _, &[node]) => Some(node),
             (None, Target::Exit { node, .. }, _) if self.inside.needs_node() => Some(node),
@@ -64,6 +66,7 @@ impl InspectArgs {
             args: self.inside,
             node,
             nodes,
+            at,
             origin: replayer.origin(),
             began_ns: results.began_ns.unwrap_or_default(),
             directory: directory.clone(),

@@ -20,6 +20,7 @@ use crate::net::{Phase, SocketRef};
 use crate::sys;
 use crate::time::Time;
 use crate::tracee::Call;
+use crate::vdso::SCRATCH_ADDRESS;
 
 /// A pipe or a socket that is ready for writing takes this much without blocking.
 const WRITE_BYTES_SAFE: usize = libc::PIPE_BUF;
@@ -161,8 +162,8 @@ impl Step<'_> {
                     return Ok(outcome);
                 }
                 // TCP ignores an address, and a Unix socket refuses it.
-                if call.kind() == Some(Sysno::sendto) && call.args[4] != 0 {
-                    call = call.with(4, 0).with(5, 0);
+                if let Some(other) = self.without_address(call)? {
+                    call = other;
                     is_changed = true;
                 }
             }
@@ -199,6 +200,25 @@ impl Step<'_> {
         } else {
             // It may have room although `poll` says otherwise.
             self.write_in_parts(call, descriptor, &buffers)
+        }
+    }
+
+    /// The same send without its address. `None` if it has none.
+    fn without_address(&self, call: Call) -> Result<Option<Call>, StepError> {
+        match call.kind() {
+            Some(Sysno::sendto) if call.args[4] != 0 => Ok(Some(call.with(4, 0).with(5, 0))),
+            Some(Sysno::sendmsg) => {
+                // A `msghdr` begins with the address and its length.
+                let mut header: [u64; size_of::<libc::msghdr>() / 8] =
+                    self.thread.tracee.read_words(call.args[1])?;
+                if header[0] == 0 {
+                    return Ok(None);
+                }
+                header[..2].fill(0);
+                self.thread.tracee.write_words(SCRATCH_ADDRESS, &header)?;
+                Ok(Some(call.with(1, SCRATCH_ADDRESS)))
+            }
+            _ => Ok(None),
         }
     }
 

@@ -141,7 +141,8 @@ fn a_stack_has_lines_and_inlined_functions() {
     let Some(mut cluster) = started(&program, &["wait"]) else { return };
     run_to(&mut cluster, at(1.5));
     let frames = Vec::from_iter(stacks(&mut cluster, FIRST)[0].frames.iter().map(ToString::to_string));
-    let line_of = |text| 1 + include_str!("../programs/stacks.c").lines().position(|it| it.contains(text)).unwrap();
+    let line_of =
+        |text| 1 + include_str!("../programs/stacks.c").lines().position(|it| it.contains(text)).unwrap();
     let file = source("stacks.c");
     let expected = [
         format!("fail (inlined)  {}:{}", file.display(), line_of("*nowhere : pause()")),

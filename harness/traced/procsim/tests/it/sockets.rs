@@ -27,6 +27,11 @@ fn msg_trunc_discards_input() {
 }
 
 #[test]
+fn a_send_on_a_connection_ignores_its_address() {
+    compare(&SOCKETS, "needless_address");
+}
+
+#[test]
 fn listeners_on_one_port_share_the_connections() {
     compare(&SOCKETS, "shared_port");
 }

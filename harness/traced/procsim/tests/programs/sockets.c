@@ -83,6 +83,14 @@ static void discarded_input(void) {
     say("%s\n", buffer);
 }
 
+static void needless_address(void) {
+    connect_pair();
+    struct sockaddr_in other = {AF_INET, htons(1)};
+    report("sendto", sendto(client, "x", 1, 0, (void *)&other, sizeof other));
+    report("sendmsg", sendmsg(client, &(struct msghdr){&other, sizeof other, &(struct iovec){"y", 1}, 1}, 0));
+    report("read", recv(server, buffer, 2, MSG_WAITALL));
+}
+
 static void shared_port(void) {
     struct pollfd listeners[2];
     address = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -173,6 +181,6 @@ static void signal_driven(void) {
 int main(int count, char **arguments) {
     PROBE(blocking_retry) PROBE(nonblocking_retry) PROBE(options) PROBE(states) PROBE(discarded_input) PROBE(shared_port)
     PROBE(close_during_read) PROBE(datagram_batches) PROBE(datagram_shutdown) PROBE(small_writes) PROBE(signal_driven)
-    PROBE(full_queue)
+    PROBE(full_queue) PROBE(needless_address)
     return 2;
 }

@@ -15,6 +15,7 @@ use trials::runner::traced::debug::{Origin, interrupted};
 use worlds::traced::debug::{CoreFile, ProcessInfo, Stopped, block_interrupts};
 
 use super::console::Streams;
+use super::runtimes::{JS_STACK_ALIAS, Runtime};
 use super::{error_of, missing_node, stacks};
 use crate::cli::CliError;
 use crate::cli::stored::inspect::InsideArgs;
@@ -30,6 +31,7 @@ pub(super) struct Session {
     /// The one that was asked for.
     pub(super) node: Option<NodeId>,
     pub(super) nodes: Vec<NodeId>,
+    pub(super) at: At,
     pub(super) origin: Origin,
     pub(super) began_ns: u64,
     pub(super) directory: RunDirectory,
@@ -86,6 +88,11 @@ impl Session {
             let threads = stopped.stacks(node, &process)?;
             terminal::print(&stacks::text(&process, &threads, ending))?;
             terminal::print(&stacks::goroutines(&stopped.goroutines(node, &process)?))?;
+            if let Some(runtime) = Runtime::of(&process) {
+                let (run, at, pid) = (shell(self.directory.path()), self.at, process.id);
+                let inspect = format!("tribunal inspect {run} --node {node} --at={at} --pid {pid}");
+                terminal::print(&format!("\n    {}\n", plain(&runtime.advice(&inspect))))?;
+            }
         }
         Ok(terminal::print("\n")?)
     }
@@ -106,8 +113,11 @@ impl Session {
                 stopped.write_core(node, &process, &directory)?;
             let search = libraries.map(|copies| format!("set solib-search-path {}", copies.display()));
             let search = search.map(|command| format!(" -iex {}", shell(command))).unwrap_or_default();
-            let command = format!("gdb{search} {} {}", shell(program), shell(core));
+            let command = format!("gdb{search} {} {}", shell(&program), shell(&core));
             terminal::print(&format!("  core      {}\n", plain(&command)))?;
+            if let Some(command) = Runtime::of(&process).and_then(|it| it.core_command(&program, &core)) {
+                terminal::print(&format!("  frames    {}\n", plain(&command)))?;
+            }
         }
         Ok(())
     }
@@ -128,6 +138,9 @@ impl Session {
         gdb.args(["-q", "-iex", &format!("set sysroot /proc/{pid}/root")]);
         // The signals that have stopped its threads may still be pending.
         gdb.args(["-ex", "handle SIGSTOP nostop noprint nopass", "-ex", "set scheduler-locking on"]);
+        if Runtime::of(process) == Some(Runtime::Node) {
+            gdb.args(["-ex", JS_STACK_ALIAS]);
+        }
         if let Some(thread) = stopped.ending_thread(node, process) {
             gdb.args(["-ex", &format!("thread {thread}")]);
         }
