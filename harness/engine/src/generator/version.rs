@@ -26,11 +26,11 @@ impl GeneratorVersion {
     /// one has dropped some.
     pub const READS_BEFORE_DATA_LOSS: Self = Self(4);
 
-    /// Simulated Go programs see two CPUs in most seeds.
-    pub const TWO_CPUS_FOR_GO: Self = Self(5);
+    /// Simulated Go programs see two CPUs in most seeds, and JVMs load the agent that stalls their threads.
+    pub const STALLS: Self = Self(5);
 
     /// The version of new cases.
-    pub const CURRENT: Self = Self::TWO_CPUS_FOR_GO;
+    pub const CURRENT: Self = Self::STALLS;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {

@@ -122,6 +122,7 @@ impl Step<'_> {
                 self.use_credentials(call)
             }
 
+            tuxcall => self.answer_jvm_agent(call),
             getrandom => self.getrandom(call),
             sysinfo | getrusage | times | getcpu | adjtimex | clock_adjtime => self.describe_machine(call),
             sched_getaffinity | sched_setaffinity => self.affinity(call),

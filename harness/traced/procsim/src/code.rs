@@ -6,6 +6,7 @@
 
 pub(crate) mod coverage;
 pub(crate) mod files;
+pub(crate) mod jvm;
 pub(crate) mod stalls;
 mod trap_signal;
 
@@ -17,6 +18,7 @@ use binaries::Binary;
 use nix::unistd::Pid;
 
 use self::files::{Binaries, Language};
+use self::stalls::{Place, Site};
 use self::trap_signal::TrapAction;
 use crate::buffered::trampoline::BREAKPOINT;
 use crate::error::StepError;
@@ -162,6 +164,9 @@ impl Step<'_> {
                 None => self.thread.process != ProcessId::FIRST || self.host.first_role != Role::Observer,
             };
         self.process().code.is_under_test = is_under_test;
+        if is_under_test && self.shared.loads_jvm_agent {
+            self.add_jvm_agent()?;
+        }
         self.measure_program()
     }
 
@@ -187,7 +192,10 @@ impl Step<'_> {
         self.thread.tracee.set_registers(regs)?;
         match function {
             Some(function) => self.shared.coverage.add(&loaded.binary, function)?,
-            None => return Ok(self.reach_site(&loaded, linked)),
+            None => {
+                let site = Site { file: loaded.name.to_string(), address: linked };
+                return Ok(self.reach_site(site, Place::In(loaded.binary)));
+            }
         }
         Ok(AfterTrap::GoesOn)
     }

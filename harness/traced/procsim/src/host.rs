@@ -120,6 +120,7 @@ pub(crate) struct Shared {
     /// The environment variable that marks the programs under test. Without one, all are.
     pub(crate) variable_under_test: Option<&'static str>,
     pub(crate) cpus_of_go: u8,
+    pub(crate) loads_jvm_agent: bool,
 }
 
 pub(crate) struct Host {
@@ -320,12 +321,11 @@ impl Host {
         if let Some(id) = self.scheduler.choose(self.now)? {
             self.run(id, shared)?;
         }
-        if let Some(scheduler::Stall { thread: id, length, address }) = self.scheduler.stall.take()
+        if let Some(scheduler::Stall { thread: id, length, site }) = self.scheduler.stall.take()
             && shared.trace.is_listing(self.now)
             && let Some(thread) = self.threads.get(&id)
         {
-            let how =
-                address.map_or_else(|| "stalled".to_owned(), |address| format!("preempted at {address:#x}"));
+            let how = site.map_or_else(|| "stalled".to_owned(), |site| format!("preempted at {site}"));
             let thread = format!("{} {} {}", self.name, id.0, procfs::name(thread.tracee.tid()));
             shared.trace.list(self.now, thread, &format!("{how} for {} us", length.as_micros()))?;
         }

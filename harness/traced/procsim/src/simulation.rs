@@ -94,6 +94,7 @@ impl Simulation {
                 coverage: Coverage::default(),
                 variable_under_test: None,
                 cpus_of_go: 1,
+                loads_jvm_agent: false,
             },
             watched_senders: BTreeSet::new(),
             interrupted: Arc::clone(&config.interrupted),

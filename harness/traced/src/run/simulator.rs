@@ -108,8 +108,11 @@ impl Simulator {
         };
         let mut world = TracedWorld::new(test.system.processes()?, &config)?;
         let has_one_cpu = (test.seed + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN);
-        if GeneratorVersion::TWO_CPUS_FOR_GO <= test.generator && !has_one_cpu {
+        if GeneratorVersion::STALLS <= test.generator && !has_one_cpu {
             world.simulation().give_go_two_cpus();
+        }
+        if GeneratorVersion::STALLS <= test.generator {
+            world.simulation().load_jvm_agent();
         }
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));

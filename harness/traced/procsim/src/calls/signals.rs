@@ -93,7 +93,7 @@ impl Step<'_> {
     }
 
     /// The same for calls that must not be passed to the kernel.
-    pub(super) fn wait_for_restart(&mut self, wait: Wait) -> Handled {
+    pub(crate) fn wait_for_restart(&mut self, wait: Wait) -> Handled {
         if !self.is_interrupted(None)? {
             return Ok(Outcome::Wait(wait));
         }

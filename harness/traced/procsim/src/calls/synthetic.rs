@@ -5,6 +5,7 @@ use std::io;
 
 use super::machine::{FREE_MEMORY_BYTES, MEMORY_BYTES};
 use crate::clock::{ClockKind, MONOTONIC_AT_START, UNIX_TIME_AT_START};
+use crate::code::jvm::launch::{AGENT, AGENT_NAME};
 use crate::host::{Groups, Process, ProcessId, Step};
 use crate::net::{Family, Protocol};
 use crate::procfs::{self, Status};
@@ -51,6 +52,7 @@ impl Step<'_> {
             ["proc", id, ref rest @ ..] if let Ok(id) = id.parse() => {
                 self.process_file(ProcessId(id), rest)?
             }
+            ["proc", AGENT_NAME] => Contents::Synthetic(AGENT.to_vec()),
             ["proc", "net", name] => self.network_file(name),
             ["proc", ref rest @ ..] => self.machine_file(rest),
             ["sys", ref rest @ ..] => sysfs_file(rest),

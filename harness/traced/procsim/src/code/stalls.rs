@@ -45,12 +45,12 @@ const PREEMPTION_DOUBLINGS_MAX: u32 = 14;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StallId(pub u64);
 
-/// An instruction of a program or a library.
+/// An instruction of a program, a library or a Java class.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Site {
     /// The beginning of its name, with `_` for characters other than ASCII letters, digits, `.` and `-`.
     pub file: String,
-    /// For which the file was linked.
+    /// For which the file was linked. In a Java class, it is a hash of the method, and 16 bits with an offset in its bytecode.
     pub address: u64,
 }
 
@@ -60,7 +60,15 @@ pub struct StalledThread {
     /// Since the start of the simulation.
     pub since: Duration,
     pub site: Site,
-    binary: Rc<Binary>,
+    place: Place,
+}
+
+/// Where a site is in the source code.
+#[derive(Debug, Clone)]
+pub(super) enum Place {
+    /// Its tables are read only when the place is asked for.
+    In(Rc<Binary>),
+    Known(String),
 }
 
 /// The stalls of one host.
@@ -88,7 +96,10 @@ struct Round {
 impl StalledThread {
     /// Where it is, such as `main.add (kv/store.go:12)`, as far as its program tells.
     pub fn place(&self) -> String {
-        let source = self.binary.own_source(self.site.address);
+        let source = match &self.place {
+            Place::In(binary) => binary.own_source(self.site.address),
+            Place::Known(place) => return place.clone(),
+        };
         let function = source.function.unwrap_or_else(|| "a function without a name".to_owned());
         match source.line {
             Some(line) => {
@@ -136,7 +147,16 @@ impl Stalls {
         self.round.calls = self.round.calls.saturating_add(1);
     }
 
-    fn is_searching(&self) -> bool {
+    pub(super) const fn rng(&mut self) -> &mut ChaCha8Rng {
+        &mut self.rng
+    }
+
+    /// The requests that wait for a thread at a certain site.
+    pub(super) fn given_sites(&self) -> impl Iterator<Item = (StallId, &Site)> {
+        self.waiting.iter().filter_map(|(id, site)| Some((*id, site.as_ref()?)))
+    }
+
+    pub(super) fn is_searching(&self) -> bool {
         self.preempt_one_in.is_some() || self.waiting.values().any(Option::is_none)
     }
 
@@ -162,19 +182,27 @@ impl Stalls {
             };
             let Some(function) = self.draw_function(&loaded.binary, origin) else { continue };
             let sites = loaded.binary.sites(function);
-            let total: u32 = sites.iter().map(|site| weight(site.kind)).sum();
             for _ in 0..SITES_PER_FUNCTION.min(sites.len()) {
-                let mut rest = self.rng.random_range(0..total);
-                for site in sites.iter() {
-                    let Some(less) = rest.checked_sub(weight(site.kind)) else {
-                        addresses.push(site.address.wrapping_add(loaded.bias));
-                        break;
-                    };
-                    rest = less;
-                }
+                let address = self.draw_site(sites.iter().map(|site| (site.address, site.kind)));
+                addresses.extend(address.map(|address| address.wrapping_add(loaded.bias)));
             }
         }
         addresses
+    }
+
+    /// One of `sites`, by the weights of their kinds.
+    pub(super) fn draw_site<T>(
+        &mut self,
+        mut sites: impl Iterator<Item = (T, SiteKind)> + Clone,
+    ) -> Option<T> {
+        let total: u32 = sites.clone().map(|(_, kind)| weight(kind)).sum();
+        let drawn = self.rng.random_range(0..total.max(1));
+        let mut passed = 0;
+        let (site, _) = sites.find(|(_, kind)| {
+            passed += weight(*kind);
+            drawn < passed
+        })?;
+        Some(site)
     }
 
     /// A function of this `origin`, or else any that a person has written for the system. Its chance grows with its size.
@@ -234,11 +262,12 @@ impl Step<'_> {
             return Ok(());
         }
         process.code.round = round;
+        self.sample_jvm();
         let code = self.complete_code()?;
         let stalls = &mut self.host.stalls;
         let mut addresses =
             if stalls.is_searching() && !code.is_empty() { stalls.sample(&code) } else { Vec::new() };
-        for Site { file, address } in stalls.waiting.values().flatten() {
+        for (_, Site { file, address }) in stalls.given_sites() {
             let files = code.iter().filter(|loaded| *loaded.name == *file && loaded.is_site(*address));
             addresses.extend(files.map(|loaded| address.wrapping_add(loaded.bias)));
         }
@@ -254,25 +283,21 @@ impl Step<'_> {
         Ok(())
     }
 
-    /// The thread has met a breakpoint at the `linked` address of `loaded`.
-    pub(super) fn reach_site(&mut self, loaded: &Loaded, linked: u64) -> AfterTrap {
-        let site = Site { file: loaded.name.to_string(), address: linked };
+    /// The thread has met a breakpoint at `site`.
+    pub(super) fn reach_site(&mut self, site: Site, place: Place) -> AfterTrap {
         let stalls = &mut self.host.stalls;
         let is_drawn = stalls.draw_stall();
         let is_met = |wanted: &Option<Site>| wanted.as_ref().map_or(is_drawn, |wanted| *wanted == site);
         if let Some(id) = stalls.waiting.iter().find_map(|(id, wanted)| is_met(wanted).then_some(*id)) {
             stalls.waiting.remove(&id);
             let since = self.host.now.since_start();
-            stalls
-                .begun
-                .insert(id, StalledThread { since, site: site.clone(), binary: Rc::clone(&loaded.binary) });
+            stalls.begun.insert(id, StalledThread { since, site: site.clone(), place });
             self.thread.stall = Some(id);
             self.host.scheduler.park(self.thread.id, Wait::FOREVER);
             self.shared.events.push(Event::Stalled { host: self.host.id, site });
         } else if is_drawn {
             let length = stalls.preemption_length();
-            let address = linked.wrapping_add(loaded.bias);
-            self.host.scheduler.stall_for(self.thread.id, self.host.now, length, Some(address));
+            self.host.scheduler.stall_for(self.thread.id, self.host.now, length, Some(site));
         } else {
             return AfterTrap::GoesOn;
         }

@@ -17,6 +17,7 @@ use crate::buffered;
 use crate::calls::Timeouts;
 use crate::clock::Deadline;
 use crate::code::ProcessCode;
+use crate::code::jvm::Jvm;
 use crate::code::stalls::StallId;
 use crate::descriptor::{Descriptor, Kind};
 use crate::disk::OpenSync;
@@ -42,6 +43,7 @@ pub(crate) struct Process {
     pub(crate) descriptors: BTreeMap<i32, Rc<Descriptor>>,
     pub(crate) buffered: buffered::Descriptors,
     pub(crate) code: ProcessCode,
+    pub(crate) jvm: Option<Box<Jvm>>,
     /// How often each site of a call that can be buffered has stopped, by its return address.
     pub(crate) stops_by_site: BTreeMap<u64, u32>,
     /// Whether it has mapped a file of the disk as shared and read-only, which `mprotect` can change.
@@ -150,6 +152,7 @@ impl Process {
             descriptors: BTreeMap::new(),
             buffered: buffered::Descriptors::new(),
             code: ProcessCode::default(),
+            jvm: None,
             stops_by_site: BTreeMap::new(),
             has_read_only_mapping: false,
             has_had_children: false,
@@ -201,6 +204,7 @@ impl Process {
         self.async_sockets.retain(|number| is_open(*number));
         self.buffered = buffered::Descriptors::new();
         self.code.forget_program();
+        self.jvm = None;
         self.stops_by_site.clear();
         self.has_read_only_mapping = false;
         self.monitor = None;

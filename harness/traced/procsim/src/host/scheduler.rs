@@ -42,6 +42,7 @@ use rustix::event::{PollFd, PollFlags};
 
 use super::{Preemption, ThreadId};
 use crate::buffered::CALLS_MAX;
+use crate::code::stalls::Site;
 use crate::descriptor::{Descriptor, poll_now};
 use crate::time::Time;
 
@@ -74,12 +75,12 @@ enum Parked {
 }
 
 /// A thread has lost its CPU for a while.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(super) struct Stall {
     pub(super) thread: ThreadId,
     pub(super) length: Duration,
     /// Where it was preempted. `None` if it is at a call.
-    pub(super) address: Option<u64>,
+    pub(super) site: Option<Site>,
 }
 
 /// At one in so many calls, a thread of a host is switched or stalled.
@@ -241,9 +242,9 @@ impl Scheduler {
         self.compilers.iter().copied().find(|thread| self.runnable.contains(thread))
     }
 
-    pub(crate) fn stall_for(&mut self, thread: ThreadId, now: Time, length: Duration, address: Option<u64>) {
+    pub(crate) fn stall_for(&mut self, thread: ThreadId, now: Time, length: Duration, site: Option<Site>) {
         self.park(thread, Wait::until(now + length));
-        self.stall = Some(Stall { thread, length, address });
+        self.stall = Some(Stall { thread, length, site });
     }
 
     /// Without this, hosts that start together would read the same times. Programs that seed their election timeouts with the time would

@@ -17,6 +17,11 @@ impl Simulation {
         self.shared.cpus_of_go = 2;
     }
 
+    /// JVMs under test that start from now on load an agent, so that their threads can be stalled.
+    pub const fn load_jvm_agent(&mut self) {
+        self.shared.loads_jvm_agent = true;
+    }
+
     /// The programs under test that start from now on note the functions that they enter in `directory`, for [`binaries::coverage`].
     pub fn measure_coverage(&mut self, directory: PathBuf) {
         self.shared.coverage.directory = Some(directory);
@@ -34,7 +39,7 @@ impl Simulation {
         for thread in host.threads.values() {
             let process = host.processes.get_mut(&thread.process).expect("a thread belongs to a process");
             let has_sites = process.code.has_sites(thread.tracee.tid(), &mut self.shared.binaries)?;
-            if has_sites {
+            if has_sites || process.jvm.as_ref().is_some_and(|jvm| jvm.has_sites()) {
                 return Ok(true);
             }
         }

@@ -299,7 +299,11 @@ fn the_log_of_calls_shows_where_a_thread_was_preempted() {
     cluster.run_until(2.0);
     cluster.simulation.finish().unwrap();
     let text = fs::read_to_string(log.path()).unwrap();
-    assert!(text.lines().any(|line| line.contains(" preempted at 0x") && line.ends_with(" us")), "{text}");
+    assert!(
+        text.lines()
+            .any(|line| line.contains(" preempted at ") && line.contains("+0x") && line.ends_with(" us")),
+        "{text}"
+    );
 }
 
 #[test]
