@@ -270,7 +270,7 @@ pub(crate) const ALL: &[RealBug] = &[
         ..bug(
             "etcd-13766",
             System::Shipped("etcd"),
-            "--workload append --nemesis stall,kill --rate 20 --concurrency 3 --time-limit 15s",
+            "--workload append --nemesis stall,kill --time-limit 15s",
             &["(violation)"],
         )
     },

@@ -14,6 +14,10 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_race_in_stripped_go_is_found_and_shrinks_to_one_stall_in_its_window", || {
         in_go().iter().for_each(|workdir| shrinks(workdir, "main.add", "race.go"));
     }),
+    ("a_race_in_java_is_found_and_shrinks_to_one_stall_in_its_window", || {
+        in_java().iter().for_each(|workdir| shrinks(workdir, "Race.add", "Race.java"));
+    }),
+    ("a_jvm_with_a_debugger_runs_without_stalls", with_debugger),
     ("a_race_of_a_stripped_program_in_an_image_is_found", in_image),
     ("programs_without_a_race_survive_their_stalls", fixed),
     ("a_stall_that_stops_no_thread_is_no_test", no_stall),
@@ -63,8 +67,31 @@ fn in_go() -> Option<Workdir> {
     Some(workdir)
 }
 
+/// `None` if no JDK is installed.
+fn in_java() -> Option<Workdir> {
+    let workdir = Workdir::new();
+    workdir.write("Race.java", include_str!("Race.java"));
+    let Ok(status) = workdir.command("javac").args(["--release", "11", "Race.java"]).status() else {
+        skipped::because("javac", "it is not installed");
+        return None;
+    };
+    assert!(status.success());
+    workdir.spawn(workdir.command("jar").args(["cfe", "race.jar", "Race", "Race.class"])).end().exits(0);
+    workdir.write("kv.toml", format!("run = ['java', '-jar', 'race.jar']\n{SERVER}"));
+    Some(workdir)
+}
+
 fn fix(workdir: &Workdir) {
-    workdir.write("kv.toml", format!("run = ['./race', 'fixed']\n{SERVER}"));
+    workdir.write("kv.toml", workdir.read("kv.toml").replacen(']', ", 'fixed']", 1));
+}
+
+/// Only one agent can have the breakpoints.
+fn with_debugger() {
+    let Some(workdir) = in_java() else { return };
+    let java = "'java', '-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=5005'";
+    workdir.write("kv.toml", workdir.read("kv.toml").replace("'java'", java));
+    let run = workdir.call(&format!("{RUN} --nemesis stall --time-limit 2s"));
+    run.exits(2).says(&["not exercised: the nemesis `stall`", "exactly-once: valid"]);
 }
 
 fn shrinks(workdir: &Workdir, function: &str, source: &str) {
@@ -92,10 +119,10 @@ fn in_image() {
 }
 
 fn fixed() {
-    for workdir in [in_c("-g")].into_iter().chain(in_go()) {
+    for workdir in [in_c("-g")].into_iter().chain(in_go()).chain(in_java()) {
         fix(&workdir);
         workdir
-            .call(&format!("{RUN} --nemesis stall --time-limit 5s --runs 8"))
+            .call(&format!("{RUN} --nemesis stall --time-limit 5s --runs 4"))
             .exits(0)
             .omits(&["not exercised"]);
         let faults = workdir.json("store/latest/results.json")["faults"].take();

@@ -1,9 +1,11 @@
 //! Reads x86-64 programs and shared libraries, stripped or not: their functions, their source lines, and where a thread can be stalled.
+//! It also finds those places in Java bytecode.
 //!
 //! A program is input like any other: what cannot be parsed is left out. All addresses are those for which a file was linked. This crate
 //! starts and traces no process.
 
 mod binary;
+pub mod bytecode;
 mod call_frames;
 pub mod coverage;
 mod dwarf;

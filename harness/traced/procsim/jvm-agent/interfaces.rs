@@ -86,7 +86,8 @@ impl Jni {
     /// A thread that has not been started.
     pub(crate) fn new_thread(self, name: &CStr) -> Option<Object> {
         let class = call!(self, 6, fn(*const c_char) -> Object, c"java/lang/Thread".as_ptr()).non_null()?;
-        let (init, descriptor) = (c"<init>".as_ptr(), c"(Ljava/lang/String;)V".as_ptr());
+        let init = c"<init>".as_ptr();
+        let descriptor = c"(Ljava/lang/String;)V".as_ptr();
         let constructor =
             call!(self, 33, fn(Object, *const c_char, *const c_char) -> MethodId, class, init, descriptor);
         let name = call!(self, 167, fn(*const c_char) -> Object, name.as_ptr()).non_null()?;

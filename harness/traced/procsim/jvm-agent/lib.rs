@@ -62,8 +62,9 @@ extern "C" fn on_class_prepare(jvmti: Jvmti, _jni: Jni, _thread: Object, class: 
     if jvmti.class_loader(class).is_none() {
         return;
     }
-    let (signature, source, methods) =
-        (jvmti.class_signature(class), jvmti.source_file(class), jvmti.methods(class));
+    let signature = jvmti.class_signature(class);
+    let source = jvmti.source_file(class);
+    let methods = jvmti.methods(class);
     if 0 < request(ADD_CLASS, [signature.address, source.address, methods.address, methods.length()]) {
         set_breakpoints(jvmti, NEXT_METHOD);
     }
@@ -87,8 +88,10 @@ fn set_breakpoints(jvmti: Jvmti, next: u64) {
 }
 
 fn request_about(jvmti: Jvmti, id: MethodId, kind: u64, argument: u64) -> u64 {
-    let (name, descriptor, bytecode, lines) =
-        (jvmti.name(id), jvmti.descriptor(id), jvmti.bytecode(id), jvmti.lines(id));
+    let name = jvmti.name(id);
+    let descriptor = jvmti.descriptor(id);
+    let bytecode = jvmti.bytecode(id);
+    let lines = jvmti.lines(id);
     let method = Method {
         id: id.0,
         name: name.address,

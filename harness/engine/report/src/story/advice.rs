@@ -42,6 +42,8 @@ fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Opt
         return None;
     } else if suspects.iter().any(|fault| fault.is_kill()) {
         "Check that a write is in a file before it is acknowledged, and that a node reads all of it back when it starts."
+    } else if suspects.iter().any(|fault| fault.is_stall()) {
+        "Check whether the stalled thread goes on with something that it read before, and that another thread has changed meanwhile."
     } else if suspects.is_empty() {
         "No fault came before it. Check how concurrent operations on one key are applied, and whether reads use a cache or a copy."
     } else {

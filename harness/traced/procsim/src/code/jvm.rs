@@ -3,7 +3,6 @@
 //! The search is that of `stalls`, with smaller samples, because each breakpoint needs a safepoint. Unlike an `int3`, such a breakpoint
 //! causes system calls, so a run with stalls differs from one without as soon as the search begins.
 
-mod bytecode;
 mod classes;
 pub(crate) mod launch;
 #[path = "../../jvm-agent/protocol.rs"]
@@ -75,7 +74,9 @@ impl Step<'_> {
                 jvm.queue.extend(jvm.classes.methods_for(site));
             }
         }
-        if let Some(agent) = jvm.agent_thread.filter(|_| !jvm.queue.is_empty()) {
+        if let Some(agent) = jvm.agent_thread
+            && !jvm.queue.is_empty()
+        {
             self.host.scheduler.wake(agent);
         }
     }
@@ -92,7 +93,7 @@ impl Step<'_> {
                 self.wait_for_restart(Wait::FOREVER)
             }
             protocol::AWAIT_METHOD | protocol::NEXT_METHOD => {
-                Ok(Outcome::Return(jvm.queue.pop_front().unwrap_or(0).cast_signed()))
+                Ok(Outcome::Return(jvm.queue.pop_front().map_or(0, |method| method.0.cast_signed())))
             }
             protocol::CHOOSE_LOCATIONS => self.choose_locations(&jvm, first, second),
             protocol::REACH_LOCATION => self.reach_location(&jvm, first, second),

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use binaries::SiteKind;
+use binaries::{SiteKind, bytecode, printable};
 use nix::errno::Errno;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use super::{bytecode, protocol};
+use super::protocol;
 use crate::code::files::short_name;
 use crate::code::stalls::Site;
 use crate::tracee::Tracee;
@@ -30,7 +30,8 @@ const COUNT_MAX: u64 = u16::MAX as u64;
 const LINE_ENTRY_BYTES: u64 = 16;
 
 /// A `jmethodID`.
-pub(super) type MethodId = u64;
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct MethodId(pub(super) u64);
 
 #[derive(Debug, Default)]
 pub(super) struct Classes {
@@ -79,7 +80,8 @@ impl Classes {
             return Ok(None);
         }
         let methods = array(tracee, methods, count, 8)?;
-        let methods = Vec::from_iter(methods.as_chunks().0.iter().map(|id| u64::from_ne_bytes(*id)));
+        let methods =
+            Vec::from_iter(methods.as_chunks().0.iter().map(|id| MethodId(u64::from_ne_bytes(*id))));
         if methods.is_empty() {
             return Ok(None);
         }
@@ -118,7 +120,7 @@ impl Classes {
         let [id, name, descriptor, bytecode, bytecode_length, lines, line_count] =
             tracee.read_words(address)?;
         let parts = protocol::Method { id, name, descriptor, bytecode, bytecode_length, lines, line_count };
-        let class = &self.all[*self.by_method.get(&parts.id).ok_or(Errno::EINVAL)?];
+        let class = &self.all[*self.by_method.get(&MethodId(parts.id)).ok_or(Errno::EINVAL)?];
         let name = text(tracee, parts.name)?;
         let hash =
             crc32fast::hash(format!("{}.{name}{}", class.name, text(tracee, parts.descriptor)?).as_bytes());
@@ -155,7 +157,7 @@ fn own_package(main: &str) -> &str {
 }
 
 fn text(tracee: &Tracee, address: u64) -> Result<String, Errno> {
-    Ok(String::from_utf8_lossy(&tracee.read_path(address)?).into_owned())
+    Ok(printable(&tracee.read_path(address)?))
 }
 
 fn array(tracee: &Tracee, address: u64, count: u64, element_bytes: u64) -> Result<Vec<u8>, Errno> {
