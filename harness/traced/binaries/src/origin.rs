@@ -28,11 +28,31 @@ const GENERATED: [&str; 12] = [
 ];
 
 /// Parts of the paths of libraries whose code is compiled into a program.
-const LIBRARIES: [&str; 5] = ["/usr/include/", "/usr/lib/", "/rustc/", "/.cargo/git/", "/rustlib/"];
+const LIBRARIES: [&str; 6] =
+    ["/usr/include/", "/usr/lib/", "/rustc/", "/rust/deps/", "/.cargo/git/", "/rustlib/"];
 
 /// What precedes the name of a registry in the paths of the crates from it. Messages of panics have them, so even a stripped program does.
 const REGISTRY: &str = "/registry/src/";
-const RUST_RUNTIME: [&str; 7] = ["std", "core", "alloc", "hashbrown", "addr2line", "gimli", "rustc_demangle"];
+
+/// The standard library, and the crates that it is built with.
+const RUST_RUNTIME: [&str; 16] = [
+    "std",
+    "core",
+    "alloc",
+    "__rustc",
+    "addr2line",
+    "adler",
+    "adler2",
+    "compiler_builtins",
+    "gimli",
+    "hashbrown",
+    "memchr",
+    "miniz_oxide",
+    "object",
+    "panic_unwind",
+    "rustc_demangle",
+    "std_detect",
+];
 
 /// A path is looked at up to this length.
 const PATH_BYTES_MAX: usize = 200;
@@ -186,6 +206,19 @@ mod tests {
             ("slices.Sort[example.com/kv.Key]", "slices"),
         ] {
             assert_eq!(owner(package(function)), expected);
+        }
+    }
+
+    #[test]
+    fn the_origin_of_a_rust_function_follows_from_its_crate() {
+        let crates = RustCrates { dependencies: Some(["tokio".to_owned()].into()) };
+        for (name, expected) in
+            [("2kv", Origin::Own), ("5tokio", Origin::Dependency), ("11miniz_oxide", Origin::Runtime)]
+        {
+            assert_eq!(
+                crates.origin(Some(format!("_ZN{name}3run17h0123456789abcdefE").as_bytes())),
+                expected
+            );
         }
     }
 
