@@ -4,27 +4,18 @@ import com.sun.net.httpserver.HttpExchange;
 import com.sun.net.httpserver.HttpServer;
 import java.io.IOException;
 import java.net.InetSocketAddress;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 
 class Race {
-    static final Map<String, List<String>> lists = new HashMap<>();
+    static final Map<String, String> lists = new ConcurrentHashMap<>();
     static boolean isFixed;
 
-    static synchronized List<String> list(String key) {
-        return new ArrayList<>(lists.getOrDefault(key, List.of()));
-    }
-
-    static synchronized void store(String key, List<String> list, String item) {
-        list.add('"' + item + '"');
-        lists.put(key, list);
-    }
-
     static void add(String key, String item) {
-        store(key, list(key), item); // the window
+        String list = lists.getOrDefault(key, "");
+        lists.put(key, list + ",\"" + item + '"'); // the window
     }
 
     static void serve(HttpExchange exchange) throws IOException {
@@ -34,7 +25,7 @@ class Race {
                 add(words[0], words[1]);
             }
         }
-        byte[] body = list(words[0]).toString().getBytes();
+        byte[] body = ("[" + lists.getOrDefault(words[0], ",").substring(1) + "]").getBytes();
         exchange.sendResponseHeaders(200, body.length);
         exchange.getResponseBody().write(body);
         exchange.close();

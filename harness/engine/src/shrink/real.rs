@@ -33,8 +33,8 @@ const SIMPLER_REPETITIONS_MAX: u64 = 2;
 /// valuable one, and a failure that needs a race shows in only a few of its runs.
 const SUSPECT_SEEDS: u64 = 16;
 
-/// All stalls are tried alone within so many of those turns.
-const STALL_TURNS: usize = 4;
+/// In those turns, each stall is tried alone so often.
+const STALL_ATTEMPTS: u64 = 4;
 
 /// See [`with_last_faults`].
 const LAST_FAULT_COUNTS: [usize; 3] = [3, 6, 12];
@@ -59,7 +59,7 @@ enum Step {
     /// Only the last crash, at its operation on a file, with the choices of this number.
     Anchored(usize),
     /// Only this stall, for a longer time.
-    OnlyStall(FaultId),
+    OnlyStall(FaultId, u64),
     /// The run itself, up to this fault.
     Before(FaultId),
     OnlyNode(FaultId, NodeId),
@@ -105,7 +105,7 @@ impl Proposals {
                 return anchors::of(case, evidence, round as usize * anchors::COUNTS.len() + number);
             }
             let smaller = match step {
-                Step::OnlyStall(id) => stalls::alone(case, evidence, id),
+                Step::OnlyStall(id, attempt) => stalls::alone(case, evidence, id, attempt),
                 _ => step.apply(case, round, &replacements),
             };
             let smaller = smaller.filter(|smaller| smaller != case)?;
@@ -139,8 +139,10 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
         let replacements = replacements::of(case, evidence).len();
         let mut cuts = prefixes::cuts(evidence).into_iter();
         let mut anchored = (0..anchors::COUNTS.len()).map(Step::Anchored);
-        let mut stalls = stalls::of(case, evidence).into_iter().map(Step::OnlyStall);
-        let stalls_per_turn = stalls.len().div_ceil(STALL_TURNS);
+        let ids = stalls::of(case, evidence);
+        let attempts = |attempt| ids.iter().map(move |id| Step::OnlyStall(*id, attempt));
+        let mut stalls = (0..STALL_ATTEMPTS).flat_map(attempts);
+        let stalls_per_turn = ids.len().div_ceil((SUSPECT_SEEDS / STALL_ATTEMPTS) as usize);
         for number in 1..=SUSPECT_SEEDS {
             steps.extend(stalls.by_ref().take(stalls_per_turn));
             steps.extend(anchored.next());
@@ -191,6 +193,7 @@ impl Step {
             Self::Reseeded(_, number) | Self::Replaced(_, number) => {
                 number + (SUSPECT_SEEDS + 1) * (round + 1)
             }
+            Self::OnlyStall(_, attempt) => attempt + STALL_ATTEMPTS * round,
             _ => round,
         };
         test.seed.wrapping_add(number * SAME_START_STEP)
@@ -208,7 +211,7 @@ impl Step {
             Self::Replaced(position, number) => {
                 replacements.get(*position)?.apply(case, round * SUSPECT_SEEDS + number - 1)
             }
-            Self::Anchored(_) | Self::Before(_) | Self::OnlyStall(_) => None,
+            Self::Anchored(_) | Self::Before(_) | Self::OnlyStall(..) => None,
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
             }

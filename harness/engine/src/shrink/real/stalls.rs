@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use nemesis_policy::{Episode, Fault, FaultId, Triggers};
 use record::fault::FaultRecord;
+use record::text::quantity::Count;
 
 use crate::Case;
 use crate::shrink::evidence::Evidence;
@@ -33,7 +34,9 @@ pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Vec<FaultId> {
 }
 
 /// `case` with only the stall `id`, early in a short load, and with the crash that has ended it. `None` if it has no fewer faults.
-pub(super) fn alone(case: &Case, evidence: Evidence<'_>, id: FaultId) -> Option<Case> {
+///
+/// After the first `attempt` it has one key, so that the other threads are more likely to use the data of the stalled one.
+pub(super) fn alone(case: &Case, evidence: Evidence<'_>, id: FaultId, attempt: u64) -> Option<Case> {
     let episode = |id| case.schedule.episodes().iter().find(|episode| episode.id == id).cloned();
     let stall = Episode { from: FROM, until: UNTIL, triggers: Triggers::default(), ..episode(id)? };
     let crash = crash_during(id, evidence).and_then(|crash| episode(FaultId(crash.id)));
@@ -48,7 +51,12 @@ pub(super) fn alone(case: &Case, evidence: Evidence<'_>, id: FaultId) -> Option<
         return None;
     }
     let recovery = if episodes.len() == 1 { Duration::ZERO } else { 2 * case.test.system.detector() };
-    Some(with_test(&with_faults(case, episodes)?, |test| test.time_limit = UNTIL + recovery + AFTERWARDS))
+    Some(with_test(&with_faults(case, episodes)?, |test| {
+        test.time_limit = UNTIL + recovery + AFTERWARDS;
+        if 0 < attempt {
+            test.keys = Count::new(1);
+        }
+    }))
 }
 
 fn crash_during(id: FaultId, evidence: Evidence<'_>) -> Option<&FaultRecord> {

@@ -29,6 +29,9 @@ const ROUND_CALLS: u32 = 1_000;
 const SAMPLED_FUNCTIONS: usize = 32;
 const SITES_PER_FUNCTION: usize = 4;
 
+/// Most of a large program never runs. So the sample of a request doubles with every second round without a hit, at most so often.
+const SAMPLE_DOUBLINGS_MAX: u32 = 4;
+
 /// One in so many of these functions is from a dependency.
 const DEPENDENCY_ONE_IN: u32 = 8;
 
@@ -83,6 +86,8 @@ pub(crate) struct Stalls {
     round: Round,
     /// How many breakpoints threads meet in a round in which they have work.
     usual_hits: u32,
+    /// Since the last request or hit.
+    rounds_without_hit: u32,
 }
 
 #[derive(Debug)]
@@ -126,6 +131,7 @@ impl Stalls {
             begun: BTreeMap::new(),
             round: Round { number: 0, ends: Time(0), calls: 0, hits: 0 },
             usual_hits: FIRST_USUAL_HITS,
+            rounds_without_hit: 0,
         }
     }
 
@@ -137,6 +143,7 @@ impl Stalls {
         self.rng = ChaCha8Rng::seed_from_u64(seed);
         self.waiting.insert(id, site);
         self.round.ends = Time(0);
+        self.rounds_without_hit = 0;
     }
 
     pub(crate) fn begun(&self, id: StallId) -> Option<&StalledThread> {
@@ -165,6 +172,8 @@ impl Stalls {
         let Round { number, ends, calls, hits } = self.round;
         if ends <= now || self.preempt_one_in.map_or(ROUND_CALLS, NonZeroU32::get) <= calls {
             self.usual_hits = hits.max(self.usual_hits * 3 / 4).max(1);
+            let has_missed = hits == 0 && ends <= now && !self.waiting.is_empty();
+            self.rounds_without_hit = if has_missed { self.rounds_without_hit.saturating_add(1) } else { 0 };
             self.round = Round { number: number + 1, ends: now + ROUND_TIME, calls: 0, hits: 0 };
         }
         self.round.number
@@ -173,7 +182,7 @@ impl Stalls {
     /// The addresses of a sample of the sites in `code`.
     fn sample(&mut self, code: &[Loaded]) -> Vec<u64> {
         let mut addresses = Vec::new();
-        for _ in 0..SAMPLED_FUNCTIONS {
+        for _ in 0..SAMPLED_FUNCTIONS << (self.rounds_without_hit / 2).min(SAMPLE_DOUBLINGS_MAX) {
             let is_dependency = self.rng.random_ratio(1, DEPENDENCY_ONE_IN);
             let program = code.iter().find(|loaded| loaded.is_program);
             let (loaded, origin) = match program {
