@@ -35,6 +35,10 @@ const SAMPLE_DOUBLINGS_MAX: u32 = 4;
 /// One in so many of these functions is from a dependency.
 const DEPENDENCY_ONE_IN: u32 = 8;
 
+/// With preemptions, one in so many functions of a sample is one that has run, of which so many are remembered.
+const KNOWN_ONE_IN: u32 = 4;
+const KNOWN_SITES_MAX: usize = 1_024;
+
 /// So many addresses are drawn to find a function of some origin.
 const DRAWS_MAX: usize = 64;
 
@@ -88,6 +92,8 @@ pub(crate) struct Stalls {
     usual_hits: u32,
     /// Since the last request or hit.
     rounds_without_hit: u32,
+    /// Some that threads have met. Preemptions return to their functions, because their rounds are too short to find code that runs.
+    known_sites: Vec<Site>,
 }
 
 #[derive(Debug)]
@@ -132,6 +138,7 @@ impl Stalls {
             round: Round { number: 0, ends: Time(0), calls: 0, hits: 0 },
             usual_hits: FIRST_USUAL_HITS,
             rounds_without_hit: 0,
+            known_sites: Vec::new(),
         }
     }
 
@@ -183,13 +190,9 @@ impl Stalls {
     fn sample(&mut self, code: &[Loaded]) -> Vec<u64> {
         let mut addresses = Vec::new();
         for _ in 0..SAMPLED_FUNCTIONS << (self.rounds_without_hit / 2).min(SAMPLE_DOUBLINGS_MAX) {
-            let is_dependency = self.rng.random_ratio(1, DEPENDENCY_ONE_IN);
-            let program = code.iter().find(|loaded| loaded.is_program);
-            let (loaded, origin) = match program {
-                Some(program) if !is_dependency => (program, Some(Origin::Own)),
-                _ => (&code[self.rng.random_range(0..code.len())], None),
-            };
-            let Some(function) = self.draw_function(&loaded.binary, origin) else { continue };
+            let is_known = !self.known_sites.is_empty() && self.rng.random_ratio(1, KNOWN_ONE_IN);
+            let drawn = if is_known { self.draw_known_function(code) } else { self.draw_any_function(code) };
+            let Some((loaded, function)) = drawn else { continue };
             let sites = loaded.binary.sites(function);
             for _ in 0..SITES_PER_FUNCTION.min(sites.len()) {
                 let address = self.draw_site(sites.iter().map(|site| (site.address, site.kind)));
@@ -214,6 +217,21 @@ impl Stalls {
         Some(site)
     }
 
+    fn draw_known_function<'a>(&mut self, code: &'a [Loaded]) -> Option<(&'a Loaded, &'a Function)> {
+        let site = &self.known_sites[self.rng.random_range(0..self.known_sites.len())];
+        let loaded = code.iter().find(|loaded| *loaded.name == site.file)?;
+        Some((loaded, &loaded.binary.functions()[loaded.binary.function_at(site.address)?]))
+    }
+
+    fn draw_any_function<'a>(&mut self, code: &'a [Loaded]) -> Option<(&'a Loaded, &'a Function)> {
+        let is_dependency = self.rng.random_ratio(1, DEPENDENCY_ONE_IN);
+        let (loaded, origin) = match code.iter().find(|loaded| loaded.is_program) {
+            Some(program) if !is_dependency => (program, Some(Origin::Own)),
+            _ => (&code[self.rng.random_range(0..code.len())], None),
+        };
+        Some((loaded, self.draw_function(&loaded.binary, origin)?))
+    }
+
     /// A function of this `origin`, or else any that a person has written for the system. Its chance grows with its size.
     fn draw_function<'a>(&mut self, binary: &'a Binary, origin: Option<Origin>) -> Option<&'a Function> {
         let text = binary.text();
@@ -230,6 +248,16 @@ impl Stalls {
             let wanted = Vec::from_iter(binary.functions().iter().filter(is_wanted));
             wanted.get(self.rng.random_range(0..wanted.len().max(1))).copied()
         })
+    }
+
+    fn remember(&mut self, site: &Site) {
+        if self.preempt_one_in.is_none() || self.known_sites.contains(site) {
+            return;
+        }
+        if self.known_sites.len() == KNOWN_SITES_MAX {
+            self.known_sites.swap_remove(self.rng.random_range(0..KNOWN_SITES_MAX));
+        }
+        self.known_sites.push(site.clone());
     }
 
     /// Whether the search ends at a breakpoint that a thread has just met.
@@ -295,6 +323,7 @@ impl Step<'_> {
     /// The thread has met a breakpoint at `site`.
     pub(super) fn reach_site(&mut self, site: Site, place: Place) -> AfterTrap {
         let stalls = &mut self.host.stalls;
+        stalls.remember(&site);
         let is_drawn = stalls.draw_stall();
         let is_met = |wanted: &Option<Site>| wanted.as_ref().map_or(is_drawn, |wanted| *wanted == site);
         if let Some(id) = stalls.waiting.iter().find_map(|(id, wanted)| is_met(wanted).then_some(*id)) {

@@ -86,18 +86,19 @@ fn drift_moves_all_clocks_and_shortens_sleeps() {
 
 #[test]
 fn preemption_finds_a_race_without_a_system_call() {
-    let run = |preemption| {
-        let mut cluster = Cluster::new(&config(1, preemption))?;
+    let run = |seed, preemption| {
+        let mut cluster = Cluster::new(&config(seed, preemption))?;
         cluster.probe(A, "race");
         cluster.run_until(10.0);
         Some((cluster.output(A), cluster.simulation.finish().expect("nothing is written")))
     };
-    let Some((without, _)) = run(Preemption::Never) else { return };
+    let Some((without, _)) = run(1, Preemption::Never) else { return };
     assert_eq!(without, "complete\n");
     let often = Preemption::OneIn(NonZeroU32::new(10).expect("it is not zero"));
-    let (with, trace) = run(often).expect("it ran before");
-    assert_eq!(with, "lost update\n");
-    assert_eq!(run(often), Some((with, trace)));
+    let runs = Vec::from_iter((1..=8).map(|seed| run(seed, often).expect("it ran before")));
+    let losses = runs.iter().filter(|(output, _)| output == "lost update\n").count();
+    assert!(runs.len() / 2 <= losses, "{losses} of {} runs have lost an update", runs.len());
+    assert_eq!(run(1, often).as_ref(), runs.first());
 }
 
 #[test]
