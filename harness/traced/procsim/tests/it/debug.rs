@@ -285,6 +285,8 @@ fn a_list_of_calls_has_functions_and_data_and_does_not_change_the_run() {
 
 #[test]
 fn the_log_of_calls_shows_where_a_thread_was_preempted() {
+    // It cannot be compiled while a cluster exists.
+    LazyLock::force(&STACKS);
     let log = tempfile::NamedTempFile::new().unwrap();
     let Some(mut cluster) = Cluster::new(&config(3, Preemption::OneIn(20.try_into().unwrap()))) else {
         return;
