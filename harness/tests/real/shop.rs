@@ -51,7 +51,10 @@ fn tutorial() {
         "web: server",
         "db: under test",
     ]);
-    assert!(workdir.read("store/latest/report.html").contains("assert 2 == 1"));
+    // During a long fault, several retries may be executed.
+    let report = workdir.read("store/latest/report.html");
+    let has_charged_again = (2..100).any(|charges| report.contains(&format!("assert {charges} == 1")));
+    assert!(has_charged_again, "{}", workdir.json("store/latest/results.json")["reason"]);
 
     workdir.write("schema.sql", workdir.read("schema.sql").replace("text", "text PRIMARY KEY"));
     workdir.write("app.py", workdir.read("app.py").replace("RETURNING", "ON CONFLICT DO NOTHING RETURNING"));
