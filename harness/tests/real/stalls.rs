@@ -102,7 +102,7 @@ fn shrinks(workdir: &Workdir, function: &str, source: &str) {
         1 + workdir.read(source).lines().position(|line| line.contains("the window")).expect("it is marked");
     let needs = format!("The failure needs a thread to stall in {function} (");
     workdir.call(&format!("shrink {run} --jobs 1")).exits(1).says(&[&needs, &format!("{source}:{line})")]);
-    let schedule = workdir.read("store/latest/schedule.toml");
+    let schedule = workdir.read("store/latest/schedule.toml").to_lowercase();
     assert_eq!(["[[fault]]", "fault = \"stall.race+0x"].map(|text| schedule.matches(text).count()), [1, 1]);
     workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
     assert!(workdir.read("store/latest/report.html").contains(&format!("was stalled in {function}")));
