@@ -210,13 +210,7 @@ impl Scheduler {
             && self.is_possible(Scenario::InterruptedChanges)
         {
             // No peer can notice that the node is gone, so a long power loss would only waste time.
-            let power = self
-                .script
-                .config()
-                .nemeses
-                .nemeses()
-                .iter()
-                .position(|nemesis| nemesis.family == FaultFamily::Power);
+            let power = self.attacks.iter().position(|attacks| attacks.family == FaultFamily::Power);
             round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
         }
         round.shuffle(&mut *self.script.rng());

@@ -358,3 +358,12 @@ fn short_runs_get_scenarios_of_low_weight() {
     };
     assert!(2 <= (1..=20).filter(has_unheard_winner).count());
 }
+
+#[test]
+fn a_single_node_loses_power_wherever_stalls_are_among_the_names() {
+    for nemeses in ["stall,power", "power,stall", "stall,power,pause"] {
+        let schedule = Model::new(nemeses, 1, 1).run();
+        let families = BTreeSet::from_iter(schedule.episodes().iter().map(|episode| episode.fault.family()));
+        assert!(families.contains(&FaultFamily::Power), "{nemeses}");
+    }
+}
