@@ -127,6 +127,8 @@ fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
         | Action::Freeze { nodes, .. }
         | Action::Install { nodes, .. }
         | Action::Limit { nodes, .. } => failed.extend(nodes),
+        // It has stopped no thread.
+        Action::Stall { .. } if fault.begin_ns == fault.end_ns => return None,
         // An action may block its node, as a defragmentation does, and a stalled thread may hold a lock.
         Action::Run { node, .. } | Action::Stall { node, .. } => failed.extend([*node]),
         // Afterwards the group has its first members again, because the fault lasts until the operator is done.
@@ -235,6 +237,13 @@ mod tests {
         let action = Action::FailDisk { nodes: BTreeSet::from([NodeId::replica(3)]), failure };
         let bit_rot = FaultRecord { fault: "bit-rot".to_owned(), ..fault(2, 3, action) };
         assert_eq!(windows(&[bit_rot, fault(8, 9, pause(1))], 3, 2), ["n1n2 0-8", "n1n2 9-20"]);
+    }
+
+    #[test]
+    fn a_stall_excuses_its_node_only_if_it_has_stopped_a_thread() {
+        let stall = |to_s| [fault(5, to_s, Action::Stall { node: NodeId::replica(1), site: None, seed: 0 })];
+        assert_eq!(windows(&stall(6), 1, 1), ["n1 0-5", "n1 6-20"]);
+        assert_eq!(windows(&stall(5), 1, 1), ["n1 0-20"]);
     }
 
     #[test]
