@@ -99,7 +99,10 @@ fn lead_to(path: &Path, directory: &OwnedFd) -> io::Result<()> {
 
 fn create_in_child(create: impl FnOnce() -> io::Result<OwnedFd>) -> io::Result<OwnedFd> {
     let (mut ours, mut theirs) = UnixStream::pair()?;
+    let our_number = ours.as_raw_fd();
     let child = sys::fork(move || {
+        // With a copy of this end, it would wait forever for a parent that was killed, and keep all hosts alive.
+        let _ = nix::unistd::close(our_number);
         let created = create();
         let number = match &created {
             Ok(file) => file.as_raw_fd(),
