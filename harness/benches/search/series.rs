@@ -134,8 +134,9 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
 fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
     let store = &store.join(format!("{}-{seed}", case.name));
     let Some(mut command) = command(case, seed, options, store) else { return Ok(Search::NotInstalled) };
+    let budget = Duration::from_secs(options.seconds.into());
     if options.without_hints {
-        return watch_search(case, command.stdout(Stdio::null()).spawn()?, store);
+        return watch_search(case, command.stdout(Stdio::null()).spawn()?, store, budget);
     }
     let began = Instant::now();
     let mut series = command.stdout(Stdio::piped()).spawn()?;
@@ -146,7 +147,7 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
         scope.spawn(move || lines.filter(counts).try_for_each(|line| sender.send((began.elapsed(), line))));
-        let found = reports.recv_timeout(Duration::from_secs(options.seconds.into()));
+        let found = reports.recv_timeout(budget);
         kill_process(Pid::from_child(&series), Signal::TERM)?;
         let status = series.wait()?;
         match found {
@@ -168,7 +169,12 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
 }
 
 /// Reads the results of a `search` in `store` until they have the bug. It writes them every two seconds.
-fn watch_search(case: &Case, mut search: Child, store: &Path) -> Result<Search, Box<dyn Error>> {
+fn watch_search(
+    case: &Case,
+    mut search: Child,
+    store: &Path,
+    budget: Duration,
+) -> Result<Search, Box<dyn Error>> {
     let began = Instant::now();
     loop {
         let status = search.try_wait()?;
@@ -191,6 +197,12 @@ fn watch_search(case: &Case, mut search: Child, store: &Path) -> Result<Search, 
         match status.map(|status| status.code()) {
             None => thread::sleep(POLL_INTERVAL),
             Some(code) if code == Some(BAD_ARGUMENTS.into()) => return Ok(Search::NotInstalled),
+            // A system that does not start must not count as one in which nothing was found.
+            Some(_) if began.elapsed() < budget / 2 => {
+                return Err(
+                    format!("the search of {} has ended early; see {}", case.name, store.display()).into()
+                );
+            }
             Some(_) => return Ok(Search::NotFound),
         }
     }
