@@ -1,12 +1,14 @@
 //! The summary of a campaign in each output format. Untrusted text is escaped by the function of [`record::text::quoting`] for that format.
 
 mod junit;
-mod page;
+pub(crate) mod page;
 
+use record::store::layout::UNREACHED;
 use record::text::quoting::{annotation, code, markdown, plain};
 use report::terminal::banner;
 
 use crate::summary::{Failure, Summary};
+use crate::unreached;
 
 pub use self::page::page;
 
@@ -49,6 +51,8 @@ fn for_terminals(summary: &Summary) -> String {
         summary.total.sum().branch_verdicts.in_words().map(|verdicts| format!("  branches: {verdicts}\n")),
     );
     text.extend(summary.total.sum().gaps().map(|gaps| format!("  not exercised: {gaps}\n")));
+    let unreached = Vec::from_iter(summary.total.unreached.iter().map(|line| plain(line)));
+    text += &unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results")));
     text.extend(summary.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
     text
 }

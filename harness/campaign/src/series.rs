@@ -49,6 +49,11 @@ impl Series {
         } else {
             self.single(&mut totals, reporter)?;
         }
+        if 1 < self.count
+            && let Err(error) = totals.write(&self.template.test)
+        {
+            reporter.report(Event::Problem(&format!("the page of the series was not written: {error}")))?;
+        }
         Ok(totals)
     }
 

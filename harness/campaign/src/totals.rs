@@ -1,5 +1,7 @@
 //! The counts of a series. Unlike a shard, it names every run that is not valid.
 
+mod page;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -15,12 +17,14 @@ use record::aggregate::tally::{Tally, Thresholds};
 use record::counted;
 use record::results::{Results, VerdictKind};
 use record::store::RunDirectory;
+use record::store::layout::UNREACHED;
 use record::text::pace::pace;
+use record::text::quoting::path;
 use report::terminal::banner;
 use serde_json::{Value, json};
 use trials::config::fail_fast::FailFast;
 
-use crate::unreached::UnreachedCode;
+use crate::unreached::{self, UnreachedCode};
 
 /// The runs of a series so far, counted in the order of their seeds.
 #[derive(Debug, Default)]
@@ -36,6 +40,8 @@ pub struct Totals {
     pub(crate) kept: BTreeMap<u64, BTreeSet<PathBuf>>,
     /// `None` if it was not measured.
     pub(crate) unreached: Option<UnreachedCode>,
+    /// The page of the series, once it has been written.
+    page: Option<PathBuf>,
     first_seed: u64,
     /// Number of seeds before the last one that were not counted, because the series was interrupted.
     skipped: u64,
@@ -117,19 +123,23 @@ impl Totals {
                 2.0 * took_s <= length_s,
                 format!(", {:.0} simulated seconds per second", length_s / took_s),
             ),
+            self.page.as_ref().map_or_else(String::new, |page| format!("\n  report      {}", path(page))),
             "\n\n".to_owned(),
         ]
         .concat()
     }
 
     /// A failure matters more, and may have cut the series short.
-    fn unreached(&self) -> String {
+    fn unreached_lines(&self) -> Vec<String> {
         match &self.unreached {
-            Some(unreached) if self.counts.invalid == 0 => {
-                unreached.summary(self.latest().map(PathBuf::as_path))
-            }
-            Some(_) | None => String::new(),
+            Some(unreached) if self.counts.invalid == 0 => unreached.lines(),
+            Some(_) | None => Vec::new(),
         }
+    }
+
+    fn unreached(&self) -> String {
+        let list = self.latest().map(|run| path(&run.join(UNREACHED)));
+        unreached::paragraph(&self.unreached_lines(), list.as_deref())
     }
 
     /// What each service got in the last run that was kept.
@@ -264,16 +274,12 @@ impl Totals {
     }
 
     fn seeds_by_failure(&self) -> String {
-        let mut seeds: BTreeMap<&str, Vec<String>> = BTreeMap::new();
-        for run in &self.not_valid {
-            run.in_words.iter().for_each(|words| seeds.entry(words).or_default().push(run.seed.to_string()));
-        }
-        seeds.values_mut().for_each(Vec::dedup);
-        let line = |(failure, seeds): (_, Vec<_>)| {
+        let line = |(failure, runs): (_, Vec<&NotValid>)| {
+            let seeds = Vec::from_iter(runs.iter().map(|run| run.seed.to_string()));
             let runs = counted(seeds.len() as u64, "run");
             let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
             format!("  not valid   in {runs}, {failure}: {noun} {}\n", seeds.join(", "))
         };
-        seeds.into_iter().map(line).collect()
+        self.runs_by_failure().into_iter().map(line).collect()
     }
 }

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use binaries::coverage::{self, Part, SourceFunction, Unreached};
 use record::counted;
-use record::store::layout::{self, COVERAGE, UNREACHED};
-use record::store::{RunDirectory, files};
-use record::text::quoting::path;
+use record::store::files;
+use record::store::layout::{COVERAGE, UNREACHED};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 /// The summary names so many parts of a server, and so many functions of each.
 const SHOWN_PARTS: usize = 5;
@@ -20,25 +20,29 @@ const INDENT: &str = "              ";
 pub(crate) struct UnreachedCode(Vec<Unreached>);
 
 impl UnreachedCode {
+    /// A directory in which runs can note what they enter.
+    pub(crate) fn directory() -> io::Result<TempDir> {
+        TempDir::with_prefix("tribunal-coverage-")
+    }
+
     /// From the `directory` in which the runs have noted what they entered.
     pub(crate) fn read(directory: &Path) -> io::Result<Self> {
         coverage::unreached(directory).map(Self)
     }
 
-    /// Adds the list and the LCOV file to `run`, as far as anything is known.
-    pub(crate) fn write(&self, run: &RunDirectory) -> io::Result<()> {
+    /// Adds the list and the LCOV file to `directory`, as far as anything is known.
+    pub(crate) fn write(&self, directory: &Path) -> io::Result<()> {
         let lcov: String = self.0.iter().map(Unreached::lcov).collect();
         for (name, text) in [(UNREACHED, self.list()), (COVERAGE, lcov)] {
             if !text.is_empty() {
-                files::write(&run.path().join(name), text)?;
-                layout::list(run.path())?;
+                files::write(&directory.join(name), text)?;
             }
         }
         Ok(())
     }
 
-    /// Lines for the summary of a series, whose list is in the directory `run`.
-    pub(crate) fn summary(&self, run: Option<&Path>) -> String {
+    /// The largest parts of each server.
+    pub(crate) fn lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for server in self.servers() {
             lines.push(heading(server));
@@ -55,11 +59,7 @@ impl UnreachedCode {
                 ));
             }
         }
-        if lines.is_empty() {
-            return String::new();
-        }
-        lines.extend(run.map(|run| format!("all are in {}", path(&run.join(UNREACHED)))));
-        format!("  unreached   {}\n", lines.join(&format!("\n{INDENT}")))
+        lines
     }
 
     pub(crate) fn json(&self) -> Value {
@@ -94,6 +94,15 @@ impl UnreachedCode {
     fn servers(&self) -> impl Iterator<Item = &Unreached> {
         self.0.iter().filter(|server| 0 < server.count())
     }
+}
+
+/// The `lines` for a terminal. `list` names the file that has all functions.
+pub(crate) fn paragraph(lines: &[String], list: Option<&str>) -> String {
+    if lines.is_empty() {
+        return String::new();
+    }
+    let all = Vec::from_iter(lines.iter().cloned().chain(list.map(|list| format!("all are in {list}"))));
+    format!("  unreached   {}\n", all.join(&format!("\n{INDENT}")))
 }
 
 fn parts(server: &Unreached) -> impl Iterator<Item = &Part> {

@@ -9,7 +9,7 @@ mod checks;
 mod failures;
 
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
@@ -28,6 +28,7 @@ use crate::event::{Event, Reporter};
 use crate::job::Setup;
 use crate::plan::Plan;
 use crate::pool::{self, End};
+use crate::unreached::UnreachedCode;
 
 /// Time between two writes of the shard's file.
 const SAVE_INTERVAL: Duration = Duration::from_secs(2);
@@ -101,12 +102,35 @@ impl Work<'_> {
     fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
         let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
         let known = self.plan.goals.known_failures();
-        let setup = &Setup { cells, known, store: self.directory.runs(self.number), coverage: None };
+        // What the runs of another process have entered is not known here.
+        let has_all_runs = self.plan.shards == 1 && self.shard.runs() == 0;
+        let entered =
+            (self.plan.goals.has_search() && has_all_runs).then(UnreachedCode::directory).transpose()?;
+        let coverage = entered.as_ref().map(|directory| directory.path().to_owned());
+        let setup = &Setup { cells, known, store: self.directory.runs(self.number), coverage };
         let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
-        Ok(pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
+        let is_done = pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
             && self.run_cells(Sim, workers, setup, interrupted)? == End::Done
             && self.run_cells(Real, real, setup, interrupted)? == End::Done
-            && pool::run(workers, setup, interrupted, &mut LastFailures::new(workers, self))? == End::Done)
+            && pool::run(workers, setup, interrupted, &mut LastFailures::new(workers, self))? == End::Done;
+        if let Some(entered) = &entered
+            && is_done
+            && self.new_failures() == 0
+        {
+            self.note_unreached_code(entered.path())?;
+        }
+        Ok(is_done)
+    }
+
+    /// Real runs do not note what they enter, so nothing is known after one.
+    fn note_unreached_code(&mut self, entered: &Path) -> io::Result<()> {
+        let mut cells = self.plan.goals.cells.iter().zip(&self.shard.cells);
+        if cells.any(|(cell, counts)| cell.settings.world == Real && 0 < counts.runs) {
+            return Ok(());
+        }
+        let unreached = UnreachedCode::read(entered)?;
+        self.shard.unreached = unreached.lines();
+        unreached.write(self.directory.path())
     }
 
     fn run_cells(

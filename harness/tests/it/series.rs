@@ -95,3 +95,26 @@ fn explain_finds_the_fault_that_exposes_a_flaw_of_a_built_in_system() {
     assert!(jump["before"]["failed"].as_u64() < jump["after"]["failed"].as_u64(), "{jump}");
     home.run("inspect latest --at 0.1s").prints(0, &["when the nodes were:", "  n3   ", "primary in view "]);
 }
+
+#[test]
+#[expect(clippy::disallowed_methods, reason = "the index tells by the time whether a run is going on")]
+fn a_series_has_a_page_with_its_failures_and_the_index_counts_its_valid_runs() {
+    let home = Home::new();
+    let summary = home.run(&format!("{} --json --fail-fast", series(40))).prints(1, &[]).json();
+    let page = home.read("store/latest/series.html");
+    contains(
+        &page,
+        &["INVALID", "In 1 run, ", &format!("{} valid", summary["valid"]), "tribunal replay store/"],
+    );
+    let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
+    assert!(home.path().join("store/latest").join(link).is_file(), "{link}");
+
+    home.run("run --world sim --system pb --workload append --time-limit 1s --runs 3")
+        .prints(0, &["series.html"]);
+    let mut index = report::Index::of(&home.path().join("store"));
+    let all: serde_json::Value =
+        serde_json::from_slice(&index.read(std::time::SystemTime::now()).unwrap().text).unwrap();
+    let series = &all["campaigns"][0];
+    assert_eq!(series["valid"], 3);
+    contains(&home.read(&format!("store/{}", text(&series["page"]))), &["3 runs of pb with append"]);
+}

@@ -13,7 +13,6 @@ use record::aggregate::run_queue::RunQueue;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
-use tempfile::TempDir;
 use trials::config::fail_fast::FailFast;
 use trials::runner::interrupt;
 use trials::search::EarlyStop;
@@ -53,7 +52,7 @@ pub(super) fn run(
     reporter: &mut dyn Reporter,
 ) -> io::Result<()> {
     let has_servers = series.template.test.execution().has_snapshots();
-    let coverage = has_servers.then(|| TempDir::with_prefix("tribunal-coverage-")).transpose()?;
+    let coverage = has_servers.then(UnreachedCode::directory).transpose()?;
     let setup = Setup {
         cells: vec![series.settings.clone()],
         known: IdentitySet::default(),
@@ -69,9 +68,6 @@ pub(super) fn run(
     sweep.runs.take_waiting().values().flatten().for_each(remove_records);
     if let Some(directory) = &coverage {
         totals.unreached = Some(UnreachedCode::read(directory.path())?);
-    }
-    if let Some((unreached, run)) = totals.unreached.as_ref().zip(totals.latest()) {
-        unreached.write(&RunDirectory::open(run))?;
     }
     totals.latest().map_or(Ok(()), |run| series.store.make_latest(&RunDirectory::open(run).name()))
 }

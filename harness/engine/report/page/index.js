@@ -23,6 +23,7 @@
     const [, year, month, day, hour, minute, second] = run.folder.match(/(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)[^/]*$/) ?? [];
     return year ? `${year}-${month}-${day} ${hour}:${minute}:${second}` : run.folder;
   };
+  const address = (path) => `/run/${path.split("/").map(encodeURIComponent).join("/")}`;
   const happened = (run) => run.story?.headline ?? run.reason ?? (run.verdict === "valid" ? `${run.ops.ok} operations ok` : "");
   const textOf = (run) => [run.folder, run.verdict, run.flaw ?? "", run.commit, run.world, happened(run)].join(" ").toLowerCase();
   const sortKey = (run) => {
@@ -39,7 +40,7 @@
       else chosen.delete(run.folder);
       document.getElementById("compare").disabled = chosen.size !== 2;
     });
-    const link = element("a", { href: `/run/${run.folder.split("/").map(encodeURIComponent).join("/")}/` }, run.started);
+    const link = element("a", { href: `${address(run.folder)}/` }, run.started);
     const cells = [box, link, element("span", { class: `verdict ${run.verdict}` }, run.verdict), run.system, run.workload];
     cells.push(run.nemesis.join(" + "), run.seed, happened(run) + (run.flaw ? ` (known bug ${run.flaw})` : ""));
     return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
@@ -99,12 +100,12 @@
   function showCampaigns(campaigns) {
     document.getElementById("campaigns").hidden = campaigns.length === 0;
     const cells = (campaign) => {
-      const link = element("a", { href: `/run/campaigns/${campaign.name}/summary.md` }, started({ folder: campaign.name }));
-      // The summary is written at the end.
-      return [campaign.state === "finished" ? link : started({ folder: campaign.name }), campaign.state, String(campaign.runs), bar(campaign)];
+      const time = started({ folder: campaign.name });
+      const link = campaign.page ? element("a", { href: address(campaign.page) }, time) : time;
+      return [link, campaign.kind, campaign.state, String(campaign.runs), bar(campaign)];
     };
     const rows = campaigns.slice(0, CAMPAIGNS_MAX).map((campaign) => line("td", cells(campaign)));
-    document.querySelector("#campaigns table").replaceChildren(line("th", ["Started", "State", "Runs", "Results"]), ...rows);
+    document.querySelector("#campaigns table").replaceChildren(line("th", ["Time", "Kind", "State", "Runs", "Results"]), ...rows);
   }
 
   async function refresh() {

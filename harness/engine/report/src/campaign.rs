@@ -1,4 +1,4 @@
-//! The progress of a campaign, from the files of its shards.
+//! The progress of a campaign, from the files of its shards, and the counts of a series.
 
 use std::io;
 use std::path::Path;
@@ -6,15 +6,23 @@ use std::time::SystemTime;
 
 use record::aggregate::shard::{Counts, Shard};
 use record::store::files::{optional, read_json};
+use record::store::layout::{SERIES_COUNTS, SERIES_PAGE};
 use serde::Serialize;
 
 use crate::directory::{is_recent, names};
 
-/// A campaign in the index.
+/// The directory of a store that has the campaigns.
+pub(crate) const CAMPAIGNS: &str = "campaigns";
+
+/// A campaign or a series in the index.
 #[derive(Debug, PartialEq, Eq, Serialize)]
 pub(crate) struct Campaign {
-    /// The time of its start, as its directory is called.
+    /// The name of its directory, which begins with its time.
     pub name: String,
+    /// `campaign` or `series`.
+    kind: &'static str,
+    /// The path of its page within the store, once there is one.
+    page: Option<String>,
     /// `planned`, `running`, `finished`, or `interrupted`.
     state: &'static str,
     runs: u64,
@@ -34,6 +42,23 @@ impl Campaign {
         names.into_iter().rev().map(|name| Self::read(&parent.join(&name), name, now)).collect()
     }
 
+    /// The series that has ended with the `run` of `store`, if there is one.
+    pub(crate) fn of_series(store: &Path, run: &str) -> Option<Self> {
+        let Counts { runs, valid, unknown, invalid, .. } =
+            read_json(&store.join(run).join(SERIES_COUNTS)).ok()?;
+        Some(Self {
+            name: run.rsplit('/').next()?.to_owned(),
+            kind: "series",
+            page: Some(format!("{run}/{SERIES_PAGE}")),
+            state: "finished",
+            runs,
+            valid,
+            unknown,
+            invalid,
+            shards: Vec::new(),
+        })
+    }
+
     fn read(directory: &Path, name: String, now: SystemTime) -> io::Result<Self> {
         let mut shards = names(directory)?;
         shards.retain(|name| name.starts_with("shard-"));
@@ -49,6 +74,9 @@ impl Campaign {
             }
         }
         let Counts { runs, valid, unknown, invalid, .. } = sum;
-        Ok(Self { name, state, runs, valid, unknown, invalid, shards })
+        // Earlier versions wrote only the summary.
+        let page = ["report.html", "summary.md"].into_iter().find(|file| directory.join(file).is_file());
+        let page = page.map(|file| format!("{CAMPAIGNS}/{name}/{file}"));
+        Ok(Self { name, kind: "campaign", page, state, runs, valid, unknown, invalid, shards })
     }
 }

@@ -13,12 +13,9 @@ use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 
-use crate::campaign::Campaign;
+use crate::campaign::{CAMPAIGNS, Campaign};
 pub use crate::directory::is_recent;
 use crate::directory::names;
-
-/// The directory of a store that has the campaigns.
-const CAMPAIGNS: &str = "campaigns";
 
 /// The runs of a store. Each is read once: the results of a run never change.
 #[derive(Debug, Default)]
@@ -54,8 +51,10 @@ impl Index {
 
     /// All runs and campaigns, the latest first. `now` is the time.
     pub fn read(&mut self, now: SystemTime) -> io::Result<&Listing> {
-        let campaigns = Campaign::all_in(&self.store.join(CAMPAIGNS), now)?;
+        let mut campaigns = Campaign::all_in(&self.store.join(CAMPAIGNS), now)?;
         let directories = self.directories(&campaigns)?;
+        campaigns.extend(directories.iter().filter_map(|run| Campaign::of_series(&self.store, run)));
+        campaigns.sort_by(|one, other| other.name.cmp(&one.name));
         let is_all_judged = directories.iter().all(|directory| self.judged.contains_key(directory));
         let found = (directories, campaigns);
         if found != self.listed || !is_all_judged || self.listing.text.is_empty() {

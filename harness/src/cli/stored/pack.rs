@@ -11,7 +11,7 @@ use contract::system::SHARED_VOLUMES;
 use histories::plain;
 use record::exit_code::VALID;
 use record::store::RunDirectory;
-use record::store::layout::BEFORE_RECOVERY;
+use record::store::layout::{BEFORE_RECOVERY, SERIES_COUNTS, SERIES_PAGE};
 use record::text::quoting::{path, shell};
 use report::terminal;
 use trials::config::test_file::TestFile;
@@ -79,7 +79,7 @@ impl PackArgs {
         }
         let nodes = case.test.roster().all_nodes().into_iter().map(|node| run.node(node));
         let mut left_out = Vec::from_iter(nodes.flat_map(|node| DATA.map(|name| node.join(name))));
-        left_out.push(run.path().join(SHARED_VOLUMES));
+        left_out.extend([SHARED_VOLUMES, SERIES_PAGE, SERIES_COUNTS].map(|name| run.path().join(name)));
         copy(run.path(), pack.path(), &left_out, &run.system())?;
         // A replay would prefer whatever manifest lies at that path.
         let mut test = TestFile::read(run)?.test;
@@ -118,11 +118,14 @@ fn contents(Contents { variables, files }: &Contents) -> String {
 fn copy(from: &Path, to: &Path, left_out: &[PathBuf], system: &Path) -> io::Result<()> {
     for entry in fs_err::read_dir(from)? {
         let entry = entry?;
+        if left_out.contains(&entry.path()) {
+            continue;
+        }
         let kind = entry.file_type()?;
         let copied = to.join(entry.file_name());
         if kind.is_file() {
             fs_err::copy(entry.path(), copied)?;
-        } else if kind.is_dir() && !left_out.contains(&entry.path()) {
+        } else if kind.is_dir() {
             fs_err::create_dir(&copied)?;
             copy(&entry.path(), &copied, left_out, system)?;
         } else if kind.is_symlink() && from.starts_with(system) {

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use histories::plain;
 use serde::{Deserialize, Serialize};
 
-use crate::aggregate::identity::Identity;
+use crate::aggregate::identity::{Identity, IdentitySet};
 use crate::aggregate::outcome::{FailureInfo, Outcome};
 use crate::aggregate::signature::Signature;
 use crate::aggregate::symptoms;
@@ -43,6 +43,9 @@ pub struct Shard {
     /// What it is a shard of. Earlier versions did not write that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
+    /// The code of the servers that no run has entered, in a few lines. Only a search in one shard measures it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unreached: Vec<String>,
 }
 
 /// Ties a shard to its plan, and so to the build that may work on that.
@@ -211,6 +214,14 @@ impl Shard {
         self.failures.insert(signature, group);
     }
 
+    /// The failures for which a kept run comes before `run`, so that `run` cannot represent them.
+    pub fn failures_before(&self, run: FailingRun) -> IdentitySet {
+        let invalid = self.failures.values().filter(|group| group.is_invalid());
+        let earlier = invalid.flat_map(Group::symptom_sets).filter(|it| it.run < run && it.record.is_some());
+        let own = |symptoms: Symptoms| symptoms.failures.iter().next().map(|first| first.identity.clone());
+        IdentitySet { identities: earlier.filter_map(own).collect(), ..IdentitySet::default() }
+    }
+
     /// Number of runs of all cells.
     pub fn runs(&self) -> u64 {
         self.cells.iter().map(|counts| counts.runs).sum()
@@ -236,6 +247,7 @@ impl Shard {
         self.seconds = self.seconds.max(other.seconds);
         self.finished &= other.finished;
         self.is_cut_short |= other.is_cut_short;
+        self.unreached.extend(other.unreached);
     }
 }
 
@@ -629,6 +641,20 @@ mod tests {
         drop(shard.add(0, undecided(2)));
         let group = shard.failures.values().next().unwrap();
         assert_eq!((group.is_invalid(), group.first().seed, group.count()), (true, 5, 3));
+    }
+
+    #[test]
+    fn a_failure_need_not_be_repeated_by_a_run_that_cannot_represent_it() {
+        let symptom =
+            serde_json::json!([{"kind": "stale-read", "signature": "pb/stale-read", "sentence": ""}]);
+        let mut kept = outcome(7, "pb/stale-read");
+        let failure = kept.failure.as_mut().unwrap();
+        failure.record = Some("run".into());
+        failure.symptoms = serde_json::from_value(symptom).unwrap();
+        let mut shard = Shard::new(2);
+        shard.add(1, kept);
+        let count = |cell, seed| shard.failures_before(FailingRun { cell, seed }).identities.len();
+        assert_eq!([count(1, 8), count(1, 6), count(0, 8)], [1, 0, 0]);
     }
 
     #[test]

@@ -20,7 +20,7 @@ use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 18] = [
+const FILES: [&str; 20] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -37,6 +37,8 @@ const FILES: [&str; 18] = [
     "services.json",
     UNREACHED,
     COVERAGE,
+    SERIES_PAGE,
+    SERIES_COUNTS,
     SHRUNK,
     ORIGINAL,
 ];
@@ -44,6 +46,10 @@ const FILES: [&str; 18] = [
 /// The functions that no run of a series has entered, as a list and as LCOV. Only its last run has them.
 pub const UNREACHED: &str = "unreached.txt";
 pub const COVERAGE: &str = "coverage.lcov";
+
+/// The page of a series, and its counts for `tribunal serve`. Only its last run has them.
+pub const SERIES_PAGE: &str = "series.html";
+pub const SERIES_COUNTS: &str = "series.json";
 
 /// The directories at the top whose contents depend on the system or the workload.
 const TREES: [&str; 4] = ["system", "workload", "clients", "shared-volumes"];

@@ -66,8 +66,10 @@ fn a_campaign_is_listed_with_its_failed_runs() {
         all["runs"].as_array().unwrap().iter().map(|run| run["folder"].as_str().unwrap()).collect();
     let failed = "campaigns/20260102T000000.000Z/shard-0/runs/pb-append/20260102T000001.000Z-3";
     assert_eq!(directories, [failed, "vr-append/20260101T000000.000Z-7"], "the latest first");
-    let expected = json!([{"name": "20260102T000000.000Z", "state": "running", "runs": 18, "valid": 17, "unknown": 0, "invalid": 1}]);
+    let expected = json!([{"name": "20260102T000000.000Z", "kind": "campaign", "page": null, "state": "running", "runs": 18, "valid": 17, "unknown": 0, "invalid": 1}]);
     assert_eq!(all["campaigns"], expected);
     write(&shard, "shard.json", &json!(Shard { cells: vec![cell(1)], finished: true, ..Shard::default() }));
     assert_eq!(read(&mut index).1["campaigns"][0]["state"], "finished");
+    write(&store.path().join("campaigns/20260102T000000.000Z"), "report.html", &json!(""));
+    assert_eq!(read(&mut index).1["campaigns"][0]["page"], "campaigns/20260102T000000.000Z/report.html");
 }
