@@ -43,14 +43,16 @@ pub(crate) enum Job {
     Find(Canary),
 }
 
-/// How a series wants a seed of processes to be run.
+/// How a seed of processes is to be run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct SeedOptions {
-    /// The failures that it has reported. They need not be confirmed again.
+    /// The failures that have a run already. They need not be confirmed again.
     pub reported: IdentitySet,
     pub early_stop: EarlyStop,
     /// Whether the run is kept even if it is valid.
     pub is_kept: bool,
+    /// Whether a run that has tested too little stays. Otherwise another seed is tried in its place.
+    pub may_be_vacuous: bool,
 }
 
 /// What a worker answers.

@@ -174,14 +174,17 @@ impl Plan {
         self.first_seed.wrapping_add(index * self.shards + shard)
     }
 
-    /// The same for this `cell`. Most cells of a search get only one run, so each has other seeds, which share their starts.
+    /// The same for this `cell`. Most cells of a search get only one run, so each has other seeds. Those of one workload share their
+    /// starts.
     pub(crate) fn seed_in(&self, cell: usize, shard: u64, index: u64) -> u64 {
         if !self.goals.cells[cell].is_of_search {
             return self.seed(shard, index);
         }
+        let workloads = self.goals.cells[..=cell].chunk_by(|one, next| one.workload == next.workload).count();
         let cell = cell as u64;
         let number = index * self.shards + shard;
-        let start = self.first_seed.wrapping_add(number / SEEDS_PER_START).wrapping_mul(SEEDS_PER_START);
+        let starts_before = workloads as u64 - 1 + number / SEEDS_PER_START;
+        let start = self.first_seed.wrapping_add(starts_before).wrapping_mul(SEEDS_PER_START);
         start.wrapping_add(cell * SAME_START_STEP + (cell + number) % SEEDS_PER_START)
     }
 

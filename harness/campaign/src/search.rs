@@ -12,10 +12,17 @@ use nemesis_policy::Selection;
 use record::aggregate::shard::{Counts, Shard};
 use record::counted;
 use record::results::Cause;
+use report::wording::CoverageGap;
 use trials::config::test::WorldKind;
 
 use crate::plan::{Cell, Plan};
 use crate::table::distinct;
+
+/// A correct system may give these nothing to affect: it may have no native code, or no files.
+const OPTIONAL_NEMESES: [&str; 3] = ["stall", "disk", "stalled-sync"];
+
+/// One of those is given up if so many runs have had it, and none has had its faults.
+const IDLE_RUNS_MAX: u64 = 3;
 
 /// The cells of a search that belong to one system, by their indexes in the plan.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +33,10 @@ pub(crate) struct Search {
     given_up: Vec<usize>,
     /// Whether it has left the simulation, which cannot run the system.
     has_fallen_back: bool,
+    /// The nemeses whose faults some run with a verdict has had.
+    tried: BTreeSet<String>,
+    /// Those of [`OPTIONAL_NEMESES`] that it has given up.
+    idle: Vec<&'static str>,
 }
 
 /// The settings with which a cluster starts. Runs that agree in them can begin at one snapshot.
@@ -51,7 +62,22 @@ impl Search {
         let has_fallen_back = !real.is_empty() && cannot_be_simulated(&simulated, shard);
         let cells = if simulated.is_empty() || has_fallen_back { real } else { simulated };
         let given_up = without_start(&cells, plan, shard);
-        Self { cells, given_up, has_fallen_back }
+        let mut tried = BTreeSet::from([Selection::NONE.to_owned()]);
+        let mut runs_without_fault: BTreeMap<&str, u64> = BTreeMap::new();
+        for (cell, counts) in cells.iter().map(|cell| (&plan.goals.cells[*cell], &shard.cells[*cell])) {
+            for name in nemeses(cell) {
+                if has_injected(counts, name) {
+                    tried.insert(name.to_owned());
+                } else {
+                    *runs_without_fault.entry(name).or_default() += counts.valid + counts.endings.vacuous;
+                }
+            }
+        }
+        let is_idle = |name: &&str| {
+            !tried.contains(*name) && runs_without_fault.get(name).is_some_and(|runs| IDLE_RUNS_MAX <= *runs)
+        };
+        let idle = OPTIONAL_NEMESES.into_iter().filter(is_idle).collect();
+        Self { cells, given_up, has_fallen_back, tried, idle }
     }
 
     /// The cells whose runs count. A system need not start with a number of nodes that only the search has chosen.
@@ -61,7 +87,14 @@ impl Search {
         self.cells.iter().copied().filter(counts).collect()
     }
 
-    pub(crate) fn open_cells(&self) -> impl Iterator<Item = usize> {
+    /// The cells that are worth further runs.
+    pub(crate) fn useful_cells(&self, plan: &Plan) -> impl Iterator<Item = usize> {
+        let has_faults =
+            |cell: &usize| nemeses(&plan.goals.cells[*cell]).any(|name| !self.idle.contains(&name));
+        self.open_cells().filter(has_faults)
+    }
+
+    fn open_cells(&self) -> impl Iterator<Item = usize> {
         self.cells.iter().copied().filter(|cell| !self.has_given_up(*cell))
     }
 
@@ -69,12 +102,10 @@ impl Search {
         self.given_up.binary_search(&cell).is_ok()
     }
 
-    /// The names of the nemeses that no run with a verdict has had.
-    pub(crate) fn untried_nemeses<'a>(&self, plan: &'a Plan, shard: &Shard) -> Vec<&'a str> {
-        let names = |cell: usize| plan.goals.cells[cell].settings.nemesis.split(',');
-        let has_verdict = |cell: &usize| shard.cells[*cell].unknown < shard.cells[*cell].runs;
-        let tried = self.open_cells().filter(has_verdict).flat_map(names);
-        untried(self.open_cells().flat_map(names), tried.chain([Selection::NONE]))
+    /// The names of the nemeses whose faults no run with a verdict has had, although the system may have something for them to affect.
+    pub(crate) fn untried_nemeses<'a>(&self, plan: &'a Plan) -> Vec<&'a str> {
+        let names = self.open_cells().flat_map(|cell| nemeses(&plan.goals.cells[cell]));
+        distinct(names.filter(|name| !self.tried.contains(*name) && !self.idle.contains(name)))
     }
 
     /// What it has left out, in sentences.
@@ -93,6 +124,10 @@ impl Search {
             let starts = Vec::from_iter(given_up.into_iter().map(Start::in_words)).join(", ");
             sentences
                 .push(format!("{system} does not start with {starts}; `offers` and --nodes leave those out"));
+        }
+        if !self.idle.is_empty() {
+            sentences
+                .push(format!("these faults found nothing to affect in {system}: {}", self.idle.join(", ")));
         }
         let workload = |cell: usize| cells[cell].workload.as_str();
         let tried = self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).map(workload);
@@ -114,6 +149,19 @@ impl<'a> Start<'a> {
         let nodes = self.nodes.map_or_else(String::new, |nodes| format!(" on {}", counted(nodes, "node")));
         format!("`{}`{nodes}", self.workload)
     }
+}
+
+fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {
+    cell.settings.nemesis.split(',')
+}
+
+/// Whether one of the runs with a verdict has certainly had a fault of the nemesis with this `name`.
+fn has_injected(counts: &Counts, name: &str) -> bool {
+    if counts.runs == 0 {
+        return false;
+    }
+    let gap = CoverageGap::UnusedNemesis(name).minor();
+    counts.not_exercised.get(&gap.situation).copied().unwrap_or(0) < counts.runs - counts.unknown
 }
 
 /// Whether the first runs of these `cells` have all met something that the simulation does not support.

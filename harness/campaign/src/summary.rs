@@ -179,6 +179,7 @@ impl Summary {
         failures.sort_by_key(|it| (it.status != Status::New, it.groups[0].failure.cause != Cause::Violation));
         let mut warnings = broad_excuses(&plan, &total);
         warnings.extend(Search::all(&plan, &total).iter().flat_map(|search| search.omissions(&plan, &total)));
+        warnings.extend(failures.iter().filter_map(|failure| failure.advice_to_shrink(&plan)));
         let flaws = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
             verdict: VerdictKind::Unknown,
@@ -322,6 +323,14 @@ impl Failure {
         self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
     }
 
+    /// A search shrinks its findings, unless its budget is too short.
+    fn advice_to_shrink(&self, plan: &Plan) -> Option<String> {
+        let record = self.record.as_ref()?;
+        let is_of_search = plan.goals.cells[self.groups[0].first().cell].is_of_search;
+        (is_of_search && self.status == Status::New && self.shrunk.is_none())
+            .then(|| format!("{} was not shrunk; use: tribunal shrink {}", self.signature, shell(record)))
+    }
+
     /// If its first run shows only what the base shows too, lets another one represent it.
     fn point_to_what_is_new(&mut self, plan: &Plan) {
         let runs = self.groups.iter().flat_map(Group::symptom_sets);
@@ -366,7 +375,8 @@ impl Failure {
             let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
             let needs = shrunk.as_ref().and_then(|shrunk| shrunk.needs.as_ref());
             let needs = needs.map_or_else(String::new, |needs| format!(", needs {needs}"));
-            let is_shown_below = self.details.len() == 1 || (shrunk.is_some() && *shrunk == self.shrunk);
+            let is_shown_below =
+                self.details.len() == 1 || record.is_some_and(|record| Some(&**record) == self.run());
             let place = if is_shown_below { String::new() } else { format!("{needs}, in {run}") };
             facts.push(("detail", format!("{}{place}", identity.failure())));
         }

@@ -141,7 +141,7 @@ impl Worker<'_> {
             let (outcome, valid_run) = outcome_of(explored)?;
             let shows_nothing = outcome.cause() == Some(Cause::Vacuous)
                 && outcome.runs().skip(1).all(|branch| branch.verdict == VerdictKind::Valid);
-            if shows_nothing && redrawn < REDRAWN_MAX {
+            if shows_nothing && !options.may_be_vacuous && redrawn < REDRAWN_MAX {
                 remove_records(&outcome);
                 redrawn += 1;
                 continue;

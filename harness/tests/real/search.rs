@@ -22,7 +22,7 @@ fn finds_a_bug() {
     workdir
         .call("campaign search.toml --budget 1h --seed 1 --jobs 1")
         .exits(1)
-        .says(&["planted kill", "run again"]);
+        .says(&["planted power", "run again"]);
     let page = workdir.read(&format!("{RESULTS}/report.html"));
     let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
     assert!(workdir.path(&format!("{RESULTS}/{link}")).is_file(), "{link}");

@@ -1,5 +1,6 @@
 //! Series and campaigns of small simulated systems: every branch is counted, and no failure hides another.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rustix::process::Signal;
@@ -16,6 +17,8 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_failure_that_needs_a_snapshot_is_not_blamed_on_the_system", copied_state),
     ("a_campaign_counts_the_cpu_time_of_simulated_programs", cpu_time),
     ("a_killed_series_leaves_no_process", killed_series),
+    ("a_series_that_is_killed_while_it_copies_sockets_leaves_no_process", killed_among_sockets),
+    ("a_search_makes_no_branch_after_one_with_a_new_failure", new_failure_in_search),
 ];
 
 /// With `kill`, seed 3 has a branch that leaves the file `tmp` behind.
@@ -141,4 +144,44 @@ fn killed_series() {
         let is_clean = await_that(Duration::from_mins(1), || mark.processes().is_empty());
         assert!(is_clean, "attempt {attempt} has left {:#?}", mark.processes());
     }
+}
+
+/// A child process binds each socket of a snapshot, and with so many of them one is nearly always there.
+fn killed_among_sockets() {
+    let workdir = system("python3 -S sockets.py");
+    workdir.write(
+        "sockets.py",
+        "import signal, socket\nsockets = [socket.socket(socket.AF_UNIX) for _ in range(300)]\n\
+         for number, one in enumerate(sockets):\n    one.bind(str(number))\nopen('up', 'w')\nsignal.pause()",
+    );
+    workdir.write("kv.toml", workdir.read("kv.toml") + "ready = 'test -e up'\n");
+    for _ in 0..3 {
+        let series = workdir.begin("run --system kv.toml --world sim --time-limit 1s --runs 100000 --jobs 1");
+        let mark = series.mark.clone();
+        let mut seen = BTreeSet::new();
+        await_that(Duration::from_mins(1), || {
+            seen.extend(mark.processes());
+            20 < seen.len()
+        });
+        series.signal(Signal::KILL);
+        series.end();
+        assert!(
+            await_that(Duration::from_mins(1), || mark.processes().is_empty()),
+            "{:#?}",
+            mark.processes()
+        );
+    }
+}
+
+/// Each branch restarts the node, and so fails. The second cell of the search has the kills, and an odd seed.
+fn new_failure_in_search() {
+    let workdir = recovering("if [ -e state ]; then echo ALARM again; fi");
+    let cell = CELL.replace("'none'", "'partition,kill'").replace("'2s'", "'10s'");
+    let branches = |cell: &str, index: usize| {
+        workdir.write("ci.toml", format!("fail-fast = 1\n{cell}"));
+        workdir.call("campaign ci.toml --seed 3 --jobs 1 --budget 1h").exits(1);
+        workdir.json("store/campaigns/latest/summary.json")["total"]["cells"][index]["branches"].as_u64()
+    };
+    assert!(Some(1) < branches(&cell, 0));
+    assert_eq!(branches(&cell.replace("runs = 1", "search = true"), 1), Some(1));
 }

@@ -27,6 +27,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_series_lists_the_functions_of_go_that_no_run_has_entered", || {
         in_go().iter().for_each(|workdir| unreached(workdir, "main.forgetEverything"));
     }),
+    ("a_search_without_a_finding_lists_the_functions_that_no_run_has_entered", unreached_by_search),
     ("go_has_parked_goroutines_and_two_cpus_in_most_seeds", goroutines),
 ];
 
@@ -151,8 +152,24 @@ fn unreached(workdir: &Workdir, function: &str) {
     assert!(lcov.contains(&format!("FNDA:0,{function}\n")) && lcov.contains("serve\n"), "{lcov}");
     assert_eq!(lcov.matches("FNDA:0").count(), 1, "{lcov}");
     assert!(workdir.read("store/latest/unreached.txt").contains(function));
+    assert!(workdir.read("store/latest/series.html").contains(function));
     // A replay measures nothing.
     workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+}
+
+/// The list is true after any number of runs, but there is none before a server has started.
+fn unreached_by_search() {
+    let workdir = in_c("-g");
+    fix(&workdir);
+    let search =
+        workdir.call("search --system kv.toml --nemesis stall --time-limit 2s --budget 20s --jobs 1");
+    search.says(&["unreached   ", "forget_everything"]);
+    for file in ["report.html", "unreached.txt", "coverage.lcov"] {
+        assert!(
+            workdir.read(&format!("store/campaigns/latest/{file}")).contains("forget_everything"),
+            "{file}"
+        );
+    }
 }
 
 fn goroutines() {

@@ -16,6 +16,7 @@ use processes::interrupt;
 use processes::judge::limit_disk_use;
 use processes::runner::{EarlyStop, Explored, ExploredRun};
 use record::aggregate::identity::IdentitySet;
+use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
 use record::aggregate::tally::counts_in_branch;
 use record::results::{Cause, Results, VerdictKind};
@@ -65,7 +66,7 @@ impl Goal {
     /// A crash or an outage is often an easier symptom of the same windows as a violation, so it does not end the search.
     fn is_reached_by(&self, Trial { results, .. }: &Trial) -> bool {
         let is_new_violation = || match &self.early_stop {
-            EarlyStop::Never => false,
+            EarlyStop::Never | EarlyStop::NoBranchAfterFailureBeyond(_) => false,
             EarlyStop::AtViolationBeyond(reported) => {
                 results.cause == Some(Cause::Violation)
                     && Symptoms::of(results)
@@ -74,6 +75,15 @@ impl Goal {
             }
         };
         results.verdict == VerdictKind::Invalid && (self.ends_at_any_failure || is_new_violation())
+    }
+
+    /// Whether further branches are wanted after those that have `ended`.
+    fn wants_branches_after(&self, ended: &[Trial]) -> bool {
+        let EarlyStop::NoBranchAfterFailureBeyond(known) = &self.early_stop else { return true };
+        let invalid = ended.iter().filter(|branch| branch.results.verdict == VerdictKind::Invalid);
+        invalid
+            .filter_map(|branch| Signature::of(&branch.results))
+            .all(|signature| known.contains(&signature))
     }
 }
 
@@ -88,7 +98,10 @@ impl Plan for Offers {
             return None;
         }
         self.checked = ended.len();
-        if offer.is_some() && self.until <= machine_time() {
+        if offer.is_none() || !self.goal.wants_branches_after(ended) {
+            return Some(Vec::new());
+        }
+        if self.until <= machine_time() {
             self.declined += 1;
             return Some(Vec::new());
         }
@@ -124,7 +137,7 @@ pub(crate) fn explore(
             ..Trials::default()
         }),
     };
-    let explored = trials.and_then(|trials| keep_failures(cases, trials, store, known));
+    let explored = trials.and_then(|trials| keep_failures(cases, trials, store, known, early_stop));
     remove_store(&scratch)?;
     let explored = explored?;
     match explored.trunk.as_ref().and_then(|trunk| trunk.directory.as_ref()) {
@@ -158,11 +171,12 @@ fn run_all(
     };
     let has_reached_goal =
         |branches: &[Trial]| trunk.iter().chain(branches).any(|run| goal.is_reached_by(run));
-    let mut finished = branches.finish(|ended| machine_time() < until && !has_reached_goal(ended))?;
+    let are_wanted = |ended: &[Trial]| goal.wants_branches_after(ended) && !has_reached_goal(ended);
+    let mut finished = branches.finish(|ended| machine_time() < until && are_wanted(ended))?;
     let has_stopped = trunk.iter().chain(&finished.trials).any(|run| run.results.stopped_early_ns.is_some());
     let is_cut_short =
         has_stopped || trunk.is_none() || 0 < finished.skipped && has_reached_goal(&finished.trials);
-    if is_cut_short {
+    if is_cut_short || !goal.wants_branches_after(&finished.trials) {
         finished.skipped = 0;
     }
     finished.skipped += branches.with_plan(|offers| offers.declined);
@@ -179,11 +193,12 @@ fn keep_failures(
     Trials { trunk, branches, is_cut_short }: Trials,
     store: &Store,
     known: &IdentitySet,
+    early_stop: &EarlyStop,
 ) -> io::Result<Explored> {
+    let is_new = |results: &Results| Symptoms::of(results).first_beyond(known).is_some();
     let trunk = trunk.map(|trunk| {
-        let is_new = Symptoms::of(&trunk.results).first_beyond(known).is_some();
         let run = StoredRun { folder: trunk.directory(), results: trunk.results };
-        if is_new { confirm(cases, run, trunk.began, store) } else { Ok(run) }
+        if is_new(&run.results) { confirm(cases, run, trunk.began, store) } else { Ok(run) }
     });
     let trunk = trunk.transpose()?;
     let mut shown = IdentitySet::default();
@@ -209,12 +224,11 @@ fn keep_failures(
             continue;
         }
         let directory = store.take(&branch.directory())?;
-        let run = confirm(
-            cases,
-            StoredRun { folder: directory.clone(), results: branch.results },
-            branch.began,
-            store,
-        )?;
+        let mut run = StoredRun { folder: directory.clone(), results: branch.results };
+        // A series, which stops early, also prints further runs with a failure. A branch lacks the data of its nodes until it is made again.
+        if is_new(&run.results) || early_stop.may_stop_a_run() {
+            run = confirm(cases, run, branch.began, store)?;
+        }
         if run.folder.path() != directory.path() {
             remove_run(&directory);
         }

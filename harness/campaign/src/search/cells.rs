@@ -1,7 +1,7 @@
 //! Generates the cells of a search. Whatever the user has set is the same in all of them.
 //!
-//! A run with few families of faults has many faults of each, and gets to the scenarios that combine them. So the families come in small
-//! sets. The weights are shares of the time.
+//! A run with few families of faults has many faults of each, and gets to the scenarios that combine them. So most families come in small
+//! sets. The weights are shares of the CPU time.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ use crate::plan::Cell;
 
 /// The workloads that differ in what they can show. The first ones that a system offers are its main workloads.
 const WORKLOADS: [(&str, f64); 10] = [
-    ("append", 4.0),
+    ("append", 5.0),
     ("register", 3.0),
     ("txn", 2.0),
     ("set", 1.5),
@@ -33,36 +33,47 @@ const WORKLOADS: [(&str, f64); 10] = [
 /// So many workloads also run with other loads and numbers of nodes.
 const MAIN_WORKLOADS: usize = 2;
 
-/// The sets of faults for processes, in the order in which they are first tried. One with a name that the system lacks is left out.
-const FAULT_SETS: [(&str, f64); 21] = [
-    ("kill", 3.0),
+/// The sets of faults for processes. The first with each name is tried at once. One with a name that the system lacks is left out.
+const FAULT_SETS: [(&str, f64); 18] = [
     ("partition", 3.0),
     ("power", 3.0),
+    ("kill", 2.0),
+    (ELECTION_FAULTS, 8.0),
+    ("upgrade,kill", 3.0),
+    ("action,kill,power", 3.0),
     ("stall", 1.5),
-    ("upgrade,kill", 2.0),
-    ("action,kill", 2.0),
+    ("membership,kill,power", 1.5),
+    ("clock", 1.0),
+    ("kill,pause,power", 1.5),
     ("pause,partition,packet", 1.5),
     ("membership,partition,packet", 1.5),
-    ("clock", 1.0),
-    ("disk", 0.5),
-    ("kill,partition", 2.0),
+    ("upgrade,partition", 1.5),
     ("stall,kill", 1.5),
-    ("all,power", 2.0),
-    ("kill,pause,power", 1.0),
-    ("membership,kill,power", 1.5),
-    ("action,power", 1.0),
-    ("upgrade,partition", 1.0),
-    ("pause", 1.0),
-    ("stalled-sync", 1.0),
     ("lag,kill", 1.0),
-    ("none", 0.5),
+    ("all,power", 1.0),
+    ("disk", 0.5),
+    ("stalled-sync", 0.5),
 ];
+
+/// The smallest set that has all scenarios of elections.
+const ELECTION_FAULTS: &str = "partition,pause,kill,packet,power";
+
+/// Leases are broken by delays and clocks. With them, the weights of these sets are multiplied.
+const LEASE: &str = "lease";
+const FAULTS_OF_LEASES: [&str; 3] = ["stalled-sync", "clock", "pause,partition,packet"];
+const FAULTS_OF_LEASES_FACTOR: f64 = 10.0;
 
 /// The set that needs `snapshot-after`.
 const LAG: &str = "lag";
 
-/// A single node is tested only with these, because it has no peers.
+/// A group of one node is tested only with these, because it has no peers.
 const FAULTS_OF_ONE_NODE: [&str; 5] = ["kill", "pause", "power", "action", "stall"];
+
+/// A larger group is tested only with sets that have one of these, because it differs in its quorums.
+const FAULTS_OF_NETWORKS: [&str; 2] = ["partition", "packet"];
+
+/// In a system that always has one node, those affect only clients. If it has any, it gets [`ELECTION_FAULTS`] with this weight.
+const CLIENT_FAULTS_WEIGHT: f64 = 1.5;
 
 /// The weight of a single node and that of two more nodes, compared with the usual number.
 const ONE_NODE_WEIGHT: f64 = 0.2;
@@ -76,10 +87,10 @@ const SHORT_DETECTORS: u32 = 4;
 const SIMULATED_RATE: f64 = 20.0;
 const REAL_RATE: f64 = 100.0;
 
-/// The loads of the main workloads. Some bugs need many faults, and others a long log.
+/// The first is the cheapest. Scenarios with several elections need a long run, and races a high rate. Only the main workloads have all.
 const LOADS: [Load; 3] = [
-    Load { length: 1, rate: 1.0, weight: 4.0 },
-    Load { length: 3, rate: 1.0, weight: 1.0 },
+    Load { length: 1, rate: 1.0, weight: 2.0 },
+    Load { length: 3, rate: 2.0, weight: 3.0 },
     Load { length: 1, rate: 8.0, weight: 1.0 },
 ];
 
@@ -122,7 +133,8 @@ impl Request<'_> {
         };
         let mut cells = self.cells_in(first.world)?;
         if !self.has_chosen_world && Execution::of(first.world, &**self.system).has_processes() {
-            cells.extend(self.cells_in(WorldKind::Real)?);
+            // Real runs cannot have every fault that the user may name, such as `stall`.
+            cells.extend(self.cells_in(WorldKind::Real).unwrap_or_default());
         }
         Ok(cells)
     }
@@ -147,13 +159,13 @@ impl Request<'_> {
                     (true, false) => self.with_loads(&given, workload, &LOADS[..1]),
                     (false, _) => vec![(given.clone(), 1.0)],
                 };
-                let total: f64 = size.fault_sets.iter().map(|(_, weight)| weight).sum();
+                let sets = size.fault_sets_for(&name);
                 for ((nemesis, of_faults), (settings, of_load)) in
-                    size.fault_sets.iter().flat_map(|set| loads.iter().map(move |load| (set, load)))
+                    sets.iter().flat_map(|set| loads.iter().map(move |load| (set, load)))
                 {
                     let settings =
-                        Settings { nemesis: nemesis.clone(), nodes: size.nodes, ..settings.clone() };
-                    let weight = weight * size.weight * of_faults / total * of_load;
+                        Settings { nemesis: (*nemesis).to_owned(), nodes: size.nodes, ..settings.clone() };
+                    let weight = weight * size.weight * of_faults * of_load;
                     let cell = Cell::new(self.system.name().to_owned(), name.clone(), weight, None, settings);
                     cells.push(Cell { is_of_search: true, ..cell });
                 }
@@ -186,7 +198,9 @@ impl Request<'_> {
             single
                 .fault_sets
                 .retain(|(set, _)| set.split(',').all(|name| FAULTS_OF_ONE_NODE.contains(&name)));
-            sizes.extend([single, size(Some(usual + 2), MORE_NODES_WEIGHT)]);
+            let mut larger = size(Some(usual + 2), MORE_NODES_WEIGHT);
+            larger.fault_sets.retain(|(set, _)| needs_network(set));
+            sizes.extend([single, larger]);
         }
         Ok(sizes)
     }
@@ -194,14 +208,26 @@ impl Request<'_> {
     /// The usual sets. If the user has named faults: those sets that have no others, each name by itself, and all together.
     fn fault_sets(&self, given: &Settings) -> Result<Vec<(String, f64)>, SettingsError> {
         let families = Execution::of(given.world, &**self.system).fault_families(&**self.system);
-        let needs_snapshots =
-            self.system.roster(self.system.claims().servers_default).runbook.snapshot_after.is_some();
+        let nodes = given.nodes.map_or(self.system.claims().servers_default, Count::size);
+        let roster = self.system.roster(nodes);
+        let needs_snapshots = roster.runbook.snapshot_after.is_some();
+        let is_alone =
+            roster.replicas.len() == 1 && roster.services.is_empty() && roster.layout.roles.is_empty();
         let usual = FAULT_SETS
             .iter()
             .filter_map(|(set, weight)| Some((Selection::within(set, &families).ok()?.names(), *weight)));
         let mut sets = Vec::from_iter(usual.filter(|(names, _)| needs_snapshots || !names.contains(&LAG)));
+        let template = given.template_of(self.system.clone())?;
+        if given.nemesis == Selection::ALL && is_alone {
+            sets.retain(|(names, _)| !needs_network(&names.join(",")));
+            if let Ok(of_clients) = Selection::within(ELECTION_FAULTS, &families)
+                && template.test.has_clients()
+            {
+                sets.push((of_clients.names(), CLIENT_FAULTS_WEIGHT));
+            }
+        }
         if given.nemesis != Selection::ALL {
-            let named = given.template_of(self.system.clone())?.nemeses.names();
+            let named = template.nemeses.names();
             sets.retain(|(names, _)| !names.is_empty() && names.iter().all(|name| named.contains(name)));
             sets.extend(named.iter().map(|name| (vec![*name], 1.0)));
             sets.push((named, 2.0));
@@ -246,6 +272,10 @@ impl Request<'_> {
     }
 }
 
+fn needs_network(set: &str) -> bool {
+    set.split(',').any(|name| FAULTS_OF_NETWORKS.contains(&name))
+}
+
 /// A number of nodes, and the sets of faults that can be injected into so many.
 struct ClusterSize {
     nodes: Option<Count<{ trials::config::test::NODES_MAX }>>,
@@ -254,6 +284,16 @@ struct ClusterSize {
 }
 
 impl ClusterSize {
+    /// Its sets of faults, with weights for `workload` that add up to 1.
+    fn fault_sets_for(&self, workload: &str) -> Vec<(&str, f64)> {
+        let weight = |(set, weight): &(String, f64)| {
+            let suits = workload == LEASE && FAULTS_OF_LEASES.contains(&set.as_str());
+            if suits { FAULTS_OF_LEASES_FACTOR * weight } else { *weight }
+        };
+        let total: f64 = self.fault_sets.iter().map(weight).sum();
+        self.fault_sets.iter().map(|set| (set.0.as_str(), weight(set) / total)).collect()
+    }
+
     /// Only the `given` settings. Each seed of a simulated protocol draws its own nodes, faults and load within them.
     fn given(given: &Settings) -> Self {
         Self { nodes: given.nodes, weight: 1.0, fault_sets: vec![(given.nemesis.clone(), 1.0)] }

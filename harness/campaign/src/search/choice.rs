@@ -2,15 +2,24 @@
 //!
 //! Each gets CPU time by its weight. That weight falls as its runs fail, because those failures have been found, and may hide others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::aggregate::shard::Shard;
 
-use super::{Search, Start};
+use super::{Search, Start, nemeses};
 use crate::plan::Plan;
 
-/// So many runs in a row have the same start, so that most of them begin at a snapshot.
-const RUNS_PER_START: u64 = 6;
+/// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
+const RUNS_PER_START: u64 = 3;
+
+/// A search that is in progress.
+pub(crate) struct Progress<'a> {
+    pub(crate) plan: &'a Plan,
+    pub(crate) shard: &'a Shard,
+    pub(crate) workers: u64,
+    /// The number of runs of a cell, those in progress included.
+    pub(crate) begun: &'a dyn Fn(usize) -> u64,
+}
 
 /// What some cells have got so far.
 #[derive(Debug, Clone, Copy, Default)]
@@ -26,44 +35,52 @@ struct Usage {
     failed: u64,
 }
 
-/// The next cell among those that are `eligible`. `begun` gives the number of runs of a cell, those in progress included.
+/// The next cell among those that are `eligible`.
 pub(crate) fn next_cell(
     search: &Search,
-    plan: &Plan,
-    shard: &Shard,
-    begun: impl Fn(usize) -> u64,
+    progress: &Progress<'_>,
     eligible: impl Fn(usize) -> bool,
 ) -> Option<usize> {
-    let usages = Vec::from_iter(search.open_cells().map(|cell| Usage::of(cell, begun(cell), plan, shard)));
-    let start_of = |usage: &Usage| Start::of(&plan.goals.cells[usage.first]);
-    let faults_of = |usage: &Usage| plan.goals.cells[usage.first].settings.nemesis.as_str();
+    let usages = Vec::from_iter(search.useful_cells(progress.plan).map(|cell| Usage::of(cell, progress)));
+    let cell_of = |usage: &Usage| &progress.plan.goals.cells[usage.first];
+    let start_of = |usage: &Usage| Start::of(cell_of(usage));
+    let faults_of = |usage: &Usage| cell_of(usage).settings.nemesis.as_str();
+    let load_of = |usage: &Usage| {
+        let settings = &cell_of(usage).settings;
+        (settings.time_limit, settings.rate.map(|rate| rate.get().to_bits()))
+    };
     let starts = sums(&usages, start_of);
     let fault_sets = sums(&usages, faults_of);
+    let fault_sets_of_starts = sums(&usages, |usage| (start_of(usage), faults_of(usage)));
+    let loads = sums(&usages, load_of);
+    let begun = usages.iter().filter(|usage| 0 < usage.begun);
+    let begun_nemeses = BTreeSet::from_iter(begun.flat_map(|usage| nemeses(cell_of(usage))));
     let usual_cost_s = usages.iter().copied().reduce(Usage::and)?.cost_s().unwrap_or(1.0);
+    let cost_s = |usage: Usage| usage.cost_s().unwrap_or(usual_cost_s);
+    let runs_per_turn = RUNS_PER_START * progress.workers;
+    let start_rank = |start: Usage| {
+        if !start.begun.is_multiple_of(runs_per_turn) {
+            return 0.0;
+        }
+        let turns = (start.begun / runs_per_turn) as f64 + 0.5;
+        turns * cost_s(start) / (start.weight * start.weight_left())
+    };
     let rank = |usage: &Usage| {
         let start = starts[&start_of(usage)];
         let faults = fault_sets[faults_of(usage)];
-        // A start of low weight waits for its turn, whereas every set of faults is tried at once.
-        let turns = (start.begun / RUNS_PER_START) as f64 + 0.5;
-        let is_within_turn = !start.begun.is_multiple_of(RUNS_PER_START);
-        [
-            if is_within_turn { 0.0 } else { turns * start.cost_s().unwrap_or(usual_cost_s) / start.share() },
-            start.first as f64,
-            faults.begun as f64 * faults.cost_s().unwrap_or(usual_cost_s) / faults.share(),
-            faults.first as f64,
-            (usage.begun as f64 + phase(usage.first, &faults)) / usage.weight,
-        ]
+        let here = fault_sets_of_starts[&(start_of(usage), faults_of(usage))];
+        // Every nemesis is tried at once, with the first and cheapest load.
+        let [of_faults, of_load] = if nemeses(cell_of(usage)).any(|name| !begun_nemeses.contains(name)) {
+            [0.0, 0.0]
+        } else {
+            [here.due(cost_s(faults)) / faults.weight_left(), usage.due(cost_s(loads[&load_of(usage)]))]
+        };
+        [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
     let ranked = usages.iter().filter(|usage| eligible(usage.first)).map(|usage| (rank(usage), usage.first));
     ranked
         .min_by(|one, other| one.0.partial_cmp(&other.0).expect("weights are positive"))
         .map(|(_, cell)| cell)
-}
-
-/// Which part of a cell's next run counts, from 0 to 1. If all of it did, a short search would never get to a cell of low weight.
-fn phase(cell: usize, faults: &Usage) -> f64 {
-    const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
-    if faults.begun == 0 { 1.0 } else { (cell as f64 * GOLDEN_RATIO).fract() }
 }
 
 fn sums<K: Ord>(usages: &[Usage], key: impl Fn(&Usage) -> K) -> BTreeMap<K, Usage> {
@@ -75,14 +92,14 @@ fn sums<K: Ord>(usages: &[Usage], key: impl Fn(&Usage) -> K) -> BTreeMap<K, Usag
 }
 
 impl Usage {
-    fn of(cell: usize, begun: u64, plan: &Plan, shard: &Shard) -> Self {
+    fn of(cell: usize, Progress { plan, shard, begun, .. }: &Progress<'_>) -> Self {
         let counts = &shard.cells[cell];
         let trials = counts.runs + counts.branches;
         let failed: u64 = shard.failures.values().filter_map(|group| group.runs.get(&cell)).sum();
         Self {
             first: cell,
             weight: plan.goals.cells[cell].weight,
-            begun,
+            begun: begun(cell),
             finished: counts.runs,
             cpu_s: counts.cpu_s,
             trials,
@@ -107,9 +124,19 @@ impl Usage {
         (0.0 < self.cpu_s).then(|| self.cpu_s / self.finished as f64)
     }
 
-    /// Its weight, times the square of the share of its trials that were valid.
-    fn share(self) -> f64 {
+    /// The CPU time for each unit of its weight, with a part of its next run. A run that has not ended is taken to cost `cost_s`.
+    ///
+    /// That part differs from cell to cell. If all of the run counted, a short search would never get to a cell of low weight.
+    fn due(self, cost_s: f64) -> f64 {
+        const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
+        let part = ((self.first + 1) as f64 * GOLDEN_RATIO).fract();
+        let unfinished = self.begun.saturating_sub(self.finished) as f64;
+        (self.cpu_s + (unfinished + part) * cost_s) / self.weight
+    }
+
+    /// The factor by which its weight has fallen: the square of the share of its trials that were valid.
+    fn weight_left(self) -> f64 {
         let valid = (self.trials - self.failed + 1) as f64 / (self.trials + 1) as f64;
-        self.weight * valid * valid
+        valid * valid
     }
 }

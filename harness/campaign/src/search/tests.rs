@@ -2,6 +2,7 @@ use record::aggregate::outcome::Outcome;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
 use record::results::{Results, VerdictKind};
 use trials::Registry;
+use trials::config::test::{SAME_START_STEP, SEEDS_PER_START};
 
 use super::*;
 use crate::Summary;
@@ -22,11 +23,17 @@ fn plan(keys: &str, options: &str) -> Plan {
 
 /// Makes so many `runs` of a second each. They are valid, or fail with the cause that `system` gives.
 fn search(plan: &Plan, runs: u64, system: impl Fn(&Cell) -> Option<Cause>) -> Summary {
+    search_without("", plan, runs, system)
+}
+
+/// The same, where no run has a fault of the nemesis that is `missing`.
+fn search_without(missing: &str, plan: &Plan, runs: u64, system: impl Fn(&Cell) -> Option<Cause>) -> Summary {
     let mut shard = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
     for seed in 0..runs {
         let search = Search::all(plan, &shard).remove(0);
-        let Some(cell) = choice::next_cell(&search, plan, &shard, |cell| shard.cells[cell].runs, |_| true)
-        else {
+        let progress =
+            choice::Progress { plan, shard: &shard, workers: 2, begun: &|cell| shard.cells[cell].runs };
+        let Some(cell) = choice::next_cell(&search, &progress, |_| true) else {
             break;
         };
         let cause = system(&plan.goals.cells[cell]);
@@ -35,7 +42,10 @@ fn search(plan: &Plan, runs: u64, system: impl Fn(&Cell) -> Option<Cause>) -> Su
             Some(Cause::Violation) => VerdictKind::Invalid,
             Some(_) => VerdictKind::Unknown,
         };
-        let results = Results { system: "kv".to_owned(), seed, verdict, cause, ..Results::default() };
+        let unused = nemeses(&plan.goals.cells[cell]).filter(|name| *name == missing);
+        let not_exercised = unused.map(|name| CoverageGap::UnusedNemesis(name).minor()).collect();
+        let results =
+            Results { system: "kv".to_owned(), seed, verdict, cause, not_exercised, ..Results::default() };
         shard.add(cell, Outcome { cpu_s: 1.0, ..Outcome::of(&results, None) });
     }
     Summary::new(plan.clone(), shard, BTreeMap::new())
@@ -88,6 +98,51 @@ fn it_is_valid_only_once_it_has_tried_every_fault() {
     assert_eq!(runs_with(&long, |cell| cell.settings.world == WorldKind::Real), 0);
     let idle_clock = |cell: &Cell| (cell.settings.nemesis == "clock").then_some(Cause::Vacuous);
     assert_eq!(search(&plan, 100, idle_clock).exit_code, UNKNOWN);
+}
+
+#[test]
+fn a_fault_that_was_only_asked_for_has_not_been_tried() {
+    let summary = search_without("packet", &plan("", ""), 100, |_| None);
+    assert_eq!(summary.exit_code, UNKNOWN);
+    assert!(summary.unfulfilled[0].result.contains("these faults: packet;"), "{:?}", summary.unfulfilled);
+}
+
+#[test]
+fn stalls_are_given_up_in_a_system_without_native_code() {
+    let is_stall = |cell: &Cell| cell.settings.nemesis == "stall";
+    let summary =
+        search_without("stall", &plan("", ""), 300, |cell| is_stall(cell).then_some(Cause::Vacuous));
+    assert_eq!(summary.warnings, ["these faults found nothing to affect in kv: stall"]);
+    assert_eq!(summary.exit_code, VALID);
+    assert!(runs_with(&summary, is_stall) <= IDLE_RUNS_MAX);
+}
+
+#[test]
+fn a_single_node_gets_few_faults_of_the_network() {
+    let of_network = |keys| {
+        let summary = search(&plan(keys, ""), 200, |_| None);
+        runs_with(&summary, |cell| cell.settings.nemesis.contains("partition"))
+    };
+    assert!(2 * of_network("nodes = 1") < of_network("nodes = 3"));
+}
+
+#[test]
+fn leases_get_more_stalled_syncs_than_other_workloads() {
+    let stalled = |workload: &str| {
+        let summary = search(&plan("", &format!("workload = '{workload}'\nnodes = 3")), 200, |_| None);
+        runs_with(&summary, |cell| cell.settings.nemesis == "stalled-sync")
+    };
+    assert!(3 * stalled("append") < stalled("lease"));
+}
+
+#[test]
+fn the_cells_of_a_workload_share_a_start_that_no_other_has() {
+    let plan = plan("", "world = 'sim'\nworkload = 'append,register'");
+    let start = |(index, cell): (usize, &Cell)| {
+        (cell.workload.clone(), plan.seed_in(index, 0, 0) % SAME_START_STEP / SEEDS_PER_START)
+    };
+    let starts = BTreeSet::from_iter(plan.goals.cells.iter().enumerate().map(start));
+    assert_eq!(starts, [("append".to_owned(), 1), ("register".to_owned(), 2)].into());
 }
 
 #[test]

@@ -89,8 +89,12 @@ impl<'a> Sweep<'a> {
     }
 
     fn job(&self, seed: u64, early_stop: EarlyStop) -> Job {
-        let options =
-            SeedOptions { reported: self.reported.clone(), early_stop, is_kept: self.is_last(seed) };
+        let options = SeedOptions {
+            reported: self.reported.clone(),
+            early_stop,
+            is_kept: self.is_last(seed),
+            may_be_vacuous: false,
+        };
         Job::Run { cell: 0, seed, options }
     }
 

@@ -51,7 +51,7 @@ impl Summary {
     fn untried_nemeses(&self, part: &Part) -> Vec<&str> {
         match part {
             Part::Cell(_) => Vec::new(),
-            Part::Search(search) => search.untried_nemeses(&self.plan, &self.total),
+            Part::Search(search) => search.untried_nemeses(&self.plan),
         }
     }
 

@@ -7,11 +7,12 @@ use std::time::Duration;
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
-use record::aggregate::shard::Counts;
+use record::aggregate::shard::{Counts, FailingRun};
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::test::WorldKind;
+use trials::search::EarlyStop;
 
 use super::Work;
 use super::capacity::Capacity;
@@ -20,7 +21,7 @@ use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
 use crate::plan::Cell;
 use crate::pool::Scheduler;
-use crate::search::choice;
+use crate::search::choice::{self, Progress};
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
@@ -111,9 +112,21 @@ impl<'a, 'b> Cells<'a, 'b> {
         let index = queue.runs.begin()?;
         queue.begun += 1;
         self.under_way += 1;
-        let job =
-            Job::Run { cell, seed: plan.seed_in(cell, *number, index), options: SeedOptions::default() };
+        let seed = plan.seed_in(cell, *number, index);
+        let job = Job::Run { cell, seed, options: self.options_of(FailingRun { cell, seed }) };
         Some((Run { cell, index, began: machine_time() }, job))
+    }
+
+    fn options_of(&self, run: FailingRun) -> SeedOptions {
+        let Work { plan, shard, .. } = &*self.work;
+        let options = SeedOptions { reported: shard.failures_before(run), ..SeedOptions::default() };
+        if !plan.goals.cells[run.cell].is_of_search {
+            return options;
+        }
+        let found = shard.failures.iter().filter(|(_, group)| group.is_invalid());
+        let early_stop =
+            EarlyStop::NoBranchAfterFailureBeyond(found.map(|(signature, _)| signature.clone()).collect());
+        SeedOptions { early_stop, may_be_vacuous: true, ..options }
     }
 
     /// The time spent on `part` divided by its weight, and the cell that it would run next.
@@ -136,7 +149,9 @@ impl<'a, 'b> Cells<'a, 'b> {
         let cell = match part {
             Part::Cell(cell) => is_eligible(*cell).then_some(*cell)?,
             Part::Search(search) => {
-                choice::next_cell(search, plan, shard, |cell| self.queues[&cell].begun, is_eligible)?
+                let begun = &|cell| self.queues[&cell].begun;
+                let progress = Progress { plan, shard, workers: self.runs_max as u64, begun };
+                choice::next_cell(search, &progress, is_eligible)?
             }
         };
         Some((begun as f64 * cost_s(&counts, lost) / part.weight(plan), cell))

@@ -16,6 +16,18 @@ pub enum EarlyStop {
     Never,
     /// At a violation with none of these signatures, so that the user sees it soon. The caller then runs the seed again, to its end.
     AtViolationBeyond(BTreeSet<Signature>),
+    /// Every run goes to its end, but no branch begins after one that has failed with none of these signatures. Most of them would show the
+    /// same, and a search wants to shrink it.
+    NoBranchAfterFailureBeyond(BTreeSet<Signature>),
+}
+
+impl EarlyStop {
+    pub const fn may_stop_a_run(&self) -> bool {
+        match self {
+            Self::AtViolationBeyond(_) => true,
+            Self::Never | Self::NoBranchAfterFailureBeyond(_) => false,
+        }
+    }
 }
 
 /// All that one seed has shown.

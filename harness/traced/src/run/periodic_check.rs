@@ -48,7 +48,7 @@ impl<'a> PeriodicCheck<'a> {
         journal: &'a Output,
         world: &TracedWorld,
     ) -> Option<Self> {
-        if test.fail_fast.is_never() && *early_stop == EarlyStop::Never {
+        if test.fail_fast.is_never() && !early_stop.may_stop_a_run() {
             return None;
         }
         let event_logs = world.event_logs();
