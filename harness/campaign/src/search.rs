@@ -18,8 +18,8 @@ use trials::config::test::WorldKind;
 use crate::plan::{Cell, Plan};
 use crate::table::distinct;
 
-/// A correct system may give these nothing to affect: it may have no native code, or no files.
-const OPTIONAL_NEMESES: [&str; 3] = ["stall", "disk", "stalled-sync"];
+/// A correct system may give these nothing to affect: it may have no native code, no files, or only one copy of data in memory.
+const OPTIONAL_NEMESES: [&str; 5] = ["stall", "disk", "stalled-sync", "kill", "power"];
 
 /// One of those is given up if so many runs have had it, and none has had its faults.
 const IDLE_RUNS_MAX: u64 = 3;
@@ -63,18 +63,23 @@ impl Search {
         let cells = if simulated.is_empty() || has_fallen_back { real } else { simulated };
         let given_up = without_start(&cells, plan, shard);
         let mut tried = BTreeSet::from([Selection::NONE.to_owned()]);
-        let mut runs_without_fault: BTreeMap<&str, u64> = BTreeMap::new();
-        for (cell, counts) in cells.iter().map(|cell| (&plan.goals.cells[*cell], &shard.cells[*cell])) {
+        let mut injected = BTreeSet::new();
+        let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
+        let with_counts = cells.iter().map(|cell| (&plan.goals.cells[*cell], &shard.cells[*cell]));
+        for (cell, counts) in with_counts.filter(|(_, counts)| 0 < counts.runs) {
             for name in nemeses(cell) {
-                if has_injected(counts, name) {
+                let without_fault = runs_without_fault(counts, name);
+                if without_fault < counts.runs - counts.unknown {
                     tried.insert(name.to_owned());
-                } else {
-                    *runs_without_fault.entry(name).or_default() += counts.valid + counts.endings.vacuous;
                 }
+                if without_fault < counts.runs {
+                    injected.insert(name);
+                }
+                *runs.entry(name).or_default() += counts.runs;
             }
         }
         let is_idle = |name: &&str| {
-            !tried.contains(*name) && runs_without_fault.get(name).is_some_and(|runs| IDLE_RUNS_MAX <= *runs)
+            !injected.contains(name) && runs.get(name).is_some_and(|runs| IDLE_RUNS_MAX <= *runs)
         };
         let idle = OPTIONAL_NEMESES.into_iter().filter(is_idle).collect();
         Self { cells, given_up, has_fallen_back, tried, idle }
@@ -155,13 +160,10 @@ fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {
     cell.settings.nemesis.split(',')
 }
 
-/// Whether one of the runs with a verdict has certainly had a fault of the nemesis with this `name`.
-fn has_injected(counts: &Counts, name: &str) -> bool {
-    if counts.runs == 0 {
-        return false;
-    }
+/// The number of runs that were asked for the nemesis with this `name`, and had no fault of it.
+fn runs_without_fault(counts: &Counts, name: &str) -> u64 {
     let gap = CoverageGap::UnusedNemesis(name).minor();
-    counts.not_exercised.get(&gap.situation).copied().unwrap_or(0) < counts.runs - counts.unknown
+    counts.not_exercised.get(&gap.situation).copied().unwrap_or(0)
 }
 
 /// Whether the first runs of these `cells` have all met something that the simulation does not support.

@@ -57,6 +57,7 @@ pub(crate) fn next_cell(
     let begun_nemeses = BTreeSet::from_iter(begun.flat_map(|usage| nemeses(cell_of(usage))));
     let usual_cost_s = usages.iter().copied().reduce(Usage::and)?.cost_s().unwrap_or(1.0);
     let cost_s = |usage: Usage| usage.cost_s().unwrap_or(usual_cost_s);
+    let seed = progress.plan.first_seed;
     let runs_per_turn = RUNS_PER_START * progress.workers;
     let start_rank = |start: Usage| {
         if !start.begun.is_multiple_of(runs_per_turn) {
@@ -73,7 +74,10 @@ pub(crate) fn next_cell(
         let [of_faults, of_load] = if nemeses(cell_of(usage)).any(|name| !begun_nemeses.contains(name)) {
             [0.0, 0.0]
         } else {
-            [here.due(cost_s(faults)) / faults.weight_left(), usage.due(cost_s(loads[&load_of(usage)]))]
+            [
+                here.due(cost_s(faults), seed) / faults.weight_left(),
+                usage.due(cost_s(loads[&load_of(usage)]), seed),
+            ]
         };
         [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
@@ -126,10 +130,11 @@ impl Usage {
 
     /// The CPU time for each unit of its weight, with a part of its next run. A run that has not ended is taken to cost `cost_s`.
     ///
-    /// That part differs from cell to cell. If all of the run counted, a short search would never get to a cell of low weight.
-    fn due(self, cost_s: f64) -> f64 {
+    /// That part depends on the cell and the `seed` of the search. If all of the run counted, no short search would get to a cell of low
+    /// weight.
+    fn due(self, cost_s: f64, seed: u64) -> f64 {
         const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
-        let part = ((self.first + 1) as f64 * GOLDEN_RATIO).fract();
+        let part = ((self.first as f64 + f64::from(seed as u32)) * GOLDEN_RATIO).fract();
         let unfinished = self.begun.saturating_sub(self.finished) as f64;
         (self.cpu_s + (unfinished + part) * cost_s) / self.weight
     }

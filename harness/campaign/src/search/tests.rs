@@ -118,6 +118,16 @@ fn stalls_are_given_up_in_a_system_without_native_code() {
 }
 
 #[test]
+fn kills_are_given_up_only_if_the_nemesis_makes_none() {
+    let plan = plan("nodes = 1", "");
+    let vacuous = |cell: &Cell| nemeses(cell).any(|name| name == "kill").then_some(Cause::Vacuous);
+    let warnings = search_without("kill", &plan, 100, vacuous).warnings;
+    assert_eq!(warnings, ["these faults found nothing to affect in kv: kill"]);
+    let summary = search(&plan, 100, vacuous);
+    assert!(summary.warnings.is_empty() && summary.unfulfilled[0].result.contains("kill"));
+}
+
+#[test]
 fn a_single_node_gets_few_faults_of_the_network() {
     let of_network = |keys| {
         let summary = search(&plan(keys, ""), 200, |_| None);
@@ -133,6 +143,16 @@ fn leases_get_more_stalled_syncs_than_other_workloads() {
         runs_with(&summary, |cell| cell.settings.nemesis == "stalled-sync")
     };
     assert!(3 * stalled("append") < stalled("lease"));
+}
+
+#[test]
+fn short_searches_with_other_seeds_try_other_cells() {
+    let plan = plan("", "");
+    let tried = |first_seed| {
+        let summary = search(&Plan { first_seed, ..plan.clone() }, 30, |_| None);
+        Vec::from_iter(summary.total.cells.iter().map(|counts| 0 < counts.runs))
+    };
+    assert_ne!(tried(1), tried(2));
 }
 
 #[test]
