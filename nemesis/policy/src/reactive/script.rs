@@ -181,6 +181,12 @@ impl Script {
         let seed =
             if self.0.drops_all_unsynced.get() { self.without_tear(fault, &target, seed) } else { seed };
         let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
+        // The plan of a kill spares the last copy itself. These end with a restart.
+        let is_indirect = matches!(action, Action::FailDisk { .. } | Action::Limit { .. });
+        let restarted = restarted_after(action);
+        if is_indirect && restarted.as_ref().is_some_and(|nodes| self.are_all_copies_in(nodes)) {
+            return None;
+        }
         let id = {
             let mut control = self.0.control.borrow_mut();
             let episode =
@@ -188,12 +194,18 @@ impl Script {
             let id = episode.id;
             let that_node = control.start_condition().and_then(|start_condition| start_condition.node);
             control.recording.begin(episode.clone(), self.mark());
-            control.down.extend(restarted_after(action).map(|nodes| (id, nodes)));
+            control.down.extend(restarted.map(|nodes| (id, nodes)));
             control.command = Some(Command::Begin { episode, that_node });
             id
         };
         self.until_command_is_done().await;
         Some(Injected { id, nodes })
+    }
+
+    /// Whether the system keeps its data in memory, and no node but these has it.
+    pub(super) fn are_all_copies_in(&self, nodes: &BTreeSet<NodeId>) -> bool {
+        let copies = &self.observed().snapshot.cluster_state.copies;
+        !copies.is_empty() && copies.is_subset(nodes)
     }
 
     /// The first seed from `seed` on with which the fault is no power loss that unsynced data may survive.

@@ -163,8 +163,7 @@ impl Script {
 
     /// Kills `nodes` or cuts their power, unless they hold all copies of data that is kept in memory.
     pub(super) async fn crash(&self, nodes: &[NodeId]) -> Option<Injected> {
-        let copies = self.observed().snapshot.cluster_state.copies.clone();
-        if !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy)) {
+        if self.are_all_copies_in(&nodes.iter().copied().collect()) {
             return None;
         }
         self.inject(self.kind_of_crash(), nodes).await

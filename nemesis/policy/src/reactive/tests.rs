@@ -367,3 +367,13 @@ fn a_single_node_loses_power_wherever_stalls_are_among_the_names() {
         assert!(families.contains(&FaultFamily::Power), "{nemeses}");
     }
 }
+
+#[test]
+fn no_fault_ends_with_a_restart_of_the_only_copy_in_memory() {
+    let faults = |is_durable| {
+        let schedule = Model { is_durable, ..Model::new("disk,resource", 1, 1) }.run();
+        BTreeSet::from_iter(schedule.episodes().iter().map(|episode| episode.fault.name().to_owned()))
+    };
+    assert!(["read-only", "memory"].iter().all(|name| faults(true).contains(*name)));
+    assert_eq!(Vec::from_iter(faults(false)), ["cpu", "descriptors", "slow-sync", "stalled-sync"]);
+}
