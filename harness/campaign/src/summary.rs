@@ -375,8 +375,7 @@ impl Failure {
             let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
             let needs = shrunk.as_ref().and_then(|shrunk| shrunk.needs.as_ref());
             let needs = needs.map_or_else(String::new, |needs| format!(", needs {needs}"));
-            let is_shown_below =
-                self.details.len() == 1 || record.is_some_and(|record| Some(&**record) == self.run());
+            let is_shown_below = self.details.len() == 1 || (shrunk.is_some() && *shrunk == self.shrunk);
             let place = if is_shown_below { String::new() } else { format!("{needs}, in {run}") };
             facts.push(("detail", format!("{}{place}", identity.failure())));
         }
