@@ -31,7 +31,7 @@ pub const ALL: [Shipped; 15] = [
     shipped!("zookeeper", ["zk.py"]),
     shipped!("ovsdb", ["ovsdb.py"]),
     shipped!("rabbitmq", ["rabbit.py"]),
-    shipped!("pysyncobj", ["client.py", "server.py"]),
+    shipped!("pysyncobj", ["server.py"]),
     Shipped {
         name: "register",
         manifest: include_str!("../shipped/register/register.toml"),
