@@ -1,6 +1,7 @@
 //! Measures how long a series of simulated runs needs for a bug, on all CPUs. A case names no fault, only families.
 //! Without hints, `tribunal search` gets nothing but the system.
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -10,7 +11,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use campaign::CampaignDirectory;
-use record::aggregate::shard::Group;
+use record::aggregate::shard::{Group, Symptoms};
 use record::exit_code::BAD_ARGUMENTS;
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -55,6 +56,16 @@ enum Search {
 impl Case {
     fn is_shown_by(&self, report: &str) -> bool {
         self.symptoms.is_empty() || self.symptoms.iter().any(|words| report.contains(words))
+    }
+
+    /// Whether a failure with these `nemeses` can be this bug. They must include the first one of its hints, and a power loss only if
+    /// those do: most of these systems lose data in one for other reasons.
+    fn can_be_caused_by(&self, nemeses: &BTreeSet<String>) -> bool {
+        let hints = self.options.split(' ').skip_while(|word| *word != "--nemesis").nth(1);
+        let Some(hints) = hints.map(|hints| Vec::from_iter(hints.split(','))) else { return true };
+        let has_first = hints[0] == "all" || nemeses.contains(hints[0]);
+        // Any failure of a case without symptoms is its bug.
+        self.symptoms.is_empty() || has_first && (hints.contains(&"power") || !nemeses.contains("power"))
     }
 }
 
@@ -180,11 +191,7 @@ fn watch_search(
         let status = search.try_wait()?;
         let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
         let groups = shard.flatten().into_iter().flat_map(|shard| shard.failures.into_values());
-        let mut reports = groups.filter(Group::is_invalid).map(|group| {
-            let sentences = group.symptoms.iter().flat_map(|run| run.failures.iter());
-            let sentences = Vec::from_iter(sentences.map(|symptom| symptom.sentence.as_str())).join("; ");
-            format!("INVALID ({}): {}; {sentences}", group.failure.cause, group.failure.reason)
-        });
+        let mut reports = groups.filter(Group::is_invalid).flat_map(|group| reports_of(&group, case));
         if let Some(report) = reports.find(|report| case.is_shown_by(report)) {
             let took = began.elapsed();
             eprintln!("{report:.250}");
@@ -206,4 +213,15 @@ fn watch_search(
             Some(_) => return Ok(Search::NotFound),
         }
     }
+}
+
+/// A line for each kept run of `group` whose faults can have caused the bug of `case`.
+fn reports_of(group: &Group, case: &Case) -> Vec<String> {
+    let report = |run: &Symptoms| {
+        let reason = if run.run == group.first() { group.failure.reason.as_str() } else { "" };
+        let sentences =
+            Vec::from_iter(run.failures.iter().map(|symptom| symptom.sentence.as_str())).join("; ");
+        format!("INVALID ({}) with {:?}: {sentences}; {reason}", group.failure.cause, run.nemeses)
+    };
+    group.symptoms.iter().filter(|run| case.can_be_caused_by(&run.nemeses)).map(report).collect()
 }

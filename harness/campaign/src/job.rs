@@ -1,5 +1,6 @@
 //! What a worker process is asked to do, and what it answers. Each is a line of JSON.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -10,7 +11,7 @@ use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
 use trials::config::test_file::TestFile;
-use trials::search::EarlyStop;
+use trials::search::ExploreOptions;
 
 use crate::canary::Canary;
 
@@ -35,8 +36,8 @@ pub(crate) enum Job {
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
     /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it. If that case is
-    /// deterministic, it is then explained for at most `explain_s`.
-    Shrink { run: PathBuf, within_s: f64, explain_s: f64 },
+    /// deterministic, it is then explained for at most `explain_s`. A search has chosen the `nemeses`.
+    Shrink { run: PathBuf, nemeses: BTreeSet<String>, within_s: f64, explain_s: f64 },
     /// Runs the recorded case in a directory, and keeps the run if it is not valid.
     Replay { case: PathBuf },
     /// Runs a system with a flaw until that is found.
@@ -46,9 +47,8 @@ pub(crate) enum Job {
 /// How a seed of processes is to be run.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct SeedOptions {
-    /// The failures that have a run already. They need not be confirmed again.
-    pub reported: IdentitySet,
-    pub early_stop: EarlyStop,
+    /// Its known failures are those that have a run already. The worker adds those of the [`Setup`].
+    pub explore: ExploreOptions,
     /// Whether the run is kept even if it is valid.
     pub is_kept: bool,
     /// Whether a run that has tested too little stays. Otherwise another seed is tried in its place.
@@ -83,9 +83,11 @@ impl Job {
                 RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
             // When the time is over, the current attempt still ends.
-            Self::Shrink { run, within_s, explain_s } => Duration::try_from_secs_f64(within_s + explain_s)
-                .unwrap_or(Duration::MAX)
-                .saturating_add(recorded_load(run)),
+            Self::Shrink { run, within_s, explain_s, .. } => {
+                Duration::try_from_secs_f64(within_s + explain_s)
+                    .unwrap_or(Duration::MAX)
+                    .saturating_add(recorded_load(run))
+            }
             Self::Replay { case } => recorded_load(case),
             Self::Find(_) => Duration::ZERO,
         }
@@ -132,7 +134,12 @@ mod tests {
         let test = Test { time_limit: Duration::from_mins(40), ..test };
         let schedule = test.parse_schedule("none", "").expect("it has no faults");
         Case { test, schedule }.write(&RunDirectory::open(directory.path())).expect("it can be written");
-        let shrink = Job::Shrink { run: directory.path().to_owned(), within_s: 600.0, explain_s: 0.0 };
+        let shrink = Job::Shrink {
+            run: directory.path().to_owned(),
+            nemeses: BTreeSet::new(),
+            within_s: 600.0,
+            explain_s: 0.0,
+        };
         assert_eq!(shrink.planned(&setup), Duration::from_mins(50));
     }
 }

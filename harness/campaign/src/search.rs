@@ -156,6 +156,11 @@ impl<'a> Start<'a> {
     }
 }
 
+/// Those of a cell of a search. Empty for any other cell.
+pub(crate) fn chosen_nemeses(cell: &Cell) -> BTreeSet<String> {
+    nemeses(cell).filter(|_| cell.is_of_search).map(str::to_owned).collect()
+}
+
 fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {
     cell.settings.nemesis.split(',')
 }

@@ -3,6 +3,7 @@
 //! Final reports come from the merged summary, not from progress events, because no process sees the events of other machines. The run with
 //! the lowest seed represents each signature, so shards can be merged in any order.
 
+mod other_nemeses;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +20,7 @@ use record::text::pace::pace;
 use record::text::quoting::{path, shell};
 use serde::Serialize;
 
+use self::other_nemeses::OtherNemeses;
 use crate::base::{Base, Comparison};
 use crate::cause::by_cause;
 use crate::directory::CampaignDirectory;
@@ -87,6 +89,8 @@ pub struct Failure {
     pub reason: String,
     pub record: Option<PathBuf>,
     pub shrunk: Option<Shrunk>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    also_with: Vec<OtherNemeses>,
     /// The command that runs the first of them again.
     pub command: String,
     /// The runs of each signature.
@@ -313,6 +317,7 @@ impl Failure {
             reason: group.failure.reason.clone(),
             record: group.failure.record.clone(),
             shrunk: group.first_shrunk().cloned(),
+            also_with: groups.iter().flat_map(|group| OtherNemeses::all_of(group)).collect(),
             command: command(plan, &group.symptom_sets()[0]),
             groups: groups.iter().copied().cloned().collect(),
         }
@@ -410,6 +415,12 @@ impl Failure {
             facts.push(("smallest", shrunk.size.clone()));
             facts.extend(shrunk.decided.clone().map(|decided| ("decided", decided)));
         }
+        for OtherNemeses { nemeses, detail, record } in self.also_with.iter().take(DETAILS_MAX) {
+            let nemeses = Vec::from_iter(nemeses.iter().map(String::as_str)).join(",");
+            let detail = detail.as_ref().filter(|_| 1 < self.details.len());
+            let detail = detail.map_or_else(String::new, |detail| format!(" ({detail})"));
+            facts.push(("also with", format!("{nemeses}{detail}, in {}", path(record))));
+        }
         if let Some(record) = self.run() {
             facts.push(("report", path(&record.join("report.html"))));
             facts.push(("replay", format!("tribunal replay {}", shell(record))));
@@ -443,9 +454,14 @@ impl Detail {
     }
 }
 
-/// The command that makes a run again. Only a series has branches.
-fn command(plan: &Plan, &Symptoms { run, is_of_branch, .. }: &Symptoms) -> String {
-    plan.goals.cells[run.cell].command(run.seed) + if is_of_branch { " --runs 2" } else { "" }
+/// The command that makes a run again. Only a series has branches, and it chooses other ones than a search.
+fn command(plan: &Plan, Symptoms { run, is_of_branch, record, .. }: &Symptoms) -> String {
+    let cell = &plan.goals.cells[run.cell];
+    match (is_of_branch, record) {
+        (false, _) => cell.command(run.seed),
+        (true, Some(record)) if cell.is_of_search => format!("tribunal replay {}", shell(record)),
+        (true, _) => cell.command(run.seed) + " --runs 2",
+    }
 }
 
 /// A warning for each known entry that covers several different failures.

@@ -23,7 +23,7 @@ use trials::config::template::CaseTemplate;
 use trials::flaw_search::{FlawSearch, templates};
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
-use trials::search::{Explored, ExploredRun, Search};
+use trials::search::{ExploreOptions, Explored, ExploredRun, Search};
 use trials::shrink::exact_schedule;
 use trials::{Case, Registry, RunOptions};
 
@@ -95,10 +95,10 @@ impl Worker<'_> {
                 let cell = self.cells.get(*cell)?;
                 self.keep(&cell.template, *seed, *digest)?
             }
-            Job::Shrink { run, within_s, explain_s } => {
+            Job::Shrink { run, nemeses, within_s, explain_s } => {
                 let reducer = Reducer { registry: self.registry, known: &self.known, store: &self.store };
                 let [shrink, explain] = [*within_s, *explain_s].map(Duration::from_secs_f64);
-                Answer::Shrunk(reducer.reduce(&RunDirectory::open(run), shrink, explain)?)
+                Answer::Shrunk(reducer.reduce(&RunDirectory::open(run), nemeses, shrink, explain)?)
             }
             Job::Replay { case } => {
                 let directory = RunDirectory::open(case);
@@ -132,12 +132,12 @@ impl Worker<'_> {
     /// Runs the case of `seed` with processes. If the run and its branches show nothing, another seed is tried.
     fn run_processes(&mut self, cell: usize, seed: u64, options: &SeedOptions) -> io::Result<Answer> {
         let cell = self.cells.get(cell)?;
-        let mut known = self.known.clone();
-        known.identities.extend(options.reported.identities.iter().cloned());
+        let mut explore = ExploreOptions { known: self.known.clone(), ..options.explore.clone() };
+        explore.known.identities.extend(options.explore.known.identities.iter().cloned());
         let mut redrawn = 0;
         loop {
             let case = cell.template.case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?;
-            let explored = self.search.run(&case, &self.store, cell.options, &known, &options.early_stop)?;
+            let explored = self.search.run(&case, &self.store, cell.options, &explore)?;
             let (outcome, valid_run) = outcome_of(explored)?;
             let shows_nothing = outcome.cause() == Some(Cause::Vacuous)
                 && outcome.runs().skip(1).all(|branch| branch.verdict == VerdictKind::Valid);
@@ -211,6 +211,7 @@ fn outcome_of(explored: Explored) -> io::Result<(Outcome, Option<RunDirectory>)>
     let outcome = Outcome {
         branches: explored.branches.len() as u64,
         branch_outcomes,
+        branch_kinds: explored.branch_kinds,
         skipped_branches: explored.skipped_branches,
         is_cut_short: explored.is_cut_short,
         snapshot_refusal: explored.refusal,

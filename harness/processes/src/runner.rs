@@ -2,6 +2,7 @@
 
 mod explored;
 mod futures;
+mod search_memory;
 
 use std::fmt::Debug;
 use std::io;
@@ -10,29 +11,22 @@ use std::time::Duration;
 
 use engine::{Case, Executor};
 use nemesis::Schedule;
-use record::aggregate::identity::IdentitySet;
 use record::store::{RunDirectory, Store};
 use serde::{Deserialize, Serialize};
 
 use crate::pool::Worker;
 
-pub use explored::{EarlyStop, Explored, ExploredRun};
+pub use explored::{EarlyStop, ExploreOptions, Explored, ExploredRun};
 pub use futures::{CausalityError, FuturePlan, Futures, Past, Round};
+pub use search_memory::SearchMemory;
 
 /// Runs many cases in one kind of world. It may keep a snapshot from one to the next, and fork. So its process must have only one thread.
 ///
 /// The defaults are those of a runner that has no snapshots and is not deterministic.
 pub trait Runner: Executor + Debug {
-    /// Runs `case` and any branches of it, and returns every outcome. A deterministic run may be made a second time, unless all its
-    /// failures are `known`.
-    fn explore(
-        &mut self,
-        case: &Case,
-        store: &Store,
-        known: &IdentitySet,
-        early_stop: &EarlyStop,
-    ) -> io::Result<Explored> {
-        let _ = (known, early_stop);
+    /// Runs `case` and any branches of it, and returns every outcome.
+    fn explore(&mut self, case: &Case, store: &Store, options: &ExploreOptions) -> io::Result<Explored> {
+        let _ = options;
         self.run(case, store).map(Explored::from)
     }
 

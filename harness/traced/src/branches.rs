@@ -28,6 +28,11 @@ use crate::world::{Brancher, TracedWorld};
 
 /// Chooses the branches of a run.
 pub(crate) trait Plan {
+    /// Whether the nemesis should offer one of this `kind` now.
+    fn wants(&mut self, _kind: &str) -> bool {
+        true
+    }
+
     /// Those that leave `world` now, given what the nemesis offers and those that have `ended`. `None` ends the run, which is of no
     /// further use.
     fn branches(
@@ -194,6 +199,10 @@ impl<P: Plan + 'static> Branches<P> {
 }
 
 impl<P: Plan + 'static> Brancher for Branches<P> {
+    fn wants(&self, kind: &str) -> bool {
+        self.state.borrow_mut().plan.wants(kind)
+    }
+
     fn branch(&self, world: &mut TracedWorld, offer: Option<Branch>) -> io::Result<Option<Branch>> {
         let state = &mut *self.state.borrow_mut();
         if state.own.is_some() {

@@ -14,7 +14,7 @@ use nemesis::schedule::Branch;
 use processes::host::machine_time;
 use processes::interrupt;
 use processes::judge::limit_disk_use;
-use processes::runner::{EarlyStop, Explored, ExploredRun};
+use processes::runner::{EarlyStop, ExploreOptions, Explored, ExploredRun, SearchMemory};
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
@@ -39,17 +39,21 @@ const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
 #[derive(Clone)]
 struct Goal {
     early_stop: EarlyStop,
+    search: Option<SearchMemory>,
     /// With `--fail-fast`.
     ends_at_any_failure: bool,
 }
 
-/// Takes every branch that is offered, until the time is up or one has reached the goal.
+/// Takes the branches that are offered, until the time is up or one has reached the goal.
 struct Offers {
     /// By the machine's clock.
     until: Duration,
     goal: Goal,
     /// The number of branches that have ended without reaching the goal.
     checked: usize,
+    time_limit: Duration,
+    /// The kinds that a search has wanted.
+    kinds: Vec<String>,
     declined: u64,
 }
 
@@ -59,6 +63,7 @@ struct Trials {
     /// `None` if a branch has ended it.
     trunk: Option<Trial>,
     branches: Finished,
+    branch_kinds: Vec<String>,
     is_cut_short: bool,
 }
 
@@ -66,7 +71,7 @@ impl Goal {
     /// A crash or an outage is often an easier symptom of the same windows as a violation, so it does not end the search.
     fn is_reached_by(&self, Trial { results, .. }: &Trial) -> bool {
         let is_new_violation = || match &self.early_stop {
-            EarlyStop::Never | EarlyStop::NoBranchAfterFailureBeyond(_) => false,
+            EarlyStop::Never => false,
             EarlyStop::AtViolationBeyond(reported) => {
                 results.cause == Some(Cause::Violation)
                     && Symptoms::of(results)
@@ -79,7 +84,7 @@ impl Goal {
 
     /// Whether further branches are wanted after those that have `ended`.
     fn wants_branches_after(&self, ended: &[Trial]) -> bool {
-        let EarlyStop::NoBranchAfterFailureBeyond(known) = &self.early_stop else { return true };
+        let Some(SearchMemory { failures: known, .. }) = &self.search else { return true };
         let invalid = ended.iter().filter(|branch| branch.results.verdict == VerdictKind::Invalid);
         invalid
             .filter_map(|branch| Signature::of(&branch.results))
@@ -88,6 +93,15 @@ impl Goal {
 }
 
 impl Plan for Offers {
+    fn wants(&mut self, kind: &str) -> bool {
+        let Some(search) = &self.goal.search else { return true };
+        let is_wanted = search.wants_branch(kind, &self.kinds, self.time_limit);
+        if is_wanted {
+            self.kinds.push(kind.to_owned());
+        }
+        is_wanted
+    }
+
     fn branches(
         &mut self,
         _: &mut TracedWorld,
@@ -115,11 +129,13 @@ pub(crate) fn explore(
     snapshots: &mut Snapshots,
     case: &Case,
     store: &Store,
-    known: &IdentitySet,
-    early_stop: &EarlyStop,
+    ExploreOptions { known, early_stop, search }: &ExploreOptions,
 ) -> io::Result<Explored> {
-    let goal =
-        Goal { early_stop: early_stop.clone(), ends_at_any_failure: case.test.fail_fast == FailFast::Any };
+    let goal = Goal {
+        early_stop: early_stop.clone(),
+        search: search.clone(),
+        ends_at_any_failure: case.test.fail_fast == FailFast::Any,
+    };
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
     let stored = cases.load(&directory)?;
@@ -159,7 +175,14 @@ fn run_all(
     simulator.early_stop = goal.early_stop.clone();
     simulator.outputs.move_to(directory)?;
     let until = machine_time() + BRANCHING_TIME_MAX;
-    let offers = Offers { until, goal: goal.clone(), checked: 0, declined: 0 };
+    let offers = Offers {
+        until,
+        goal: goal.clone(),
+        checked: 0,
+        time_limit: case.test.time_limit,
+        kinds: Vec::new(),
+        declined: 0,
+    };
     let branches = Branches::new(cases, &simulator, case, scratch, 1, offers);
     let (world, simulated) = branches.simulate(simulator);
     let trunk = if branches.has_plan_ended_trunk() {
@@ -180,7 +203,10 @@ fn run_all(
         finished.skipped = 0;
     }
     finished.skipped += branches.with_plan(|offers| offers.declined);
-    Ok(Trials { trunk, branches: finished, is_cut_short })
+    let mut branch_kinds = branches.with_plan(|offers| std::mem::take(&mut offers.kinds));
+    // The last ones were not made if a failure or the time has ended the search.
+    branch_kinds.truncate(finished.trials.len());
+    Ok(Trials { trunk, branches: finished, branch_kinds, is_cut_short })
 }
 
 fn trunk(directory: &RunDirectory, results: Results, began: Began) -> Trial {
@@ -190,7 +216,7 @@ fn trunk(directory: &RunDirectory, results: Results, began: Began) -> Trial {
 /// Confirms the new failures of the trunk, and moves the first branch that fails in each other way to `store`.
 fn keep_failures(
     cases: &StoredCases,
-    Trials { trunk, branches, is_cut_short }: Trials,
+    Trials { trunk, branches, branch_kinds, is_cut_short }: Trials,
     store: &Store,
     known: &IdentitySet,
     early_stop: &EarlyStop,
@@ -207,6 +233,7 @@ fn keep_failures(
     let mut explored = Explored {
         trunk: trunk.map(ExploredRun::from),
         branches: Vec::new(),
+        branch_kinds,
         skipped_branches: branches.skipped,
         is_cut_short,
         refusal: branches.refusal,

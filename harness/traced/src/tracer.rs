@@ -8,8 +8,7 @@ use std::time::Duration;
 use engine::{Case, Executor, StoredRun, SystemLookup};
 use nemesis::Schedule;
 use processes::pool::Worker;
-use processes::runner::{CausalityError, EarlyStop, Explored, Futures, Past, Runner};
-use record::aggregate::identity::IdentitySet;
+use processes::runner::{CausalityError, ExploreOptions, Explored, Futures, Past, Runner};
 use record::results::{Repetition, Results};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store, files, layout};
@@ -73,14 +72,8 @@ impl Executor for Tracer {
 }
 
 impl Runner for Tracer {
-    fn explore(
-        &mut self,
-        case: &Case,
-        store: &Store,
-        known: &IdentitySet,
-        early_stop: &EarlyStop,
-    ) -> io::Result<Explored> {
-        search::explore(&self.cases, &mut self.snapshots, case, store, known, early_stop)
+    fn explore(&mut self, case: &Case, store: &Store, options: &ExploreOptions) -> io::Result<Explored> {
+        search::explore(&self.cases, &mut self.snapshots, case, store, options)
     }
 
     fn measure_coverage(&mut self, directory: &Path) {

@@ -373,6 +373,10 @@ impl World for TracedWorld {
         }
     }
 
+    fn wants_branch(&mut self, kind: &str) -> bool {
+        self.brancher.as_ref().is_none_or(|brancher| brancher.wants(kind))
+    }
+
     fn branch(&mut self, offer: Option<Branch>) -> io::Result<Option<Branch>> {
         match self.brancher.clone() {
             Some(brancher) if self.failure.is_none() => brancher.branch(self, offer),

@@ -5,14 +5,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use processes::runner::Runner;
-use record::aggregate::identity::IdentitySet;
 use record::store::Store;
 
 use crate::config::test::Execution;
 use crate::runner::executors::runner;
 use crate::{Case, RunOptions};
 
-pub use processes::runner::{EarlyStop, Explored, ExploredRun};
+pub use processes::runner::{EarlyStop, ExploreOptions, Explored, ExploredRun, SearchMemory};
 
 /// Keeps a runner, and with it a snapshot, from one case to the next. Its process must have only one thread.
 #[derive(Debug, Default)]
@@ -35,13 +34,12 @@ impl Search {
         case: &Case,
         store: &Store,
         options: RunOptions,
-        known: &IdentitySet,
-        early_stop: &EarlyStop,
+        explore_options: &ExploreOptions,
     ) -> io::Result<Explored> {
         let coverage = self.coverage.clone();
         let runner = self.runner_of(case, options)?;
         coverage.iter().for_each(|directory| runner.measure_coverage(directory));
-        runner.explore(case, store, known, early_stop)
+        runner.explore(case, store, explore_options)
     }
 
     /// See [`Runner::cpu_time_of_programs`].

@@ -136,3 +136,15 @@ impl crate::Failure {
         self.corrupt(file, offset, bytes)
     }
 }
+
+impl crate::reactive::Reactive {
+    #[doc(hidden)]
+    #[deprecated(note = "use `offer_if`")]
+    pub fn offer(
+        &mut self,
+        occurrences: &[crate::Occurrence],
+        now: std::time::Duration,
+    ) -> Option<crate::schedule::Interruption> {
+        self.offer_if(occurrences, now, |_| true)
+    }
+}

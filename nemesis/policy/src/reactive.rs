@@ -143,8 +143,14 @@ impl Reactive {
         self.script.note_dropped_data();
     }
 
-    /// Looks at the events of `now`, before they are noted. Returns how a branch should interrupt a node, if this is a moment to try.
-    pub fn offer(&mut self, occurrences: &[Occurrence], now: Duration) -> Option<Interruption> {
+    /// Looks at the events of `now`, before they are noted. Returns how a branch should interrupt a node, if this is a moment to try, and
+    /// its kind `is_wanted`. Branches of one kind interrupt in the same way at similar moments, also in other runs.
+    pub fn offer_if(
+        &mut self,
+        occurrences: &[Occurrence],
+        now: Duration,
+        is_wanted: impl FnOnce(&str) -> bool,
+    ) -> Option<Interruption> {
         let script = &self.script;
         self.moment = None;
         let focus = script.focus()?;
@@ -183,11 +189,14 @@ impl Reactive {
         if moment.activity == Activity::Restarting && is_left_to_others {
             return None;
         }
+        if !is_wanted(&format!("{interruption} {:?}", moment.likeness(others_down))) {
+            return None;
+        }
         *offers += 1;
         Some(interruption)
     }
 
-    /// Replaces all scenarios by the interruption of the moment that [`Reactive::offer`] has just seen. Returns its node, if there is one.
+    /// Replaces all scenarios by the interruption of the moment that [`Reactive::offer_if`] has just seen. Returns its node, if there is one.
     pub fn interrupt(&mut self, interruption: Interruption) -> Option<NodeId> {
         let moment = self.moment.take()?;
         let node = moment.node;

@@ -37,14 +37,14 @@ const MAIN_WORKLOADS: usize = 2;
 const FAULT_SETS: [(&str, f64); 18] = [
     ("partition", 3.0),
     ("power", 3.0),
-    ("kill", 2.0),
+    ("kill", 1.5),
     (ELECTION_FAULTS, 8.0),
     ("upgrade,kill", 3.0),
     ("action,kill,power", 3.0),
     ("stall", 1.5),
     ("membership,kill,power", 1.5),
     ("clock", 1.0),
-    ("kill,pause,power", 1.5),
+    ("kill,pause,power", 2.5),
     ("pause,partition,packet", 1.5),
     ("membership,partition,packet", 1.5),
     ("upgrade,partition", 1.5),
@@ -58,6 +58,9 @@ const FAULT_SETS: [(&str, f64); 18] = [
 /// The smallest set that has all scenarios of elections.
 const ELECTION_FAULTS: &str = "partition,pause,kill,packet,power";
 
+/// Many systems lose data in a power loss, which then hides what the other faults of a set would show. So each set also runs without it.
+const POWER: &str = "power";
+
 /// Leases are broken by delays and clocks. With them, the weights of these sets are multiplied.
 const LEASE: &str = "lease";
 const FAULTS_OF_LEASES: [&str; 3] = ["stalled-sync", "clock", "pause,partition,packet"];
@@ -66,7 +69,7 @@ const FAULTS_OF_LEASES_FACTOR: f64 = 10.0;
 /// The set that needs `snapshot-after`.
 const LAG: &str = "lag";
 
-/// A group of one node is tested only with these, because it has no peers.
+/// A group of one node is tested only with combinations of these. It has no peers, which would hide what it has lost.
 const FAULTS_OF_ONE_NODE: [&str; 5] = ["kill", "pause", "power", "action", "stall"];
 
 /// A larger group is tested only with sets that have one of these, because it differs in its quorums.
@@ -74,6 +77,9 @@ const FAULTS_OF_NETWORKS: [&str; 2] = ["partition", "packet"];
 
 /// In a system that always has one node, those affect only clients. If it has any, it gets [`ELECTION_FAULTS`] with this weight.
 const CLIENT_FAULTS_WEIGHT: f64 = 1.5;
+
+/// Only a group of this size is also tested with one node, and with two more.
+pub(super) const USUAL_NODES: usize = 3;
 
 /// The weight of a single node and that of two more nodes, compared with the usual number.
 const ONE_NODE_WEIGHT: f64 = 0.2;
@@ -192,12 +198,12 @@ impl Request<'_> {
             return Ok(vec![ClusterSize::given(given)]);
         }
         let usual = self.system.claims().servers_default;
-        let needs_majority = usual == 3 && self.system.roster(usual + 2).spares == 2;
+        let needs_majority = usual == USUAL_NODES && self.system.roster(usual + 2).spares == 2;
         if given.nodes.is_none() && self.system.fixed_nodes().is_none() && needs_majority {
             let mut single = size(Some(1), ONE_NODE_WEIGHT);
-            single
-                .fault_sets
-                .retain(|(set, _)| set.split(',').all(|name| FAULTS_OF_ONE_NODE.contains(&name)));
+            single.fault_sets.retain(|(set, _)| {
+                set.contains(',') && set.split(',').all(|name| FAULTS_OF_ONE_NODE.contains(&name))
+            });
             let mut larger = size(Some(usual + 2), MORE_NODES_WEIGHT);
             larger.fault_sets.retain(|(set, _)| needs_network(set));
             sizes.extend([single, larger]);
@@ -226,6 +232,7 @@ impl Request<'_> {
                 sets.push((of_clients.names(), CLIENT_FAULTS_WEIGHT));
             }
         }
+        let mut sets = Vec::from_iter(sets.into_iter().flat_map(with_and_without_power));
         if given.nemesis != Selection::ALL {
             let named = template.nemeses.names();
             sets.retain(|(names, _)| !names.is_empty() && names.iter().all(|name| named.contains(name)));
@@ -270,6 +277,15 @@ impl Request<'_> {
         }
         all
     }
+}
+
+/// The `set`, and the same without [`POWER`] if that leaves any fault. They share its `weight`.
+fn with_and_without_power((set, weight): (Vec<&str>, f64)) -> Vec<(Vec<&str>, f64)> {
+    let others = Vec::from_iter(set.iter().copied().filter(|name| *name != POWER));
+    if others.is_empty() || others == set {
+        return vec![(set, weight)];
+    }
+    vec![(set, weight / 2.0), (others, weight / 2.0)]
 }
 
 fn needs_network(set: &str) -> bool {

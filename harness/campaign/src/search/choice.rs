@@ -1,11 +1,13 @@
 //! Chooses the cell of a search that runs next: first a start, then a set of faults, and then a load.
 //!
 //! Each gets CPU time by its weight. That weight falls as its runs fail, because those failures have been found, and may hide others.
+//! A set of faults is taken to fail as often as any of its subsets does, or as all sets do that have what a shrunk failure needs.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::aggregate::shard::Shard;
+use record::aggregate::shard::{Group, Shard};
 
+use super::cells::USUAL_NODES;
 use super::{Search, Start, nemeses};
 use crate::plan::Plan;
 
@@ -33,6 +35,8 @@ struct Usage {
     /// The finished runs and their branches, and those of them that were not valid.
     trials: u64,
     failed: u64,
+    /// Those among them that were invalid.
+    invalid: u64,
 }
 
 /// The next cell among those that are `eligible`.
@@ -59,25 +63,26 @@ pub(crate) fn next_cell(
     let cost_s = |usage: Usage| usage.cost_s().unwrap_or(usual_cost_s);
     let seed = progress.plan.first_seed;
     let runs_per_turn = RUNS_PER_START * progress.workers;
+    let nodes = |usage: &Usage| start_of(usage).nodes.map_or(USUAL_NODES as f64, |nodes| nodes as f64);
+    let weights_left = weights_left(&fault_sets, progress.shard);
     let start_rank = |start: Usage| {
         if !start.begun.is_multiple_of(runs_per_turn) {
             return 0.0;
         }
         let turns = (start.begun / runs_per_turn) as f64 + 0.5;
-        turns * cost_s(start) / (start.weight * start.weight_left())
+        let cost_s = start.cost_s().unwrap_or_else(|| usual_cost_s * nodes(&start) / nodes(&usages[0]));
+        turns * cost_s / (start.weight * start.weight_left())
     };
     let rank = |usage: &Usage| {
         let start = starts[&start_of(usage)];
         let faults = fault_sets[faults_of(usage)];
         let here = fault_sets_of_starts[&(start_of(usage), faults_of(usage))];
-        // Every nemesis is tried at once, with the first and cheapest load.
+        let weight_left = weights_left[faults_of(usage)];
+        // Every nemesis is tried at once, with the first and cheapest load, and if possible without faults that are known to fail.
         let [of_faults, of_load] = if nemeses(cell_of(usage)).any(|name| !begun_nemeses.contains(name)) {
-            [0.0, 0.0]
+            [-weight_left, 0.0]
         } else {
-            [
-                here.due(cost_s(faults), seed) / faults.weight_left(),
-                usage.due(cost_s(loads[&load_of(usage)]), seed),
-            ]
+            [here.due(cost_s(faults), seed) / weight_left, usage.due(cost_s(loads[&load_of(usage)]), seed)]
         };
         [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
@@ -85,6 +90,27 @@ pub(crate) fn next_cell(
     ranked
         .min_by(|one, other| one.0.partial_cmp(&other.0).expect("weights are positive"))
         .map(|(_, cell)| cell)
+}
+
+/// The factor by which the weight of each set of faults has fallen.
+fn weights_left<'a>(fault_sets: &BTreeMap<&'a str, Usage>, shard: &Shard) -> BTreeMap<&'a str, f64> {
+    let names = |set: &'a str| BTreeSet::from_iter(set.split(','));
+    let mut failing = Vec::from_iter(fault_sets.iter().map(|(set, usage)| (names(set), *usage)));
+    let shrunk =
+        shard.failures.values().flat_map(|group| group.shrunk.iter().chain(group.shrunk_details.values()));
+    for needed in shrunk.filter_map(|shrunk| shrunk.nemeses.as_ref()) {
+        let needed = BTreeSet::from_iter(needed.iter().map(String::as_str));
+        let with_needed = fault_sets.iter().filter(|(set, _)| needed.is_subset(&names(set)));
+        failing.extend(with_needed.map(|(_, usage)| *usage).reduce(Usage::and).map(|usage| (needed, usage)));
+    }
+    let weight_left = |set: &'a str, own: &Usage| {
+        let names = names(set);
+        let subsets = failing.iter().filter(|(other, _)| other.is_subset(&names));
+        // A subset that tests too little says nothing about the whole.
+        let of_subsets = subsets.map(|(_, usage)| Usage { failed: usage.invalid, ..*usage }.weight_left());
+        of_subsets.fold(own.weight_left(), f64::min)
+    };
+    fault_sets.iter().map(|(set, own)| (*set, weight_left(set, own))).collect()
 }
 
 fn sums<K: Ord>(usages: &[Usage], key: impl Fn(&Usage) -> K) -> BTreeMap<K, Usage> {
@@ -99,7 +125,9 @@ impl Usage {
     fn of(cell: usize, Progress { plan, shard, begun, .. }: &Progress<'_>) -> Self {
         let counts = &shard.cells[cell];
         let trials = counts.runs + counts.branches;
-        let failed: u64 = shard.failures.values().filter_map(|group| group.runs.get(&cell)).sum();
+        let runs = |group: &Group| group.runs.get(&cell).copied();
+        let failed: u64 = shard.failures.values().filter_map(runs).sum();
+        let invalid: u64 = shard.failures.values().filter(|group| group.is_invalid()).filter_map(runs).sum();
         Self {
             first: cell,
             weight: plan.goals.cells[cell].weight,
@@ -108,6 +136,7 @@ impl Usage {
             cpu_s: counts.cpu_s,
             trials,
             failed: failed.min(trials),
+            invalid: invalid.min(trials),
         }
     }
 
@@ -120,6 +149,7 @@ impl Usage {
             cpu_s: self.cpu_s + other.cpu_s,
             trials: self.trials + other.trials,
             failed: self.failed + other.failed,
+            invalid: self.invalid + other.invalid,
         }
     }
 

@@ -1,4 +1,5 @@
 use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::Shrunk;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
 use record::results::{Results, VerdictKind};
 use trials::Registry;
@@ -193,4 +194,67 @@ fn real_runs_replace_a_simulation_that_cannot_run_the_system() {
     let summary = search(&plan("", ""), 60, unsupported);
     assert_eq!((summary.exit_code, runs_with(&summary, is_simulated)), (VALID, 3));
     assert_eq!(search(&plan("", "world = 'sim'"), 60, unsupported).exit_code, UNKNOWN);
+}
+
+#[test]
+fn the_other_faults_of_a_set_are_tried_without_a_power_loss_that_always_fails() {
+    let plan = plan("actions.compact = 'c'", "");
+    let has = |cell: &Cell, name| nemeses(cell).any(|own| own == name);
+    let summary = search(&plan, 12, |cell| has(cell, "power").then_some(Cause::Violation));
+    assert_eq!(runs_with(&summary, |cell| has(cell, "power")), 1);
+    assert!(0 < runs_with(&summary, |cell| has(cell, "action")));
+    assert!(0 < runs_with(&summary, |cell| has(cell, "packet")));
+}
+
+/// A shard in which the same assertion has failed once with each of these `sets` of faults. Each run is named after its set.
+fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
+    let mut shard = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
+    for set in sets {
+        let cell = plan.goals.cells.iter().position(|cell| cell.settings.nemesis == *set).unwrap();
+        let (verdict, cause) = (VerdictKind::Invalid, Some(Cause::Violation));
+        let results = Results { system: "kv".to_owned(), verdict, cause, ..Results::default() };
+        let mut outcome = Outcome { cpu_s: 1.0, ..Outcome::of(&results, None) };
+        let failure = outcome.failure.as_mut().unwrap();
+        failure.record = Some(set.into());
+        failure.nemeses = chosen_nemeses(&plan.goals.cells[cell]);
+        shard.add(cell, outcome);
+    }
+    shard
+}
+
+fn shrink(shard: &mut Shard, needed: &str) {
+    let nemeses = Some([needed.to_owned()].into());
+    let shrunk = Shrunk { record: "small".into(), size: String::new(), needs: None, nemeses, decided: None };
+    shard.failures.values_mut().next().unwrap().shrunk = Some(shrunk);
+}
+
+#[test]
+fn a_failure_keeps_a_run_for_each_set_of_faults_that_is_enough_for_it() {
+    let plan = plan("", "");
+    let also_with = |shard: &Shard| {
+        let facts = Summary::new(plan.clone(), shard.clone(), BTreeMap::new()).failures[0].facts();
+        Vec::from_iter(facts.into_iter().filter(|(name, _)| *name == "also with").map(|(_, fact)| fact))
+    };
+    let mut shard = failed_with(&plan, &["kill,pause,power", "kill,pause", "power", "kill"]);
+    assert_eq!(shard, failed_with(&plan, &["kill", "power", "kill,pause", "kill,pause,power"]));
+    assert_eq!(also_with(&shard), ["kill, in kill"]);
+    shrink(&mut shard, "kill");
+    assert_eq!(also_with(&shard), ["power, in power"]);
+    assert!(also_with(&failed_with(&plan, &["kill", "kill,pause"])).is_empty());
+}
+
+#[test]
+fn a_search_avoids_what_a_shrunk_failure_needs() {
+    let plan = plan("", "");
+    let first_with = |shard: &Shard, name| {
+        let search = Search::all(&plan, shard).remove(0);
+        let progress =
+            choice::Progress { plan: &plan, shard, workers: 2, begun: &|cell| shard.cells[cell].runs };
+        let has_name = |cell: usize| nemeses(&plan.goals.cells[cell]).any(|own| own == name);
+        plan.goals.cells[choice::next_cell(&search, &progress, has_name).unwrap()].settings.nemesis.clone()
+    };
+    let mut shard = failed_with(&plan, &["stall,kill"]);
+    assert!(first_with(&shard, "packet").contains("kill"));
+    shrink(&mut shard, "kill");
+    assert_eq!(first_with(&shard, "packet"), "pause,partition,packet");
 }

@@ -15,7 +15,7 @@ use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::fail_fast::FailFast;
 use trials::runner::interrupt;
-use trials::search::EarlyStop;
+use trials::search::{EarlyStop, ExploreOptions};
 
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};
@@ -90,8 +90,7 @@ impl<'a> Sweep<'a> {
 
     fn job(&self, seed: u64, early_stop: EarlyStop) -> Job {
         let options = SeedOptions {
-            reported: self.reported.clone(),
-            early_stop,
+            explore: ExploreOptions { known: self.reported.clone(), early_stop, search: None },
             is_kept: self.is_last(seed),
             may_be_vacuous: false,
         };

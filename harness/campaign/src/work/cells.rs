@@ -12,7 +12,7 @@ use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::test::WorldKind;
-use trials::search::EarlyStop;
+use trials::search::{ExploreOptions, SearchMemory};
 
 use super::Work;
 use super::capacity::Capacity;
@@ -22,6 +22,7 @@ use crate::part::Part;
 use crate::plan::Cell;
 use crate::pool::Scheduler;
 use crate::search::choice::{self, Progress};
+use crate::search::chosen_nemeses;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
@@ -51,6 +52,8 @@ struct Queue {
     begun: u64,
     /// How long the runs took that failed without a measurement.
     lost: Duration,
+    /// The number of their branches of each kind, in this process.
+    branches: BTreeMap<String, u64>,
 }
 
 pub(super) enum Purpose {
@@ -72,7 +75,15 @@ impl<'a, 'b> Cells<'a, 'b> {
         let queue = |(index, cell): (usize, &Cell)| {
             let begun = work.shard.cells[index].runs;
             let planned = plan.runs(cell, work.number).unwrap_or(u64::MAX);
-            (index, Queue { runs: RunQueue::new(begun..planned), begun, lost: Duration::ZERO })
+            (
+                index,
+                Queue {
+                    runs: RunQueue::new(begun..planned),
+                    begun,
+                    lost: Duration::ZERO,
+                    branches: BTreeMap::new(),
+                },
+            )
         };
         let cells = plan.goals.cells.iter().enumerate();
         let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
@@ -88,13 +99,12 @@ impl<'a, 'b> Cells<'a, 'b> {
         Self { world, queues, share, under_way: 0, runs_max, capacity, work }
     }
 
-    /// A search shrinks its failures with at most half of its workers, while the others go on.
+    /// A search shrinks its failures while it goes on.
     fn next_failure(&mut self) -> Option<(Task, Job)> {
         let goals = &self.work.plan.goals;
-        if !goals.has_search() || self.runs_max.div_ceil(2) <= self.work.failures.in_progress() {
-            return None;
-        }
-        let time = self.work.time_to_shrink();
+        let budget = goals.budget.filter(|_| goals.has_search())?;
+        let may_shrink = self.work.failures.may_shrink(self.runs_max, self.work.spent(), budget);
+        let time = self.work.time_to_shrink().filter(|_| may_shrink);
         self.work.failures.next(goals, &self.work.shard, time)
     }
 
@@ -119,14 +129,27 @@ impl<'a, 'b> Cells<'a, 'b> {
 
     fn options_of(&self, run: FailingRun) -> SeedOptions {
         let Work { plan, shard, .. } = &*self.work;
-        let options = SeedOptions { reported: shard.failures_before(run), ..SeedOptions::default() };
-        if !plan.goals.cells[run.cell].is_of_search {
-            return options;
+        let cell = &plan.goals.cells[run.cell];
+        let explore = ExploreOptions {
+            known: shard.failures_before(run, &chosen_nemeses(cell)),
+            search: cell.is_of_search.then(|| self.memory_for(cell)),
+            ..ExploreOptions::default()
+        };
+        SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
+    }
+
+    /// A moment is another one with another number of nodes, whatever the workload is.
+    fn memory_for(&self, cell: &Cell) -> SearchMemory {
+        let Work { plan, shard, .. } = &*self.work;
+        let is_alike =
+            |other: &Cell| other.system == cell.system && other.settings.nodes == cell.settings.nodes;
+        let queues = self.queues.iter().filter(|(other, _)| is_alike(&plan.goals.cells[**other]));
+        let mut branches = BTreeMap::new();
+        for (kind, count) in queues.flat_map(|(_, queue)| &queue.branches) {
+            *branches.entry(kind.clone()).or_default() += count;
         }
         let found = shard.failures.iter().filter(|(_, group)| group.is_invalid());
-        let early_stop =
-            EarlyStop::NoBranchAfterFailureBeyond(found.map(|(signature, _)| signature.clone()).collect());
-        SeedOptions { early_stop, may_be_vacuous: true, ..options }
+        SearchMemory { failures: found.map(|(signature, _)| signature.clone()).collect(), branches }
     }
 
     /// The time spent on `part` divided by its weight, and the cell that it would run next.
@@ -171,11 +194,16 @@ impl<'a, 'b> Cells<'a, 'b> {
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
         let seed = plan.seed_in(cell, *number, index);
-        let Queue { runs, lost, .. } = self.queues.get_mut(&cell).expect("the run is of these cells");
+        let Queue { runs, lost, branches, .. } =
+            self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);
         }
-        let outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason));
+        let mut outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason));
+        for kind in outcome.branch_kinds.drain(..) {
+            *branches.entry(kind).or_default() += 1;
+        }
+        outcome.failures_mut().for_each(|failure| failure.nemeses = chosen_nemeses(&plan.goals.cells[cell]));
         runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
         while let Some(outcome) = runs.take() {
             unneeded.extend(shard.add(cell, outcome));

@@ -5,10 +5,11 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{FailingRun, Group, Shard};
 use record::aggregate::signature::Signature;
-use record::results::Results;
+use record::results::{Cause, Results};
 use record::store::RunDirectory;
 use trials::config::test::WorldKind;
 
@@ -27,6 +28,12 @@ const SHRINK_REAL: Duration = Duration::from_mins(10);
 const SHRINK_IN_SEARCH: Duration = Duration::from_mins(2);
 const EXPLAIN_SHARE: f64 = 0.3;
 
+/// While a search goes on, failures get this share of its time, so that the first ones do not delay the discovery of others.
+const SHARE_IN_SEARCH: f64 = 0.2;
+
+/// After this share of its budget, they get all that they need.
+const LAST_PART_FROM: f64 = 0.6;
+
 /// What this process has done about failures. Nothing is tried twice.
 #[derive(Debug, Default)]
 pub(super) struct Failures {
@@ -34,6 +41,8 @@ pub(super) struct Failures {
     /// Each failure by its signature and its detail.
     shrunk: BTreeSet<(Signature, Option<String>)>,
     in_progress: Vec<Task>,
+    /// What the tasks that have ended took together.
+    took: Duration,
 }
 
 /// A failure that a worker keeps or shrinks.
@@ -44,6 +53,8 @@ pub(super) struct Task {
     details: Vec<String>,
     /// `None` if it is yet to be kept.
     run: Option<PathBuf>,
+    /// By the machine's clock.
+    began: Duration,
 }
 
 /// The last part of the work: the failures that are left.
@@ -54,22 +65,25 @@ pub(super) struct LastFailures<'a, 'b> {
 }
 
 impl Failures {
-    /// The next thing to do about a failure of `shard`. Shrinking takes at most `time`, and is left out without any.
+    /// The next thing to do about a failure of `shard`, wrong answers first. Shrinking takes at most `time`, and is left out without any.
     pub(super) fn next(
         &mut self,
         goals: &Goals,
         shard: &Shard,
         time: Option<Duration>,
     ) -> Option<(Task, Job)> {
-        let mut groups = shard.failures.values().filter(|group| !group.failure.is_known);
-        let (task, job) =
-            groups.find_map(|group| self.keep(group).or_else(|| self.shrink(group, goals, time?)))?;
+        let mut groups = Vec::from_iter(shard.failures.values().filter(|group| !group.failure.is_known));
+        groups.sort_by_key(|group| group.failure.cause != Cause::Violation);
+        let (task, job) = groups
+            .into_iter()
+            .find_map(|group| self.keep(group).or_else(|| self.shrink(group, goals, time?)))?;
         self.in_progress.push(task.clone());
         Some((task, job))
     }
 
     pub(super) fn done(&mut self, task: &Task, answer: Answer, shard: &mut Shard) -> io::Result<()> {
         self.in_progress.retain(|other| other != task);
+        self.took += machine_time().saturating_sub(task.began);
         let group = shard.failures.get_mut(&task.signature).expect("it was found there");
         match answer {
             Answer::Kept(record) => {
@@ -101,8 +115,11 @@ impl Failures {
         Ok(())
     }
 
-    pub(super) const fn in_progress(&self) -> usize {
-        self.in_progress.len()
+    /// Whether a search with so many `workers` may shrink another failure, after it has `spent` that much of its `budget`.
+    pub(super) fn may_shrink(&self, workers: usize, spent: Duration, budget: Duration) -> bool {
+        let has_share = self.in_progress.len() < workers.div_ceil(2)
+            && self.took <= spent.mul_f64(SHARE_IN_SEARCH * workers as f64);
+        has_share || budget.mul_f64(LAST_PART_FROM) <= spent
     }
 
     pub(super) fn is_shrinking(&self, run: &Path) -> bool {
@@ -124,7 +141,8 @@ impl Failures {
         }
         self.kept.insert(signature.clone());
         let FailingRun { cell, seed } = group.first();
-        let task = Task { signature: signature.clone(), details: Vec::new(), run: None };
+        let task =
+            Task { signature: signature.clone(), details: Vec::new(), run: None, began: machine_time() };
         Some((task, Job::Keep { cell, seed, digest: group.failure.digest }))
     }
 
@@ -156,8 +174,11 @@ impl Failures {
                 };
                 let within_s = goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
                 let explain_s = if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 };
-                let job = Job::Shrink { run: run.clone(), within_s, explain_s };
-                return Some((Task { signature: signature.clone(), details, run: Some(run) }, job));
+                let job =
+                    Job::Shrink { run: run.clone(), nemeses: symptoms.nemeses.clone(), within_s, explain_s };
+                let task =
+                    Task { signature: signature.clone(), details, run: Some(run), began: machine_time() };
+                return Some((task, job));
             }
         }
         None
@@ -190,5 +211,20 @@ impl Scheduler for LastFailures<'_, '_> {
 
     fn tick(&mut self) -> io::Result<()> {
         self.work.tick()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shrinking_waits_for_its_share_until_the_last_part_of_a_search() {
+        let may_shrink = |took, spent| {
+            let failures = Failures { took: Duration::from_secs(took), ..Failures::default() };
+            failures.may_shrink(2, Duration::from_secs(spent), Duration::from_mins(10))
+        };
+        assert!(may_shrink(0, 5) && may_shrink(100, 300) && may_shrink(300, 400));
+        assert!(!may_shrink(100, 110) && !may_shrink(200, 350));
     }
 }

@@ -30,10 +30,11 @@ pub(super) struct Reducer<'a> {
 }
 
 impl Reducer<'_> {
-    /// Keeps the smallest case that fails like the run in `directory`, with the same signature.
+    /// Keeps the smallest case that fails like the run in `directory`, with the same signature. A search had chosen these `nemeses`.
     pub(super) fn reduce(
         &self,
         directory: &RunDirectory,
+        nemeses: &BTreeSet<String>,
         shrink_time: Duration,
         explain_time: Duration,
     ) -> io::Result<Shrunk> {
@@ -61,11 +62,17 @@ impl Reducer<'_> {
 
         let faults = shrunk.case.schedule.episodes().len();
         let clients = shrunk.case.test.concurrency;
+        let injected = smaller.results.injected().filter(|fault| !fault.is_final());
+        let families = BTreeSet::from_iter(injected.map(|fault| fault.family.clone()));
         let can_explain = !explain_time.is_zero() && shrunk.case.test.execution().is_deterministic();
         Ok(Shrunk {
             record: smaller.folder.path().to_owned(),
             size: format!("faults {faults}, clients {clients}, operations {}", smaller.results.ops.invoked),
-            needs: Some(needs(&smaller.results, shrunk.end)),
+            needs: Some(needs(&families, shrunk.end)),
+            nemeses: (!nemeses.is_empty()).then(|| {
+                // A nemesis that the user has named may be only a part of its family.
+                if families.is_subset(nemeses) { families } else { nemeses.clone() }
+            }),
             decided: if can_explain { self.explain(&smaller, &failure, explain_time)? } else { None },
         })
     }
@@ -85,11 +92,9 @@ impl Reducer<'_> {
     }
 }
 
-/// The families of the faults of a smallest run, in words. Unless shrinking has come to its `end`, fewer may be enough.
-fn needs(results: &Results, end: End) -> String {
-    let faults = results.injected().filter(|fault| !fault.is_final());
-    let families =
-        Vec::from_iter(BTreeSet::from_iter(faults.map(|fault| fault.family.as_str()))).join(" and ");
+/// The `families` of the faults of a smallest run, in words. Unless shrinking has come to its `end`, fewer may be enough.
+fn needs(families: &BTreeSet<String>, end: End) -> String {
+    let families = Vec::from_iter(families.iter().map(String::as_str)).join(" and ");
     match (families.as_str(), end) {
         ("", _) => "no fault".to_owned(),
         (_, End::LocalMinimum) => families,

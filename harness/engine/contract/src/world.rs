@@ -82,6 +82,11 @@ pub trait World {
     /// In a simulation of processes, stalls the thread of `node` that has caused the last event.
     fn stall_thread(&mut self, _node: NodeId, _duration: Duration) {}
 
+    /// Whether the nemesis should offer a branch of this `kind` now.
+    fn wants_branch(&mut self, _kind: &str) -> bool {
+        true
+    }
+
     /// Lets a world with snapshots copy the run now. The copy gets the branch that it has to take. `offer` is what the nemesis suggests.
     fn branch(&mut self, _offer: Option<Branch>) -> io::Result<Option<Branch>> {
         Ok(None)

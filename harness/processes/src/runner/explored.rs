@@ -3,10 +3,13 @@
 use std::collections::BTreeSet;
 
 use engine::StoredRun;
+use record::aggregate::identity::IdentitySet;
 use record::aggregate::signature::Signature;
 use record::results::Results;
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
+
+use super::SearchMemory;
 
 /// Whether simulated processes stop before their end, even without `--fail-fast`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,18 +19,22 @@ pub enum EarlyStop {
     Never,
     /// At a violation with none of these signatures, so that the user sees it soon. The caller then runs the seed again, to its end.
     AtViolationBeyond(BTreeSet<Signature>),
-    /// Every run goes to its end, but no branch begins after one that has failed with none of these signatures. Most of them would show the
-    /// same, and a search wants to shrink it.
-    NoBranchAfterFailureBeyond(BTreeSet<Signature>),
 }
 
 impl EarlyStop {
     pub const fn may_stop_a_run(&self) -> bool {
-        match self {
-            Self::AtViolationBeyond(_) => true,
-            Self::Never | Self::NoBranchAfterFailureBeyond(_) => false,
-        }
+        matches!(self, Self::AtViolationBeyond(_))
     }
+}
+
+/// How a seed is explored.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub struct ExploreOptions {
+    /// A deterministic run is made a second time, unless all its failures are among these.
+    pub known: IdentitySet,
+    pub early_stop: EarlyStop,
+    /// Without it, a run takes every branch that its nemesis offers.
+    pub search: Option<SearchMemory>,
 }
 
 /// All that one seed has shown.
@@ -37,6 +44,8 @@ pub struct Explored {
     pub trunk: Option<ExploredRun>,
     /// Every branch that was run.
     pub branches: Vec<ExploredRun>,
+    /// In a search, the kinds of those.
+    pub branch_kinds: Vec<String>,
     /// The number of branches for which no time was left.
     pub skipped_branches: u64,
     /// Whether a failure has ended the trunk, or the search for further branches.

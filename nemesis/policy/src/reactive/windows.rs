@@ -81,7 +81,7 @@ pub(super) struct Moment {
 
 /// What makes two moments alike.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Likeness {
+pub(super) struct Likeness {
     activity: Activity,
     others_down: usize,
     event: &'static str,
@@ -92,6 +92,17 @@ struct Likeness {
 impl Moment {
     pub(super) fn is_sync_of_recovery(&self) -> bool {
         self.trigger.event == Event::FileSync && self.activity == Activity::Restarting
+    }
+
+    pub(super) fn likeness(&self, others_down: usize) -> Likeness {
+        let Trigger { count, event, detail, .. } = &self.trigger;
+        Likeness {
+            activity: self.activity,
+            others_down,
+            event: event.into(),
+            file: detail.clone(),
+            repetition: *count,
+        }
     }
 
     /// How a schedule names it. A send is named by its time alone, because a real run could not wait for one.
@@ -204,14 +215,7 @@ impl Windows {
 
     /// Whether no moment like this one has been offered. It counts as offered afterwards.
     pub(super) fn offer(&mut self, moment: &Moment, others_down: usize) -> bool {
-        let Trigger { count, event, detail, .. } = &moment.trigger;
-        self.offered.insert(Likeness {
-            activity: moment.activity,
-            others_down,
-            event: event.into(),
-            file: detail.clone(),
-            repetition: *count,
-        })
+        self.offered.insert(moment.likeness(others_down))
     }
 }
 

@@ -29,6 +29,9 @@ pub struct Outcome {
     /// Their outcomes. If a failing branch has ended the run of the seed, this outcome is that branch's.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub branch_outcomes: Vec<Self>,
+    /// In a search, their kinds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub branch_kinds: Vec<String>,
     /// Number of branches for which no time was left.
     #[serde(default)]
     pub skipped_branches: u64,
@@ -81,6 +84,9 @@ pub struct FailureInfo {
     /// Whether a branch has failed, and not the run of the seed itself.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_branch: bool,
+    /// The nemeses that a search has chosen for the run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub nemeses: BTreeSet<String>,
 }
 
 impl Outcome {
@@ -99,6 +105,7 @@ impl Outcome {
                 digest: history.map(digest_of),
                 record: None,
                 is_of_branch: false,
+                nemeses: BTreeSet::new(),
             });
         Self {
             seed: results.seed,
@@ -107,6 +114,7 @@ impl Outcome {
             faults: results.injected().count() as u64,
             branches: 0,
             branch_outcomes: Vec::new(),
+            branch_kinds: Vec::new(),
             skipped_branches: 0,
             is_cut_short: false,
             snapshot_refusal: None,
@@ -138,6 +146,7 @@ impl Outcome {
             digest: None,
             record: None,
             is_of_branch: false,
+            nemeses: BTreeSet::new(),
         };
         let verdict = VerdictKind::Unknown;
         let failure = Some(failure);
@@ -149,6 +158,7 @@ impl Outcome {
             faults: 0,
             branches: 0,
             branch_outcomes: Vec::new(),
+            branch_kinds: Vec::new(),
             skipped_branches: 0,
             is_cut_short: false,
             snapshot_refusal: None,

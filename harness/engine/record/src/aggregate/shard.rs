@@ -160,6 +160,9 @@ pub struct Symptoms {
     /// Whether it is a branch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_of_branch: bool,
+    /// See [`FailureInfo::nemeses`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub nemeses: BTreeSet<String>,
 }
 
 /// A run by its cell and seed.
@@ -178,6 +181,9 @@ pub struct Shrunk {
     /// The families of its faults, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub needs: Option<String>,
+    /// The nemeses that are enough for it, among those that a search had chosen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub nemeses: Option<BTreeSet<String>>,
     /// When its failure became inevitable, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decided: Option<String>,
@@ -214,11 +220,13 @@ impl Shard {
         self.failures.insert(signature, group);
     }
 
-    /// The failures for which a kept run comes before `run`, so that `run` cannot represent them.
-    pub fn failures_before(&self, run: FailingRun) -> IdentitySet {
+    /// The failures for which a kept run comes before `run`, and has no other `nemeses`, so that `run` need not be kept for them.
+    pub fn failures_before(&self, run: FailingRun, nemeses: &BTreeSet<String>) -> IdentitySet {
         let invalid = self.failures.values().filter(|group| group.is_invalid());
-        let earlier = invalid.flat_map(Group::symptom_sets).filter(|it| it.run < run && it.record.is_some());
-        let own = |symptoms: Symptoms| symptoms.failures.iter().next().map(|first| first.identity.clone());
+        let earlier = invalid
+            .flat_map(Group::symptom_sets)
+            .filter(|it| it.run < run && it.record.is_some() && it.nemeses.is_subset(nemeses));
+        let own = |symptoms: Symptoms| symptoms.own_identity().cloned();
         IdentitySet { identities: earlier.filter_map(own).collect(), ..IdentitySet::default() }
     }
 
@@ -368,6 +376,23 @@ impl BranchVerdicts {
 }
 
 impl Symptoms {
+    /// That of the failure which is nearest to the cause.
+    pub fn own_identity(&self) -> Option<&Identity> {
+        self.failures.iter().next().map(|first| &first.identity)
+    }
+
+    /// Whether a search has kept this run, and none of `all` shows the same failure with fewer nemeses, or earlier with the same ones.
+    /// A failure that shows with unrelated nemeses may have several causes, and one of them may be by design.
+    pub fn has_fewest_nemeses(&self, all: &[Self]) -> bool {
+        let is_better = |other: &Self| {
+            other.record.is_some()
+                && other.own_identity() == self.own_identity()
+                && other.nemeses.is_subset(&self.nemeses)
+                && (other.nemeses != self.nemeses || other.run < self.run)
+        };
+        !self.nemeses.is_empty() && self.record.is_some() && !all.iter().any(is_better)
+    }
+
     /// The identities of the failures. The files of earlier versions have only their signatures.
     pub fn identities(&self) -> BTreeSet<Identity> {
         let identities = self.failures.identities();
@@ -390,6 +415,7 @@ impl Group {
             failures: failure.symptoms.clone(),
             record: failure.record.clone(),
             is_of_branch: failure.is_of_branch,
+            nemeses: failure.nemeses.clone(),
         }];
         let mut otherwise_unknown = BTreeMap::<usize, Tally>::new();
         if let Some(undecided) = &failure.otherwise_unknown
@@ -422,6 +448,7 @@ impl Group {
                 failures,
                 record: None,
                 is_of_branch: false,
+                nemeses: BTreeSet::new(),
             });
         }
         // The first run of a built-in system is kept only at the end.
@@ -493,23 +520,28 @@ impl Group {
 }
 
 /// Keeps the first run of each set of anomalies, and of each identity in such a set. Only the first runs with other details keep their
-/// directories.
+/// directories, and those with the fewest nemeses.
 fn first_of_each(mut all: Vec<Symptoms>) -> Vec<Symptoms> {
     all.sort_by_key(|symptoms| symptoms.run);
+    let with_fewest_nemeses = all.iter().filter(|symptoms| symptoms.has_fewest_nemeses(&all));
+    let kept = BTreeSet::from_iter(
+        with_fewest_nemeses.filter_map(|symptoms| symptoms.record.clone()).take(RECORDS_MAX),
+    );
     let mut seen: BTreeMap<BTreeSet<Signature>, BTreeSet<Identity>> = BTreeMap::new();
     let mut recorded = BTreeSet::new();
     let mut records = 0;
     let mut firsts = Vec::new();
     for mut symptoms in all {
         let identities = symptoms.identities();
-        if seen.get(&symptoms.shows).is_some_and(|seen| identities.is_subset(seen)) {
+        let is_kept = symptoms.record.as_ref().is_some_and(|record| kept.contains(record));
+        if !is_kept && seen.get(&symptoms.shows).is_some_and(|seen| identities.is_subset(seen)) {
             continue;
         }
         let has_new_detail = identities.difference(&recorded).any(|identity| identity.detail.is_some());
         if firsts.is_empty() || has_new_detail && symptoms.record.is_some() && records < RECORDS_MAX {
             records += 1;
             recorded.extend(identities.clone());
-        } else {
+        } else if !is_kept {
             symptoms.record = None;
         }
         seen.entry(symptoms.shows.clone()).or_default().extend(identities);
@@ -653,7 +685,8 @@ mod tests {
         failure.symptoms = serde_json::from_value(symptom).unwrap();
         let mut shard = Shard::new(2);
         shard.add(1, kept);
-        let count = |cell, seed| shard.failures_before(FailingRun { cell, seed }).identities.len();
+        let count =
+            |cell, seed| shard.failures_before(FailingRun { cell, seed }, &BTreeSet::new()).identities.len();
         assert_eq!([count(1, 8), count(1, 6), count(0, 8)], [1, 0, 0]);
     }
 

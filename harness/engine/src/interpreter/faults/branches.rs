@@ -74,7 +74,9 @@ impl Faults {
         context: &mut FaultContext<'_>,
     ) -> io::Result<()> {
         let now = context.world.now();
-        let offer = self.reactive.as_mut().and_then(|reactive| reactive.offer(occurrences, now));
+        let is_wanted = |kind: &str| context.world.wants_branch(kind);
+        let offer =
+            self.reactive.as_mut().and_then(|reactive| reactive.offer_if(occurrences, now, is_wanted));
         // A window that has just opened needs the events of files.
         if self.reactive.is_some() && !occurrences.is_empty() {
             self.watch(context);

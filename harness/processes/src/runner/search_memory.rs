@@ -1,0 +1,62 @@
+//! Decides which branches a search makes, from those that its earlier seeds have made.
+//!
+//! Most runs offer the same moments first. A series branches there again and again, and spends over half of its time on that. A search
+//! goes on to the moments that it has not tried, and leaves more time to new runs, which find most bugs.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use record::aggregate::signature::Signature;
+use serde::{Deserialize, Serialize};
+
+/// A run makes one branch of a new kind for so much of its time limit.
+const TIME_PER_NEW_KIND: Duration = Duration::from_secs(3);
+
+/// The same for a kind that has been tried. Some bugs need luck beyond their moment.
+const TIME_PER_REPETITION: Duration = Duration::from_secs(8);
+
+/// What a search knows before a seed.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SearchMemory {
+    /// No branch begins after one that has failed in another way. Most of them would show the same, and the search wants to shrink it.
+    pub failures: BTreeSet<Signature>,
+    /// The number of branches of each kind.
+    pub branches: BTreeMap<String, u64>,
+}
+
+impl SearchMemory {
+    /// Whether a run with this `time_limit` branches at a moment of this `kind`, after it has `taken` those kinds.
+    pub fn wants_branch(&self, kind: &str, taken: &[String], time_limit: Duration) -> bool {
+        let repeated = taken.iter().filter(|kind| self.branches.contains_key(*kind)).count() as u32;
+        let new = taken.len() as u32 - repeated;
+        let Some(count) = self.branches.get(kind) else { return TIME_PER_NEW_KIND * new < time_limit };
+        let is_above_average = self.branches.values().sum::<u64>() < count * self.branches.len() as u64;
+        !is_above_average && TIME_PER_REPETITION * repeated < time_limit
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The branches of so many runs of 6 s, each of which offers the kinds `a` to `e`.
+    fn branches_of(runs: usize) -> Vec<String> {
+        let mut memory = SearchMemory::default();
+        let run = |_| {
+            let mut taken = Vec::new();
+            for kind in ["a", "b", "c", "d", "e"] {
+                if memory.wants_branch(kind, &taken, Duration::from_secs(6)) {
+                    taken.push(kind.to_owned());
+                }
+            }
+            taken.iter().for_each(|kind| *memory.branches.entry(kind.clone()).or_default() += 1);
+            taken.concat()
+        };
+        (0..runs).map(run).collect()
+    }
+
+    #[test]
+    fn later_runs_reach_later_moments_and_then_repeat_each_in_turn() {
+        assert_eq!(branches_of(8), ["ab", "acd", "be", "c", "d", "e", "a", "b"]);
+    }
+}
