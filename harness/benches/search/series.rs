@@ -218,7 +218,8 @@ fn watch_search(
 /// A line for each kept run of `group` whose faults can have caused the bug of `case`.
 fn reports_of(group: &Group, case: &Case) -> Vec<String> {
     let report = |run: &Symptoms| {
-        let reason = if run.run == group.first() { group.failure.reason.as_str() } else { "" };
+        let is_like_first = run.own_identity() == group.symptoms[0].own_identity();
+        let reason = if is_like_first { group.failure.reason.as_str() } else { "" };
         let sentences =
             Vec::from_iter(run.failures.iter().map(|symptom| symptom.sentence.as_str())).join("; ");
         format!("INVALID ({}) with {:?}: {sentences}; {reason}", group.failure.cause, run.nemeses)

@@ -43,6 +43,9 @@ pub struct Goals {
     /// The digest of each recorded case that must not fail again, by its name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub recorded_cases: BTreeMap<String, String>,
+    /// See [`Goals::stop_at_new_violations`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stops_at_new_violations: bool,
 }
 
 /// Runs that differ in their seed only.
@@ -145,6 +148,12 @@ impl Goals {
 
     pub(crate) fn has_search(&self) -> bool {
         self.cells.iter().any(|cell| cell.is_of_search)
+    }
+
+    /// Lets a search stop the first run with each kind of violation. A broken system may take minutes to get through the final checks.
+    /// Such a run has no verdict if a base excuses its failure, so there must be none.
+    pub fn stop_at_new_violations(&mut self) {
+        self.stops_at_new_violations = self.has_search();
     }
 
     /// Turns off `fail-fast`, because it is not clear until the end which failures count. Returns whether it was on.

@@ -161,7 +161,9 @@ impl CampaignArgs {
         // The JUnit file may be meant to go into the store.
         fs_err::create_dir_all(&self.store)?;
         let output = self.results.check(&goals, registry)?;
-        if output.has_base() && goals.never_fail_fast() {
+        if !output.has_base() {
+            goals.stop_at_new_violations();
+        } else if goals.never_fail_fast() {
             terminal::print("fail-fast is off, because the base may excuse the first failures\n")?;
         }
         let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(goals, registry), Ok)?;

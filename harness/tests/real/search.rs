@@ -6,12 +6,18 @@ use crate::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     ("a_search_finds_and_shrinks_a_bug_with_only_the_system", finds_a_bug),
+    ("a_search_stops_the_first_run_with_a_violation_unless_it_has_a_base", stops_early),
     ("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
     ("a_manifest_says_which_consistency_is_judged", consistency),
     ("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
 ];
 
 const RESULTS: &str = "store/campaigns/latest";
+
+/// The manifest of `compacting_late.py`.
+const LISTS: &str = "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
+    client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
+    operations.append = { method = 'POST', path = '/{key}/{value|text}' } }";
 
 fn finds_a_bug() {
     let workdir = planted("rewrite");
@@ -28,6 +34,18 @@ fn finds_a_bug() {
     assert!(workdir.path(&format!("{RESULTS}/{link}")).is_file(), "{link}");
     assert!(workdir.read(&format!("{RESULTS}/junit.xml")).contains("search of planted"));
     workdir.call("replay latest").exits(1);
+}
+
+/// The server forgets everything when it is killed.
+fn stops_early() {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("compacting_late.py"));
+    workdir.write("kv.toml", LISTS.replace("exec ", "rm -f {data}/log; exec "));
+    let search = "search --system kv.toml --nemesis kill --rate 10 --time-limit 10s --seed 1 --jobs 1";
+    workdir.call(&format!("{search} --fail-fast --budget 1h")).exits(1);
+    assert!(workdir.read(&format!("{RESULTS}/shard-0/shard.json")).contains("has stopped the run"));
+    workdir.call(&format!("{search} --base kv.toml --budget 1s"));
+    assert!(!workdir.read(&format!("{RESULTS}/plan.json")).contains("stops_at_new_violations"));
 }
 
 fn cannot_start() {
@@ -49,12 +67,7 @@ fn consistency() {
 fn rare_moment() {
     let workdir = Workdir::new();
     workdir.write("server.py", include_str!("compacting_late.py"));
-    workdir.write(
-        "kv.toml",
-        "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
-         client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
-         operations.append = { method = 'POST', path = '/{key}/{value|text}' } }",
-    );
+    workdir.write("kv.toml", LISTS);
     let pause = |from: u64| format!("{{ from = '{from}s', until = '{from}.9s', fault = 'pause' }}");
     let loss = "{ from = '4.5s', until = '7s', on = 'file-sync log.new', lasts = '1ms', fault = 'power' }";
     workdir.write("faults.toml", format!("fault = [{}, {}, {}, {loss}]", pause(0), pause(1), pause(2)));

@@ -129,8 +129,9 @@ pub(crate) fn explore(
     snapshots: &mut Snapshots,
     case: &Case,
     store: &Store,
-    ExploreOptions { known, early_stop, search }: &ExploreOptions,
+    options: &ExploreOptions,
 ) -> io::Result<Explored> {
+    let ExploreOptions { early_stop, search, .. } = options;
     let goal = Goal {
         early_stop: early_stop.clone(),
         search: search.clone(),
@@ -153,7 +154,7 @@ pub(crate) fn explore(
             ..Trials::default()
         }),
     };
-    let explored = trials.and_then(|trials| keep_failures(cases, trials, store, known, early_stop));
+    let explored = trials.and_then(|trials| keep_failures(cases, trials, store, options));
     remove_store(&scratch)?;
     let explored = explored?;
     match explored.trunk.as_ref().and_then(|trunk| trunk.directory.as_ref()) {
@@ -218,8 +219,7 @@ fn keep_failures(
     cases: &StoredCases,
     Trials { trunk, branches, branch_kinds, is_cut_short }: Trials,
     store: &Store,
-    known: &IdentitySet,
-    early_stop: &EarlyStop,
+    ExploreOptions { known, early_stop, search }: &ExploreOptions,
 ) -> io::Result<Explored> {
     let is_new = |results: &Results| Symptoms::of(results).first_beyond(known).is_some();
     let trunk = trunk.map(|trunk| {
@@ -253,7 +253,7 @@ fn keep_failures(
         let directory = store.take(&branch.directory())?;
         let mut run = StoredRun { folder: directory.clone(), results: branch.results };
         // A series, which stops early, also prints further runs with a failure. A branch lacks the data of its nodes until it is made again.
-        if is_new(&run.results) || early_stop.may_stop_a_run() {
+        if is_new(&run.results) || (early_stop.may_stop_a_run() && search.is_none()) {
             run = confirm(cases, run, branch.began, store)?;
         }
         if run.folder.path() != directory.path() {

@@ -7,19 +7,19 @@ use std::time::Duration;
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
-use record::aggregate::shard::{Counts, FailingRun};
+use record::aggregate::shard::{Counts, FailingRun, Shard};
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use trials::config::test::WorldKind;
-use trials::search::{ExploreOptions, SearchMemory};
+use trials::search::{EarlyStop, ExploreOptions, SearchMemory};
 
 use super::Work;
 use super::capacity::Capacity;
 use super::failures::Task;
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
-use crate::plan::Cell;
+use crate::plan::{Cell, Goals};
 use crate::pool::Scheduler;
 use crate::search::choice::{self, Progress};
 use crate::search::chosen_nemeses;
@@ -133,7 +133,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let explore = ExploreOptions {
             known: shard.failures_before(run, &chosen_nemeses(cell)),
             search: cell.is_of_search.then(|| self.memory_for(cell)),
-            ..ExploreOptions::default()
+            early_stop: early_stop(&plan.goals, shard, cell),
         };
         SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
     }
@@ -256,6 +256,16 @@ impl Scheduler for Cells<'_, '_> {
     }
 }
 
+/// A run of a search may stop at a violation that is neither known nor in `shard`. Later runs with it go to their end.
+fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
+    if !goals.stops_at_new_violations || !cell.is_of_search {
+        return EarlyStop::Never;
+    }
+    let shown = shard.failures.values().filter(|group| group.is_invalid()).flat_map(|group| &group.ever);
+    let known = goals.current_known().map(|known| &known.signature);
+    EarlyStop::AtViolationBeyond(shown.chain(known).cloned().collect())
+}
+
 /// `outcome` without the runs that the end of the budget has interrupted. If its trunk is one, a failing branch takes its place.
 fn without_interruptions(mut outcome: Outcome) -> Outcome {
     let is_interrupted = |run: &Outcome| run.cause() == Some(Cause::Interrupted);
@@ -283,6 +293,20 @@ fn cost_s(counts: &Counts, lost: Duration) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_search_stops_no_run_at_a_known_violation() {
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("search.toml");
+        let known = "[[known]]\nsignature = 'pb/stale-read'\nuntil = '2999-01-01'";
+        std::fs::write(&file, format!("[[cells]]\nsearch = true\nsystem = 'pb'\n{known}")).unwrap();
+        let mut goals =
+            crate::file::CampaignFile::read(&file).unwrap().goals(&trials::Registry::standard()).unwrap();
+        let of = |goals: &Goals| early_stop(goals, &Shard::default(), &goals.cells[0]);
+        assert_eq!(of(&goals), EarlyStop::Never);
+        goals.stop_at_new_violations();
+        assert_eq!(of(&goals), EarlyStop::AtViolationBeyond([goals.known[0].signature.clone()].into()));
+    }
 
     #[test]
     fn runs_that_fail_in_the_worker_are_not_free() {
