@@ -83,13 +83,17 @@ const NODE_FILES: &[&str] = &[
     "lifetime.json",
     "supervisor.error",
     "message-counts.json",
+    "operator.jsonl",
+    "tasks.json",
+    "initial-files.json",
 ];
 
 /// The directory in that of a node with copies of its data after power losses, each named after the id of its fault.
 pub const BEFORE_RECOVERY: &str = "before-recovery";
 
 /// The directories in that of a node whose contents its programs have written.
-const NODE_TREES: &[&str] = &["data", "private", "layer", "assertions", "tests", "values", BEFORE_RECOVERY];
+const NODE_TREES: &[&str] =
+    &["data", "private", "layer", "assertions", "tests", "tasks", "values", BEFORE_RECOVERY];
 
 /// More than the `hosts` file of the largest cluster has.
 const HOSTS_BYTES_MAX: u64 = 256 << 10;
@@ -200,4 +204,16 @@ pub fn is_own_output(path: &Path) -> bool {
     let is_store = || path.join("latest").read_link().is_ok_and(|run| is_named_after_time(&run));
     let is_run = || SETTINGS.iter().all(|name| path.join(name).exists());
     path.is_dir() && (is_named_after_time(path) || is_store() || is_run() || path.join(TRY_MARK).exists())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_of_the_operator_belong_to_their_run() {
+        for path in ["n1/operator.jsonl", "n1/tasks.json", "n1/initial-files.json", "n1/tasks/compact.log"] {
+            assert!(Role::of(Path::new(path)).is_some(), "{path}");
+        }
+    }
 }
