@@ -158,7 +158,7 @@ impl<'a> Start<'a> {
 
 /// Those of a cell of a search. Empty for any other cell.
 pub(crate) fn chosen_nemeses(cell: &Cell) -> BTreeSet<String> {
-    nemeses(cell).filter(|_| cell.is_of_search).map(str::to_owned).collect()
+    if cell.is_of_search { nemeses(cell).map(str::to_owned).collect() } else { BTreeSet::new() }
 }
 
 fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {

@@ -417,8 +417,10 @@ impl Failure {
         }
         for OtherNemeses { nemeses, detail, record } in self.also_with.iter().take(DETAILS_MAX) {
             let nemeses = Vec::from_iter(nemeses.iter().map(String::as_str)).join(",");
-            let detail = detail.as_ref().filter(|_| 1 < self.details.len());
-            let detail = detail.map_or_else(String::new, |detail| format!(" ({detail})"));
+            let detail = match detail {
+                Some(detail) if 1 < self.details.len() => format!(" ({detail})"),
+                Some(_) | None => String::new(),
+            };
             facts.push(("also with", format!("{nemeses}{detail}, in {}", path(record))));
         }
         if let Some(record) = self.run() {

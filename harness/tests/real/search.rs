@@ -44,8 +44,10 @@ fn stops_early() {
     let search = "search --system kv.toml --nemesis kill --rate 10 --time-limit 10s --seed 1 --jobs 1";
     workdir.call(&format!("{search} --fail-fast --budget 1h")).exits(1);
     assert!(workdir.read(&format!("{RESULTS}/shard-0/shard.json")).contains("has stopped the run"));
+    let plans_to_stop = || workdir.read(&format!("{RESULTS}/plan.json")).contains("stops_at_new_violations");
+    assert!(plans_to_stop());
     workdir.call(&format!("{search} --base kv.toml --budget 1s"));
-    assert!(!workdir.read(&format!("{RESULTS}/plan.json")).contains("stops_at_new_violations"));
+    assert!(!plans_to_stop());
 }
 
 fn cannot_start() {

@@ -206,15 +206,24 @@ fn the_other_faults_of_a_set_are_tried_without_a_power_loss_that_always_fails() 
     assert!(0 < runs_with(&summary, |cell| has(cell, "packet")));
 }
 
-/// A shard in which the same assertion has failed once with each of these `sets` of faults. Each run is named after its set.
+/// A shard in which the same failure has shown once with each of these `sets` of faults. Each run is named after its set.
 fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
     let mut shard = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
     for set in sets {
-        let cell = plan.goals.cells.iter().position(|cell| cell.settings.nemesis == *set).unwrap();
-        let (verdict, cause) = (VerdictKind::Invalid, Some(Cause::Violation));
-        let results = Results { system: "kv".to_owned(), verdict, cause, ..Results::default() };
+        let cell = plan
+            .goals
+            .cells
+            .iter()
+            .position(|cell| cell.settings.nemesis == *set)
+            .expect("a search has this set");
+        let results = Results {
+            system: "kv".to_owned(),
+            verdict: VerdictKind::Invalid,
+            cause: Some(Cause::Violation),
+            ..Results::default()
+        };
         let mut outcome = Outcome { cpu_s: 1.0, ..Outcome::of(&results, None) };
-        let failure = outcome.failure.as_mut().unwrap();
+        let failure = outcome.failure.as_mut().expect("it is invalid");
         failure.record = Some(set.into());
         failure.nemeses = chosen_nemeses(&plan.goals.cells[cell]);
         shard.add(cell, outcome);
@@ -225,7 +234,7 @@ fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
 fn shrink(shard: &mut Shard, needed: &str) {
     let nemeses = Some([needed.to_owned()].into());
     let shrunk = Shrunk { record: "small".into(), size: String::new(), needs: None, nemeses, decided: None };
-    shard.failures.values_mut().next().unwrap().shrunk = Some(shrunk);
+    shard.failures.values_mut().next().expect("a run has failed").shrunk = Some(shrunk);
 }
 
 #[test]
@@ -251,7 +260,8 @@ fn a_search_avoids_what_a_shrunk_failure_needs() {
         let progress =
             choice::Progress { plan: &plan, shard, workers: 2, begun: &|cell| shard.cells[cell].runs };
         let has_name = |cell: usize| nemeses(&plan.goals.cells[cell]).any(|own| own == name);
-        plan.goals.cells[choice::next_cell(&search, &progress, has_name).unwrap()].settings.nemesis.clone()
+        let cell = choice::next_cell(&search, &progress, has_name).expect("a cell has that nemesis");
+        plan.goals.cells[cell].settings.nemesis.clone()
     };
     let mut shard = failed_with(&plan, &["stall,kill"]);
     assert!(first_with(&shard, "packet").contains("kill"));

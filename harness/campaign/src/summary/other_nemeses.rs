@@ -24,8 +24,10 @@ impl OtherNemeses {
                 detail.as_ref().map_or(group.shrunk.as_ref(), |detail| group.shrunk_details.get(detail));
             let first = runs.iter().find(|first| first.own_identity() == run.own_identity())?;
             let reported = shrunk.and_then(|shrunk| shrunk.nemeses.as_ref()).unwrap_or(&first.nemeses);
-            let record = run.record.clone().filter(|_| !reported.is_subset(&run.nemeses))?;
-            Some(Self { nemeses: run.nemeses.clone(), detail, record })
+            if reported.is_subset(&run.nemeses) {
+                return None;
+            }
+            Some(Self { nemeses: run.nemeses.clone(), detail, record: run.record.clone()? })
         };
         runs.iter().filter(|run| run.has_fewest_nemeses(&runs)).filter_map(other).collect()
     }

@@ -75,15 +75,8 @@ impl<'a, 'b> Cells<'a, 'b> {
         let queue = |(index, cell): (usize, &Cell)| {
             let begun = work.shard.cells[index].runs;
             let planned = plan.runs(cell, work.number).unwrap_or(u64::MAX);
-            (
-                index,
-                Queue {
-                    runs: RunQueue::new(begun..planned),
-                    begun,
-                    lost: Duration::ZERO,
-                    branches: BTreeMap::new(),
-                },
-            )
+            let runs = RunQueue::new(begun..planned);
+            (index, Queue { runs, begun, lost: Duration::ZERO, branches: BTreeMap::new() })
         };
         let cells = plan.goals.cells.iter().enumerate();
         let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
@@ -102,9 +95,11 @@ impl<'a, 'b> Cells<'a, 'b> {
     /// A search shrinks its failures while it goes on.
     fn next_failure(&mut self) -> Option<(Task, Job)> {
         let goals = &self.work.plan.goals;
-        let budget = goals.budget.filter(|_| goals.has_search())?;
-        let may_shrink = self.work.failures.may_shrink(self.runs_max, self.work.spent(), budget);
-        let time = self.work.time_to_shrink().filter(|_| may_shrink);
+        if !goals.has_search() {
+            return None;
+        }
+        let may_shrink = self.work.failures.may_shrink(self.runs_max, self.work.spent(), goals.budget?);
+        let time = if may_shrink { self.work.time_to_shrink() } else { None };
         self.work.failures.next(goals, &self.work.shard, time)
     }
 
@@ -138,7 +133,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
     }
 
-    /// A moment is another one with another number of nodes, whatever the workload is.
+    /// Branches are counted separately for each number of nodes, and together for all workloads.
     fn memory_for(&self, cell: &Cell) -> SearchMemory {
         let Work { plan, shard, .. } = &*self.work;
         let is_alike =
@@ -296,12 +291,13 @@ mod tests {
 
     #[test]
     fn a_search_stops_no_run_at_a_known_violation() {
-        let directory = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
         let file = directory.path().join("search.toml");
         let known = "[[known]]\nsignature = 'pb/stale-read'\nuntil = '2999-01-01'";
-        std::fs::write(&file, format!("[[cells]]\nsearch = true\nsystem = 'pb'\n{known}")).unwrap();
-        let mut goals =
-            crate::file::CampaignFile::read(&file).unwrap().goals(&trials::Registry::standard()).unwrap();
+        std::fs::write(&file, format!("[[cells]]\nsearch = true\nsystem = 'pb'\n{known}"))
+            .expect("it is writable");
+        let file = crate::file::CampaignFile::read(&file).expect("it is well-formed");
+        let mut goals = file.goals(&trials::Registry::standard()).expect("pb is built in");
         let of = |goals: &Goals| early_stop(goals, &Shard::default(), &goals.cells[0]);
         assert_eq!(of(&goals), EarlyStop::Never);
         goals.stop_at_new_violations();
