@@ -2,6 +2,9 @@
 
 mod cluster;
 mod code;
+// The library has no test binary, because that would compile all of it again.
+#[path = "../../src/sys/cpuid.rs"]
+mod cpuid;
 mod deadlines;
 mod debug;
 mod disks;
