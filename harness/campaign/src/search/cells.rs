@@ -49,7 +49,7 @@ const FAULT_SETS: [(&str, f64); 18] = [
     ("membership,partition,packet", 1.5),
     ("upgrade,partition", 1.5),
     ("stall,kill", 1.5),
-    ("lag,kill", 1.0),
+    ("lag,kill,power", 1.0),
     ("all,power", 1.0),
     ("disk", 0.5),
     ("stalled-sync", 0.5),
