@@ -24,12 +24,17 @@ use self::real::Proposals;
 use self::reduction::{smaller_than, with_faults, with_test};
 use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
+use crate::config::test::Test;
 
 pub use record::shrink::End;
 pub use single_attempt::SingleAttempt;
 
 /// The last faults of a long simulated run are tried by themselves with so many seeds.
 const LAST_FAULTS_SEEDS: u64 = 60;
+
+/// The faults of another failure are tried with so many seeds, unless there are more than this. Many faults would cause any failure.
+const OTHER_FAULTS_SEEDS: u64 = 8;
+const OTHER_FAULTS_MAX: usize = 8;
 
 /// Runs cases to see whether they fail.
 pub trait Reproducer {
@@ -112,6 +117,22 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         Ok(Shrunk { case, results, tried: self.tried, end })
     }
 
+    /// Tries `case` with the faults of `other`, which is the smallest case of another failure of the same system. Returns `None` if those
+    /// do not cause this failure, are too many, or do not fit its nodes.
+    pub fn with_faults_of(mut self, case: &Case, other: &Case) -> io::Result<Option<Shrunk>> {
+        let is_small =
+            other.schedule.episodes().len() <= OTHER_FAULTS_MAX && other.schedule.branches().is_empty();
+        let fits = case.test.nodes == other.test.nodes && case.test.execution() == other.test.execution();
+        if !is_small || !fits {
+            return Ok(None);
+        }
+        let test = Test { time_limit: other.test.time_limit, seed: other.test.seed, ..case.test.clone() };
+        let case = self.stopping_at_failure(&Case { test, schedule: other.schedule.clone() });
+        let failing =
+            self.first_failing((0..OTHER_FAULTS_SEEDS).map(|number| real::reseeded(&case, number)))?;
+        Ok(failing.map(|(case, results)| Shrunk { case, results, tried: self.tried, end: End::OutOfTries }))
+    }
+
     /// Any change can alter the rest of a simulated run, and an attempt takes milliseconds. So every step is tried.
     fn simulated(
         &mut self,
@@ -142,7 +163,7 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         mut watch: impl FnMut(&Case, u64),
     ) -> io::Result<(Case, Results)> {
         let failure = self.failure.clone();
-        (case.test.shrunk, case.test.fail_fast) = (true, FailFast::AnyOf(failure.kinds.clone()));
+        case = self.stopping_at_failure(&case);
         let mut proposals = Proposals::new(self.reproducer.repetitions());
         let schedule = self.exact_schedule.take().unwrap_or_else(|| case.schedule.clone());
         let mut exact = Case { schedule, ..case.clone() };
@@ -155,6 +176,13 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
             (exact, results) = failing;
             case = if exact.schedule.branches().is_empty() { exact.clone() } else { as_run(&case, &results) };
         }
+    }
+
+    fn stopping_at_failure(&self, case: &Case) -> Case {
+        with_test(case, |test| {
+            test.shrunk = true;
+            test.fail_fast = FailFast::AnyOf(self.failure.kinds.clone());
+        })
     }
 
     fn first_failing(&mut self, cases: impl Iterator<Item = Case>) -> io::Result<Option<(Case, Results)>> {

@@ -27,11 +27,10 @@ impl Evidence<'_> {
         let shown = self.failure.shown_in(self.results);
         let is_needed = |episode: &&Episode| {
             let record = self.results.faults.iter().find(|fault| fault.id == episode.id.0);
-            let begin = record.map_or(episode.from, |fault| Duration::from_nanos(fault.begin_ns));
             // A fault that was injected and then had no effect has an end of its own.
             let was_skipped =
                 record.is_some_and(|fault| fault.skipped.is_some() && fault.begin_ns == fault.end_ns);
-            !was_skipped && shown.is_none_or(|shown| begin <= shown)
+            !was_skipped && shown.is_none_or(|shown| self.begin(episode) <= shown)
         };
         let needed = case.schedule.episodes().iter().filter(is_needed).cloned().collect();
         let case = with_faults(case, needed).unwrap_or_else(|| case.clone());
@@ -45,6 +44,20 @@ impl Evidence<'_> {
         let story = stories
             .find(|story| story.own_findings().any(|finding| self.failure.kinds.contains(&finding.kind)));
         story.into_iter().flat_map(|story| &story.fault_ids).copied().map(FaultId).collect()
+    }
+
+    /// The faults of `case`: the suspects and then the others, each from the last to the first.
+    pub(super) fn by_suspicion(self, case: &Case) -> impl Iterator<Item = &Episode> {
+        let suspects = self.suspects();
+        let mut episodes = Vec::from_iter(case.schedule.episodes().iter().rev());
+        episodes.sort_by_key(|episode| !suspects.contains(&episode.id));
+        episodes.into_iter()
+    }
+
+    /// When a fault began. With a trigger, that may be long after its earliest begin.
+    pub(super) fn begin(self, episode: &Episode) -> Duration {
+        let record = self.results.faults.iter().find(|fault| fault.id == episode.id.0);
+        record.map_or(episode.from, |fault| Duration::from_nanos(fault.begin_ns))
     }
 
     /// When a fault ended. With a trigger, that may be long before its latest end.

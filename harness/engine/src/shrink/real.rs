@@ -1,14 +1,19 @@
-//! The smaller cases to try for a real run. Each attempt takes seconds and may pass by chance, so the order matters: the proposals that are
-//! short and likely to fail come first, and none is repeated before all have been tried.
+//! The smaller cases to try for a run of processes. Each attempt takes seconds and may pass by chance, so the order matters.
+//!
+//! Any change to a simulated run alters all timing after it, so a failure that needs a race shows with only some seeds of the right smaller
+//! case. Each step therefore has a weight, and gets attempts in proportion to it. Real runs are too slow for that: all steps take turns.
 
 mod anchors;
 mod pauses;
 pub(super) mod prefixes;
+mod recounts;
 mod replacements;
 mod stalls;
 mod subsets;
+mod weights;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::iter::{from_fn, successors};
 use std::time::Duration;
 
 use nemesis_policy::{Episode, FaultFamily, FaultId, Target};
@@ -16,10 +21,12 @@ use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
 
 use self::replacements::Replacement;
+use self::subsets::{Subset, Subsets};
+use self::weights::Weights;
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};
 use crate::Case;
-use crate::config::test::{SAME_START_STEP, Test};
+use crate::config::test::SAME_START_STEP;
 use crate::generator::Load;
 
 /// Lower limits of the proposals.
@@ -29,12 +36,17 @@ const RATE_MIN: f64 = 20.0;
 /// A case that keeps all faults is worth little if it fails less reliably. It gets a second attempt because its first may be cancelled.
 const SIMPLER_REPETITIONS_MAX: u64 = 2;
 
-/// In each round, a traced case with only the suspected faults is tried with so many more seeds. It is the shortest case and the most
-/// valuable one, and a failure that needs a race shows in only a few of its runs.
-const SUSPECT_SEEDS: u64 = 16;
-
-/// In those turns, each stall is tried alone so often.
+/// The attempts of these steps in each repetition.
+const SUBSET_ATTEMPTS_MIN: u64 = 4;
+const REPLACEMENT_ATTEMPTS: u64 = 10;
 const STALL_ATTEMPTS: u64 = 4;
+
+/// A first attempt tells most, so it counts only as this part of one.
+const FIRST_ATTEMPT: f64 = 0.25;
+
+/// Some failures need time to pass, for example until a log is compacted. So one in so many attempts keeps the times of its faults.
+const SAME_TIMES_ONE_IN_REAL: u64 = 2;
+const SAME_TIMES_ONE_IN_SIMULATED: u64 = 8;
 
 /// See [`with_last_faults`].
 const LAST_FAULT_COUNTS: [usize; 3] = [3, 6, 12];
@@ -43,7 +55,7 @@ const MANY_FAULTS: usize = 10;
 /// Proposes smaller cases, and remembers what it has proposed.
 #[derive(Debug)]
 pub(super) struct Proposals {
-    /// How often a step is tried.
+    /// The factor for the attempts of each step.
     repetitions: u64,
     tried: BTreeMap<Step, u64>,
 }
@@ -51,15 +63,12 @@ pub(super) struct Proposals {
 /// A way to make a case smaller. It is not tried again only because something else of the case has changed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
-    OnlyFaults(BTreeSet<FaultId>),
-    /// The same as early as possible, and with the seed of this number.
-    Reseeded(BTreeSet<FaultId>, u64),
-    /// The one with this position among [`replacements::of`] replaces all faults, with the seed of this number.
-    Replaced(usize, u64),
-    /// Only the last crash, at its operation on a file, with the choices of this number.
-    Anchored(usize),
+    Faults(Subset),
+    Replaced(Replacement),
+    /// Only the last crash, at its operation on a file.
+    Anchored,
     /// Only this stall, for a longer time.
-    OnlyStall(FaultId, u64),
+    OnlyStall(FaultId),
     /// The run itself, up to this fault.
     Before(FaultId),
     OnlyNode(FaultId, NodeId),
@@ -69,6 +78,14 @@ enum Step {
     OneKey,
     LowRate,
     SteadyLoad,
+}
+
+/// A step that can be taken now.
+struct Candidate {
+    step: Step,
+    weight: f64,
+    /// In each repetition.
+    attempts: u64,
 }
 
 impl Proposals {
@@ -84,33 +101,36 @@ impl Proposals {
         exact: &'a Case,
         evidence: Evidence<'a>,
     ) -> impl Iterator<Item = Case> + use<'a> {
-        let groups: [(Vec<Step>, u64); 2] = [
-            (fewer_faults(case, evidence), self.repetitions),
-            (simpler(case, evidence), self.repetitions.min(SIMPLER_REPETITIONS_MAX)),
-        ];
-        let replacements = replacements::of(case, evidence);
-        let rounds = groups.into_iter().flat_map(|(steps, repetitions)| {
-            (0..repetitions).flat_map(move |round| steps.clone().into_iter().map(move |step| (round, step)))
-        });
-        rounds.filter_map(move |(round, step)| {
-            let tried = self.tried.entry(step.clone()).or_default();
-            if round < *tried {
-                return None;
-            }
-            *tried += 1;
-            if let Step::Before(cut) = step {
-                return prefixes::before(exact, evidence, cut, round);
-            }
-            if let Step::Anchored(number) = step {
-                return anchors::of(case, evidence, round as usize * anchors::COUNTS.len() + number);
-            }
-            let smaller = match step {
-                Step::OnlyStall(id, attempt) => stalls::alone(case, evidence, id, attempt),
-                _ => step.apply(case, round, &replacements),
-            };
-            let smaller = smaller.filter(|smaller| smaller != case)?;
-            Some(with_test(&smaller, |test| test.seed = step.seed(test, round)))
-        })
+        let fewer = fewer_faults(case, evidence);
+        let simpler = Vec::from_iter(simpler(case, evidence).into_iter().map(Candidate::once));
+        let next = move || {
+            let repetitions = self.repetitions;
+            self.take_next(&fewer, repetitions)
+                .or_else(|| self.take_next(&simpler, repetitions.min(SIMPLER_REPETITIONS_MAX)))
+        };
+        from_fn(next).filter_map(move |(step, attempt)| step.apply(case, exact, evidence, attempt))
+    }
+
+    /// The step that has had the fewest attempts for its weight, and the number of those attempts.
+    fn take_next(&mut self, candidates: &[Candidate], repetitions: u64) -> Option<(Step, u64)> {
+        let with_tried = candidates.iter().map(|it| (it, self.tried.get(&it.step).copied().unwrap_or(0)));
+        let open = with_tried.filter(|(candidate, tried)| *tried < candidate.attempts * repetitions);
+        let rank =
+            |(candidate, tried): &(&Candidate, u64)| (*tried as f64 + FIRST_ATTEMPT) / candidate.weight;
+        let (candidate, tried) = open.min_by(|one, other| rank(one).total_cmp(&rank(other)))?;
+        self.tried.insert(candidate.step.clone(), tried + 1);
+        Some((candidate.step.clone(), tried))
+    }
+}
+
+impl Candidate {
+    const fn once(step: Step) -> Self {
+        Self { step, weight: 1.0, attempts: 1 }
+    }
+
+    /// A `subset` gets as many attempts as its `weight` says, and at least a few.
+    fn of_subset((subset, weight): (Subset, f64)) -> Self {
+        Self { step: Step::Faults(subset), weight, attempts: SUBSET_ATTEMPTS_MIN.max(weight as u64) }
     }
 }
 
@@ -124,37 +144,39 @@ pub(super) fn with_last_faults(case: &Case, seeds: u64) -> impl Iterator<Item = 
     };
     let counts = LAST_FAULT_COUNTS.into_iter().filter(|count| MANY_FAULTS.max(2 * count) <= episodes.len());
     let cases: Vec<Case> = counts.filter_map(shortened).collect();
-    (0..seeds).flat_map(move |number| {
-        let reseed = |test: &mut Test| test.seed = test.seed.wrapping_add(number * SAME_START_STEP);
-        Vec::from_iter(cases.iter().map(|case| with_test(case, reseed)))
-    })
+    (0..seeds).flat_map(move |number| Vec::from_iter(cases.iter().map(|case| reseeded(case, number))))
+}
+
+/// `case` with the seed that comes `number` places after its own among those that share its start.
+pub(super) fn reseeded(case: &Case, number: u64) -> Case {
+    with_test(case, |test| test.seed = test.seed.wrapping_add(number * SAME_START_STEP))
 }
 
 /// The steps that remove faults.
-fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
-    let mut subsets = subsets::of(case.schedule.episodes(), evidence).into_iter();
-    let Some(suspects) = subsets.next() else { return Vec::new() };
-    let mut steps = vec![Step::OnlyFaults(suspects.clone())];
-    if case.test.execution().has_snapshots() && !suspects.is_empty() {
-        let replacements = replacements::of(case, evidence).len();
-        let mut cuts = prefixes::cuts(evidence).into_iter();
-        let mut anchored = (0..anchors::COUNTS.len()).map(Step::Anchored);
-        let ids = stalls::of(case, evidence);
-        let attempts = |attempt| ids.iter().map(move |id| Step::OnlyStall(*id, attempt));
-        let mut stalls = (0..STALL_ATTEMPTS).flat_map(attempts);
-        let stalls_per_turn = ids.len().div_ceil((SUSPECT_SEEDS / STALL_ATTEMPTS) as usize);
-        for number in 1..=SUSPECT_SEEDS {
-            steps.extend(stalls.by_ref().take(stalls_per_turn));
-            steps.extend(anchored.next());
-            steps.push(Step::Reseeded(suspects.clone(), number));
-            steps.extend((0..replacements).map(|position| Step::Replaced(position, number)));
-            // If no short case fails, the longer ones must still get their turn.
-            steps.extend(cuts.next().map(Step::Before));
-            steps.extend(subsets.next().map(Step::OnlyFaults));
-        }
+fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
+    let episodes = case.schedule.episodes();
+    let Subsets { last_bursts, guesses, parts, burst_count } = Subsets::of(case, evidence);
+    if !case.test.execution().has_snapshots() || episodes.len() <= 1 {
+        let subsets = last_bursts.into_iter().chain(guesses).chain(parts);
+        return subsets.map(Step::Faults).map(Candidate::once).collect();
     }
-    steps.extend(subsets.map(Step::OnlyFaults));
-    steps
+    let weights = Weights::of(episodes.len(), burst_count);
+    let of_bursts =
+        successors(Some(weights.last_burst), |weight| Some(weight / weights::EARLIER_BURSTS_DIVISOR));
+    let subsets = (last_bursts.into_iter().zip(of_bursts))
+        .chain(weights.in_order(weights.guess, guesses))
+        .chain(weights.in_order(weights.part, parts));
+    let mut candidates = Vec::from_iter(subsets.map(Candidate::of_subset));
+    let mut add = |first_weight, attempts, steps: Vec<Step>| {
+        let weighted = weights.in_order(first_weight, steps);
+        candidates.extend(weighted.map(|(step, weight)| Candidate { step, weight, attempts }));
+    };
+    add(weights.anchor, anchors::COUNTS.len() as u64, vec![Step::Anchored]);
+    add(weights.stall, STALL_ATTEMPTS, stalls::of(case, evidence).into_iter().map(Step::OnlyStall).collect());
+    let replacements = replacements::of(case, evidence).into_iter().map(Step::Replaced);
+    add(weights.replacement, REPLACEMENT_ATTEMPTS, replacements.collect());
+    add(weights.prefix, 1, prefixes::cuts(evidence).into_iter().map(Step::Before).collect());
+    candidates
 }
 
 /// The steps that keep all faults.
@@ -183,55 +205,50 @@ fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
 }
 
 impl Step {
-    /// A traced case that has passed would pass again, so it gets another seed whenever the step proposes it again. All those
-    /// seeds share their start.
-    fn seed(&self, test: &Test, round: u64) -> u64 {
-        let number = match self {
-            _ if !test.execution().is_deterministic() => 0,
-            Self::OnlyFaults(_) => round / 2,
-            // Apart from the seeds of the other steps.
-            Self::Reseeded(_, number) | Self::Replaced(_, number) => {
-                number + (SUSPECT_SEEDS + 1) * (round + 1)
-            }
-            Self::OnlyStall(_, attempt) => attempt + STALL_ATTEMPTS * round,
-            _ => round,
-        };
-        test.seed.wrapping_add(number * SAME_START_STEP)
-    }
-
-    /// `case` after this step. `None` if that is not a valid case.
-    fn apply(&self, case: &Case, round: u64, replacements: &[Replacement]) -> Option<Case> {
-        match self {
-            Self::OnlyFaults(ids) => {
-                let smaller = with_only(case, ids)?;
-                // Some failures need time to pass, for example until a log is compacted. So every second attempt keeps the times.
-                if round.is_multiple_of(2) { pauses::close_gaps(case, &smaller) } else { Some(smaller) }
-            }
-            Self::Reseeded(ids, _) => pauses::begin_early(&pauses::close_gaps(case, &with_only(case, ids)?)?),
-            Self::Replaced(position, number) => {
-                replacements.get(*position)?.apply(case, round * SUSPECT_SEEDS + number - 1)
-            }
-            Self::Anchored(_) | Self::Before(_) | Self::OnlyStall(..) => None,
+    /// `case` after this step, in its `attempt` with this number. `None` if that is no valid case, or the same one.
+    fn apply(&self, case: &Case, exact: &Case, evidence: Evidence<'_>, attempt: u64) -> Option<Case> {
+        let smaller = match self {
+            // These two keep the seed, and with it what the run did until their fault.
+            Self::Before(cut) => return prefixes::before(exact, evidence, *cut, attempt),
+            Self::Anchored => return anchors::of(case, evidence, attempt as usize),
+            Self::Faults(subset) => with_subset(case, subset, evidence, attempt)?,
+            Self::Replaced(replacement) => replacement.apply(case, evidence, attempt)?,
+            Self::OnlyStall(id) => stalls::alone(case, evidence, *id, attempt % STALL_ATTEMPTS)?,
             Self::OnlyNode(id, node) => {
-                with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))
+                with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))?
             }
-            Self::PausesOf(pause) => pauses::limit(case, *pause),
-            Self::FaultOf(id, length) => with_fault(case, *id, |fault| fault.until = fault.from + *length),
-            Self::Clients(clients) => Some(with_test(case, |test| test.concurrency = Count::new(*clients))),
-            Self::OneKey => Some(with_test(case, |test| test.keys = Count::new(1))),
-            Self::LowRate => {
-                Some(with_test(case, |test| test.rate = Rate::new(test.rate.get().min(RATE_MIN))))
+            Self::PausesOf(pause) => pauses::limit(case, *pause)?,
+            Self::FaultOf(id, length) => with_fault(case, *id, |fault| fault.until = fault.from + *length)?,
+            Self::Clients(clients) => with_test(case, |test| test.concurrency = Count::new(*clients)),
+            Self::OneKey => with_test(case, |test| test.keys = Count::new(1)),
+            Self::LowRate => with_test(case, |test| test.rate = Rate::new(test.rate.get().min(RATE_MIN))),
+            Self::SteadyLoad if case.test.load == Load::Varied => {
+                with_test(case, |test| test.load = Load::Steady)
             }
-            Self::SteadyLoad => {
-                (case.test.load == Load::Varied).then(|| with_test(case, |test| test.load = Load::Steady))
-            }
-        }
+            Self::SteadyLoad => return None,
+        };
+        // A deterministic case that has passed would pass again.
+        let number = if case.test.execution().is_deterministic() { attempt } else { 0 };
+        (smaller != *case).then(|| reseeded(&smaller, number))
     }
 }
 
-fn with_only(case: &Case, ids: &BTreeSet<FaultId>) -> Option<Case> {
-    let kept = case.schedule.episodes().iter().filter(|episode| ids.contains(&episode.id));
-    with_faults(case, kept.cloned().collect())
+/// `case` with only that `subset` of its faults. The first `attempt` leaves the run as it was until the first fault that is removed.
+fn with_subset(case: &Case, subset: &Subset, evidence: Evidence<'_>, attempt: u64) -> Option<Case> {
+    let episodes = case.schedule.episodes();
+    let smaller = with_faults(case, episodes.iter().filter(|it| subset.contains(it.id)).cloned().collect())?;
+    let has_snapshots = case.test.execution().has_snapshots();
+    let same_times_one_in = if has_snapshots { SAME_TIMES_ONE_IN_SIMULATED } else { SAME_TIMES_ONE_IN_REAL };
+    if attempt % same_times_one_in == 1 {
+        return Some(smaller);
+    }
+    let recounted = if attempt.is_multiple_of(2) { recounts::of(case, &smaller, evidence) } else { None };
+    let closed = pauses::close_gaps(case, &recounted.unwrap_or(smaller))?;
+    let keeps_start = attempt == 0 && subset.contains(episodes.first()?.id);
+    if !has_snapshots || keeps_start || closed.schedule.episodes().is_empty() {
+        return Some(closed);
+    }
+    pauses::begin_at(&closed, pauses::early_time(attempt))
 }
 
 fn with_fault(case: &Case, id: FaultId, change: impl FnOnce(&mut Episode)) -> Option<Case> {

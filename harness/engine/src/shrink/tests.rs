@@ -204,7 +204,93 @@ fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
     let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
     let shrunk = Shrinker::new(&mut system, failure, 30).shrink_failing(case, results, |_, _| {}).unwrap();
     assert_eq!(ids(&shrunk.case), [3]);
-    assert_eq!(shrunk.case.schedule.episodes()[0].from, Duration::from_millis(500));
+    assert!(shrunk.case.schedule.episodes()[0].from < Duration::from_secs(2));
+}
+
+/// Shrinks a traced run with eight bursts of seven overlapping kills.
+fn shrink_traced_bursts(needed: &[u64], tries_max: u64) -> Shrunk {
+    let test = Test { world: WorldKind::Sim, time_limit: 4 * LOAD, ..fixtures::test("register") };
+    let kill = |id: u64| {
+        let from = 1_000 + (id - 1) / 7 * 4_000 + (id - 1) % 7 * 200;
+        episode(id, Fault::Kill, [from, from + 500])
+    };
+    let schedule = Schedule::new((1..=56).map(kill).collect(), &test.roster()).expect("kills fit any system");
+    let case = Case { test, schedule };
+    let mut system = Sometimes(Needs { needed: needed.iter().copied().collect(), tried: Vec::new() });
+    let results = system.0.run(&case).expect("it has all faults");
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let shrunk = Shrinker::new(&mut system, failure, tries_max).shrink_failing(case, results, |_, _| {});
+    shrunk.expect("nothing is written")
+}
+
+/// Fails like its [`Needs`] in one of three runs. Each set of faults has other lucky seeds, as if it needed a race.
+struct Sometimes(Needs);
+
+impl Reproducer for Sometimes {
+    fn reproduce(&mut self, case: &Case, failure: &Failure) -> io::Result<Option<(Case, Results)>> {
+        let luck = case.test.seed / SAME_START_STEP + ids(case).len() as u64;
+        if luck.is_multiple_of(3) { self.0.reproduce(case, failure) } else { Ok(None) }
+    }
+}
+
+#[test]
+fn a_race_that_needs_a_whole_burst_loses_all_others_in_a_few_attempts() {
+    assert_eq!(ids(&shrink_traced_bursts(&[43, 46, 49], 5).case), [43, 44, 45, 46, 47, 48, 49]);
+}
+
+#[test]
+fn each_fault_of_a_small_traced_case_is_removed_with_several_seeds() {
+    assert_eq!(ids(&shrink_traced_bursts(&[43, 46, 49], 80).case), [43, 46, 49]);
+    assert_eq!(ids(&shrink_traced_bursts(&[2, 49], 200).case), [2, 49]);
+}
+
+/// Fails if a partition begins at once, and another one at the next acknowledgement.
+struct NeedsTwoRounds;
+
+impl Reproducer for NeedsTwoRounds {
+    fn reproduce(&mut self, case: &Case, _: &Failure) -> io::Result<Option<(Case, Results)>> {
+        let on = |episode: &Episode| episode.triggers.on.as_ref().map(ToString::to_string);
+        let triggers = Vec::from_iter(case.schedule.episodes().iter().map(on));
+        Ok((triggers == [None, Some("acknowledgement".to_owned())])
+            .then(|| (case.clone(), Results::default())))
+    }
+}
+
+#[test]
+fn the_events_of_removed_faults_are_not_waited_for() {
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let round = |(id, on): (u64, &str)| Episode {
+        triggers: Triggers { on: Some(on.parse().expect("it is a trigger")), ..Triggers::default() },
+        ..episode(id, Fault::Partition(Shape::One), [1_000, 2_000 + id * 500])
+    };
+    let rounds =
+        (1..).zip(["2 acknowledgement", "new-primary", "2 new-primary", "3 acknowledgement"]).map(round);
+    let case = Case { schedule: Schedule::new(rounds.collect(), &test.roster()).expect("they fit"), test };
+    let mut results = Needs { needed: [4].into(), tried: Vec::new() }.run(&case).expect("it has all faults");
+    results.faults.iter_mut().for_each(|fault| fault.begin_ns += fault.id * 500_000_000);
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let shrunk = Shrinker::new(&mut NeedsTwoRounds, failure, 20).shrink_failing(case, results, |_, _| {});
+    assert_eq!(ids(&shrunk.expect("nothing is written").case), [3, 4]);
+}
+
+#[test]
+fn only_a_few_faults_of_another_failure_are_tried() {
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let with_kills = |count: u64| {
+        let kills = (1..=count).map(|id| episode(id, Fault::Kill, [id * 500, id * 500 + 100])).collect();
+        Case {
+            schedule: Schedule::new(kills, &test.roster()).expect("kills fit any system"),
+            test: test.clone(),
+        }
+    };
+    let is_caused_by = |count| {
+        let mut system = Sometimes(Needs { needed: [2].into(), tried: Vec::new() });
+        let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+        let shrunk =
+            Shrinker::new(&mut system, failure, 100).with_faults_of(&with_kills(12), &with_kills(count));
+        shrunk.expect("nothing is written").is_some()
+    };
+    assert_eq!([1, 2, 9].map(is_caused_by), [false, true, false]);
 }
 
 #[test]

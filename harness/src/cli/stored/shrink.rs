@@ -44,7 +44,7 @@ const REPETITIONS_MAX: u64 = 1_000;
 /// How long smaller real cases are tried by default.
 const WITHIN_REAL: Duration = Duration::from_mins(10);
 
-/// This share of the time is kept for the repetitions of the smallest case, up to a limit.
+/// This share of the time is kept for the repetitions of the smallest real case, up to a limit.
 const REPETITIONS_SHARE: u32 = 6;
 const REPETITIONS_TIME_MAX: Duration = Duration::from_mins(1);
 
@@ -157,11 +157,12 @@ impl ShrinkArgs {
         let within_s = within.as_secs_f64();
         terminal::print(&format!("{at_a_time} at a time (--jobs), for at most {within_s} s (--budget)\n"))?;
         let for_repetitions = (within / REPETITIONS_SHARE).min(REPETITIONS_TIME_MAX);
+        let for_smaller_cases = if is_deterministic { within } else { within - for_repetitions };
         let mut tries = Attempts {
             repetitions: self.repetitions.get(),
             interrupted: interrupt::flag()?,
             jobs: Jobs::new(jobs),
-            ..Attempts::new(scratch, Some(within - for_repetitions))
+            ..Attempts::new(scratch, Some(for_smaller_cases))
         }
         .with_symptoms(Symptoms::of(&results));
         let repetition = results.repetition.clone();

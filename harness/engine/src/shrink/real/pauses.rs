@@ -1,5 +1,6 @@
 //! Shortens the times in which no fault is in effect, so that a real run ends sooner. Faults that overlap move together.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use nemesis_policy::Episode;
@@ -13,6 +14,16 @@ const RECOVERY_MAX: Duration = Duration::from_secs(5);
 
 /// No pause is shortened below this.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
+
+/// See [`early_time`].
+const EARLY_MS: Range<u64> = 500..1_500;
+const EARLY_STEP_MS: u64 = 617;
+
+/// When the first fault of an `attempt` begins. Attempts share a snapshot, and with it the random generators of the programs, so at the
+/// same time each would meet the same election timeouts.
+pub(super) const fn early_time(attempt: u64) -> Duration {
+    Duration::from_millis(EARLY_MS.start + attempt * EARLY_STEP_MS % (EARLY_MS.end - EARLY_MS.start))
+}
 
 /// For each of `episodes`, how long no fault was in effect before it.
 pub(super) fn gaps(episodes: &[Episode]) -> Vec<Duration> {
@@ -39,8 +50,16 @@ pub(super) fn close_gaps(case: &Case, smaller: &Case) -> Option<Case> {
 
 /// `case` with the shortest pause before its first fault.
 pub(super) fn begin_early(case: &Case) -> Option<Case> {
-    let first = case.schedule.episodes().first()?.id;
-    shortened(case, |episode| if episode.id == first { PAUSE_MIN } else { Duration::MAX }, Duration::MAX)
+    begin_at(case, case.schedule.episodes().first()?.from.min(PAUSE_MIN))
+}
+
+/// `case` with all faults and the end of the load moved, so that the first fault begins at `time`.
+pub(super) fn begin_at(case: &Case, time: Duration) -> Option<Case> {
+    let first = case.schedule.episodes().first()?.from;
+    let moved = |at: Duration| (at + time).saturating_sub(first);
+    let episodes = case.schedule.episodes().iter();
+    let episodes = episodes.map(|it| Episode { from: moved(it.from), until: moved(it.until), ..it.clone() });
+    Some(with_test(&with_faults(case, episodes.collect())?, |test| test.time_limit = moved(test.time_limit)))
 }
 
 /// `case` with no pause longer than `pause_max`.

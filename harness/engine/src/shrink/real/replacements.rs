@@ -1,20 +1,16 @@
 //! Simple faults that may replace all faults of a run. Several faults often do together what one of the right shape does alone.
 
-use std::ops::Range;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nemesis_policy::{
     Episode, Event, Fault, FaultFamily, FaultId, Rollout, Shape, Target, Trigger, Triggers,
 };
 
+use super::pauses::early_time;
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::{with_faults, with_test};
-
-/// Attempts begin their fault at different times within this range. They share a snapshot, and with it the random generators of the
-/// programs, so at the same time each would meet the same election timeouts.
-const BEGIN_MS: Range<u64> = 500..1_500;
-const BEGIN_STEP_MS: u64 = 617;
 
 /// The length of a crash after which the nodes restart at once.
 const BRIEF: Duration = Duration::from_millis(1);
@@ -28,14 +24,13 @@ const DETECTORS: [f64; 3] = [3.0, 1.25, 1.25];
 const LENGTH_MIN: Duration = Duration::from_secs(2);
 const LENGTH_MAX: Duration = Duration::from_secs(15);
 
-#[derive(Debug, Clone)]
+/// One of [`simplest`], by its family and its index there.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Replacement {
-    kind: Kind,
-    /// That of a fault which it replaces, so that a power loss first tears files in the same way.
-    seed: u64,
+    family: FaultFamily,
+    index: usize,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
 enum Kind {
     Single(Fault, Target),
     /// All nodes are killed, so that they must repair their files. They lose power during that recovery or right after it.
@@ -46,31 +41,26 @@ enum Kind {
 
 /// The replacements to try, of the families that `case` has. Those of the families that the report suspects come first.
 pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Vec<Replacement> {
-    let suspects = evidence.suspects();
-    let mut episodes: Vec<&Episode> = case.schedule.episodes().iter().rev().collect();
-    episodes.sort_by_key(|episode| !suspects.contains(&episode.id));
-    let mut replacements: Vec<Replacement> = Vec::new();
-    for episode in episodes {
-        for kind in simplest(episode.fault.family()) {
-            if replacements.iter().all(|known| known.kind != kind) {
-                replacements.push(Replacement { kind, seed: episode.seed });
-            }
-        }
-    }
-    replacements
+    let mut families = Vec::from_iter(evidence.by_suspicion(case).map(|episode| episode.fault.family()));
+    let mut seen = BTreeSet::new();
+    families.retain(|family| seen.insert(*family));
+    let of_family = |family| (0..simplest(family).len()).map(move |index| Replacement { family, index });
+    families.into_iter().flat_map(of_family).collect()
 }
 
 impl Replacement {
     /// `case` with only this, early in a short load. Each `attempt`, counted from 0, makes other random choices. `None` if it has no fewer
     /// faults.
-    pub(super) fn apply(&self, case: &Case, attempt: u64) -> Option<Case> {
-        let detectors = match self.kind {
+    pub(super) fn apply(self, case: &Case, evidence: Evidence<'_>, attempt: u64) -> Option<Case> {
+        let kind = simplest(self.family).into_iter().nth(self.index)?;
+        // With the seed of a fault that it replaces, a power loss first tears files in the same way.
+        let seed = evidence.by_suspicion(case).find(|episode| episode.fault.family() == self.family)?.seed;
+        let detectors = match kind {
             Kind::Single(..) => DETECTORS[attempt as usize % DETECTORS.len()],
             Kind::InterruptedRecovery | Kind::TwoInterruptedRecoveries => DETECTORS[0],
         };
         let length = case.test.system.detector().mul_f64(detectors).clamp(LENGTH_MIN, LENGTH_MAX);
-        let from =
-            Duration::from_millis(BEGIN_MS.start + attempt * BEGIN_STEP_MS % (BEGIN_MS.end - BEGIN_MS.start));
+        let from = early_time(attempt);
         let until = from + length;
         let episode = |fault, target| Episode {
             id: FaultId(1),
@@ -78,7 +68,7 @@ impl Replacement {
             until,
             fault,
             target,
-            seed: self.seed ^ attempt,
+            seed: seed ^ attempt,
             triggers: Triggers::default(),
         };
         let kill = Episode { until: from + BRIEF, ..episode(Fault::Kill, Target::All) };
@@ -90,7 +80,7 @@ impl Replacement {
         };
         let nodes = case.test.roster().replicas.len() as u32;
         let after_recovery = |number| Trigger { count: number * nodes, ..Trigger::next(Event::Ready) };
-        let episodes = match self.kind.clone() {
+        let episodes = match kind {
             Kind::Single(fault, target) => vec![episode(fault, target)],
             Kind::InterruptedRecovery if attempt.is_multiple_of(2) => {
                 vec![kill, loss(2, Trigger::next_write())]

@@ -21,13 +21,10 @@ const AFTERWARDS: Duration = Duration::from_millis(1_500);
 /// The length of a crash.
 const BRIEF: Duration = Duration::from_millis(1);
 
-/// The stalls of `case` at different sites: those that the report suspects, and then the others from the last to the first.
+/// The stalls of `case` at different sites, the most suspect first.
 pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Vec<FaultId> {
-    let suspects = evidence.suspects();
-    let episodes = case.schedule.episodes().iter().rev();
-    let mut stalls =
-        Vec::from_iter(episodes.filter(|episode| matches!(episode.fault, Fault::Stall(Some(_)))));
-    stalls.sort_by_key(|stall| !suspects.contains(&stall.id));
+    let is_stall = |episode: &&Episode| matches!(episode.fault, Fault::Stall(Some(_)));
+    let mut stalls = Vec::from_iter(evidence.by_suspicion(case).filter(is_stall));
     let mut seen = BTreeSet::new();
     stalls.retain(|stall| seen.insert((stall.fault, crash_during(stall.id, evidence).is_some())));
     stalls.into_iter().map(|stall| stall.id).collect()

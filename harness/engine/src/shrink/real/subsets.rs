@@ -1,53 +1,111 @@
-//! Subsets of the faults of a real run that may be enough for its failure, the most promising first.
+//! Subsets of the faults of a run of processes that may be enough for its failure.
 
 use std::collections::BTreeSet;
 use std::iter::successors;
-use std::ops::Range;
 use std::time::Duration;
 
 use nemesis_policy::{Episode, FaultFamily, FaultId};
 
 use super::pauses::gaps;
+use crate::Case;
 use crate::shrink::evidence::Evidence;
 
-/// The guesses go back by this many bursts or related faults. Beyond that, they are no better than halving.
+/// The subsets go back by this many bursts or related faults. Beyond that, they are no better than halving.
 const LOOK_BACK: [usize; 4] = [1, 2, 4, 8];
 
-/// Proper subsets of `episodes`, each once.
-pub(super) fn of(episodes: &[Episode], evidence: Evidence<'_>) -> Vec<BTreeSet<FaultId>> {
-    let bursts = bursts(episodes, evidence);
-    let singles: Vec<&[Episode]> = episodes.chunks(1).collect();
-    let mut subsets = guesses(episodes, &bursts, evidence);
-    subsets.extend(without_parts(&bursts));
-    subsets.extend(without_parts(&singles));
-    subsets.push(BTreeSet::new());
-    let mut known = BTreeSet::new();
-    subsets.retain(|subset| subset.len() < episodes.len() && known.insert(subset.clone()));
-    subsets
+/// The reactive nemesis waits longer than this between two scenarios. Within one, only a real run needs time from one fault to the next.
+const SIMULATED_GAP_MAX: Duration = Duration::from_millis(45);
+
+/// Some of the faults of a case.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Subset {
+    Only(BTreeSet<FaultId>),
+    /// Faults that one case needs are likely to be needed in a smaller one, too. So it is the same subset there.
+    Without(BTreeSet<FaultId>),
 }
 
-/// Splits `episodes` into bursts: faults that overlap or follow each other closely, with a quiet time before and after them.
-fn bursts<'a>(episodes: &'a [Episode], evidence: Evidence<'_>) -> Vec<&'a [Episode]> {
+/// Proper subsets of the faults of a case, each once. In each list, the most promising one comes first.
+pub(super) struct Subsets {
+    /// The bursts that have the suspects of the report, and then more and more of those before them.
+    pub(super) last_bursts: Vec<Subset>,
+    /// The suspects alone, and with earlier restarts of the same nodes, because a node keeps what a fault has done to it.
+    pub(super) guesses: Vec<Subset>,
+    /// All but one half, quarter and so on: first of the bursts, and then of the single faults.
+    pub(super) parts: Vec<Subset>,
+    pub(super) burst_count: usize,
+}
+
+impl Subset {
+    pub(super) fn contains(&self, id: FaultId) -> bool {
+        match self {
+            Self::Only(ids) => ids.contains(&id),
+            Self::Without(ids) => !ids.contains(&id),
+        }
+    }
+}
+
+impl Subsets {
+    pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Self {
+        let episodes = case.schedule.episodes();
+        let all = ids(episodes);
+        let bursts = bursts(case, evidence);
+        let mut suspects = &evidence.suspects() & &all;
+        if suspects.is_empty() {
+            suspects.extend(episodes.last().map(|last| last.id));
+        }
+        let mut seen_removals = BTreeSet::from([BTreeSet::new()]);
+        let mut distinct = |mut subsets: Vec<Subset>| {
+            subsets.retain(|subset| match subset {
+                Subset::Only(kept) => seen_removals.insert(&all - kept),
+                Subset::Without(removed) => seen_removals.insert(removed.clone()),
+            });
+            subsets
+        };
+        // The first of each list may be large. For the others, halving is as good.
+        let likely = |sets: Vec<BTreeSet<FaultId>>| {
+            let is_likely =
+                |(index, set): &(usize, BTreeSet<_>)| *index == 0 || set.len() <= all.len().div_ceil(2);
+            Vec::from_iter(sets.into_iter().enumerate().filter(is_likely).map(|(_, set)| Subset::Only(set)))
+        };
+        let singles = Vec::from_iter(episodes.chunks(1));
+        let parts = parts_of(&bursts).chain(parts_of(&singles)).filter(|part| *part != all);
+        Self {
+            last_bursts: distinct(likely(last_bursts(&bursts, &suspects))),
+            guesses: distinct(likely(with_earlier_restarts(episodes, &suspects, evidence))),
+            parts: distinct(parts.map(Subset::Without).chain([Subset::Only(BTreeSet::new())]).collect()),
+            burst_count: bursts.len(),
+        }
+    }
+}
+
+/// Splits the faults of `case` into bursts: faults that overlap or follow each other closely, with a quiet time before and after them.
+fn bursts<'a>(case: &'a Case, evidence: Evidence<'_>) -> Vec<&'a [Episode]> {
+    let episodes = case.schedule.episodes();
     let as_it_happened = |episode: &Episode| Episode { until: evidence.end(episode), ..episode.clone() };
     let gaps = gaps(&episodes.iter().map(as_it_happened).collect::<Vec<_>>());
     let between: Vec<Duration> = gaps.iter().skip(1).copied().filter(|gap| !gap.is_zero()).collect();
-    let quiet = between.iter().sum::<Duration>() / (2 * between.len().max(1)) as u32;
+    let half_of_mean = between.iter().sum::<Duration>() / (2 * between.len().max(1)) as u32;
+    let has_snapshots = case.test.execution().has_snapshots();
+    let quiet = if has_snapshots { half_of_mean.min(SIMULATED_GAP_MAX) } else { half_of_mean };
     let starts = (0..episodes.len()).filter(|index| *index == 0 || quiet < gaps[*index]);
     let bounds: Vec<usize> = starts.chain([episodes.len()]).collect();
     bounds.windows(2).map(|pair| &episodes[pair[0]..pair[1]]).collect()
 }
 
-/// The faults that the report suspects, with more and more of what came before them: whole bursts, or the restarts of the
-/// same nodes, because a node keeps what an earlier fault has done to it.
-fn guesses(episodes: &[Episode], bursts: &[&[Episode]], evidence: Evidence<'_>) -> Vec<BTreeSet<FaultId>> {
-    let mut suspects = evidence.suspects();
-    suspects.retain(|id| episodes.iter().any(|episode| episode.id == *id));
-    if suspects.is_empty() {
-        suspects.extend(episodes.last().map(|last| last.id));
-    }
+fn last_bursts(bursts: &[&[Episode]], suspects: &BTreeSet<FaultId>) -> Vec<BTreeSet<FaultId>> {
+    let is_suspect = |burst: &&[Episode]| burst.iter().any(|episode| suspects.contains(&episode.id));
+    let suspected = ids(bursts.iter().copied().filter(is_suspect).flatten());
+    let until_last = &bursts[..bursts.iter().rposition(is_suspect).map_or(0, |last| last + 1)];
+    let recent = |count| &ids(until_last.iter().rev().take(count).copied().flatten()) | &suspected;
+    LOOK_BACK.map(recent).into()
+}
+
+fn with_earlier_restarts(
+    episodes: &[Episode],
+    suspects: &BTreeSet<FaultId>,
+    evidence: Evidence<'_>,
+) -> Vec<BTreeSet<FaultId>> {
     let is_suspect = |episode: &Episode| suspects.contains(&episode.id);
-    let bursts =
-        &bursts[..bursts.iter().rposition(|burst| burst.iter().any(is_suspect)).map_or(0, |last| last + 1)];
     let earlier = &episodes[..episodes.iter().rposition(is_suspect).unwrap_or(0)];
     let stopped = episodes.iter().filter(|episode| is_suspect(episode) && restarts(episode));
     let nodes: BTreeSet<_> = stopped.flat_map(|episode| evidence.nodes(episode.id)).collect();
@@ -56,36 +114,21 @@ fn guesses(episodes: &[Episode], bursts: &[&[Episode]], evidence: Evidence<'_>) 
             && !is_suspect(episode)
             && evidence.nodes(episode.id).iter().any(|node| nodes.contains(node))
     };
-    let mut guesses = vec![suspects.clone()];
-    for count in LOOK_BACK {
-        let recent = bursts.iter().rev().take(count).copied().flatten();
-        let related = earlier.iter().rev().filter(is_related).take(count);
-        guesses.extend([ids(recent), ids(related)].map(|more| &more | &suspects));
-    }
-    guesses.retain(|guess| guess.len() <= episodes.len().div_ceil(2));
-    guesses
+    let with_related = |count| &ids(earlier.iter().rev().filter(is_related).take(count)) | suspects;
+    [0].into_iter().chain(LOOK_BACK).map(with_related).collect()
 }
 
 fn restarts(episode: &Episode) -> bool {
     matches!(episode.fault.family(), FaultFamily::Kill | FaultFamily::Power)
 }
 
-/// All `parts` except one half, then except one quarter, and so on down to single parts. Early parts are removed first.
-fn without_parts(parts: &[&[Episode]]) -> Vec<BTreeSet<FaultId>> {
-    let sizes = successors(Some(parts.len().div_ceil(2)), |size| (1 < *size).then(|| size.div_ceil(2)));
-    let removed = sizes
-        .filter(|size| 0 < *size)
-        .flat_map(|size| (0..parts.len()).step_by(size).map(move |from| from..from + size));
-    let kept = |removed: Range<usize>| {
-        ids(parts
-            .iter()
-            .enumerate()
-            .filter(|(index, _)| !removed.contains(index))
-            .flat_map(|(_, part)| *part))
-    };
-    removed.map(kept).filter(|kept| !kept.is_empty()).collect()
+/// The faults of each half of `groups`, then of each quarter, and so on down to single groups. Early ones come first.
+fn parts_of(groups: &[&[Episode]]) -> impl Iterator<Item = BTreeSet<FaultId>> {
+    let sizes = successors(Some(groups.len().div_ceil(2)), |size| (1 < *size).then(|| size.div_ceil(2)));
+    let parts = sizes.filter(|size| 0 < *size).flat_map(|size| groups.chunks(size));
+    parts.map(|part| ids(part.iter().copied().flatten()))
 }
 
-fn ids<'a>(episodes: impl Iterator<Item = &'a Episode>) -> BTreeSet<FaultId> {
-    episodes.map(|episode| episode.id).collect()
+fn ids<'a>(episodes: impl IntoIterator<Item = &'a Episode>) -> BTreeSet<FaultId> {
+    episodes.into_iter().map(|episode| episode.id).collect()
 }
