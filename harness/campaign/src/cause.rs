@@ -5,12 +5,19 @@
 //!
 //! With 48 runs for each flaw, 54 flaws showed, with 62 signatures and 56 causes. Among the pairs of flaws with different signatures, 262
 //! of 271 stayed apart in a campaign with both flaws.
+//!
+//! In a search, one bug also shows in several workloads, whose runs share no anomaly. So two wrong answers count as one failure if the
+//! smallest faults of one cause the other, too.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
 
-use record::aggregate::shard::Group;
+use record::aggregate::shard::{Group, Shard, Symptoms};
+use record::aggregate::signature::Signature;
+use record::results::Cause;
 
-/// Puts `groups` with one cause together, the one with the most runs first.
+/// Puts `groups` with one cause together, the one with the most runs first. One that has only got the faults of another comes later.
 pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<Vec<&'a Group>> {
     let mut causes: Vec<Vec<&Group>> = Vec::new();
     for group in groups {
@@ -18,22 +25,53 @@ pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<V
         let same: Vec<Vec<&Group>> = causes.extract_if(.., is_same).collect();
         causes.push(same.into_iter().flatten().chain([group]).collect());
     }
-    causes.iter_mut().for_each(|cause| cause.sort_by_key(|group| Reverse(group.count())));
+    causes.iter_mut().for_each(|cause| {
+        cause.sort_by_key(|group| (same_faults_as(group).is_some(), Reverse(group.count())))
+    });
     causes
 }
 
+/// The smallest runs of the other failures of `shard` whose faults may cause that of `group`. Its `run` must have had their nemeses.
+pub(crate) fn possible_causes(group: &Group, run: &Symptoms, shard: &Shard) -> BTreeMap<Signature, PathBuf> {
+    if !is_wrong_answer(group) {
+        return BTreeMap::new();
+    }
+    let smallest_run = |other: &Group| {
+        let shrunk = other.shrunk.as_ref().filter(|shrunk| shrunk.same_faults_as.is_none())?;
+        let needed = shrunk.nemeses.as_ref()?;
+        let signature = &other.failure.signature;
+        // It says nothing about two failures that neither needs a fault.
+        let fits = !needed.is_empty() && needed.is_subset(&run.nemeses);
+        (fits && signature.system() == group.failure.signature.system())
+            .then(|| (signature.clone(), shrunk.record.clone()))
+    };
+    shard.failures.values().filter(|other| is_wrong_answer(other)).filter_map(smallest_run).collect()
+}
+
+fn same_faults_as(group: &Group) -> Option<&Signature> {
+    group.shrunk.as_ref()?.same_faults_as.as_ref()
+}
+
+/// Alarms, assertions and rules have details, which tell more about their cause than their faults do.
+fn is_wrong_answer(group: &Group) -> bool {
+    group.failure.cause == Cause::Violation && group.identities().iter().all(|it| it.detail.is_none())
+}
+
 fn have_one_cause(one: &Group, other: &Group) -> bool {
-    one.always.contains(&other.failure.signature) || other.always.contains(&one.failure.signature)
+    let comes_with = |group: &Group, other: &Group| {
+        let signature = &other.failure.signature;
+        group.always.contains(signature) || same_faults_as(group) == Some(signature)
+    };
+    comes_with(one, other) || comes_with(other, one)
 }
 
 #[cfg(test)]
 mod tests {
     use record::aggregate::outcome::{FailureInfo, Outcome};
-    use record::aggregate::shard::Shard;
-    use record::aggregate::signature::Signature;
-    use record::results::{Cause, VerdictKind};
+    use record::aggregate::shard::Shrunk;
+    use record::results::VerdictKind;
 
-    use super::by_cause;
+    use super::*;
 
     /// An invalid run that shows these anomalies, the one nearest to the cause first.
     fn run(seed: u64, kinds: &[&str]) -> Outcome {
@@ -73,5 +111,54 @@ mod tests {
         let one: &[&str] = &["hole"];
         let other: &[&str] = &["stale-read", "unavailable"];
         check(&[one, other, &["hole", "stale-read"]], &[&["hole"], &["stale-read"]]);
+    }
+
+    fn signature(kind: &str) -> Signature {
+        Signature::new("vr", kind)
+    }
+
+    /// A lost append that was shrunk to the `needed` nemeses, and two stale reads, which came with partitions and kills.
+    fn with_shrunk_loss(needed: &[&str]) -> Shard {
+        let mut shard = Shard::new(1);
+        for (seed, kind) in (0..).zip(["lost-append", "stale-read", "stale-read"]) {
+            let mut run = run(seed, &[kind]);
+            run.failures_mut().for_each(|it| it.nemeses = ["partition", "kill"].map(str::to_owned).into());
+            shard.add(0, run);
+        }
+        shrink(&mut shard, "lost-append", needed, None);
+        shard
+    }
+
+    fn shrink(shard: &mut Shard, kind: &str, needed: &[&str], same_faults_as: Option<Signature>) {
+        shard.failures.get_mut(&signature(kind)).expect("a run has shown it").shrunk = Some(Shrunk {
+            record: kind.into(),
+            size: String::new(),
+            needs: None,
+            nemeses: Some(needed.iter().map(|name| (*name).to_owned()).collect()),
+            decided: None,
+            same_faults_as,
+        });
+    }
+
+    #[test]
+    fn a_failure_is_tried_only_with_faults_that_its_run_had() {
+        let causes = |needed| {
+            let shard = with_shrunk_loss(needed);
+            let group = &shard.failures[&signature("stale-read")];
+            Vec::from_iter(possible_causes(group, &group.symptom_sets()[0], &shard).into_keys())
+        };
+        assert_eq!(causes(&["kill"]), [signature("lost-append")]);
+        assert_eq!(causes(&["kill", "power"]), []);
+        assert_eq!(causes(&[]), []);
+    }
+
+    #[test]
+    fn a_failure_with_the_faults_of_another_is_listed_under_that_one() {
+        let mut shard = with_shrunk_loss(&["kill"]);
+        shrink(&mut shard, "stale-read", &["kill"], None);
+        assert_eq!(by_cause(shard.failures.values()).len(), 2);
+        shrink(&mut shard, "stale-read", &["kill"], Some(signature("lost-append")));
+        let causes = by_cause(shard.failures.values());
+        assert_eq!((causes.len(), &causes[0][0].failure.signature), (1, &signature("lost-append")));
     }
 }

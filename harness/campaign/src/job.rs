@@ -1,12 +1,13 @@
 //! What a worker process is asked to do, and what it answers. Each is a line of JSON.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
+use record::aggregate::signature::Signature;
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
@@ -35,13 +36,25 @@ pub(crate) enum Job {
     Run { cell: usize, seed: u64, options: SeedOptions },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
-    /// Finds the smallest case that fails in the same way as the run in a directory, and keeps it. If that case is
-    /// deterministic, it is then explained for at most `explain_s`. A search has chosen the `nemeses`.
-    Shrink { run: PathBuf, nemeses: BTreeSet<String>, within_s: f64, explain_s: f64 },
+    /// Finds the smallest case that fails in the same way as a run, and keeps it.
+    Shrink(ShrinkOptions),
     /// Runs the recorded case in a directory, and keeps the run if it is not valid.
     Replay { case: PathBuf },
     /// Runs a system with a flaw until that is found.
     Find(Canary),
+}
+
+/// Which run is to be shrunk, and for how long.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ShrinkOptions {
+    pub run: PathBuf,
+    /// Those that a search has chosen for the run.
+    pub nemeses: BTreeSet<String>,
+    /// The smallest runs of other failures, whose faults may cause this one, too.
+    pub others: BTreeMap<Signature, PathBuf>,
+    pub within_s: f64,
+    /// A smallest case that is deterministic is then explained for at most this time.
+    pub explain_s: f64,
 }
 
 /// How a seed of processes is to be run.
@@ -83,7 +96,7 @@ impl Job {
                 RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
             // When the time is over, the current attempt still ends.
-            Self::Shrink { run, within_s, explain_s, .. } => {
+            Self::Shrink(ShrinkOptions { run, within_s, explain_s, .. }) => {
                 Duration::try_from_secs_f64(within_s + explain_s)
                     .unwrap_or(Duration::MAX)
                     .saturating_add(recorded_load(run))
@@ -134,12 +147,8 @@ mod tests {
         let test = Test { time_limit: Duration::from_mins(40), ..test };
         let schedule = test.parse_schedule("none", "").expect("it has no faults");
         Case { test, schedule }.write(&RunDirectory::open(directory.path())).expect("it can be written");
-        let shrink = Job::Shrink {
-            run: directory.path().to_owned(),
-            nemeses: BTreeSet::new(),
-            within_s: 600.0,
-            explain_s: 0.0,
-        };
+        let run = directory.path().to_owned();
+        let shrink = Job::Shrink(ShrinkOptions { run, within_s: 600.0, ..ShrinkOptions::default() });
         assert_eq!(shrink.planned(&setup), Duration::from_mins(50));
     }
 }

@@ -370,11 +370,7 @@ impl Failure {
 
     /// Where to look, and what to type.
     pub(crate) fn facts(&self) -> Vec<(&'static str, String)> {
-        let mut facts = Vec::new();
-        if !self.also.is_empty() {
-            let also: Vec<String> = self.also.iter().map(ToString::to_string).collect();
-            facts.push(("also as", also.join(", ")));
-        }
+        let mut facts = Vec::from_iter(self.other_signatures().into_iter().map(|fact| ("also as", fact)));
         for Detail { identity, seed, record, shrunk, .. } in self.details.iter().take(DETAILS_MAX) {
             let record = shrunk.as_ref().map(|shrunk| &shrunk.record).or(record.as_ref());
             let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
@@ -429,6 +425,21 @@ impl Failure {
         }
         facts.push(("run again", self.command.clone()));
         facts
+    }
+
+    /// Those that its runs show together, in one line, and then a line for each that its faults cause in a run of its own.
+    fn other_signatures(&self) -> Vec<String> {
+        let mut together = Vec::new();
+        let mut apart = Vec::new();
+        for Group { failure, shrunk, .. } in &self.groups[1..] {
+            match shrunk {
+                Some(Shrunk { same_faults_as: Some(_), record, .. }) => {
+                    apart.push(format!("{}, with the same faults, in {}", failure.signature, path(record)));
+                }
+                Some(_) | None => together.push(failure.signature.to_string()),
+            }
+        }
+        (!together.is_empty()).then(|| together.join(", ")).into_iter().chain(apart).collect()
     }
 }
 

@@ -83,7 +83,7 @@ impl Worker<'_> {
     fn answer(&mut self, job: &Job) -> io::Result<Answer> {
         let keeps_snapshot = match job {
             Job::Run { cell, .. } => self.cells.get(*cell)?.template.test.execution().has_processes(),
-            Job::Keep { .. } | Job::Shrink { .. } | Job::Replay { .. } | Job::Find(_) => false,
+            Job::Keep { .. } | Job::Shrink(_) | Job::Replay { .. } | Job::Find(_) => false,
         };
         if !keeps_snapshot {
             self.search.release();
@@ -95,10 +95,9 @@ impl Worker<'_> {
                 let cell = self.cells.get(*cell)?;
                 self.keep(&cell.template, *seed, *digest)?
             }
-            Job::Shrink { run, nemeses, within_s, explain_s } => {
+            Job::Shrink(options) => {
                 let reducer = Reducer { registry: self.registry, known: &self.known, store: &self.store };
-                let [shrink, explain] = [*within_s, *explain_s].map(Duration::from_secs_f64);
-                Answer::Shrunk(reducer.reduce(&RunDirectory::open(run), nemeses, shrink, explain)?)
+                Answer::Shrunk(reducer.reduce(options)?)
             }
             Job::Replay { case } => {
                 let directory = RunDirectory::open(case);

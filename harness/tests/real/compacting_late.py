@@ -42,7 +42,7 @@ while True:
             continue
         key, *value = words[1][1:].split("/")
         if value:
-            append([key, value[0]])
+            append([key, int(value[0]) if value[0].isdigit() else value[0]])
         body = json.dumps([item for owner, item in entries if owner == key])
         head = f"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: {len(body)}\r\n\r\n"
         connection.sendall((head + body).encode())

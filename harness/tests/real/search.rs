@@ -7,6 +7,7 @@ use crate::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     ("a_search_finds_and_shrinks_a_bug_with_only_the_system", finds_a_bug),
     ("a_search_stops_the_first_run_with_a_violation_unless_it_has_a_base", stops_early),
+    ("a_search_reports_a_bug_once_although_two_workloads_show_it", two_workloads),
     ("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
     ("a_manifest_says_which_consistency_is_judged", consistency),
     ("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
@@ -48,6 +49,28 @@ fn stops_early() {
     assert!(plans_to_stop());
     workdir.call(&format!("{search} --base kv.toml --budget 1s"));
     assert!(!plans_to_stop());
+}
+
+/// The same server loses appends and the elements of a set.
+fn two_workloads() {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("compacting_late.py"));
+    let with_sets = "operations.add = { method = 'POST', path = '/{key}/{value|text}' }, operations.read";
+    let manifest = LISTS.replace("exec ", "rm -f {data}/log; exec ").replace("operations.read", with_sets);
+    workdir.write("kv.toml", manifest);
+    workdir.write(
+        "search.toml",
+        "fail-fast = 2\nshrink = '10m'\n[[cells]]\nsearch = true\nsystem = 'kv.toml'\nworkload = 'append,set'\n\
+         nemesis = 'kill'\nrate = 10\ntime-limit = '4s'",
+    );
+    workdir
+        .call("campaign search.toml --budget 1h --seed 1 --jobs 1")
+        .exits(1)
+        .says(&["also as   kv/lost-element, with the same faults, in "]);
+    let summary = workdir.json(&format!("{RESULTS}/summary.json"));
+    let failures = summary["failures"].as_array().expect("it lists the failures");
+    let new = Vec::from_iter(failures.iter().filter(|it| it["status"] == "new").map(|it| &it["signature"]));
+    assert_eq!(new, ["kv/lost-append"]);
 }
 
 fn cannot_start() {

@@ -233,7 +233,14 @@ fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
 
 fn shrink(shard: &mut Shard, needed: &str) {
     let nemeses = Some([needed.to_owned()].into());
-    let shrunk = Shrunk { record: "small".into(), size: String::new(), needs: None, nemeses, decided: None };
+    let shrunk = Shrunk {
+        record: "small".into(),
+        size: String::new(),
+        needs: None,
+        nemeses,
+        decided: None,
+        same_faults_as: None,
+    };
     shard.failures.values_mut().next().expect("a run has failed").shrunk = Some(shrunk);
 }
 

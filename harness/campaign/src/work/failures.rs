@@ -1,6 +1,6 @@
 //! The first run of each new failure is repeated with the nodes' event logs, kept, and shrunk.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,7 +14,8 @@ use record::store::RunDirectory;
 use trials::config::test::WorldKind;
 
 use super::Work;
-use crate::job::{Answer, Job};
+use crate::cause::possible_causes;
+use crate::job::{Answer, Job, ShrinkOptions};
 use crate::plan::Goals;
 use crate::pool::Scheduler;
 
@@ -76,7 +77,7 @@ impl Failures {
         groups.sort_by_key(|group| group.failure.cause != Cause::Violation);
         let (task, job) = groups
             .into_iter()
-            .find_map(|group| self.keep(group).or_else(|| self.shrink(group, goals, time?)))?;
+            .find_map(|group| self.keep(group).or_else(|| self.shrink(group, goals, shard, time?)))?;
         self.in_progress.push(task.clone());
         Some((task, job))
     }
@@ -147,7 +148,7 @@ impl Failures {
     }
 
     /// A search shrinks a run of each detail, and any other campaign only the first run.
-    fn shrink(&mut self, group: &Group, goals: &Goals, time: Duration) -> Option<(Task, Job)> {
+    fn shrink(&mut self, group: &Group, goals: &Goals, shard: &Shard, time: Duration) -> Option<(Task, Job)> {
         if !group.is_invalid() {
             return None;
         }
@@ -174,8 +175,11 @@ impl Failures {
                 };
                 let within_s = goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
                 let explain_s = if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 };
+                let others =
+                    if is_quick { BTreeMap::new() } else { possible_causes(group, &symptoms, shard) };
+                let nemeses = symptoms.nemeses;
                 let job =
-                    Job::Shrink { run: run.clone(), nemeses: symptoms.nemeses.clone(), within_s, explain_s };
+                    Job::Shrink(ShrinkOptions { run: run.clone(), nemeses, others, within_s, explain_s });
                 let task =
                     Task { signature: signature.clone(), details, run: Some(run), began: machine_time() };
                 return Some((task, job));

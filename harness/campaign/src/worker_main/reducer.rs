@@ -1,27 +1,34 @@
 //! Shrinks a failing run of a campaign, and explains the smallest one.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
 use record::aggregate::signature::Signature;
+use record::aggregate::symptoms::Symptoms;
 use record::causality::Jump;
 use record::results::Results;
 use record::store::scratch::Scratch;
 use record::store::{RunDirectory, Store};
 use trials::explain::Question;
 use trials::judge::analyzed_run::rewrite_page;
-use trials::shrink::{Attempts, End, Shrinker, exact_schedule};
+use trials::shrink::{self, Attempts, End, Shrinker, exact_schedule};
 use trials::{Case, Registry, StoredRun};
 
 use crate::excuse;
+use crate::job::ShrinkOptions;
 
 /// The most smaller cases that are tried for a failure.
 const TRIES_MAX: u64 = 10_000;
+
+/// The faults of other failures are tried for this part of the time.
+const OTHER_FAULTS_DIVISOR: u32 = 4;
 
 pub(super) struct Reducer<'a> {
     pub(super) registry: &'a Registry,
@@ -29,15 +36,63 @@ pub(super) struct Reducer<'a> {
     pub(super) store: &'a Store,
 }
 
+/// A run to shrink, and what a smaller one must show.
+struct Original {
+    directory: RunDirectory,
+    case: Case,
+    results: Results,
+    failure: Failure,
+    signature: Option<Signature>,
+    symptoms: Symptoms,
+}
+
+/// The smallest run of a failure.
+struct Smallest {
+    run: StoredRun,
+    shrunk: shrink::Shrunk,
+    same_faults_as: Option<Signature>,
+}
+
 impl Reducer<'_> {
-    /// Keeps the smallest case that fails like the run in `directory`, with the same signature. A search had chosen these `nemeses`.
-    pub(super) fn reduce(
-        &self,
-        directory: &RunDirectory,
-        nemeses: &BTreeSet<String>,
-        shrink_time: Duration,
-        explain_time: Duration,
-    ) -> io::Result<Shrunk> {
+    /// Keeps the smallest case that fails like the run of these `options`, with the same signature.
+    pub(super) fn reduce(&self, options: &ShrinkOptions) -> io::Result<Shrunk> {
+        let ShrinkOptions { run, nemeses, others, within_s, explain_s } = options;
+        let original = self.original(RunDirectory::open(run))?;
+        let time = Duration::from_secs_f64(*within_s);
+        let end = machine_time() + time;
+        let Smallest { run, shrunk, same_faults_as } =
+            match self.with_faults_of(others, &original, time / OTHER_FAULTS_DIVISOR)? {
+                Some(smallest) => smallest,
+                None => self.shrink(&original, end.saturating_sub(machine_time()))?,
+            };
+        original.directory.link_shrunk(&run.folder)?;
+        rewrite_page(&run.folder)?;
+        rewrite_page(&original.directory)?;
+
+        let faults = shrunk.case.schedule.episodes().len();
+        let clients = shrunk.case.test.concurrency;
+        let injected = run.results.injected().filter(|fault| !fault.is_final());
+        let families = BTreeSet::from_iter(injected.map(|fault| fault.family.clone()));
+        let is_deterministic = shrunk.case.test.execution().is_deterministic();
+        let decided = if 0.0 < *explain_s && is_deterministic && same_faults_as.is_none() {
+            self.explain(&run, &original.failure, Duration::from_secs_f64(*explain_s))?
+        } else {
+            None
+        };
+        Ok(Shrunk {
+            record: run.folder.path().to_owned(),
+            size: format!("faults {faults}, clients {clients}, operations {}", run.results.ops.invoked),
+            needs: Some(needs(&families, shrunk.end)),
+            nemeses: (!nemeses.is_empty()).then(|| {
+                // A nemesis that the user has named may be only a part of its family.
+                if families.is_subset(nemeses) { families } else { nemeses.clone() }
+            }),
+            decided,
+            same_faults_as,
+        })
+    }
+
+    fn original(&self, directory: RunDirectory) -> io::Result<Original> {
         let results = Results::read(&directory.results())?;
         let valid = || io::Error::other("the run is valid");
         let mut new = Outcome::of(&results, None).failure.ok_or_else(valid)?;
@@ -47,34 +102,47 @@ impl Reducer<'_> {
         without_known
             .anomalies
             .retain(|anomaly| new.symptoms.iter().any(|symptom| symptom.kind == anomaly.kind));
-        let failure = Failure::of(&without_known).ok_or_else(valid)?;
-        let signature = Signature::of(&results).filter(|signature| *signature == new.signature);
-        let mut tries = Attempts { signature, ..Attempts::new(self.store.clone(), Some(shrink_time)) }
-            .with_symptoms(new.symptoms);
-        let case = Case::load(directory, self.registry)?;
-        let shrinker = Shrinker::new(&mut tries, failure.clone(), TRIES_MAX)
-            .with_exact_schedule(exact_schedule(&case, directory)?);
-        let shrunk = shrinker.shrink_failing(case, results, |_, _| {})?;
-        let smaller = tries.keep(&shrunk, self.store)?;
-        directory.link_shrunk(&smaller.folder)?;
-        rewrite_page(&smaller.folder)?;
-        rewrite_page(directory)?;
-
-        let faults = shrunk.case.schedule.episodes().len();
-        let clients = shrunk.case.test.concurrency;
-        let injected = smaller.results.injected().filter(|fault| !fault.is_final());
-        let families = BTreeSet::from_iter(injected.map(|fault| fault.family.clone()));
-        let can_explain = !explain_time.is_zero() && shrunk.case.test.execution().is_deterministic();
-        Ok(Shrunk {
-            record: smaller.folder.path().to_owned(),
-            size: format!("faults {faults}, clients {clients}, operations {}", smaller.results.ops.invoked),
-            needs: Some(needs(&families, shrunk.end)),
-            nemeses: (!nemeses.is_empty()).then(|| {
-                // A nemesis that the user has named may be only a part of its family.
-                if families.is_subset(nemeses) { families } else { nemeses.clone() }
-            }),
-            decided: if can_explain { self.explain(&smaller, &failure, explain_time)? } else { None },
+        Ok(Original {
+            case: Case::load(&directory, self.registry)?,
+            failure: Failure::of(&without_known).ok_or_else(valid)?,
+            signature: Signature::of(&results).filter(|signature| *signature == new.signature),
+            symptoms: new.symptoms,
+            directory,
+            results,
         })
+    }
+
+    /// A run that has the faults of one of these smallest runs of `others`, and fails like the `original`.
+    fn with_faults_of(
+        &self,
+        others: &BTreeMap<Signature, PathBuf>,
+        original: &Original,
+        time: Duration,
+    ) -> io::Result<Option<Smallest>> {
+        let mut attempts = self.attempts(original, time);
+        for (signature, run) in others {
+            let other = Case::load(&RunDirectory::open(run), self.registry)?;
+            let shrinker = Shrinker::new(&mut attempts, original.failure.clone(), TRIES_MAX);
+            if let Some(shrunk) = shrinker.with_faults_of(&original.case, &other)? {
+                let run = attempts.keep(&shrunk, self.store)?;
+                return Ok(Some(Smallest { run, shrunk, same_faults_as: Some(signature.clone()) }));
+            }
+        }
+        Ok(None)
+    }
+
+    fn shrink(&self, original: &Original, time: Duration) -> io::Result<Smallest> {
+        let Original { directory, case, results, failure, .. } = original;
+        let mut attempts = self.attempts(original, time);
+        let shrinker = Shrinker::new(&mut attempts, failure.clone(), TRIES_MAX)
+            .with_exact_schedule(exact_schedule(case, directory)?);
+        let shrunk = shrinker.shrink_failing(case.clone(), results.clone(), |_, _| {})?;
+        Ok(Smallest { run: attempts.keep(&shrunk, self.store)?, shrunk, same_faults_as: None })
+    }
+
+    fn attempts(&self, original: &Original, time: Duration) -> Attempts {
+        Attempts { signature: original.signature.clone(), ..Attempts::new(self.store.clone(), Some(time)) }
+            .with_symptoms(original.symptoms.clone())
     }
 
     /// When the failure of `run` became inevitable, if that is found within `budget`. Its page then shows that too.

@@ -92,6 +92,9 @@ pub struct Shrunk {
     /// When its failure became inevitable, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decided: Option<String>,
+    /// The failure whose smallest faults cause this one, too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub same_faults_as: Option<Signature>,
 }
 
 impl Symptoms {
