@@ -76,11 +76,10 @@ impl Snapshots {
             return Ok(Resumed::Here(Box::new(new()?)));
         }
         let mut simulator = kept.map_or_else(new, |(_, simulator)| Ok(simulator))?;
-        if simulator.start(stored).is_err() {
-            // The run fails in the same way, and reports it.
-            drop(simulator);
+        let has_started = simulator.start(stored);
+        if !has_started {
             self.refused = Some((settings, "the cluster did not start".to_owned()));
-            return Ok(Resumed::Here(Box::new(new()?)));
+            return Ok(Resumed::Here(Box::new(simulator)));
         }
         match children::fork(&mut simulator.world)? {
             Side::Parent(child) => {

@@ -39,6 +39,8 @@ pub(crate) struct Simulator {
     stopped_like: Option<FailFast>,
     progress: SimulationProgress,
     has_started: bool,
+    /// Why the start has failed, until the run reports that.
+    start_error: Option<io::Error>,
 }
 
 /// All that the start of a cluster depends on. Cases that agree in it are the same until their load begins.
@@ -124,6 +126,7 @@ impl Simulator {
             stopped_like: None,
             progress,
             has_started: false,
+            start_error: None,
         })
     }
 
@@ -149,13 +152,13 @@ impl Simulator {
         Ok(())
     }
 
-    /// Starts the cluster and the clients, unless that has been done.
-    pub(crate) fn start(&mut self, case: &Case) -> io::Result<()> {
+    /// Starts the cluster and the clients, unless that has been done. Returns whether they run. If not, [`Self::simulate`] says why.
+    pub(crate) fn start(&mut self, case: &Case) -> bool {
         if !self.has_started {
             self.has_started = true;
-            self.world.start(case.test.system.processes()?)?;
+            self.start_error = case.test.system.processes().and_then(|system| self.world.start(system)).err();
         }
-        Ok(())
+        self.start_error.is_none()
     }
 
     /// Afterwards no program runs, also after an error.
@@ -182,7 +185,8 @@ impl Simulator {
         let test = &case.test;
         let mut load = test.operations();
         load.prepare(&interrupt::shared_flag()?);
-        self.start(case)?;
+        self.start(case);
+        self.start_error.take().map_or(Ok(()), Err)?;
         self.world.reseed(test.seed);
         let commands = TestCommands::set_up(test, &mut self.world)?;
         let mut journal = Journal::create(self.outputs.journal.clone(), &header(test, &self.world))?;
