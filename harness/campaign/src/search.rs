@@ -46,6 +46,14 @@ pub(crate) struct Start<'a> {
     nodes: Option<u64>,
 }
 
+/// What a cell needs in order to start, beyond what the first one does. A start that fails can take as long as many runs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Premise<'a> {
+    Workload(&'a str),
+    /// A number that only the search has chosen.
+    Nodes(u64),
+}
+
 impl Search {
     /// The search of each system of `plan`, after the runs of `shard`.
     pub(crate) fn all(plan: &Plan, shard: &Shard) -> Vec<Self> {
@@ -87,8 +95,9 @@ impl Search {
 
     /// The cells whose runs count. A system need not start with a number of nodes that only the search has chosen.
     pub(crate) fn counted_cells(&self, plan: &Plan) -> Vec<usize> {
-        let nodes = |cell: usize| plan.goals.cells[cell].settings.nodes;
-        let counts = |cell: &usize| nodes(*cell) == nodes(self.cells[0]) || !self.has_given_up(*cell);
+        let counts = |cell: &usize| {
+            !self.has_given_up(*cell) || matches!(self.premise_of(*cell, plan), Premise::Workload(_))
+        };
         self.cells.iter().copied().filter(counts).collect()
     }
 
@@ -97,6 +106,10 @@ impl Search {
         let has_faults =
             |cell: &usize| nemeses(&plan.goals.cells[*cell]).any(|name| !self.idle.contains(&name));
         self.open_cells().filter(has_faults)
+    }
+
+    pub(crate) fn premise_of<'a>(&self, cell: usize, plan: &'a Plan) -> Premise<'a> {
+        Premise::of(&plan.goals.cells[cell], &plan.goals.cells[self.cells[0]])
     }
 
     fn open_cells(&self) -> impl Iterator<Item = usize> {
@@ -124,9 +137,9 @@ impl Search {
         if self.open_cells().all(|cell| shard.cells[cell].runs == 0) {
             return sentences;
         }
-        let given_up = distinct(self.given_up.iter().map(|cell| Start::of(&cells[*cell])));
+        let given_up = distinct(self.given_up.iter().map(|cell| self.premise_of(*cell, plan)));
         if !given_up.is_empty() {
-            let starts = Vec::from_iter(given_up.into_iter().map(Start::in_words)).join(", ");
+            let starts = Vec::from_iter(given_up.into_iter().map(Premise::in_words)).join(", ");
             sentences
                 .push(format!("{system} does not start with {starts}; `offers` and --nodes leave those out"));
         }
@@ -149,10 +162,21 @@ impl<'a> Start<'a> {
     pub(crate) fn of(cell: &'a Cell) -> Self {
         Self { workload: &cell.workload, nodes: cell.settings.nodes.map(|nodes| nodes.get()) }
     }
+}
+
+impl<'a> Premise<'a> {
+    fn of(cell: &'a Cell, first: &Cell) -> Self {
+        match cell.settings.nodes {
+            Some(nodes) if cell.settings.nodes != first.settings.nodes => Self::Nodes(nodes.get()),
+            Some(_) | None => Self::Workload(&cell.workload),
+        }
+    }
 
     fn in_words(self) -> String {
-        let nodes = self.nodes.map_or_else(String::new, |nodes| format!(" on {}", counted(nodes, "node")));
-        format!("`{}`{nodes}", self.workload)
+        match self {
+            Self::Workload(workload) => format!("`{workload}`"),
+            Self::Nodes(nodes) => counted(nodes, "node"),
+        }
     }
 }
 
@@ -181,15 +205,15 @@ fn cannot_be_simulated(cells: &[usize], shard: &Shard) -> bool {
     Counts::FAILED_STARTS_MAX <= runs && runs <= unsupported && sum(|counts| counts.unknown) == runs
 }
 
-/// Those of `cells` whose [`Start`] was tried, and has never worked.
+/// Those of `cells` whose [`Premise`] was tried, and has never held.
 fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
-    let start_of = |cell: &usize| Start::of(&plan.goals.cells[*cell]);
-    let mut has_worked: BTreeMap<Start<'_>, bool> = BTreeMap::new();
+    let premise_of = |cell: &usize| Premise::of(&plan.goals.cells[*cell], &plan.goals.cells[cells[0]]);
+    let mut has_held: BTreeMap<Premise<'_>, bool> = BTreeMap::new();
     for cell in cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
         let Counts { runs, not_started, .. } = shard.cells[*cell];
-        *has_worked.entry(start_of(cell)).or_default() |= not_started < runs;
+        *has_held.entry(premise_of(cell)).or_default() |= not_started < runs;
     }
-    cells.iter().copied().filter(|cell| has_worked.get(&start_of(cell)) == Some(&false)).collect()
+    cells.iter().copied().filter(|cell| has_held.get(&premise_of(cell)) == Some(&false)).collect()
 }
 
 /// Each of `all` that is not among the `tried` ones, once and in order.

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use record::aggregate::shard::{Group, Shard};
 
 use super::cells::USUAL_NODES;
-use super::{Search, Start, nemeses};
+use super::{Premise, Search, Start, nemeses};
 use crate::plan::Plan;
 
 /// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
@@ -86,7 +86,15 @@ pub(crate) fn next_cell(
         };
         [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
-    let ranked = usages.iter().filter(|usage| eligible(usage.first)).map(|usage| (rank(usage), usage.first));
+    let premise_of = |usage: &Usage| search.premise_of(usage.first, progress.plan);
+    let premises = sums(&usages, premise_of);
+    // The system may never start with another number of nodes. Only one worker waits to find that out.
+    let awaits_first_run = |usage: &Usage| {
+        let Usage { begun, finished, .. } = premises[&premise_of(usage)];
+        matches!(premise_of(usage), Premise::Nodes(_)) && 0 < begun && finished == 0
+    };
+    let open = usages.iter().filter(|usage| eligible(usage.first) && !awaits_first_run(usage));
+    let ranked = open.map(|usage| (rank(usage), usage.first));
     ranked
         .min_by(|one, other| one.0.partial_cmp(&other.0).expect("weights are positive"))
         .map(|(_, cell)| cell)

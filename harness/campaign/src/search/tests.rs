@@ -74,7 +74,10 @@ fn the_cells_have_what_the_manifest_describes() {
         distinct(&plan, |cell| format!("{} {}", cell.workload, cell.settings.consistency)),
         "set eventual"
     );
-    assert_eq!(distinct(&plan, |cell| Start::of(cell).in_words()), "`set` `set` on 1 node `set` on 5 nodes");
+    assert_eq!(
+        distinct(&plan, |cell| Premise::of(cell, &plan.goals.cells[0]).in_words()),
+        "1 node 5 nodes `set`"
+    );
 }
 
 #[test]
@@ -184,7 +187,31 @@ fn what_does_not_start_is_given_up_and_counts_unless_it_is_a_number_of_nodes() {
     assert!(summary.warnings[0].starts_with("kv does not start with `set`;"), "{:?}", summary.warnings);
     let summary = search(&plan, 200, |cell| cell.settings.nodes.map(|_| Cause::BrokenProgram));
     assert_eq!((summary.exit_code, summary.notable_failures().len()), (VALID, 0));
-    assert!(summary.warnings[0].contains("`append` on 1 node"), "{:?}", summary.warnings);
+    assert!(
+        summary.warnings[0].starts_with("kv does not start with 1 node, 5 nodes;"),
+        "{:?}",
+        summary.warnings
+    );
+    assert_eq!(runs_with(&summary, |cell| cell.settings.nodes.is_some()), 2);
+}
+
+#[test]
+fn only_one_worker_finds_out_whether_another_number_of_nodes_starts() {
+    let plan = plan("", "");
+    let shard = Shard::new(plan.goals.cells.len());
+    let search = Search::all(&plan, &shard).remove(0);
+    let has_one_node =
+        |cell: usize| plan.goals.cells[cell].settings.nodes.is_some_and(|nodes| nodes.get() == 1);
+    let next_beside = |running: Option<usize>| {
+        let begun = &|cell| u64::from(running == Some(cell));
+        choice::next_cell(
+            &search,
+            &choice::Progress { plan: &plan, shard: &shard, workers: 2, begun },
+            has_one_node,
+        )
+    };
+    let first = next_beside(None).expect("a search has cells with one node");
+    assert_eq!(next_beside(Some(first)), None);
 }
 
 #[test]
