@@ -318,7 +318,7 @@ pub(crate) const ALL: &[RealBug] = &[
             "valkey-identity",
             System::Outside("valkey-cluster/valkey-cluster.toml"),
             "--workload append --nemesis power --rate 20 --time-limit 10s",
-            &[],
+            &["mismatching sender ID"],
         )
     },
     RealBug {
@@ -327,7 +327,7 @@ pub(crate) const ALL: &[RealBug] = &[
             "garage-peer-list",
             System::Outside("garage/garage.toml"),
             "--workload set --consistency eventual --nemesis power --recovery 10s --rate 10 --concurrency 3 --time-limit 10s",
-            &[],
+            &["(unavailable)"],
         )
     },
 ];
