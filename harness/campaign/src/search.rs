@@ -48,7 +48,7 @@ pub(crate) struct Start<'a> {
 
 /// What a cell needs in order to start, beyond what the first one does. A start that fails can take as long as many runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Premise<'a> {
+pub(crate) enum Precondition<'a> {
     Workload(&'a str),
     /// A number that only the search has chosen.
     Nodes(u64),
@@ -96,7 +96,8 @@ impl Search {
     /// The cells whose runs count. A system need not start with a number of nodes that only the search has chosen.
     pub(crate) fn counted_cells(&self, plan: &Plan) -> Vec<usize> {
         let counts = |cell: &usize| {
-            !self.has_given_up(*cell) || matches!(self.premise_of(*cell, plan), Premise::Workload(_))
+            !self.has_given_up(*cell)
+                || matches!(self.precondition_of(*cell, plan), Precondition::Workload(_))
         };
         self.cells.iter().copied().filter(counts).collect()
     }
@@ -108,8 +109,8 @@ impl Search {
         self.open_cells().filter(has_faults)
     }
 
-    pub(crate) fn premise_of<'a>(&self, cell: usize, plan: &'a Plan) -> Premise<'a> {
-        Premise::of(&plan.goals.cells[cell], &plan.goals.cells[self.cells[0]])
+    pub(crate) fn precondition_of<'a>(&self, cell: usize, plan: &'a Plan) -> Precondition<'a> {
+        Precondition::of(&plan.goals.cells[cell], &plan.goals.cells[self.cells[0]])
     }
 
     fn open_cells(&self) -> impl Iterator<Item = usize> {
@@ -137,9 +138,9 @@ impl Search {
         if self.open_cells().all(|cell| shard.cells[cell].runs == 0) {
             return sentences;
         }
-        let given_up = distinct(self.given_up.iter().map(|cell| self.premise_of(*cell, plan)));
+        let given_up = distinct(self.given_up.iter().map(|cell| self.precondition_of(*cell, plan)));
         if !given_up.is_empty() {
-            let starts = Vec::from_iter(given_up.into_iter().map(Premise::in_words)).join(", ");
+            let starts = Vec::from_iter(given_up.into_iter().map(Precondition::in_words)).join(", ");
             sentences
                 .push(format!("{system} does not start with {starts}; `offers` and --nodes leave those out"));
         }
@@ -164,7 +165,7 @@ impl<'a> Start<'a> {
     }
 }
 
-impl<'a> Premise<'a> {
+impl<'a> Precondition<'a> {
     fn of(cell: &'a Cell, first: &Cell) -> Self {
         match cell.settings.nodes {
             Some(nodes) if cell.settings.nodes != first.settings.nodes => Self::Nodes(nodes.get()),
@@ -205,15 +206,16 @@ fn cannot_be_simulated(cells: &[usize], shard: &Shard) -> bool {
     Counts::FAILED_STARTS_MAX <= runs && runs <= unsupported && sum(|counts| counts.unknown) == runs
 }
 
-/// Those of `cells` whose [`Premise`] was tried, and has never held.
+/// Those of `cells` whose [`Precondition`] was tried, and has never held.
 fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
-    let premise_of = |cell: &usize| Premise::of(&plan.goals.cells[*cell], &plan.goals.cells[cells[0]]);
-    let mut has_held: BTreeMap<Premise<'_>, bool> = BTreeMap::new();
+    let precondition_of =
+        |cell: &usize| Precondition::of(&plan.goals.cells[*cell], &plan.goals.cells[cells[0]]);
+    let mut has_held: BTreeMap<Precondition<'_>, bool> = BTreeMap::new();
     for cell in cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
         let Counts { runs, not_started, .. } = shard.cells[*cell];
-        *has_held.entry(premise_of(cell)).or_default() |= not_started < runs;
+        *has_held.entry(precondition_of(cell)).or_default() |= not_started < runs;
     }
-    cells.iter().copied().filter(|cell| has_held.get(&premise_of(cell)) == Some(&false)).collect()
+    cells.iter().copied().filter(|cell| has_held.get(&precondition_of(cell)) == Some(&false)).collect()
 }
 
 /// Each of `all` that is not among the `tried` ones, once and in order.

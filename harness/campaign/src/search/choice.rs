@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use record::aggregate::shard::{Group, Shard};
 
 use super::cells::USUAL_NODES;
-use super::{Premise, Search, Start, nemeses};
+use super::{Precondition, Search, Start, nemeses};
 use crate::plan::Plan;
 
 /// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
@@ -86,12 +86,12 @@ pub(crate) fn next_cell(
         };
         [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
-    let premise_of = |usage: &Usage| search.premise_of(usage.first, progress.plan);
-    let premises = sums(&usages, premise_of);
+    let precondition_of = |usage: &Usage| search.precondition_of(usage.first, progress.plan);
+    let preconditions = sums(&usages, precondition_of);
     // The system may never start with another number of nodes. Only one worker waits to find that out.
     let awaits_first_run = |usage: &Usage| {
-        let Usage { begun, finished, .. } = premises[&premise_of(usage)];
-        matches!(premise_of(usage), Premise::Nodes(_)) && 0 < begun && finished == 0
+        let Usage { begun, finished, .. } = preconditions[&precondition_of(usage)];
+        matches!(precondition_of(usage), Precondition::Nodes(_)) && 0 < begun && finished == 0
     };
     let open = usages.iter().filter(|usage| eligible(usage.first) && !awaits_first_run(usage));
     let ranked = open.map(|usage| (rank(usage), usage.first));

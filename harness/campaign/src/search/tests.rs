@@ -75,7 +75,7 @@ fn the_cells_have_what_the_manifest_describes() {
         "set eventual"
     );
     assert_eq!(
-        distinct(&plan, |cell| Premise::of(cell, &plan.goals.cells[0]).in_words()),
+        distinct(&plan, |cell| Precondition::of(cell, &plan.goals.cells[0]).in_words()),
         "1 node 5 nodes `set`"
     );
 }
