@@ -17,7 +17,7 @@ use record::aggregate::shard::{Group, Shard, Symptoms};
 use record::aggregate::signature::Signature;
 use record::results::Cause;
 
-/// Puts `groups` with one cause together, the one with the most runs first. One that has only got the faults of another comes later.
+/// Puts `groups` with one cause together, the one with the most runs first. Those that were reproduced with another one's faults come last.
 pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<Vec<&'a Group>> {
     let mut causes: Vec<Vec<&Group>> = Vec::new();
     for group in groups {
@@ -40,7 +40,7 @@ pub(crate) fn possible_causes(group: &Group, run: &Symptoms, shard: &Shard) -> B
         let shrunk = other.shrunk.as_ref().filter(|shrunk| shrunk.same_faults_as.is_none())?;
         let needed = shrunk.nemeses.as_ref()?;
         let signature = &other.failure.signature;
-        // It says nothing about two failures that neither needs a fault.
+        // Needing no fault is no evidence of a common cause.
         let fits = !needed.is_empty() && needed.is_subset(&run.nemeses);
         (fits && signature.system() == group.failure.signature.system())
             .then(|| (signature.clone(), shrunk.record.clone()))
