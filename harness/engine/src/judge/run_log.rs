@@ -59,6 +59,9 @@ pub struct SystemFacts {
     /// See [`System::may_never_communicate`](contract::System::may_never_communicate).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_never_communicate: bool,
+    /// See [`System::detector`](contract::System::detector). Earlier versions did not write it.
+    #[serde(default, with = "nanoseconds")]
+    pub(crate) detector: Duration,
 }
 
 impl Test<SystemFacts> {
@@ -127,6 +130,7 @@ impl SystemFacts {
             availability: test.system.availability(),
             has_manifest: test.system.manifest().is_some(),
             may_never_communicate: test.system.may_never_communicate(),
+            detector: test.system.detector(),
         }
     }
 }

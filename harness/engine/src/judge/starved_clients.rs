@@ -21,7 +21,10 @@ use crate::generator::is_read;
 const WAIT_MIN: Duration = Duration::from_secs(2);
 
 /// Time after a fault in which connections may still recover from it.
-const SETTLING: Duration = Duration::from_secs(2);
+const SETTLING_MIN: Duration = Duration::from_secs(2);
+
+/// A node that is back may need so many timeouts of the failure detector to find its primary, and may drop requests until then.
+const SETTLING_DETECTORS: u32 = 2;
 
 /// The wait is divided into this many parts. The other clients count as answered if one of them was answered in each part.
 const PARTS: u64 = 4;
@@ -58,10 +61,11 @@ pub(super) fn clients(Facts { test, history, observations }: Facts<'_>) -> Check
         return Check::found(Cause::Unavailable, []);
     }
     let conditions = test.conditions.unwrap_or_default();
+    let settling = test.system.detector.saturating_mul(SETTLING_DETECTORS).max(SETTLING_MIN);
     let forgotten = history.operations().iter().filter_map(|operation| {
         let Ending::Info { .. } = operation.ending else { return None };
         let end = operation.completed?;
-        let quiet = quiet_since(observations, end).max(operation.call);
+        let quiet = quiet_since(observations, end, settling).max(operation.call);
         let is_forgotten = quiet < end
             && WAIT_MIN + conditions.stall()
                 <= busy::time_left(&observations.starvations, &busy::period(quiet, end))
@@ -74,12 +78,11 @@ pub(super) fn clients(Facts { test, history, observations }: Facts<'_>) -> Check
 
 /// Since when connections have had the time to recover from every fault before `end`. TCP retransmits with exponential backoff, so a
 /// connection may be silent for as long as the fault lasted.
-fn quiet_since(observations: &Observations, end: Time) -> Time {
+fn quiet_since(observations: &Observations, end: Time, settling: Duration) -> Time {
     let before =
         observations.faults.iter().filter(|fault| fault.skipped.is_none() && fault.begin_ns <= end.0);
-    let recovered =
-        before.map(|fault| fault.end_ns + fault.end_ns.saturating_sub(fault.begin_ns) + nanos(SETTLING));
-    Time(recovered.max().unwrap_or(0))
+    let reconnected = before.map(|fault| fault.end_ns + fault.end_ns.saturating_sub(fault.begin_ns));
+    Time(reconnected.max().map_or(0, |time| time.saturating_add(nanos(settling))))
 }
 
 /// Whether operations of the same kind were called and answered in each part of the wait.
@@ -111,11 +114,17 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::config::test::Test;
     use crate::fixtures::{self, MS, timeout};
+    use crate::judge::run_log::SystemFacts;
 
     /// Client 9 calls an append at 5 s and gives up at 8 s. Client 1 reads every 100 ms, and client 2 appends as often until `others_until_ms`.
     /// The `pause` of a node is in milliseconds, too.
     fn check(others_until_ms: u64, pause: Option<[u64; 2]>) -> Verdict {
+        check_with(&fixtures::judged("pb"), others_until_ms, pause)
+    }
+
+    fn check_with(test: &Test<SystemFacts>, others_until_ms: u64, pause: Option<[u64; 2]>) -> Verdict {
         let read = |ms| ([ms, ms + 1], 1, Function::Read, "k", json!(null), Outcome::Ok(json!([])));
         let append = |ms| ([ms, ms + 1], 2, Function::Append, "k", json!(ms), Outcome::Ok(json!(ms)));
         let others = (0..12_000).step_by(100).map(read).chain((0..others_until_ms).step_by(100).map(append));
@@ -134,7 +143,7 @@ mod tests {
         };
         let observations =
             &Observations { faults: Vec::from_iter(pause.map(fault)), ..Observations::default() };
-        clients(Facts { test: &fixtures::judged("pb"), history, observations }).verdict
+        clients(Facts { test, history, observations }).verdict
     }
 
     #[test]
@@ -152,5 +161,13 @@ mod tests {
         let called_during_a_fault = check(12_000, Some([2_000, 2_500]));
         assert!(matches!(called_during_a_fault, Verdict::Invalid(_)), "it waited long after the fault");
         assert_eq!(check(6_000, None), Verdict::Valid, "reads alone are not enough");
+    }
+
+    #[test]
+    fn a_system_with_slow_elections_has_longer_to_settle_after_a_fault() {
+        let mut test = fixtures::judged("pb");
+        test.system.detector = Duration::from_secs(5);
+        assert_eq!(check_with(&test, 12_000, Some([2_000, 2_500])), Verdict::Valid);
+        assert!(matches!(check_with(&test, 12_000, None), Verdict::Invalid(_)), "there was no fault");
     }
 }
