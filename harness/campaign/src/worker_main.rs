@@ -157,7 +157,7 @@ impl Worker<'_> {
     }
 
     /// Of this process, of all that it has started, and of the programs that they have simulated.
-    fn cpu_time(&mut self) -> io::Result<Duration> {
+    fn cpu_time(&self) -> io::Result<Duration> {
         let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
         let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
         let children = Duration::from_micros(
