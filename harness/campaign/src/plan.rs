@@ -10,12 +10,13 @@ use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
 use record::text::quoting::shell;
 use serde::{Deserialize, Serialize, de};
-use trials::config::test::{COMMIT, SAME_START_STEP, SEEDS_PER_START, WorldKind};
+use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
 use twox_hash::XxHash64;
 
 use crate::canary::Canary;
 use crate::known::Known;
+use crate::search::seeds;
 
 /// What a campaign is to do.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -183,18 +184,13 @@ impl Plan {
         self.first_seed.wrapping_add(index * self.shards + shard)
     }
 
-    /// The same for this `cell`. Most cells of a search get only one run, so each has other seeds. Those of one workload share their
-    /// starts.
+    /// The same for this `cell`, which may be that of a search.
     pub(crate) fn seed_in(&self, cell: usize, shard: u64, index: u64) -> u64 {
-        if !self.goals.cells[cell].is_of_search {
-            return self.seed(shard, index);
+        if self.goals.cells[cell].is_of_search {
+            seeds::seed(self, cell, index * self.shards + shard)
+        } else {
+            self.seed(shard, index)
         }
-        let workloads = self.goals.cells[..=cell].chunk_by(|one, next| one.workload == next.workload).count();
-        let cell = cell as u64;
-        let number = index * self.shards + shard;
-        let starts_before = workloads as u64 - 1 + number / SEEDS_PER_START;
-        let start = self.first_seed.wrapping_add(starts_before).wrapping_mul(SEEDS_PER_START);
-        start.wrapping_add(cell * SAME_START_STEP + (cell + number) % SEEDS_PER_START)
     }
 
     /// The search for `expected`, whose seeds count from the first one of the campaign.

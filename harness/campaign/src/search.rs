@@ -1,10 +1,11 @@
 //! A search: many small cells of one system, which differ in their workload, their faults, their nodes and their load.
 //!
-//! [`cells`] generates them for the plan. There are more than any budget can try, so [`choice`] decides which one runs next. It knows
-//! only the results of the shard, so a search can be continued like any other campaign.
+//! [`cells`] generates them for the plan. There are more than any budget can try, so [`choice`] decides which one runs next. It needs
+//! only the results of the shard, so a search can be continued like any other campaign. It then forgets which branches it has made.
 
 pub(crate) mod cells;
 pub(crate) mod choice;
+pub(crate) mod seeds;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -37,7 +37,7 @@ const MAIN_WORKLOADS: usize = 2;
 const FAULT_SETS: [(&str, f64); 18] = [
     ("partition", 3.0),
     ("power", 3.0),
-    ("kill", 1.5),
+    ("kill", 2.0),
     (ELECTION_FAULTS, 8.0),
     ("upgrade,kill", 3.0),
     ("action,kill,power", 3.0),

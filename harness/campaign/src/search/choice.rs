@@ -2,8 +2,10 @@
 //!
 //! Each gets CPU time by its weight. That weight falls as its runs fail, because those failures have been found, and may hide others.
 //! A set of faults is taken to fail as often as any of its subsets does, or as all sets do that have what a shrunk failure needs.
+//! Branches at new moments do not count against the share of a set, so a set gets more time for as long as it reaches any.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use record::aggregate::shard::{Group, Shard};
 
@@ -14,13 +16,19 @@ use crate::plan::Plan;
 /// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
 const RUNS_PER_START: u64 = 3;
 
+/// In the second half of its budget, a search gives a nemesis up to so many runs, until one with a verdict has had its faults.
+const RUNS_PER_UNTRIED_NEMESIS: u64 = 6;
+
 /// A search that is in progress.
 pub(crate) struct Progress<'a> {
     pub(crate) plan: &'a Plan,
     pub(crate) shard: &'a Shard,
     pub(crate) workers: u64,
+    pub(crate) spent: Duration,
     /// The number of runs of a cell, those in progress included.
     pub(crate) begun: &'a dyn Fn(usize) -> u64,
+    /// The number of branches of a cell that were the first of their kind.
+    pub(crate) new_branches: &'a dyn Fn(usize) -> u64,
 }
 
 /// What some cells have got so far.
@@ -32,6 +40,8 @@ struct Usage {
     begun: u64,
     finished: u64,
     cpu_s: f64,
+    /// The part of that time which did not go to branches of a new kind.
+    charged_s: f64,
     /// The finished runs and their branches, and those of them that were not valid.
     trials: u64,
     failed: u64,
@@ -59,18 +69,24 @@ pub(crate) fn next_cell(
     let loads = sums(&usages, load_of);
     let begun = usages.iter().filter(|usage| 0 < usage.begun);
     let begun_nemeses = BTreeSet::from_iter(begun.flat_map(|usage| nemeses(cell_of(usage))));
-    let usual_cost_s = usages.iter().copied().reduce(Usage::and)?.cost_s().unwrap_or(1.0);
-    let cost_s = |usage: Usage| usage.cost_s().unwrap_or(usual_cost_s);
+    let overdue_nemeses = overdue_nemeses(search, &usages, progress);
+    let all = usages.iter().copied().reduce(Usage::and)?;
+    let usual_cost_s = all.cost_s().unwrap_or(1.0);
+    let charge_s = |usage: Usage| usage.charge_s().or(all.charge_s()).unwrap_or(1.0);
+    let budget = progress.plan.goals.budget.unwrap_or(Duration::MAX);
+    let cpu_budget_s = budget.as_secs_f64() * progress.workers as f64;
     let seed = progress.plan.first_seed;
     let runs_per_turn = RUNS_PER_START * progress.workers;
     let nodes = |usage: &Usage| start_of(usage).nodes.map_or(USUAL_NODES as f64, |nodes| nodes as f64);
     let weights_left = weights_left(&fault_sets, progress.shard);
     let start_rank = |start: Usage| {
-        if !start.begun.is_multiple_of(runs_per_turn) {
+        let cost_s = start.cost_s().unwrap_or_else(|| usual_cost_s * nodes(&start) / nodes(&usages[0]));
+        // In a slow system, one turn can take longer than the whole share of a start.
+        let has_time = start.begun as f64 * cost_s < cpu_budget_s * start.weight / all.weight;
+        if has_time && !start.begun.is_multiple_of(runs_per_turn) {
             return 0.0;
         }
-        let turns = (start.begun / runs_per_turn) as f64 + 0.5;
-        let cost_s = start.cost_s().unwrap_or_else(|| usual_cost_s * nodes(&start) / nodes(&usages[0]));
+        let turns = start.begun.div_ceil(runs_per_turn) as f64 + 0.5;
         turns * cost_s / (start.weight * start.weight_left())
     };
     let rank = |usage: &Usage| {
@@ -81,8 +97,13 @@ pub(crate) fn next_cell(
         // Every nemesis is tried at once, with the first and cheapest load, and if possible without faults that are known to fail.
         let [of_faults, of_load] = if nemeses(cell_of(usage)).any(|name| !begun_nemeses.contains(name)) {
             [-weight_left, 0.0]
+        } else if nemeses(cell_of(usage)).any(|name| overdue_nemeses.contains(name)) {
+            // A short run may end before the system has recovered from its first fault.
+            let time_limit = cell_of(usage).settings.time_limit.unwrap_or_default();
+            [-weight_left, -time_limit.as_secs_f64()]
         } else {
-            [here.due(cost_s(faults), seed) / weight_left, usage.due(cost_s(loads[&load_of(usage)]), seed)]
+            let load = loads[&load_of(usage)];
+            [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
         [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
@@ -98,6 +119,20 @@ pub(crate) fn next_cell(
     ranked
         .min_by(|one, other| one.0.partial_cmp(&other.0).expect("weights are positive"))
         .map(|(_, cell)| cell)
+}
+
+/// The nemeses that should run now, because the search would be unknown without them.
+fn overdue_nemeses<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a>) -> BTreeSet<&'a str> {
+    let Progress { plan, spent, .. } = *progress;
+    if plan.goals.budget.is_none_or(|budget| spent < budget / 2) {
+        return BTreeSet::new();
+    }
+    let needs_run = |name: &&str| {
+        let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == *name);
+        let usage = usages.iter().copied().filter(has_it).reduce(Usage::and).unwrap_or_default();
+        usage.begun == usage.finished && usage.begun < RUNS_PER_UNTRIED_NEMESIS
+    };
+    search.untried_nemeses(plan).into_iter().filter(needs_run).collect()
 }
 
 /// The factor by which the weight of each set of faults has fallen.
@@ -130,7 +165,7 @@ fn sums<K: Ord>(usages: &[Usage], key: impl Fn(&Usage) -> K) -> BTreeMap<K, Usag
 }
 
 impl Usage {
-    fn of(cell: usize, Progress { plan, shard, begun, .. }: &Progress<'_>) -> Self {
+    fn of(cell: usize, Progress { plan, shard, begun, new_branches, .. }: &Progress<'_>) -> Self {
         let counts = &shard.cells[cell];
         let trials = counts.runs + counts.branches;
         let runs = |group: &Group| group.runs.get(&cell).copied();
@@ -142,6 +177,7 @@ impl Usage {
             begun: begun(cell),
             finished: counts.runs,
             cpu_s: counts.cpu_s,
+            charged_s: counts.cpu_s * trials.saturating_sub(new_branches(cell)) as f64 / trials.max(1) as f64,
             trials,
             failed: failed.min(trials),
             invalid: invalid.min(trials),
@@ -155,6 +191,7 @@ impl Usage {
             begun: self.begun + other.begun,
             finished: self.finished + other.finished,
             cpu_s: self.cpu_s + other.cpu_s,
+            charged_s: self.charged_s + other.charged_s,
             trials: self.trials + other.trials,
             failed: self.failed + other.failed,
             invalid: self.invalid + other.invalid,
@@ -166,15 +203,20 @@ impl Usage {
         (0.0 < self.cpu_s).then(|| self.cpu_s / self.finished as f64)
     }
 
-    /// The CPU time for each unit of its weight, with a part of its next run. A run that has not ended is taken to cost `cost_s`.
+    /// The part of that which counts against its share.
+    fn charge_s(self) -> Option<f64> {
+        (0.0 < self.charged_s).then(|| self.charged_s / self.finished as f64)
+    }
+
+    /// The charged time for each unit of its weight, with a part of its next run. A run that has not ended counts as `charge_s`.
     ///
     /// That part depends on the cell and the `seed` of the search. If all of the run counted, no short search would get to a cell of low
     /// weight.
-    fn due(self, cost_s: f64, seed: u64) -> f64 {
+    fn due(self, charge_s: f64, seed: u64) -> f64 {
         const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
         let part = ((self.first as f64 + f64::from(seed as u32)) * GOLDEN_RATIO).fract();
         let unfinished = self.begun.saturating_sub(self.finished) as f64;
-        (self.cpu_s + (unfinished + part) * cost_s) / self.weight
+        (self.charged_s + (unfinished + part) * charge_s) / self.weight
     }
 
     /// The factor by which its weight has fallen: the square of the share of its trials that were valid.

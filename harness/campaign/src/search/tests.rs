@@ -1,3 +1,6 @@
+use std::time::Duration;
+
+use nemesis_policy::reactive::Focus;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
@@ -22,6 +25,67 @@ fn plan(keys: &str, options: &str) -> Plan {
     Plan { id: None, goals, regressions: Vec::new(), first_seed: 1, shards: 1, program, commits }
 }
 
+/// A system whose runs are only counted.
+struct Model<'a> {
+    /// Why a run of a cell is not valid, if it is not.
+    cause: &'a dyn Fn(&Cell) -> Option<Cause>,
+    /// Whether a run of a cell has no fault of this nemesis.
+    lacks: &'a dyn Fn(&Cell, &str) -> bool,
+    cost_s: &'a dyn Fn(&Cell) -> f64,
+    /// The number of branches of a run of a cell, and how many of those are of a new kind.
+    branches: &'a dyn Fn(&Cell) -> u64,
+    new_branches: &'a dyn Fn(&Cell) -> u64,
+}
+
+impl Model<'_> {
+    /// Each run is valid, has all its faults and no branch, and takes a second.
+    const PLAIN: Self = Self {
+        cause: &|_| None,
+        lacks: &|_, _| false,
+        cost_s: &|_| 1.0,
+        branches: &|_| 0,
+        new_branches: &|_| 0,
+    };
+
+    /// Makes so many `runs` with two workers.
+    fn search(&self, plan: &Plan, runs: u64) -> Summary {
+        let cells = &plan.goals.cells;
+        let mut shard = Shard { finished: true, ..Shard::new(cells.len()) };
+        for seed in 0..runs {
+            let search = Search::all(plan, &shard).remove(0);
+            let begun = &|cell: usize| shard.cells[cell].runs;
+            let progress = choice::Progress {
+                spent: Duration::from_secs_f64(shard.sum().cpu_s / 2.0),
+                new_branches: &|cell| begun(cell) * (self.new_branches)(&cells[cell]),
+                ..at_start(plan, &shard, begun)
+            };
+            let Some(cell) = choice::next_cell(&search, &progress, |_| true) else {
+                break;
+            };
+            shard.add(cell, self.run(&cells[cell], seed));
+        }
+        Summary::new(plan.clone(), shard, BTreeMap::new())
+    }
+
+    fn run(&self, cell: &Cell, seed: u64) -> Outcome {
+        let cause = (self.cause)(cell);
+        let verdict = match cause {
+            None => VerdictKind::Valid,
+            Some(Cause::Violation) => VerdictKind::Invalid,
+            Some(_) => VerdictKind::Unknown,
+        };
+        let unused = nemeses(cell).filter(|name| (self.lacks)(cell, name));
+        let not_exercised = unused.map(|name| CoverageGap::UnusedNemesis(name).minor()).collect();
+        let results =
+            Results { system: "kv".to_owned(), seed, verdict, cause, not_exercised, ..Results::default() };
+        Outcome { cpu_s: (self.cost_s)(cell), branches: (self.branches)(cell), ..Outcome::of(&results, None) }
+    }
+}
+
+fn at_start<'a>(plan: &'a Plan, shard: &'a Shard, begun: &'a dyn Fn(usize) -> u64) -> choice::Progress<'a> {
+    choice::Progress { plan, shard, workers: 2, spent: Duration::ZERO, begun, new_branches: &|_| 0 }
+}
+
 /// Makes so many `runs` of a second each. They are valid, or fail with the cause that `system` gives.
 fn search(plan: &Plan, runs: u64, system: impl Fn(&Cell) -> Option<Cause>) -> Summary {
     search_without("", plan, runs, system)
@@ -29,27 +93,7 @@ fn search(plan: &Plan, runs: u64, system: impl Fn(&Cell) -> Option<Cause>) -> Su
 
 /// The same, where no run has a fault of the nemesis that is `missing`.
 fn search_without(missing: &str, plan: &Plan, runs: u64, system: impl Fn(&Cell) -> Option<Cause>) -> Summary {
-    let mut shard = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
-    for seed in 0..runs {
-        let search = Search::all(plan, &shard).remove(0);
-        let progress =
-            choice::Progress { plan, shard: &shard, workers: 2, begun: &|cell| shard.cells[cell].runs };
-        let Some(cell) = choice::next_cell(&search, &progress, |_| true) else {
-            break;
-        };
-        let cause = system(&plan.goals.cells[cell]);
-        let verdict = match cause {
-            None => VerdictKind::Valid,
-            Some(Cause::Violation) => VerdictKind::Invalid,
-            Some(_) => VerdictKind::Unknown,
-        };
-        let unused = nemeses(&plan.goals.cells[cell]).filter(|name| *name == missing);
-        let not_exercised = unused.map(|name| CoverageGap::UnusedNemesis(name).minor()).collect();
-        let results =
-            Results { system: "kv".to_owned(), seed, verdict, cause, not_exercised, ..Results::default() };
-        shard.add(cell, Outcome { cpu_s: 1.0, ..Outcome::of(&results, None) });
-    }
-    Summary::new(plan.clone(), shard, BTreeMap::new())
+    Model { cause: &system, lacks: &|_, name| name == missing, ..Model::PLAIN }.search(plan, runs)
 }
 
 fn runs_with(summary: &Summary, has: impl Fn(&Cell) -> bool) -> u64 {
@@ -169,6 +213,56 @@ fn the_cells_of_a_workload_share_a_start_that_no_other_has() {
     assert_eq!(starts, [("append".to_owned(), 1), ("register".to_owned(), 2)].into());
 }
 
+/// Where the first 40 runs of the first cell with this set of faults branch. No two of them have the same seed.
+fn foci(plan: &Plan, set: &str) -> [usize; 3] {
+    let cell = plan.goals.cells.iter().position(|cell| cell.settings.nemesis == set);
+    let cell = cell.expect("a search has this set");
+    let seeds = BTreeSet::from_iter((0..40).map(|index| plan.seed_in(cell, 0, index)));
+    [None, Some(Focus::Any), Some(Focus::BareQuorum)]
+        .map(|focus| seeds.iter().filter(|seed| Focus::of(**seed) == focus).count())
+}
+
+#[test]
+fn crashes_by_themselves_always_branch_unless_no_other_set_has_them() {
+    let usual = plan("", "");
+    assert_eq!(foci(&usual, "kill"), [0, 0, 40]);
+    assert_eq!(foci(&usual, "power"), [0, 20, 20]);
+    assert_eq!(foci(&usual, "kill,pause"), [20, 10, 10]);
+    assert_eq!(foci(&plan("", "nemesis = 'kill'"), "kill"), [20, 10, 10]);
+}
+
+#[test]
+fn faults_get_more_time_only_while_their_branches_reach_new_moments() {
+    let plan = plan("", "");
+    let is_kill = |cell: &Cell| cell.settings.nemesis == "kill";
+    let branches = &|cell: &Cell| if is_kill(cell) { 4 } else { 0 };
+    let runs_of_kill = |model: Model<'_>| runs_with(&model.search(&plan, 200), is_kill);
+    let usual = runs_of_kill(Model::PLAIN);
+    assert_eq!(runs_of_kill(Model { branches, ..Model::PLAIN }), usual);
+    let with_new = runs_of_kill(Model { branches, new_branches: branches, ..Model::PLAIN });
+    assert!(3 * usual < with_new, "{with_new} and {usual}");
+}
+
+#[test]
+fn a_single_node_gets_no_more_than_its_share_of_a_slow_system() {
+    let mut plan = plan("", "workload = 'append'");
+    plan.goals.budget = Some(Duration::from_mins(10));
+    let summary = Model { cost_s: &|_| 50.0, ..Model::PLAIN }.search(&plan, 24);
+    let has_one_node = |cell: &Cell| cell.settings.nodes.is_some_and(|nodes| nodes.get() == 1);
+    assert_eq!(runs_with(&summary, has_one_node), 4);
+}
+
+#[test]
+fn a_fault_that_short_runs_do_not_test_gets_a_long_one_before_the_budget_ends() {
+    let mut plan = plan("", "");
+    plan.goals.budget = Some(Duration::from_mins(10));
+    let short = plan.goals.cells[0].settings.time_limit;
+    let is_too_short = |cell: &Cell| cell.settings.nemesis == "disk" && cell.settings.time_limit == short;
+    let cause = &|cell: &Cell| is_too_short(cell).then_some(Cause::Vacuous);
+    let summary = Model { cause, cost_s: &|_| 20.0, ..Model::PLAIN }.search(&plan, 60);
+    assert_eq!(summary.exit_code, VALID, "{:?}", summary.unfulfilled);
+}
+
 #[test]
 fn faults_that_keep_failing_give_their_time_to_others() {
     let plan = plan("", "");
@@ -204,11 +298,7 @@ fn only_one_worker_finds_out_whether_another_number_of_nodes_starts() {
         |cell: usize| plan.goals.cells[cell].settings.nodes.is_some_and(|nodes| nodes.get() == 1);
     let next_beside = |running: Option<usize>| {
         let begun = &|cell| u64::from(running == Some(cell));
-        choice::next_cell(
-            &search,
-            &choice::Progress { plan: &plan, shard: &shard, workers: 2, begun },
-            has_one_node,
-        )
+        choice::next_cell(&search, &at_start(&plan, &shard, begun), has_one_node)
     };
     let first = next_beside(None).expect("a search has cells with one node");
     assert_eq!(next_beside(Some(first)), None);
@@ -291,8 +381,8 @@ fn a_search_avoids_what_a_shrunk_failure_needs() {
     let plan = plan("", "");
     let first_with = |shard: &Shard, name| {
         let search = Search::all(&plan, shard).remove(0);
-        let progress =
-            choice::Progress { plan: &plan, shard, workers: 2, begun: &|cell| shard.cells[cell].runs };
+        let begun = &|cell: usize| shard.cells[cell].runs;
+        let progress = at_start(&plan, shard, begun);
         let has_name = |cell: usize| nemeses(&plan.goals.cells[cell]).any(|own| own == name);
         let cell = choice::next_cell(&search, &progress, has_name).expect("a cell has that nemesis");
         plan.goals.cells[cell].settings.nemesis.clone()

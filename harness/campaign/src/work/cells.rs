@@ -23,6 +23,7 @@ use crate::plan::{Cell, Goals};
 use crate::pool::Scheduler;
 use crate::search::choice::{self, Progress};
 use crate::search::chosen_nemeses;
+use crate::search::seeds::Seeds;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
@@ -54,6 +55,8 @@ struct Queue {
     lost: Duration,
     /// The number of their branches of each kind, in this process.
     branches: BTreeMap<String, u64>,
+    /// How many of those were the first of their kind in the search.
+    new_branches: u64,
 }
 
 pub(super) enum Purpose {
@@ -76,7 +79,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             let begun = work.shard.cells[index].runs;
             let planned = plan.runs(cell, work.number).unwrap_or(u64::MAX);
             let runs = RunQueue::new(begun..planned);
-            (index, Queue { runs, begun, lost: Duration::ZERO, branches: BTreeMap::new() })
+            (index, Queue { runs, begun, lost: Duration::ZERO, branches: BTreeMap::new(), new_branches: 0 })
         };
         let cells = plan.goals.cells.iter().enumerate();
         let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
@@ -139,12 +142,18 @@ impl<'a, 'b> Cells<'a, 'b> {
         let is_alike =
             |other: &Cell| other.system == cell.system && other.settings.nodes == cell.settings.nodes;
         let queues = self.queues.iter().filter(|(other, _)| is_alike(&plan.goals.cells[**other]));
+        let runs = queues.clone().map(|(_, queue)| queue.begun).sum();
         let mut branches = BTreeMap::new();
         for (kind, count) in queues.flat_map(|(_, queue)| &queue.branches) {
             *branches.entry(kind.clone()).or_default() += count;
         }
         let found = shard.failures.iter().filter(|(_, group)| group.is_invalid());
-        SearchMemory { failures: found.map(|(signature, _)| signature.clone()).collect(), branches }
+        SearchMemory {
+            failures: found.map(|(signature, _)| signature.clone()).collect(),
+            branches,
+            runs,
+            is_for_branches: Seeds::of(cell, plan) != Seeds::All,
+        }
     }
 
     /// The time spent on `part` divided by its weight, and the cell that it would run next.
@@ -167,8 +176,14 @@ impl<'a, 'b> Cells<'a, 'b> {
         let cell = match part {
             Part::Cell(cell) => is_eligible(*cell).then_some(*cell)?,
             Part::Search(search) => {
-                let begun = &|cell| self.queues[&cell].begun;
-                let progress = Progress { plan, shard, workers: self.runs_max as u64, begun };
+                let progress = Progress {
+                    plan,
+                    shard,
+                    workers: self.runs_max as u64,
+                    spent: self.work.spent(),
+                    begun: &|cell| self.queues[&cell].begun,
+                    new_branches: &|cell| self.queues[&cell].new_branches,
+                };
                 choice::next_cell(search, &progress, is_eligible)?
             }
         };
@@ -186,16 +201,19 @@ impl<'a, 'b> Cells<'a, 'b> {
 
     fn count(&mut self, Run { cell, index, began }: Run, answer: Answer) {
         let is_over = self.is_over();
+        let of_plan = &self.work.plan.goals.cells[cell];
+        let earlier = if of_plan.is_of_search { self.memory_for(of_plan).branches } else { BTreeMap::new() };
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
         let seed = plan.seed_in(cell, *number, index);
-        let Queue { runs, lost, branches, .. } =
+        let Queue { runs, lost, branches, new_branches, .. } =
             self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);
         }
         let mut outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason));
         for kind in outcome.branch_kinds.drain(..) {
+            *new_branches += u64::from(!earlier.contains_key(&kind));
             *branches.entry(kind).or_default() += 1;
         }
         outcome.failures_mut().for_each(|failure| failure.nemeses = chosen_nemeses(&plan.goals.cells[cell]));

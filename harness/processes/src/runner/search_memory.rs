@@ -22,6 +22,11 @@ pub struct SearchMemory {
     pub failures: BTreeSet<Signature>,
     /// The number of branches of each kind.
     pub branches: BTreeMap<String, u64>,
+    /// The number of runs from which those were made.
+    pub runs: u64,
+    /// Whether this run is made for its branches. It takes every new kind, and repeats each up to half the square root of `runs`
+    /// times. So a slow system gets to the later moments first.
+    pub is_for_branches: bool,
 }
 
 impl SearchMemory {
@@ -29,9 +34,16 @@ impl SearchMemory {
     pub fn wants_branch(&self, kind: &str, taken: &[String], time_limit: Duration) -> bool {
         let repeated = taken.iter().filter(|kind| self.branches.contains_key(*kind)).count() as u32;
         let new = taken.len() as u32 - repeated;
-        let Some(count) = self.branches.get(kind) else { return TIME_PER_NEW_KIND * new < time_limit };
-        let is_above_average = self.branches.values().sum::<u64>() < count * self.branches.len() as u64;
-        !is_above_average && TIME_PER_REPETITION * repeated < time_limit
+        match (self.branches.get(kind), self.is_for_branches) {
+            (None, true) => true,
+            (None, false) => TIME_PER_NEW_KIND * new < time_limit,
+            (Some(count), true) => *count < self.runs.isqrt() / 2,
+            (Some(count), false) => {
+                let total: u64 = self.branches.values().sum();
+                let is_above_average = total < count * self.branches.len() as u64;
+                !is_above_average && TIME_PER_REPETITION * repeated < time_limit
+            }
+        }
     }
 }
 
@@ -40,8 +52,7 @@ mod tests {
     use super::*;
 
     /// The branches of so many runs of 6 s, each of which offers the kinds `a` to `e`.
-    fn branches_of(runs: usize) -> Vec<String> {
-        let mut memory = SearchMemory::default();
+    fn branches_of(runs: usize, mut memory: SearchMemory) -> Vec<String> {
         let run = |_| {
             let mut taken = Vec::new();
             for kind in ["a", "b", "c", "d", "e"] {
@@ -50,6 +61,7 @@ mod tests {
                 }
             }
             taken.iter().for_each(|kind| *memory.branches.entry(kind.clone()).or_default() += 1);
+            memory.runs += 1;
             taken.concat()
         };
         (0..runs).map(run).collect()
@@ -57,6 +69,14 @@ mod tests {
 
     #[test]
     fn later_runs_reach_later_moments_and_then_repeat_each_in_turn() {
-        assert_eq!(branches_of(8), ["ab", "acd", "be", "c", "d", "e", "a", "b"]);
+        assert_eq!(branches_of(8, SearchMemory::default()), ["ab", "acd", "be", "c", "d", "e", "a", "b"]);
+    }
+
+    #[test]
+    fn runs_that_are_made_for_their_branches_go_on_repeating_although_other_kinds_are_rare() {
+        let branches = [("rare".to_owned(), 1)].into();
+        let memory = SearchMemory { branches, is_for_branches: true, ..SearchMemory::default() };
+        let runs = branches_of(40, memory).into_iter().enumerate().filter(|(_, kinds)| !kinds.is_empty());
+        assert_eq!(Vec::from_iter(runs), [0, 16, 36].map(|run| (run, "abcde".to_owned())));
     }
 }
