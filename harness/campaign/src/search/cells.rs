@@ -82,7 +82,7 @@ const CLIENT_FAULTS_WEIGHT: f64 = 1.5;
 pub(super) const USUAL_NODES: usize = 3;
 
 /// The weight of a single node and that of two more nodes, compared with the usual number.
-const ONE_NODE_WEIGHT: f64 = 0.2;
+const ONE_NODE_WEIGHT: f64 = 0.18;
 const MORE_NODES_WEIGHT: f64 = 0.15;
 
 /// A short run lasts for this time, and for so many timeouts of the failure detector.

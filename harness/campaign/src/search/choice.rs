@@ -97,15 +97,15 @@ pub(crate) fn next_cell(
         // Every nemesis is tried at once, with the first and cheapest load, and if possible without faults that are known to fail.
         let [of_faults, of_load] = if nemeses(cell_of(usage)).any(|name| !begun_nemeses.contains(name)) {
             [-weight_left, 0.0]
-        } else if nemeses(cell_of(usage)).any(|name| overdue_nemeses.contains(name)) {
-            // A short run may end before the system has recovered from its first fault.
-            let time_limit = cell_of(usage).settings.time_limit.unwrap_or_default();
-            [-weight_left, -time_limit.as_secs_f64()]
         } else {
             let load = loads[&load_of(usage)];
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
-        [start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
+        // A short run may end before the system has recovered from its first fault, so the longest ones come first.
+        let is_overdue = nemeses(cell_of(usage)).any(|name| overdue_nemeses.contains(name));
+        let time_limit = cell_of(usage).settings.time_limit.unwrap_or_default();
+        let of_urgency = if is_overdue { -time_limit.as_secs_f64() } else { 0.0 };
+        [of_urgency, start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
     let precondition_of = |usage: &Usage| search.precondition_of(usage.first, progress.plan);
     let preconditions = sums(&usages, precondition_of);
