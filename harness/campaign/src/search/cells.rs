@@ -81,7 +81,8 @@ const CLIENT_FAULTS_WEIGHT: f64 = 1.5;
 /// Only a group of this size is also tested with one node, and with two more.
 pub(super) const USUAL_NODES: usize = 3;
 
-/// The weight of a single node and that of two more nodes, compared with the usual number.
+/// The weight of a single node and that of two more nodes, compared with the usual number. At 0.2, the first turn of a single node would
+/// tie with that of the second workload.
 const ONE_NODE_WEIGHT: f64 = 0.18;
 const MORE_NODES_WEIGHT: f64 = 0.15;
 

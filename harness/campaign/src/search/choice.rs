@@ -40,7 +40,7 @@ struct Usage {
     begun: u64,
     finished: u64,
     cpu_s: f64,
-    /// The part of that time which did not go to branches of a new kind.
+    /// That time without the branches of a new kind, if all trials are taken to cost the same.
     charged_s: f64,
     /// The finished runs and their branches, and those of them that were not valid.
     trials: u64,
