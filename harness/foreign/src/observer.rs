@@ -272,6 +272,7 @@ impl ClusterObserver for ExternalObserver {
         ClusterState {
             primaries: primaries.collect(),
             expendable: running.iter().copied().filter(expendable).collect(),
+            starting: &running - &self.ready,
             service_primaries: &self.primaries - &self.replicas,
             copies: match self.durability {
                 Durability::Durable => BTreeSet::new(),
@@ -357,6 +358,17 @@ mod tests {
         );
         observer.note_death(node);
         assert!(!changes(&mut observer, Source::Stderr, "3"));
+    }
+
+    #[test]
+    fn a_replica_is_starting_until_it_is_ready_and_again_after_a_restart() {
+        let mut observer = observer(Leadership::Unknown, Durability::Durable);
+        let health = Health { running: nodes(&[1, 2]), sound: nodes(&[1, 2]) };
+        let first = NodeId::replica(1);
+        observer.observe(first, &Event::Ready);
+        assert_eq!(observer.cluster_state(&health).starting, nodes(&[2]));
+        observer.observe(first, &Event::Started);
+        assert_eq!(observer.cluster_state(&health).starting, nodes(&[1, 2]));
     }
 
     #[test]

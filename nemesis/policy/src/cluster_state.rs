@@ -15,6 +15,8 @@ pub struct ClusterState {
     pub primaries: BTreeMap<NodeId, String>,
     /// The nodes of which any one may die now without stopping the system, as it claims.
     pub expendable: BTreeSet<NodeId>,
+    /// The replicas that run, but have not become ready since their start. Empty if the world cannot tell.
+    pub starting: BTreeSet<NodeId>,
     /// The services that consider themselves the primary of their role.
     pub service_primaries: BTreeSet<NodeId>,
     /// In a system that keeps its data in memory: the nodes that hold all data. If they all die, the data is lost permanently.

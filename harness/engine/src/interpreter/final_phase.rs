@@ -203,6 +203,14 @@ impl Interpreter<'_> {
         }
     }
 
+    /// Waits until the replicas are ready, at most for the recovery time. One that is still starting cannot replace the primary.
+    fn await_starting_replicas(&mut self) {
+        let begin = self.now();
+        while !self.context.world.cluster().cluster_state().starting.is_empty() && self.should_retry(begin) {
+            self.sleep(TICK);
+        }
+    }
+
     fn kill_primary(&mut self, reads: Reads, load: &dyn Generator) -> io::Result<PrimaryKill> {
         // Without a read afterwards the kill would show nothing.
         if reads.are_answered() || self.context.world.cluster().roster().spares == 0 {
@@ -212,6 +220,7 @@ impl Interpreter<'_> {
         if self.faults.so_far().iter().any(FaultRecord::corrupts_data) {
             return Ok(PrimaryKill::Spared);
         }
+        self.await_starting_replicas();
         if self.must_stop() {
             return Ok(PrimaryKill::NotReached);
         }

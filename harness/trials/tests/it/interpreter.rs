@@ -307,6 +307,27 @@ fn the_final_kill_waits_for_a_primary_that_the_system_can_lose() {
     assert!(ran.world.time_of(&Healed(1)).is_some(), "it is restarted at the end");
 }
 
+/// The time of the final kill, if n1 is starting until `ready_at`.
+fn final_kill_with_replica_ready_at(ready_at: Duration) -> Duration {
+    let state = move |now| {
+        let starting = if now < ready_at { [NodeId::replica(1)].into() } else { BTreeSet::new() };
+        ClusterState { starting, ..cluster_state(&[2], &[1, 2, 3]) }
+    };
+    among(state, Vec::new()).world.time_of(&Injected(1)).expect("it was killed")
+}
+
+#[test]
+fn the_final_kill_waits_for_a_replica_that_is_still_starting() {
+    let at = final_kill_with_replica_ready_at(ms(2_000));
+    assert!((ms(2_000)..ms(2_200)).contains(&at), "{at:?}");
+}
+
+#[test]
+fn a_replica_that_never_becomes_ready_only_delays_the_final_kill() {
+    let delay = final_kill_with_replica_ready_at(Duration::MAX) - final_kill_with_replica_ready_at(ms(0));
+    assert!((RECOVERY..RECOVERY + ms(200)).contains(&delay), "{delay:?}");
+}
+
 #[test]
 fn a_primary_that_the_system_cannot_lose_is_never_killed() {
     let ran = among(|_| cluster_state(&[2], &[1, 3]), Vec::new());
