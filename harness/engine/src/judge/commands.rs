@@ -12,7 +12,7 @@ use record::results::{
 use record::text::duration::nanos;
 use record::{Moment, counted};
 
-use super::validity::stops_all;
+use super::validity::stops_system;
 use super::{Check, Facts, coverage};
 
 /// The most faults that the sentence about a failed command names.
@@ -221,11 +221,11 @@ fn injected(Facts { observations, .. }: Facts<'_>) -> impl Iterator<Item = &Faul
     observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final())
 }
 
-/// As for operations, a fault that stops all replicas counts until the end of the load.
+/// As for operations, a fault that stops the system counts until the end of the load.
 fn is_under_fault(facts @ Facts { test, observations, .. }: Facts<'_>, run: &CommandRun) -> bool {
     injected(facts).any(|fault| {
         let load_end = Moment::after_begin(nanos(observations.load));
-        let end = if stops_all(fault, &test.system.roster.replicas) { load_end } else { fault.end() };
+        let end = if stops_system(fault, &test.system.roster.replicas) { load_end } else { fault.end() };
         fault.begin() < run.end && run.begin < end
     })
 }

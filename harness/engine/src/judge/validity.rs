@@ -21,8 +21,8 @@ use crate::judge::run_log::SystemFacts;
 
 /// Counts what succeeded while faults were active, and says whether that shows anything.
 ///
-/// While all replicas are down, paused or without a working disk, nothing can succeed, and an action or an upgrade may be over between
-/// two operations. What such a fault has done shows afterwards, so for the verdict it counts until the end of the load.
+/// While a fault [stops the system](stops_system), nothing can succeed, and an action or an upgrade may be over between two operations.
+/// What such a fault has done shows afterwards, so for the verdict it counts until the end of the load.
 pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results: &mut Results) -> Check {
     let progress = Progress::of(history, &[windows(observations, |fault| fault.end_ns)]);
     results.under_fault = ok_counts(&progress);
@@ -32,7 +32,7 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
         let load_ns = nanos(observations.load);
         let shown_until = |fault: &FaultRecord| {
             let is_done_by_operator = fault.verified && (fault.is_upgrade() || fault.action_name().is_some());
-            if is_done_by_operator || stops_all(fault, replicas) {
+            if is_done_by_operator || stops_system(fault, replicas) {
                 fault.end_ns.max(load_ns)
             } else {
                 fault.end_ns
@@ -58,10 +58,14 @@ fn windows(observations: &Observations, end_ns: impl Fn(&FaultRecord) -> u64) ->
     WindowSet { name: "faults".to_owned(), windows: windows.collect() }
 }
 
-pub(super) fn stops_all(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
-    let stops =
-        fault.is_kill() || fault.ends_with_power_loss() || fault.is_of(Family::Pause) || fault.stalls_syncs();
-    stops && replicas.iter().all(|replica| fault.nodes.contains(replica))
+/// Whether all `replicas` are down, paused or without a working disk, or no majority of them can sync. A node whose syncs stall still
+/// answers its peers, so even a system that would fail over to a single replica has no reason to do so.
+pub(super) fn stops_system(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
+    let unaffected = replicas.iter().filter(|replica| !fault.nodes.contains(replica)).count();
+    if fault.stalls_syncs() {
+        return 2 * unaffected <= replicas.len();
+    }
+    unaffected == 0 && (fault.is_kill() || fault.ends_with_power_loss() || fault.is_of(Family::Pause))
 }
 
 /// If every fault was skipped, the run shows nothing about them.
@@ -91,4 +95,34 @@ pub(super) fn early_stop(observations: &Observations) -> Option<Check> {
 
 pub(super) fn interruption(observations: &Observations) -> Option<Check> {
     observations.interrupted.then(|| Check::inconclusive(&Inconclusive::Interrupted))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a fault of the first `affected` replicas stops a system of so many `replicas`.
+    fn stops(family: &str, name: &str, affected: usize, replicas: usize) -> bool {
+        let first = |count| Vec::from_iter((1..=count).map(NodeId::replica));
+        let fault = FaultRecord {
+            family: family.to_owned(),
+            fault: name.to_owned(),
+            nodes: first(affected),
+            ..FaultRecord::default()
+        };
+        stops_system(&fault, &first(replicas))
+    }
+
+    #[test]
+    fn a_stalled_sync_stops_a_system_if_no_majority_can_sync() {
+        let stalled = |affected, replicas| stops("disk", "stalled-sync", affected, replicas);
+        assert!(stalled(1, 1) && stalled(1, 2) && stalled(2, 3));
+        assert!(!stalled(0, 2) && !stalled(1, 3) && !stalled(2, 5));
+    }
+
+    #[test]
+    fn a_pause_stops_a_system_only_if_no_replica_is_left() {
+        assert!(stops("pause", "pause", 2, 2));
+        assert!(!stops("pause", "pause", 1, 2) && !stops("pause", "pause", 2, 3));
+    }
 }
