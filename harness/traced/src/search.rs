@@ -35,13 +35,15 @@ use crate::world::TracedWorld;
 /// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
 const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
 
-/// The failures that end the search of a seed.
+/// What ends the search of a seed.
 #[derive(Clone)]
 struct Goal {
     early_stop: EarlyStop,
     search: Option<SearchMemory>,
     /// With `--fail-fast`.
     ends_at_any_failure: bool,
+    /// No branch begins after so much real time.
+    branching_time: Duration,
 }
 
 /// Takes the branches that are offered, until the time is up or one has reached the goal.
@@ -131,11 +133,12 @@ pub(crate) fn explore(
     store: &Store,
     options: &ExploreOptions,
 ) -> io::Result<Explored> {
-    let ExploreOptions { early_stop, search, .. } = options;
+    let ExploreOptions { early_stop, search, branching_time, .. } = options;
     let goal = Goal {
         early_stop: early_stop.clone(),
         search: search.clone(),
         ends_at_any_failure: case.test.fail_fast == FailFast::Any,
+        branching_time: branching_time.unwrap_or(Duration::MAX).min(BRANCHING_TIME_MAX),
     };
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
@@ -175,7 +178,7 @@ fn run_all(
 ) -> io::Result<Trials> {
     simulator.early_stop = goal.early_stop.clone();
     simulator.outputs.move_to(directory)?;
-    let until = machine_time() + BRANCHING_TIME_MAX;
+    let until = machine_time() + goal.branching_time;
     let offers = Offers {
         until,
         goal: goal.clone(),
@@ -219,7 +222,7 @@ fn keep_failures(
     cases: &StoredCases,
     Trials { trunk, branches, branch_kinds, is_cut_short }: Trials,
     store: &Store,
-    ExploreOptions { known, early_stop, search }: &ExploreOptions,
+    ExploreOptions { known, early_stop, search, .. }: &ExploreOptions,
 ) -> io::Result<Explored> {
     let is_new = |results: &Results| Symptoms::of(results).first_beyond(known).is_some();
     let trunk = trunk.map(|trunk| {

@@ -90,7 +90,7 @@ impl<'a> Sweep<'a> {
 
     fn job(&self, seed: u64, early_stop: EarlyStop) -> Job {
         let options = SeedOptions {
-            explore: ExploreOptions { known: self.reported.clone(), early_stop, search: None },
+            explore: ExploreOptions { known: self.reported.clone(), early_stop, ..ExploreOptions::default() },
             is_kept: self.is_last(seed),
             may_be_vacuous: false,
         };

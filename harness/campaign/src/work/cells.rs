@@ -31,6 +31,9 @@ const COST_S: f64 = 0.01;
 /// The least that a run counts for. The CPU time of a short run may be measured as zero.
 const COST_S_MIN: f64 = 0.001;
 
+/// A run of a search begins branches for at most this share of the budget.
+const BRANCHING_SHARE: f64 = 0.25;
+
 /// The runs of all cells of one world.
 pub(super) struct Cells<'a, 'b> {
     world: WorldKind,
@@ -132,6 +135,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             known: shard.failures_before(run, &chosen_nemeses(cell)),
             search: cell.is_of_search.then(|| self.memory_for(cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
+            branching_time: branching_time(&plan.goals, cell),
         };
         SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
     }
@@ -279,6 +283,12 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
     EarlyStop::AtViolationBeyond(shown.chain(known).cloned().collect())
 }
 
+/// In a system that restarts slowly, the branches of the first runs could take the whole budget, and leave most faults untried. Later
+/// runs branch at the moments that are left.
+fn branching_time(goals: &Goals, cell: &Cell) -> Option<Duration> {
+    if cell.is_of_search { goals.budget.map(|budget| budget.mul_f64(BRANCHING_SHARE)) } else { None }
+}
+
 /// `outcome` without the runs that the end of the budget has interrupted. If its trunk is one, a failing branch takes its place.
 fn without_interruptions(mut outcome: Outcome) -> Outcome {
     let is_interrupted = |run: &Outcome| run.cause() == Some(Cause::Interrupted);
@@ -307,15 +317,28 @@ fn cost_s(counts: &Counts, lost: Duration) -> f64 {
 mod tests {
     use super::*;
 
+    fn goals_of(campaign: &str) -> Goals {
+        let directory = tempfile::tempdir().expect("there is room for temporary files");
+        let file = directory.path().join("campaign.toml");
+        std::fs::write(&file, campaign).expect("it is writable");
+        let file = crate::file::CampaignFile::read(&file).expect("it is well-formed");
+        file.goals(&trials::Registry::standard()).expect("its systems are built in")
+    }
+
+    #[test]
+    fn only_a_search_limits_the_branches_of_a_run_to_a_part_of_its_budget() {
+        let of = |cell: &str| {
+            let goals = goals_of(&format!("budget = '2m'\n[[cells]]\nsystem = 'pb'\n{cell}"));
+            branching_time(&goals, &goals.cells[0])
+        };
+        assert_eq!(of("search = true"), Some(Duration::from_secs(30)));
+        assert_eq!(of("workload = 'append'"), None);
+    }
+
     #[test]
     fn a_search_stops_no_run_at_a_known_violation() {
-        let directory = tempfile::tempdir().expect("there is room for temporary files");
-        let file = directory.path().join("search.toml");
         let known = "[[known]]\nsignature = 'pb/stale-read'\nuntil = '2999-01-01'";
-        std::fs::write(&file, format!("[[cells]]\nsearch = true\nsystem = 'pb'\n{known}"))
-            .expect("it is writable");
-        let file = crate::file::CampaignFile::read(&file).expect("it is well-formed");
-        let mut goals = file.goals(&trials::Registry::standard()).expect("pb is built in");
+        let mut goals = goals_of(&format!("[[cells]]\nsearch = true\nsystem = 'pb'\n{known}"));
         let of = |goals: &Goals| early_stop(goals, &Shard::default(), &goals.cells[0]);
         assert_eq!(of(&goals), EarlyStop::Never);
         goals.stop_at_new_violations();

@@ -1,6 +1,7 @@
 //! The outcomes of one seed.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use engine::StoredRun;
 use record::aggregate::identity::IdentitySet;
@@ -35,6 +36,8 @@ pub struct ExploreOptions {
     pub early_stop: EarlyStop,
     /// Without it, a run takes every branch that its nemesis offers.
     pub search: Option<SearchMemory>,
+    /// No branch begins after so much real time. Without it, or if it is longer, the usual limit applies.
+    pub branching_time: Option<Duration>,
 }
 
 /// All that one seed has shown.
