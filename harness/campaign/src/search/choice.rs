@@ -121,7 +121,7 @@ pub(crate) fn next_cell(
         .map(|(_, cell)| cell)
 }
 
-/// The nemeses that should run now, because the search would be unknown without them.
+/// The nemeses that should run again now, because their runs have not tested them, and the search would be unknown.
 fn overdue_nemeses<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a>) -> BTreeSet<&'a str> {
     let Progress { plan, spent, .. } = *progress;
     if plan.goals.budget.is_none_or(|budget| spent < budget / 2) {
@@ -130,7 +130,7 @@ fn overdue_nemeses<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a
     let needs_run = |name: &&str| {
         let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == *name);
         let usage = usages.iter().copied().filter(has_it).reduce(Usage::and).unwrap_or_default();
-        usage.begun == usage.finished && usage.begun < RUNS_PER_UNTRIED_NEMESIS
+        usage.begun == usage.finished && (1..RUNS_PER_UNTRIED_NEMESIS).contains(&usage.begun)
     };
     search.untried_nemeses(plan).into_iter().filter(needs_run).collect()
 }

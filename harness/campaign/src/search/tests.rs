@@ -264,6 +264,15 @@ fn a_fault_that_short_runs_do_not_test_gets_a_long_one_before_the_budget_ends() 
 }
 
 #[test]
+fn the_first_run_of_each_fault_is_short_even_late_in_the_budget() {
+    let mut plan = plan("", "");
+    plan.goals.budget = Some(Duration::from_mins(10));
+    let short = plan.goals.cells[0].settings.time_limit;
+    let summary = Model { cost_s: &|_| 150.0, ..Model::PLAIN }.search(&plan, 8);
+    assert_eq!(runs_with(&summary, |cell| cell.settings.time_limit == short), 8);
+}
+
+#[test]
 fn faults_that_keep_failing_give_their_time_to_others() {
     let plan = plan("", "");
     let has_power = |cell: &Cell| cell.settings.nemesis.contains("power");
