@@ -245,7 +245,8 @@ pub(crate) const ALL: &[RealBug] = &[
             "redis-12685",
             System::Checkout("harness/benches/search/systems/redis-upgrade.toml"),
             "--workload append --nemesis upgrade --rate 10 --time-limit 15s",
-            &["(unavailable)"],
+            // This version also exits as in `redis-12761`.
+            &["stopped answering"],
         )
     },
     bug(
