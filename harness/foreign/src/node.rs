@@ -445,6 +445,10 @@ impl Watch<'_> {
         if self.has_left_with_server || self.tasks.as_ref().is_some_and(Tasks::awaits_admission) {
             return Ok(None);
         }
+        // A server need not answer for a group that has removed it. etcd 3.4 panics at a request for its status.
+        if self.tasks.as_ref().is_some_and(Tasks::is_leaving) {
+            self.probes.end_queries();
+        }
         let was_ready = self.probes.is_ready();
         self.probes.poll(woken, self.handshake(), &mut self.log)?;
         if self.probes.is_ready() && !was_ready {

@@ -16,6 +16,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     ("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
     ("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
     ("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
+    ("a_node_that_leaves_is_not_asked_for_its_values", values_while_leaving),
     ("a_node_joins_with_the_files_of_its_manifest_as_they_were", wiped_files),
     ("a_node_with_an_image_joins_without_its_writable_layer", wiped_image),
     ("two_manifests_are_enough_for_an_upgrade", two_manifests),
@@ -118,6 +119,15 @@ fn exit_while_leaving() {
         let workdir = app(&format!("{run}\nnodes = 4\nmembership.leave = 'touch removed; sleep 0.3'"));
         simulate(&workdir, &[shrink], "--time-limit 2s").exits(code);
     }
+}
+
+fn values_while_leaving() {
+    let workdir = app("nodes = 4\nmembership.leave = 'sleep 0.1; touch removed; sleep 1'\n\
+        run = 'until [ -e asked ]; do sleep 0.1; done; echo panic: not a member; exit 2'\n\
+        values = [{ command = '[ ! -e removed ] || touch asked; echo 1', pattern = '(?<term>1)', every = '0.1s' }]");
+    let shrink = "{ from = '0.5s', until = '2s', fault = 'shrink', target = ['n3'] }";
+    simulate(&workdir, &[shrink], "--time-limit 3s").exits(0);
+    assert_eq!(workdir.read("store/latest/n3/values/1.log"), "1\n");
 }
 
 fn wiped_files() {

@@ -155,12 +155,17 @@ impl<'a> Probes<'a> {
         self.is_ready
     }
 
+    /// Ends the probes of `values`.
+    pub(super) fn end_queries(&mut self) {
+        self.queries.clear();
+    }
+
     /// Ends all probes, because there is no server any more.
     pub(super) fn end(&mut self) {
         self.setup = None;
         self.ready.clear();
         self.primary = None;
-        self.queries.clear();
+        self.end_queries();
     }
 
     /// When they must be polled again, unless something happens before.
