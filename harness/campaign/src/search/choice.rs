@@ -49,6 +49,13 @@ struct Usage {
     invalid: u64,
 }
 
+/// What a nemesis needs before the budget ends.
+#[derive(Debug, Clone, Copy)]
+enum Overdue {
+    FirstRun,
+    LongerRun,
+}
+
 /// The next cell among those that are `eligible`.
 pub(crate) fn next_cell(
     search: &Search,
@@ -101,10 +108,13 @@ pub(crate) fn next_cell(
             let load = loads[&load_of(usage)];
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
-        // A short run may end before the system has recovered from its first fault, so the longest ones come first.
-        let is_overdue = nemeses(cell_of(usage)).any(|name| overdue_nemeses.contains(name));
-        let time_limit = cell_of(usage).settings.time_limit.unwrap_or_default();
-        let of_urgency = if is_overdue { -time_limit.as_secs_f64() } else { 0.0 };
+        // A short run may end before the system has recovered from its first fault, so the longest ones come next.
+        let urgency = |name| match overdue_nemeses.get(name) {
+            Some(Overdue::FirstRun) => f64::INFINITY,
+            Some(Overdue::LongerRun) => cell_of(usage).settings.time_limit.unwrap_or_default().as_secs_f64(),
+            None => 0.0,
+        };
+        let of_urgency = -nemeses(cell_of(usage)).map(urgency).fold(0.0, f64::max);
         [of_urgency, start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
     };
     let precondition_of = |usage: &Usage| search.precondition_of(usage.first, progress.plan);
@@ -121,18 +131,23 @@ pub(crate) fn next_cell(
         .map(|(_, cell)| cell)
 }
 
-/// The nemeses that should run again now, because their runs have not tested them, and the search would be unknown.
-fn overdue_nemeses<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a>) -> BTreeSet<&'a str> {
+/// The nemeses that should run now, because no run has tested them, and the search would be unknown.
+fn overdue_nemeses<'a>(
+    search: &Search,
+    usages: &[Usage],
+    progress: &Progress<'a>,
+) -> BTreeMap<&'a str, Overdue> {
     let Progress { plan, spent, .. } = *progress;
     if plan.goals.budget.is_none_or(|budget| spent < budget / 2) {
-        return BTreeSet::new();
+        return BTreeMap::new();
     }
-    let needs_run = |name: &&str| {
-        let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == *name);
+    let overdue = |name: &'a str| {
+        let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == name);
         let usage = usages.iter().copied().filter(has_it).reduce(Usage::and).unwrap_or_default();
-        usage.begun == usage.finished && (1..RUNS_PER_UNTRIED_NEMESIS).contains(&usage.begun)
+        let run = if usage.begun == 0 { Overdue::FirstRun } else { Overdue::LongerRun };
+        (usage.begun == usage.finished && usage.begun < RUNS_PER_UNTRIED_NEMESIS).then_some((name, run))
     };
-    search.untried_nemeses(plan).into_iter().filter(needs_run).collect()
+    search.untried_nemeses(plan).into_iter().filter_map(overdue).collect()
 }
 
 /// The factor by which the weight of each set of faults has fallen.

@@ -270,6 +270,7 @@ fn the_first_run_of_each_fault_is_short_even_late_in_the_budget() {
     let short = plan.goals.cells[0].settings.time_limit;
     let summary = Model { cost_s: &|_| 150.0, ..Model::PLAIN }.search(&plan, 8);
     assert_eq!(runs_with(&summary, |cell| cell.settings.time_limit == short), 8);
+    assert_eq!(summary.exit_code, VALID, "{:?}", summary.unfulfilled);
 }
 
 #[test]
