@@ -23,8 +23,8 @@ const WORKLOADS: [(&str, f64); 10] = [
     ("txn", 2.0),
     ("set", 1.5),
     ("lock", 1.5),
+    ("lease", 1.5),
     ("watch", 1.0),
-    ("lease", 1.0),
     ("txn-short", 1.0),
     ("queue", 1.0),
     ("counter", 0.5),
@@ -61,10 +61,10 @@ const ELECTION_FAULTS: &str = "partition,pause,kill,packet,power";
 /// Many systems lose data in a power loss, which then hides what the other faults of a set would show. So each set also runs without it.
 const POWER: &str = "power";
 
-/// Leases are broken by delays and clocks. With them, the weights of these sets are multiplied.
+/// Leases are broken by delays and clocks. With them, these sets have this weight.
 const LEASE: &str = "lease";
 const FAULTS_OF_LEASES: [&str; 3] = ["stalled-sync", "clock", "pause,partition,packet"];
-const FAULTS_OF_LEASES_FACTOR: f64 = 10.0;
+const FAULTS_OF_LEASES_WEIGHT: f64 = 25.0;
 
 /// The set that needs `snapshot-after`.
 const LAG: &str = "lag";
@@ -94,12 +94,13 @@ const SHORT_DETECTORS: u32 = 4;
 const SIMULATED_RATE: f64 = 20.0;
 const REAL_RATE: f64 = 100.0;
 
-/// The first is the cheapest. Scenarios with several elections need a long run, and races a high rate. Only the main workloads have all.
-const LOADS: [Load; 3] = [
-    Load { length: 1, rate: 1.0, weight: 2.0 },
-    Load { length: 3, rate: 2.0, weight: 3.0 },
-    Load { length: 1, rate: 8.0, weight: 1.0 },
-];
+const SHORT_LOAD: Load = Load { length: 1, rate: 1.0, weight: 2.0 };
+
+/// Scenarios with several elections need it, and so do several faults that each outlast a lease.
+const LONG_LOAD: Load = Load { length: 3, rate: 2.0, weight: 3.0 };
+
+/// Races need it.
+const FAST_LOAD: Load = Load { length: 1, rate: 8.0, weight: 1.0 };
 
 /// What a user has asked of a search.
 pub(crate) struct Request<'a> {
@@ -160,11 +161,17 @@ impl Request<'_> {
                 WORKLOADS.iter().find(|(known, _)| *known == name).map_or(1.0, |(_, weight)| *weight);
             let is_main = rank < MAIN_WORKLOADS;
             for (index, size) in sizes.iter().enumerate().filter(|(index, _)| is_main || *index == 0) {
-                let has_all_loads = is_main && index == 0 && world == WorldKind::Sim;
-                let loads = match (has_processes, has_all_loads) {
-                    (true, true) => self.with_loads(&given, workload, &LOADS),
-                    (true, false) => self.with_loads(&given, workload, &LOADS[..1]),
-                    (false, _) => vec![(given.clone(), 1.0)],
+                let loads: &[Load] = if is_main && index == 0 && world == WorldKind::Sim {
+                    &[SHORT_LOAD, LONG_LOAD, FAST_LOAD]
+                } else if name == LEASE {
+                    &[LONG_LOAD]
+                } else {
+                    &[SHORT_LOAD]
+                };
+                let loads = if has_processes {
+                    self.with_loads(&given, workload, loads)
+                } else {
+                    vec![(given.clone(), 1.0)]
                 };
                 let sets = size.fault_sets_for(&name);
                 for ((nemesis, of_faults), (settings, of_load)) in
@@ -305,7 +312,7 @@ impl ClusterSize {
     fn fault_sets_for(&self, workload: &str) -> Vec<(&str, f64)> {
         let weight = |(set, weight): &(String, f64)| {
             let suits = workload == LEASE && FAULTS_OF_LEASES.contains(&set.as_str());
-            if suits { FAULTS_OF_LEASES_FACTOR * weight } else { *weight }
+            if suits { FAULTS_OF_LEASES_WEIGHT } else { *weight }
         };
         let total: f64 = self.fault_sets.iter().map(weight).sum();
         self.fault_sets.iter().map(|set| (set.0.as_str(), weight(set) / total)).collect()

@@ -194,6 +194,16 @@ fn leases_get_more_stalled_syncs_than_other_workloads() {
 }
 
 #[test]
+fn leases_get_long_runs_beside_other_workloads() {
+    let plan = plan("", "workload = ['append', 'register', 'set', 'lease']");
+    let length = |workload: &str| {
+        let cells = plan.goals.cells.iter().filter(|cell| cell.workload == workload);
+        cells.filter_map(|cell| cell.settings.time_limit).min().unwrap()
+    };
+    assert_eq!(length("lease"), 3 * length("set"));
+}
+
+#[test]
 fn short_searches_with_other_seeds_try_other_cells() {
     let plan = plan("", "");
     let tried = |first_seed| {
