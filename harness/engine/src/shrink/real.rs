@@ -39,6 +39,7 @@ const SIMPLER_REPETITIONS_MAX: u64 = 2;
 /// The attempts of these steps in each repetition.
 const SUBSET_ATTEMPTS_MIN: u64 = 4;
 const REPLACEMENT_ATTEMPTS: u64 = 10;
+const RESTART_AFTER_TASK_ATTEMPTS: u64 = 3;
 const STALL_ATTEMPTS: u64 = 4;
 
 /// A first attempt tells most, so it counts only as this part of one.
@@ -155,9 +156,9 @@ pub(super) fn reseeded(case: &Case, number: u64) -> Case {
 /// The steps that remove faults.
 fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
     let episodes = case.schedule.episodes();
-    let Subsets { last_bursts, guesses, parts, burst_count } = Subsets::of(case, evidence);
+    let Subsets { last_bursts, guesses, of_kinds, parts, burst_count } = Subsets::of(case, evidence);
     if !case.test.execution().has_snapshots() || episodes.len() <= 1 {
-        let subsets = last_bursts.into_iter().chain(guesses).chain(parts);
+        let subsets = last_bursts.into_iter().chain(guesses).chain(of_kinds).chain(parts);
         return subsets.map(Step::Faults).map(Candidate::once).collect();
     }
     let weights = Weights::of(episodes.len(), burst_count);
@@ -165,6 +166,7 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
         successors(Some(weights.last_burst), |weight| Some(weight / weights::EARLIER_BURSTS_DIVISOR));
     let subsets = (last_bursts.into_iter().zip(of_bursts))
         .chain(weights.in_order(weights.guess, guesses))
+        .chain(weights.in_order(weights.kind, of_kinds))
         .chain(weights.in_order(weights.part, parts));
     let mut candidates = Vec::from_iter(subsets.map(Candidate::of_subset));
     let mut add = |first_weight, attempts, steps: Vec<Step>| {
@@ -173,6 +175,8 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
     };
     add(weights.anchor, anchors::COUNTS.len() as u64, vec![Step::Anchored]);
     add(weights.stall, STALL_ATTEMPTS, stalls::of(case, evidence).into_iter().map(Step::OnlyStall).collect());
+    let restarts = replacements::restarts_after_tasks(case, evidence).into_iter().map(Step::Replaced);
+    add(weights.restart_after_task, RESTART_AFTER_TASK_ATTEMPTS, restarts.collect());
     let replacements = replacements::of(case, evidence).into_iter().map(Step::Replaced);
     add(weights.replacement, REPLACEMENT_ATTEMPTS, replacements.collect());
     add(weights.prefix, 1, prefixes::cuts(evidence).into_iter().map(Step::Before).collect());

@@ -334,6 +334,51 @@ fn several_power_losses_are_replaced_by_those_that_interrupt_a_recovery() {
     check_replacement(Fault::Power, &[Fault::Kill, Fault::Power, Fault::Power]);
 }
 
+/// Shrinks a traced run of `system` in which these `faults` follow each other 12 times, and whose last fault shows the failure.
+fn shrink_repeated(
+    system: &str,
+    faults: &[Fault],
+    reproducer: &mut impl Reproducer,
+    tries_max: u64,
+) -> Vec<Fault> {
+    let test = Test { world: WorldKind::Sim, time_limit: 4 * LOAD, ..fixtures::test(system) };
+    let fault = |(id, fault): (u64, Fault)| episode(id, fault, [id * 1_000, id * 1_000 + 500]);
+    let episodes = Vec::from_iter((1..).zip(faults.repeat(12)).map(fault));
+    let last = episodes.len() as u64;
+    let case = Case { schedule: Schedule::new(episodes, &test.roster()).expect("they fit"), test };
+    let results = Needs { needed: [last].into(), tried: Vec::new() }.run(&case).expect("it has all faults");
+    let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
+    let shrunk = Shrinker::new(reproducer, failure, tries_max).shrink_failing(case, results, |_, _| {});
+    shrunk.expect("nothing is written").case.schedule.episodes().iter().map(|episode| episode.fault).collect()
+}
+
+#[test]
+fn a_task_and_a_restart_of_all_nodes_replace_many_of_them() {
+    let [compact, defragment] = ["action.compact", "action.defragment"].map(|name| name.parse().unwrap());
+    let expected = [compact, Fault::Kill];
+    let faults = [Fault::Kill, compact, defragment];
+    assert_eq!(shrink_repeated("etcd", &faults, &mut NeedsExactly(&expected), 12), expected);
+}
+
+#[test]
+fn all_faults_of_one_kind_go_at_once() {
+    /// Fails with each of the kills and pauses.
+    struct NeedsAllButPartitions;
+
+    impl Reproducer for NeedsAllButPartitions {
+        fn reproduce(&mut self, case: &Case, _: &Failure) -> io::Result<Option<(Case, Results)>> {
+            let is_needed = |episode: &&Episode| matches!(episode.fault, Fault::Kill | Fault::Pause);
+            let needed = case.schedule.episodes().iter().filter(is_needed).count();
+            // Two of the 24 were skipped.
+            Ok((needed == 22).then(|| (case.clone(), Results::default())))
+        }
+    }
+
+    let faults = [Fault::Kill, Fault::Pause, Fault::Partition(Shape::One)];
+    let left = shrink_repeated("register", &faults, &mut NeedsAllButPartitions, 40);
+    assert_eq!(BTreeSet::from_iter(left), [Fault::Kill, Fault::Pause].into());
+}
+
 #[test]
 fn several_partitions_are_replaced_by_a_bridge() {
     check_replacement(Fault::Partition(Shape::One), &[Fault::Partition(Shape::Bridge)]);

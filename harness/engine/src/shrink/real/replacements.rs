@@ -24,40 +24,57 @@ const DETECTORS: [f64; 3] = [3.0, 1.25, 1.25];
 const LENGTH_MIN: Duration = Duration::from_secs(2);
 const LENGTH_MAX: Duration = Duration::from_secs(15);
 
-/// One of [`simplest`], by its family and its index there.
+/// What stands in for all faults of a case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Replacement {
-    family: FaultFamily,
-    index: usize,
-}
-
-enum Kind {
-    Single(Fault, Target),
+pub(super) enum Replacement {
+    OfPrimary(Fault),
+    OfBackups(Fault),
+    OfOne(Fault),
+    OfAll(Fault),
     /// All nodes are killed, so that they must repair their files. They lose power during that recovery or right after it.
     InterruptedRecovery,
     /// They also lose power after the next recovery. Only that one repairs the files that a node changes at its start.
     TwoInterruptedRecoveries,
+    /// The operator performs a `task`, and then all nodes `crash`, so that they must read what it has written.
+    RestartAfter {
+        task: Fault,
+        crash: Fault,
+    },
 }
 
 /// The replacements to try, of the families that `case` has. Those of the families that the report suspects come first.
 pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Vec<Replacement> {
-    let mut families = Vec::from_iter(evidence.by_suspicion(case).map(|episode| episode.fault.family()));
+    let families = evidence.by_suspicion(case).map(|episode| episode.fault.family());
+    distinct(families).flat_map(simplest).collect()
+}
+
+/// One for each action and upgrade of `case`, if that also has a crash.
+pub(super) fn restarts_after_tasks(case: &Case, evidence: Evidence<'_>) -> Vec<Replacement> {
+    let faults = || evidence.by_suspicion(case).map(|episode| episode.fault);
+    let crash = faults().find_map(|fault| match fault.family() {
+        FaultFamily::Kill => Some(Fault::Kill),
+        FaultFamily::Power => Some(Fault::Power),
+        _ => None,
+    });
+    let Some(crash) = crash else { return Vec::new() };
+    let tasks = faults().filter(|fault| matches!(fault, Fault::Action(_) | Fault::Upgrade(_)));
+    distinct(tasks).map(|task| Replacement::RestartAfter { task, crash }).collect()
+}
+
+fn distinct<T: Ord + Copy>(items: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     let mut seen = BTreeSet::new();
-    families.retain(|family| seen.insert(*family));
-    let of_family = |family| (0..simplest(family).len()).map(move |index| Replacement { family, index });
-    families.into_iter().flat_map(of_family).collect()
+    items.filter(move |item| seen.insert(*item))
 }
 
 impl Replacement {
     /// `case` with only this, early in a short load. Each `attempt`, counted from 0, makes other random choices. `None` if it has no fewer
     /// faults.
     pub(super) fn apply(self, case: &Case, evidence: Evidence<'_>, attempt: u64) -> Option<Case> {
-        let kind = simplest(self.family).into_iter().nth(self.index)?;
         // With the seed of a fault that it replaces, a power loss first tears files in the same way.
-        let seed = evidence.by_suspicion(case).find(|episode| episode.fault.family() == self.family)?.seed;
-        let detectors = match kind {
-            Kind::Single(..) => DETECTORS[attempt as usize % DETECTORS.len()],
-            Kind::InterruptedRecovery | Kind::TwoInterruptedRecoveries => DETECTORS[0],
+        let seed = evidence.by_suspicion(case).find(|episode| episode.fault.family() == self.family())?.seed;
+        let detectors = match self {
+            Self::InterruptedRecovery | Self::TwoInterruptedRecoveries => DETECTORS[0],
+            _ => DETECTORS[attempt as usize % DETECTORS.len()],
         };
         let length = case.test.system.detector().mul_f64(detectors).clamp(LENGTH_MIN, LENGTH_MAX);
         let from = early_time(attempt);
@@ -80,16 +97,23 @@ impl Replacement {
         };
         let nodes = case.test.roster().replicas.len() as u32;
         let after_recovery = |number| Trigger { count: number * nodes, ..Trigger::next(Event::Ready) };
-        let episodes = match kind {
-            Kind::Single(fault, target) => vec![episode(fault, target)],
-            Kind::InterruptedRecovery if attempt.is_multiple_of(2) => {
+        let episodes = match self {
+            Self::OfPrimary(fault) => vec![episode(fault, Target::Primaries)],
+            Self::OfBackups(fault) => vec![episode(fault, Target::Backups)],
+            Self::OfOne(fault) => vec![episode(fault, Target::One)],
+            Self::OfAll(fault) => vec![episode(fault, Target::All)],
+            Self::RestartAfter { task, crash } => vec![
+                Episode { until: from + length / 4, ..episode(task, task.target_default()) },
+                Episode { id: FaultId(2), from: until - BRIEF, ..episode(crash, Target::All) },
+            ],
+            Self::InterruptedRecovery if attempt.is_multiple_of(2) => {
                 vec![kill, loss(2, Trigger::next_write())]
             }
-            Kind::InterruptedRecovery => {
+            Self::InterruptedRecovery => {
                 let count = attempt.div_ceil(2) as u32 * nodes;
                 vec![kill, loss(2, Trigger { count, ..Trigger::next(Event::FileSync) })]
             }
-            Kind::TwoInterruptedRecoveries => {
+            Self::TwoInterruptedRecoveries => {
                 vec![kill, loss(2, after_recovery(1)), loss(3, after_recovery(2))]
             }
         };
@@ -98,33 +122,39 @@ impl Replacement {
         }
         Some(with_test(&with_faults(case, episodes)?, |test| test.time_limit = until + length / 2))
     }
+
+    /// That of its last fault.
+    fn family(self) -> FaultFamily {
+        match self {
+            Self::OfPrimary(fault)
+            | Self::OfBackups(fault)
+            | Self::OfOne(fault)
+            | Self::OfAll(fault)
+            | Self::RestartAfter { crash: fault, .. } => fault.family(),
+            Self::InterruptedRecovery | Self::TwoInterruptedRecoveries => FaultFamily::Power,
+        }
+    }
 }
 
-fn simplest(family: FaultFamily) -> Vec<Kind> {
-    let of_primary = |fault| Kind::Single(fault, Target::Primaries);
+fn simplest(family: FaultFamily) -> Vec<Replacement> {
+    use Replacement::{InterruptedRecovery, OfAll, OfBackups, OfOne, OfPrimary, TwoInterruptedRecoveries};
     match family {
         FaultFamily::Partition => vec![
-            of_primary(Fault::Partition(Shape::One)),
+            OfPrimary(Fault::Partition(Shape::One)),
             // The primary keeps its quorum, and does not hear of the election that another node begins.
-            Kind::Single(Fault::Partition(Shape::Bridge), Target::Backups),
-            of_primary(Fault::Partition(Shape::SingleLink)),
-            of_primary(Fault::Partition(Shape::OneWayIn)),
-            of_primary(Fault::Partition(Shape::OneWayOut)),
+            OfBackups(Fault::Partition(Shape::Bridge)),
+            OfPrimary(Fault::Partition(Shape::SingleLink)),
+            OfPrimary(Fault::Partition(Shape::OneWayIn)),
+            OfPrimary(Fault::Partition(Shape::OneWayOut)),
         ],
-        FaultFamily::Pause => vec![of_primary(Fault::Pause)],
-        FaultFamily::Kill => vec![of_primary(Fault::Kill)],
+        FaultFamily::Pause => vec![OfPrimary(Fault::Pause)],
+        FaultFamily::Kill => vec![OfPrimary(Fault::Kill)],
         FaultFamily::Power => {
-            vec![
-                of_primary(Fault::Power),
-                Kind::Single(Fault::Power, Target::All),
-                Kind::InterruptedRecovery,
-                Kind::TwoInterruptedRecoveries,
-            ]
+            vec![OfPrimary(Fault::Power), OfAll(Fault::Power), InterruptedRecovery, TwoInterruptedRecoveries]
         }
-        FaultFamily::Upgrade => vec![
-            Kind::Single(Fault::Upgrade(Rollout::Rolling), Target::One),
-            Kind::Single(Fault::Upgrade(Rollout::AllAtOnce), Target::All),
-        ],
+        FaultFamily::Upgrade => {
+            vec![OfOne(Fault::Upgrade(Rollout::Rolling)), OfAll(Fault::Upgrade(Rollout::AllAtOnce))]
+        }
         _ => Vec::new(),
     }
 }

@@ -1,10 +1,11 @@
 //! Subsets of the faults of a run of processes that may be enough for its failure.
 
-use std::collections::BTreeSet;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::time::Duration;
 
-use nemesis_policy::{Episode, FaultFamily, FaultId};
+use nemesis_policy::{Episode, Fault, FaultFamily, FaultId};
 
 use super::pauses::gaps;
 use crate::Case;
@@ -30,6 +31,8 @@ pub(super) struct Subsets {
     pub(super) last_bursts: Vec<Subset>,
     /// The suspects alone, and with earlier restarts of the same nodes, because a node keeps what a fault has done to it.
     pub(super) guesses: Vec<Subset>,
+    /// The last fault of each kind, and then all but one kind. Most kinds have no part in a failure, however many faults they have.
+    pub(super) of_kinds: Vec<Subset>,
     /// All but one half, quarter and so on: first of the bursts, and then of the single faults.
     pub(super) parts: Vec<Subset>,
     pub(super) burst_count: usize,
@@ -72,6 +75,7 @@ impl Subsets {
         Self {
             last_bursts: distinct(likely(last_bursts(&bursts, &suspects))),
             guesses: distinct(likely(with_earlier_restarts(episodes, &suspects, evidence))),
+            of_kinds: distinct(of_kinds(episodes)),
             parts: distinct(parts.map(Subset::Without).chain([Subset::Only(BTreeSet::new())]).collect()),
             burst_count: bursts.len(),
         }
@@ -120,6 +124,23 @@ fn with_earlier_restarts(
 
 fn restarts(episode: &Episode) -> bool {
     matches!(episode.fault.family(), FaultFamily::Kill | FaultFamily::Power)
+}
+
+fn of_kinds(episodes: &[Episode]) -> Vec<Subset> {
+    // Actions have as little in common as families.
+    let kind = |fault: Fault| (fault.family(), matches!(fault, Fault::Action(_)).then_some(fault));
+    let mut by_kind: BTreeMap<_, Vec<FaultId>> = BTreeMap::new();
+    for episode in episodes {
+        by_kind.entry(kind(episode.fault)).or_default().push(episode.id);
+    }
+    if by_kind.len() <= 1 {
+        return Vec::new();
+    }
+    let mut kinds = Vec::from_iter(by_kind.into_values());
+    kinds.sort_by_key(|faults| Reverse(faults.len()));
+    let last_ones = Subset::Only(kinds.iter().filter_map(|faults| faults.last().copied()).collect());
+    let without_one = kinds.into_iter().map(|faults| Subset::Without(faults.into_iter().collect()));
+    [last_ones].into_iter().chain(without_one).collect()
 }
 
 /// The faults of each half of `groups`, then of each quarter, and so on down to single groups. Early ones come first.

@@ -14,9 +14,11 @@ const SMALL_FAULTS_MAX: usize = 8;
 pub(super) struct Weights {
     pub(super) last_burst: f64,
     pub(super) guess: f64,
+    pub(super) kind: f64,
     pub(super) part: f64,
     pub(super) anchor: f64,
     pub(super) stall: f64,
+    pub(super) restart_after_task: f64,
     pub(super) replacement: f64,
     pub(super) prefix: f64,
     /// Whether the further steps of a kind have less. Otherwise the many steps of a large case would leave the best ones no time.
@@ -27,9 +29,11 @@ impl Weights {
     const OF_LARGE_CASE: Self = Self {
         last_burst: 48.0,
         guess: 6.0,
+        kind: 8.0,
         part: 3.0,
         anchor: 24.0,
         stall: 32.0,
+        restart_after_task: 24.0,
         replacement: 3.0,
         prefix: 1.5,
         falls: true,
@@ -38,9 +42,11 @@ impl Weights {
     const OF_SMALL_CASE: Self = Self {
         last_burst: 12.0,
         guess: 5.0,
+        kind: 4.0,
         part: 4.0,
         anchor: 8.0,
         stall: 8.0,
+        restart_after_task: 8.0,
         replacement: 6.0,
         prefix: 1.0,
         falls: false,
