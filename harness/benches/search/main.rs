@@ -11,6 +11,7 @@ mod built_in;
 mod outcome;
 mod real_bugs;
 mod series;
+mod shrinking;
 mod subject;
 
 use std::error::Error;
@@ -39,6 +40,9 @@ struct Options {
     /// With --series: give `tribunal search` only the system, instead of giving a series the options of the case
     #[arg(long, requires = "series")]
     without_hints: bool,
+    /// With --series: also shrink each failing run
+    #[arg(long, requires = "series")]
+    shrink: bool,
     /// With --series: a directory with particular versions of servers, such as etcd-3.4.16
     #[arg(long)]
     versions: Option<PathBuf>,

@@ -15,9 +15,9 @@ use record::aggregate::shard::{Group, Symptoms};
 use record::exit_code::BAD_ARGUMENTS;
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::Options;
 use crate::real_bugs::{self, RealBug, Version};
 use crate::subject::Subject;
+use crate::{Options, shrinking};
 
 const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
 
@@ -27,6 +27,9 @@ const OPERATED_RAFT_OPTIONS: &str =
 
 /// A system that does not start must not count as one in which nothing was found.
 const BROKEN_PROGRAM: &str = "UNKNOWN (broken-program)";
+
+/// What a series prints before the directory of a failing run.
+const REPLAY_COMMAND: &str = "tribunal replay ";
 
 /// Between the first seeds of two searches, so that they share no run.
 const SEED_DISTANCE: u64 = 10_000;
@@ -47,8 +50,11 @@ struct Case {
 /// How a search has ended.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Search {
-    /// The time includes the repetition of the failing run.
-    FoundAfter(Duration),
+    Found {
+        /// It includes the repetition of the failing run.
+        after: Duration,
+        run: Option<PathBuf>,
+    },
     NotFound,
     NotInstalled,
 }
@@ -72,7 +78,7 @@ impl Case {
 impl Search {
     fn text(&self, options: &Options) -> String {
         match self {
-            Self::FoundAfter(time) => format!("{:.0} s", time.as_secs_f64()),
+            Self::Found { after, .. } => format!("{:.0} s", after.as_secs_f64()),
             Self::NotFound => format!("over {} s", options.seconds),
             Self::NotInstalled => "not installed".to_owned(),
         }
@@ -99,6 +105,7 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
         });
     }
     println!("| bug | median | each search |\n|---|---|---|");
+    let mut failing_runs = Vec::new();
     for case in cases.iter().filter(|case| options.selects(&case.name)) {
         let seeds = (0..options.runs).map(|index| options.seed + index * SEED_DISTANCE);
         let mut searches =
@@ -107,6 +114,21 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
         searches.sort();
         let median = searches.get(searches.len() / 2).ok_or("--runs must be at least 1")?;
         println!("| `{}` | {} | {} |", case.name, median.text(options), each.join(", "));
+        failing_runs.extend(searches.into_iter().filter_map(|search| match search {
+            Search::Found { run, .. } => Some((case, run?)),
+            Search::NotFound | Search::NotInstalled => None,
+        }));
+    }
+    if options.shrink { shrink(&failing_runs, options, store) } else { Ok(()) }
+}
+
+/// A run has recorded the search paths of its version.
+fn shrink(runs: &[(&Case, PathBuf)], options: &Options, store: &Path) -> Result<(), Box<dyn Error>> {
+    println!("\n| bug | faults before | after | within |\n|---|---|---|---|");
+    for (case, run) in runs {
+        let mut command = Command::new(&options.program);
+        command.args(["shrink", "--budget", shrinking::BUDGET, "--store"]).arg(store.join("shrunk")).arg(run);
+        println!("| `{}` | {} |", case.name, shrinking::measure(command)?);
     }
     Ok(())
 }
@@ -151,21 +173,28 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
     }
     let began = Instant::now();
     let mut series = command.stdout(Stdio::piped()).spawn()?;
-    let lines = BufReader::new(series.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
+    let mut lines = BufReader::new(series.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
     let counts = |line: &String| {
         line.starts_with(BROKEN_PROGRAM) || line.starts_with("INVALID (") && case.is_shown_by(line)
     };
     let (sender, reports) = mpsc::channel();
     thread::scope(|scope| {
-        scope.spawn(move || lines.filter(counts).try_for_each(|line| sender.send((began.elapsed(), line))));
+        scope.spawn(move || {
+            while let Some(report) = lines.find(counts) {
+                let after = began.elapsed();
+                let run = lines.find_map(|line| Some(PathBuf::from(line.split_once(REPLAY_COMMAND)?.1)));
+                // Only the first one is awaited.
+                drop(sender.send((report, Search::Found { after, run })));
+            }
+        });
         let found = reports.recv_timeout(budget);
         kill_process(Pid::from_child(&series), Signal::TERM)?;
         let status = series.wait()?;
         match found {
-            Ok((_, report)) if report.starts_with(BROKEN_PROGRAM) => Err(report.into()),
-            Ok((took, report)) => {
+            Ok((report, _)) if report.starts_with(BROKEN_PROGRAM) => Err(report.into()),
+            Ok((report, found)) => {
                 eprintln!("{report:.250}");
-                Ok(Search::FoundAfter(took))
+                Ok(found)
             }
             Err(RecvTimeoutError::Timeout) => Ok(Search::NotFound),
             // The series has said what is missing.
@@ -192,14 +221,14 @@ fn watch_search(
         let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
         let groups = shard.flatten().into_iter().flat_map(|shard| shard.failures.into_values());
         let mut reports = groups.filter(Group::is_invalid).flat_map(|group| reports_of(&group, case));
-        if let Some(report) = reports.find(|report| case.is_shown_by(report)) {
-            let took = began.elapsed();
+        if let Some((report, run)) = reports.find(|(report, _)| case.is_shown_by(report)) {
+            let after = began.elapsed();
             eprintln!("{report:.250}");
             if status.is_none() {
                 kill_process(Pid::from_child(&search), Signal::TERM)?;
                 search.wait()?;
             }
-            return Ok(Search::FoundAfter(took));
+            return Ok(Search::Found { after, run });
         }
         match status.map(|status| status.code()) {
             None => thread::sleep(POLL_INTERVAL),
@@ -215,8 +244,8 @@ fn watch_search(
     }
 }
 
-/// A line for each kept run of `group` whose faults can have caused the bug of `case`.
-fn reports_of(group: &Group, case: &Case) -> Vec<String> {
+/// A line for each kept run of `group` whose faults can have caused the bug of `case`, and its directory.
+fn reports_of(group: &Group, case: &Case) -> Vec<(String, Option<PathBuf>)> {
     let report = |run: &Symptoms| {
         let is_like_first = run.own_identity() == group.symptoms[0].own_identity();
         let reason = if is_like_first { group.failure.reason.as_str() } else { "" };
@@ -224,5 +253,6 @@ fn reports_of(group: &Group, case: &Case) -> Vec<String> {
             Vec::from_iter(run.failures.iter().map(|symptom| symptom.sentence.as_str())).join("; ");
         format!("INVALID ({}) with {:?}: {sentences}; {reason}", group.failure.cause, run.nemeses)
     };
-    group.symptoms.iter().filter(|run| case.can_be_caused_by(&run.nemeses)).map(report).collect()
+    let runs = group.symptoms.iter().filter(|run| case.can_be_caused_by(&run.nemeses));
+    runs.map(|run| (report(run), run.record.clone())).collect()
 }
