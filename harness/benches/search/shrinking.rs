@@ -22,8 +22,8 @@ struct Size {
 /// Runs `shrink` until it has few enough faults. Returns the cells of its row: the faults up to the anomaly, those left, and the time.
 pub(crate) fn measure(mut shrink: Command) -> Result<String, Box<dyn Error>> {
     let began = Instant::now();
-    let mut child = shrink.stdout(Stdio::piped()).spawn()?;
-    let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
+    let mut child = shrink.stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;
+    let mut lines = BufReader::new(child.stderr.take().expect("it is piped")).lines().map_while(Result::ok);
     let mut sizes =
         lines.by_ref().filter_map(|line| Some(Size { faults: faults_in(&line)?, after: began.elapsed() }));
     let first = sizes.next().ok_or("shrink has printed no size")?;
