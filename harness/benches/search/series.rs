@@ -228,7 +228,7 @@ fn watch_search(
                 kill_process(Pid::from_child(&search), Signal::TERM)?;
                 search.wait()?;
             }
-            return Ok(Search::Found { after, run });
+            return Ok(Search::Found { after, run: Some(run) });
         }
         match status.map(|status| status.code()) {
             None => thread::sleep(POLL_INTERVAL),
@@ -244,8 +244,9 @@ fn watch_search(
     }
 }
 
-/// A line for each kept run of `group` whose faults can have caused the bug of `case`, and its directory.
-fn reports_of(group: &Group, case: &Case) -> Vec<(String, Option<PathBuf>)> {
+/// A line for each kept run of `group` whose faults can have caused the bug of `case`, and its directory. A search keeps no run if fewer
+/// faults have caused the same failure, and a user would not learn of it.
+fn reports_of(group: &Group, case: &Case) -> Vec<(String, PathBuf)> {
     let report = |run: &Symptoms| {
         let is_like_first = run.own_identity() == group.symptoms[0].own_identity();
         let reason = if is_like_first { group.failure.reason.as_str() } else { "" };
@@ -254,5 +255,5 @@ fn reports_of(group: &Group, case: &Case) -> Vec<(String, Option<PathBuf>)> {
         format!("INVALID ({}) with {:?}: {sentences}; {reason}", group.failure.cause, run.nemeses)
     };
     let runs = group.symptoms.iter().filter(|run| case.can_be_caused_by(&run.nemeses));
-    runs.map(|run| (report(run), run.record.clone())).collect()
+    runs.filter_map(|run| Some((report(run), run.record.clone()?))).collect()
 }
