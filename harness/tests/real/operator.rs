@@ -13,6 +13,7 @@ pub(crate) const TESTS: &[Test] = &[
 
 pub(crate) const SIMULATED: &[Test] = &[
     ("an_action_is_undone_and_one_that_never_succeeds_is_a_gap", actions),
+    ("every_short_run_with_actions_and_kills_restarts_all_nodes_after_each_action", restart_after_actions),
     ("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
     ("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
     ("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
@@ -73,6 +74,17 @@ fn actions() {
     simulate(&workdir, &[&compact.replace("compact", "compcat")], "")
         .exits(254)
         .says(&["did you mean \"compact\""]);
+}
+
+fn restart_after_actions() {
+    let harmless = String::from_iter((1..=7).map(|number| format!("actions.check-{number} = 'true'\n")));
+    let run = "run = '[ ! -e compacted ] || exit 3; exec sleep 1000'";
+    let workdir = app(&format!("{run}\nnodes = 5\n{harmless}actions.compact = 'touch compacted'"));
+    let line =
+        "run --system app.toml --workload echo.toml --world sim -r 20 --nemesis action,kill --time-limit 8s";
+    for seed in 1..=3 {
+        workdir.call(&format!("{line} --seed {seed} --fail-fast")).exits(1).says(&["exited by itself"]);
+    }
 }
 
 fn members() {

@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use rand::seq::SliceRandom;
 use replication_core::NodeId;
 
 use super::observed::Observed;
+use super::restarts;
 use super::script::{Injected, Script};
 use super::single::{Attacks, await_completion, await_reaction};
 use crate::fault::{Fault, FaultFamily, Rollout, Shape};
@@ -77,17 +79,35 @@ pub(super) async fn lag(script: &Script) -> Option<()> {
     let writes = runbook.snapshot_after.map_or(u32::MAX, |writes| writes.saturating_mul(2));
     script.writes_within(writes, time_left.mul_f64(0.6)).await;
     if script.allows(FaultFamily::Action) {
-        for action in runbook.actions.iter().filter(|action| !action.has_undo) {
-            if let Some(injected) = script.begin(Fault::Action(Some(action.name)), Target::Primaries).await {
-                let timeout = script.failovers(1.0..=1.0);
-                script.until(timeout, Observed::is_operator_idle).await;
-                script.end([injected]).await;
-            }
-        }
+        run_actions(script, &actions_without_undo(script), &Target::Primaries).await;
     }
     script.end(absence).await;
     script.let_clients_work().await;
     Some(())
+}
+
+/// Each action runs once, and then all nodes crash. What an action has written to the disk is often read only by a restart.
+pub(super) async fn restart_after_actions(script: &Script) -> Option<()> {
+    let mut actions = actions_without_undo(script);
+    actions.shuffle(&mut *script.rng());
+    run_actions(script, &actions, &Target::One).await;
+    restarts::total_crash(script).await
+}
+
+pub(super) fn actions_without_undo(script: &Script) -> Vec<Fault> {
+    let actions = script.config().roster.runbook.actions.iter();
+    actions.filter(|action| !action.has_undo).map(|action| Fault::Action(Some(action.name))).collect()
+}
+
+/// One after another. None is awaited for longer than a failover.
+async fn run_actions(script: &Script, actions: &[Fault], target: &Target) {
+    for action in actions {
+        if let Some(injected) = script.begin(*action, target.clone()).await {
+            let timeout = script.failovers(1.0..=1.0);
+            script.until(timeout, Observed::is_operator_idle).await;
+            script.end([injected]).await;
+        }
+    }
 }
 
 /// Ends the upgrade of the `first` node. More nodes may follow, each when the one before it is ready.

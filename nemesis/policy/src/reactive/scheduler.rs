@@ -101,6 +101,7 @@ enum Scenario {
     InterruptedChanges,
     /// A fault during a task of the operator.
     Overlap,
+    RestartAfterActions,
     Lag,
     StallsUnderLoad,
     StallInRestart,
@@ -220,9 +221,8 @@ impl Scheduler {
         if self.script.focus() == Some(Focus::BareQuorum) {
             round.push(Scenario::BareQuorum);
         }
-        if self.is_possible(Scenario::StallsUnderLoad) {
-            round.push(Scenario::StallsUnderLoad);
-        }
+        let others = [Scenario::StallsUnderLoad, Scenario::RestartAfterActions];
+        round.extend(others.into_iter().filter(|scenario| self.is_possible(*scenario)));
         round
     }
 
@@ -314,6 +314,11 @@ impl Scheduler {
                 !script.config().roster.services.is_empty() && script.allows_any(CRASHING)
             }
             Scenario::Overlap => self.attacks.iter().any(|attacks| !attacks.needs_operator(script)),
+            Scenario::RestartAfterActions => {
+                self.is_possible(Scenario::TotalCrash)
+                    && script.allows(FaultFamily::Action)
+                    && !operations::actions_without_undo(script).is_empty()
+            }
             Scenario::CatchUp | Scenario::Lag => {
                 0 < script.config().roster.spares && script.allows_any(REMOVING)
             }
@@ -326,7 +331,7 @@ impl Scheduler {
         let begin = script.now();
         script.begin_scenario();
         self.stall_scenarios += u32::from(scenario == Scenario::StallsUnderLoad);
-        if !matches!(scenario, Scenario::Overlap | Scenario::StallInTask) {
+        if !matches!(scenario, Scenario::Overlap | Scenario::RestartAfterActions | Scenario::StallInTask) {
             self.begin_action().await;
         }
         // A scenario that cannot continue ends early. Its faults so far still count.
@@ -385,6 +390,7 @@ impl Scheduler {
                     self.attacks.iter().partition(|attacks| attacks.needs_operator(script));
                 operations::overlapped(script.pick(&operators)?, script.pick(&others)?, script).await
             }
+            Scenario::RestartAfterActions => operations::restart_after_actions(script).await,
             Scenario::Lag => operations::lag(script).await,
             Scenario::StallsUnderLoad => stalls::under_load(script).await,
             Scenario::StallInRestart => stalls::during_restart(script).await,
