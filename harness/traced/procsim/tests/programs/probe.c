@@ -229,7 +229,7 @@ static void range_syncs(void) {
 static volatile long counter;
 
 static void *increment(void *unused) {
-    for (int round = 0; round < 100; round++) {
+    for (int round = 0; round < 600; round++) {
         fcntl(0, F_GETLK, &(struct flock){0});
         long value = counter;
         for (volatile int work = 0; work < 20; work++) {}
@@ -242,7 +242,7 @@ static void race(void) {
     pthread_t other;
     pthread_create(&other, NULL, increment, NULL);
     increment(NULL), pthread_join(other, NULL);
-    say("%s\n", counter == 200 ? "complete" : "lost update");
+    say("%s\n", counter == 1200 ? "complete" : "lost update");
 }
 
 static void spin(void) {
