@@ -96,13 +96,20 @@ fn with_debugger() {
 }
 
 fn shrinks(workdir: &Workdir, function: &str, source: &str) {
-    let series = workdir.call(&format!("{RUN} {SEARCH}")).exits(1);
-    let (run, _) = first_failure(workdir, &series.printed);
-    assert_eq!(workdir.json(&format!("{run}/results.json"))["repetition"]["result"], "exact");
     let line =
         1 + workdir.read(source).lines().position(|line| line.contains("the window")).expect("it is marked");
+    let window = format!("{source}:{line})");
+    let failure_from = |seed: u64| {
+        let run = RUN.replace("--seed 1", &format!("--seed {seed}"));
+        first_failure(workdir, &workdir.call(&format!("{run} {SEARCH}")).exits(1).printed).0
+    };
+    // A thread of a JVM may also wait for the compiler in the window, which loses an append without any stall.
+    let has_stall = |run: &String| workdir.read(&format!("{run}/results.json")).contains(&window);
+    let run =
+        [1, 101, 201].into_iter().map(failure_from).find(has_stall).expect("a thread stalls in the window");
+    assert_eq!(workdir.json(&format!("{run}/results.json"))["repetition"]["result"], "exact");
     let needs = format!("The failure needs a thread to stall in {function} (");
-    workdir.call(&format!("shrink {run} --jobs 1")).exits(1).says(&[&needs, &format!("{source}:{line})")]);
+    workdir.call(&format!("shrink {run} --jobs 1")).exits(1).says(&[&needs, &window]);
     let schedule = workdir.read("store/latest/schedule.toml").to_lowercase();
     assert_eq!(["[[fault]]", "fault = \"stall.race+0x"].map(|text| schedule.matches(text).count()), [1, 1]);
     workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
