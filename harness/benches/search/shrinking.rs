@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 pub(crate) const BUDGET: &str = "2m";
 
-/// So many faults are at most two more than any bug needs that needs a fault.
+/// The goal is at most two faults more than the bug needs. This many meet it for any bug that needs at least one.
 const FAULTS_ENOUGH: u64 = 3;
 
 /// The size of a case, some time after shrinking has begun.

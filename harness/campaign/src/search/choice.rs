@@ -49,13 +49,6 @@ struct Usage {
     invalid: u64,
 }
 
-/// What a nemesis needs before the budget ends.
-#[derive(Debug, Clone, Copy)]
-enum Overdue {
-    FirstRun,
-    LongerRun,
-}
-
 /// The next cell among those that are `eligible`.
 pub(crate) fn next_cell(
     search: &Search,
@@ -108,11 +101,11 @@ pub(crate) fn next_cell(
             let load = loads[&load_of(usage)];
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
-        // A short run may end before the system has recovered from its first fault, so the longest ones come next.
-        let urgency = |name| match overdue_nemeses.get(name) {
-            Some(Overdue::FirstRun) => f64::INFINITY,
-            Some(Overdue::LongerRun) => cell_of(usage).settings.time_limit.unwrap_or_default().as_secs_f64(),
-            None => 0.0,
+        // An overdue nemesis gets its first run before all others. After that it gets long ones, because a short one has not tested it.
+        let urgency = |name| match (overdue_nemeses.contains(name), begun_nemeses.contains(name)) {
+            (true, false) => f64::INFINITY,
+            (true, true) => cell_of(usage).settings.time_limit.unwrap_or_default().as_secs_f64(),
+            (false, _) => 0.0,
         };
         let of_urgency = -nemeses(cell_of(usage)).map(urgency).fold(0.0, f64::max);
         [of_urgency, start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
@@ -132,22 +125,17 @@ pub(crate) fn next_cell(
 }
 
 /// The nemeses that should run now, because no run has tested them, and the search would be unknown.
-fn overdue_nemeses<'a>(
-    search: &Search,
-    usages: &[Usage],
-    progress: &Progress<'a>,
-) -> BTreeMap<&'a str, Overdue> {
+fn overdue_nemeses<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a>) -> BTreeSet<&'a str> {
     let Progress { plan, spent, .. } = *progress;
     if plan.goals.budget.is_none_or(|budget| spent < budget / 2) {
-        return BTreeMap::new();
+        return BTreeSet::new();
     }
-    let overdue = |name: &'a str| {
-        let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == name);
+    let needs_run = |name: &&str| {
+        let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == *name);
         let usage = usages.iter().copied().filter(has_it).reduce(Usage::and).unwrap_or_default();
-        let run = if usage.begun == 0 { Overdue::FirstRun } else { Overdue::LongerRun };
-        (usage.begun == usage.finished && usage.begun < RUNS_PER_UNTRIED_NEMESIS).then_some((name, run))
+        usage.begun == usage.finished && usage.begun < RUNS_PER_UNTRIED_NEMESIS
     };
-    search.untried_nemeses(plan).into_iter().filter_map(overdue).collect()
+    search.untried_nemeses(plan).into_iter().filter(needs_run).collect()
 }
 
 /// The factor by which the weight of each set of faults has fallen.

@@ -198,7 +198,7 @@ fn leases_get_long_runs_beside_other_workloads() {
     let plan = plan("", "workload = ['append', 'register', 'set', 'lease']");
     let length = |workload: &str| {
         let cells = plan.goals.cells.iter().filter(|cell| cell.workload == workload);
-        cells.filter_map(|cell| cell.settings.time_limit).min().unwrap()
+        cells.filter_map(|cell| cell.settings.time_limit).min().expect("the workload has cells")
     };
     assert_eq!(length("lease"), 3 * length("set"));
 }

@@ -354,7 +354,8 @@ fn shrink_repeated(
 
 #[test]
 fn a_task_and_a_restart_of_all_nodes_replace_many_of_them() {
-    let [compact, defragment] = ["action.compact", "action.defragment"].map(|name| name.parse().unwrap());
+    let [compact, defragment] =
+        ["action.compact", "action.defragment"].map(|name| name.parse().expect("it is a fault"));
     let expected = [compact, Fault::Kill];
     let faults = [Fault::Kill, compact, defragment];
     assert_eq!(shrink_repeated("etcd", &faults, &mut NeedsExactly(&expected), 12), expected);

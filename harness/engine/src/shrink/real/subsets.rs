@@ -127,7 +127,7 @@ fn restarts(episode: &Episode) -> bool {
 }
 
 fn of_kinds(episodes: &[Episode]) -> Vec<Subset> {
-    // Actions have as little in common as families.
+    // A kind is a family, except that each action is a kind of its own.
     let kind = |fault: Fault| (fault.family(), matches!(fault, Fault::Action(_)).then_some(fault));
     let mut by_kind: BTreeMap<_, Vec<FaultId>> = BTreeMap::new();
     for episode in episodes {
