@@ -14,6 +14,7 @@ use record::text::quantity::{Count, Rate};
 use trials::config::swarm::Randomized;
 use trials::config::template::CaseTemplate;
 use trials::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
+use trials::generator::GeneratorVersion;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::workload::Workload;
@@ -283,6 +284,23 @@ fn a_node_can_be_killed_at_every_kind_of_event() {
                 "{name}, {event}: {kill:?}"
             );
         }
+    }
+}
+
+/// The schedule is from a run in which n2 was primary. Here that is n1.
+#[test]
+fn a_fault_that_keeps_the_roles_of_its_nodes_waits_at_the_node_that_has_the_role() {
+    let faults = "fault = [
+        { from = '0.5s', until = '0.501s', fault = 'pause', target = ['n2'], primary = 'n2' },
+        { from = '1s', until = '2s', on = 'after-send at n2', fault = 'kill', target = ['n2'], primary = 'n2' },
+    ]";
+    for (generator, sender) in [(GeneratorVersion::CURRENT, "n1"), (GeneratorVersion::STALLS, "n2")] {
+        let time_limit = Duration::from_secs(2);
+        let test = Test { generator, time_limit, ..test(&system("vr"), Workload::Append, 7) };
+        let schedule = test.parse_schedule("faults", faults).expect("it is a schedule");
+        let kill = &judged(&Case { test, schedule }).faults[1];
+        assert_eq!(kill.target, "n1");
+        assert!(kill.resolved.starts_with(&format!("{sender} had just sent")), "{kill:?}");
     }
 }
 

@@ -205,7 +205,7 @@ fn goroutines() {
     ]);
 
     let test = workdir.read("store/latest/test.toml");
-    workdir.write("store/latest/test.toml", test.replace("generator = 5", "generator = 4"));
+    workdir.write("store/latest/test.toml", test.replace("generator = 6", "generator = 4"));
     workdir.call("replay latest");
     assert!(workdir.read("store/latest/n1/stderr.log").contains("1 CPUs"));
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use replication_core::NodeId;
 
 use crate::target::Target;
+use crate::trigger::{Spot, Trigger};
 
 /// A permutation of the nodes. It persists from fault to fault, so a node that one fault has cut off keeps its name in the next one.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +25,16 @@ impl Renaming {
         }
         let nodes = nodes.iter().map(|node| self.actual(*node)).collect();
         Target::Relative { nodes, primary: self.actual(*expected) }
+    }
+
+    /// The `trigger` of a fault with this `target` in this run. Its node has the name that the faults so far have given it.
+    pub fn apply_to_trigger(&self, trigger: Trigger, target: &Target) -> Trigger {
+        match (trigger.spot, target) {
+            (Spot::At(name), Target::Relative { .. }) => {
+                Trigger { spot: Spot::At(self.actual(name)), ..trigger }
+            }
+            _ => trigger,
+        }
     }
 
     /// Lets `name` stand for `node`. The name that stood for it gets the node that `name` gives up.

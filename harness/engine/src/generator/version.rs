@@ -29,8 +29,11 @@ impl GeneratorVersion {
     /// Simulated Go programs see two CPUs in most seeds, and JVMs load the agent that stalls their threads.
     pub const STALLS: Self = Self(5);
 
+    /// In a fault whose nodes keep their roles, so does the node at which it waits for an event.
+    pub const RENAMES_TRIGGERS: Self = Self(6);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::STALLS;
+    pub const CURRENT: Self = Self::RENAMES_TRIGGERS;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
@@ -47,6 +50,10 @@ impl GeneratorVersion {
 
     pub(crate) fn drops_unsynced_data_first(self) -> bool {
         Self::READS_BEFORE_DATA_LOSS <= self
+    }
+
+    pub(crate) fn renames_triggers(self) -> bool {
+        Self::RENAMES_TRIGGERS <= self
     }
 
     pub(crate) const fn first() -> Self {

@@ -57,6 +57,7 @@ pub struct Faults {
     /// `None` in runs that do not need to know it.
     primary: Option<LatestPrimary>,
     renaming: Renaming,
+    renames_triggers: bool,
     execution: Execution,
     /// The triggers that the world was given last.
     watched: Vec<Trigger>,
@@ -126,6 +127,7 @@ impl Faults {
             branches: Branches::of(schedule),
             primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
+            renames_triggers: test.generator.renames_triggers(),
             execution: test.execution(),
             watched: Vec::new(),
             active: BTreeMap::new(),
