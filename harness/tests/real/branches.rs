@@ -20,6 +20,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("branches_give_the_same_run_without_snapshots", without_snapshots),
     ("the_branches_of_a_correct_system_are_valid", correct_system),
     ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
+    ("shrinking_opens_the_window_of_a_crash_with_one_long_absence", one_long_absence),
     ("interrupted_shrinking_keeps_its_smallest_failing_run", interrupted_shrinking),
 ];
 
@@ -193,6 +194,25 @@ fn one_simpler_fault() {
     workdir.call("shrink latest --runs 4 --jobs 1").exits(1).says(&[
         "From 3 faults",
         "to 1 fault",
+        "it replays exactly",
+    ]);
+}
+
+/// The node is away for long enough only because of three pauses and a kill. None of the five faults can simply be removed.
+fn one_long_absence() {
+    let workdir = planted("dormant");
+    let faults = "fault = [
+        { from = '1s', until = '1.9s', fault = 'pause' },
+        { from = '1.8s', until = '2.7s', fault = 'pause' },
+        { from = '2.6s', until = '3.3s', fault = 'pause' },
+        { from = '3.2s', until = '3.5s', fault = 'kill' },
+        { from = '3.5s', until = '5s', on = 'file-write log at n1', lasts = '1ms', fault = 'kill' },
+    ]";
+    workdir.write("faults.toml", faults);
+    workdir.call(&format!("{LOAD} --schedule faults.toml --time-limit 5s --seed 1")).exits(1);
+    workdir.call("shrink latest --runs 20 --jobs 1").exits(1).says(&[
+        "From 5 faults",
+        "to 2 faults",
         "it replays exactly",
     ]);
 }

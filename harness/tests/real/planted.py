@@ -3,6 +3,7 @@
 Usage: planted.py BUG, or planted.py client HOST
   none     no bug
   rewrite  a restart rewrites the log in place, so a crash in the middle of that loses everything
+  dormant  the same, but only if the log is older than 2 s
   rare     at its 30th request, one time in eight, it prints the time, and decides to forget everything 30 requests later
   certain  the same every time
   idle     it forgets everything after 1.5 s without a request
@@ -43,6 +44,8 @@ def recover(bug):
     if os.path.exists("log"):
         with open("log") as log:
             values.update(json.loads(line) for line in log)
+        if bug == "dormant" and time.time() - os.path.getmtime("log") > 2:
+            bug = "rewrite"
     name = "log" if bug == "rewrite" else "new"
     log = os.open(name, os.O_WRONLY | os.O_CREAT)
     lines = [json.dumps(entry).encode() + b"\n" for entry in values.items()]

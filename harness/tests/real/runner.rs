@@ -31,6 +31,7 @@ const LONG: &[&str] = &[
     "go_has_parked_goroutines_and_two_cpus_in_most_seeds",
     "a_search_finds_and_shrinks_a_bug_with_only_the_system",
     "a_search_reports_a_bug_once_although_two_workloads_show_it",
+    "shrinking_opens_the_window_of_a_crash_with_one_long_absence",
     "shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted",
     "a_node_with_an_image_joins_without_its_writable_layer",
     "a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator",

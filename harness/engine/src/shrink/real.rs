@@ -3,7 +3,7 @@
 //! Any change to a simulated run alters all timing after it, so a failure that needs a race shows with only some seeds of the right smaller
 //! case. Each step therefore has a weight, and gets attempts in proportion to it. Real runs are too slow for that: all steps take turns.
 
-mod anchors;
+mod crash;
 mod pauses;
 pub(super) mod prefixes;
 mod recounts;
@@ -11,6 +11,7 @@ mod replacements;
 mod stalls;
 mod subsets;
 mod weights;
+mod windows;
 
 use std::collections::BTreeMap;
 use std::iter::{from_fn, successors};
@@ -23,6 +24,7 @@ use replication_core::NodeId;
 use self::replacements::Replacement;
 use self::subsets::{Subset, Subsets};
 use self::weights::Weights;
+use self::windows::{Window, Windows};
 use super::evidence::Evidence;
 use super::reduction::{with_faults, with_test};
 use crate::Case;
@@ -39,7 +41,6 @@ const SIMPLER_REPETITIONS_MAX: u64 = 2;
 /// The attempts of these steps in each repetition.
 const SUBSET_ATTEMPTS_MIN: u64 = 4;
 const REPLACEMENT_ATTEMPTS: u64 = 10;
-const RESTART_AFTER_TASK_ATTEMPTS: u64 = 3;
 const STALL_ATTEMPTS: u64 = 4;
 
 /// A first attempt tells most, so it counts only as this part of one.
@@ -66,8 +67,8 @@ pub(super) struct Proposals {
 enum Step {
     Faults(Subset),
     Replaced(Replacement),
-    /// Only the last crash, at its operation on a file.
-    Anchored,
+    /// Only the last crash, in this window.
+    InWindow(Window),
     /// Only this stall, for a longer time.
     OnlyStall(FaultId),
     /// The run itself, up to this fault.
@@ -169,14 +170,20 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
         .chain(weights.in_order(weights.kind, of_kinds))
         .chain(weights.in_order(weights.part, parts));
     let mut candidates = Vec::from_iter(subsets.map(Candidate::of_subset));
+    if let Some(windows) = Windows::of(case, evidence) {
+        let candidate = |(window, weight)| Candidate {
+            step: Step::InWindow(window),
+            weight,
+            attempts: windows.attempts(window),
+        };
+        let divisor = if windows.is_crash_suspect() { 1.0 } else { weights::UNSUSPECTED_CRASH_DIVISOR };
+        candidates.extend(weights::falling(weights.window / divisor, windows.candidates()).map(candidate));
+    }
     let mut add = |first_weight, attempts, steps: Vec<Step>| {
         let weighted = weights.in_order(first_weight, steps);
         candidates.extend(weighted.map(|(step, weight)| Candidate { step, weight, attempts }));
     };
-    add(weights.anchor, anchors::COUNTS.len() as u64, vec![Step::Anchored]);
     add(weights.stall, STALL_ATTEMPTS, stalls::of(case, evidence).into_iter().map(Step::OnlyStall).collect());
-    let restarts = replacements::restarts_after_tasks(case, evidence).into_iter().map(Step::Replaced);
-    add(weights.restart_after_task, RESTART_AFTER_TASK_ATTEMPTS, restarts.collect());
     let replacements = replacements::of(case, evidence).into_iter().map(Step::Replaced);
     add(weights.replacement, REPLACEMENT_ATTEMPTS, replacements.collect());
     add(weights.prefix, 1, prefixes::cuts(evidence).into_iter().map(Step::Before).collect());
@@ -214,7 +221,8 @@ impl Step {
         let smaller = match self {
             // These two keep the seed, and with it what the run did until their fault.
             Self::Before(cut) => return prefixes::before(exact, evidence, *cut, attempt),
-            Self::Anchored => return anchors::of(case, evidence, attempt as usize),
+            Self::InWindow(Window::Load) => return Windows::of(case, evidence)?.case(Window::Load, attempt),
+            Self::InWindow(window) => Windows::of(case, evidence)?.case(*window, attempt)?,
             Self::Faults(subset) => with_subset(case, subset, evidence, attempt)?,
             Self::Replaced(replacement) => replacement.apply(case, evidence, attempt)?,
             Self::OnlyStall(id) => stalls::alone(case, evidence, *id, attempt % STALL_ATTEMPTS)?,

@@ -346,7 +346,9 @@ fn shrink_repeated(
     let episodes = Vec::from_iter((1..).zip(faults.repeat(12)).map(fault));
     let last = episodes.len() as u64;
     let case = Case { schedule: Schedule::new(episodes, &test.roster()).expect("they fit"), test };
-    let results = Needs { needed: [last].into(), tried: Vec::new() }.run(&case).expect("it has all faults");
+    let mut results =
+        Needs { needed: [last].into(), tried: Vec::new() }.run(&case).expect("it has all faults");
+    results.faults.iter_mut().for_each(|fault| fault.nodes = vec![NodeId::replica(1)]);
     let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
     let shrunk = Shrinker::new(reproducer, failure, tries_max).shrink_failing(case, results, |_, _| {});
     shrunk.expect("nothing is written").case.schedule.episodes().iter().map(|episode| episode.fault).collect()

@@ -8,7 +8,7 @@ use nemesis_policy::Episode;
 use crate::Case;
 use crate::shrink::reduction::{with_faults, with_test};
 
-/// The time that a system gets to recover where faults were removed: twice its failure detector's, within these limits.
+/// The limits of the time for a [`recovery`].
 const RECOVERY_MIN: Duration = Duration::from_secs(1);
 const RECOVERY_MAX: Duration = Duration::from_secs(5);
 
@@ -25,6 +25,11 @@ pub(super) const fn early_time(attempt: u64) -> Duration {
     Duration::from_millis(EARLY_MS.start + attempt * EARLY_STEP_MS % (EARLY_MS.end - EARLY_MS.start))
 }
 
+/// The time that the system of `case` gets to recover from a fault.
+pub(super) fn recovery(case: &Case) -> Duration {
+    (2 * case.test.system.detector()).clamp(RECOVERY_MIN, RECOVERY_MAX)
+}
+
 /// For each of `episodes`, how long no fault was in effect before it.
 pub(super) fn gaps(episodes: &[Episode]) -> Vec<Duration> {
     let mut busy_until = Duration::ZERO;
@@ -38,7 +43,7 @@ pub(super) fn gaps(episodes: &[Episode]) -> Vec<Duration> {
 
 /// `smaller` without the time of the faults that were removed from `case`. No pause gets shorter than it was in `case`.
 pub(super) fn close_gaps(case: &Case, smaller: &Case) -> Option<Case> {
-    let recovery = (2 * case.test.system.detector()).clamp(RECOVERY_MIN, RECOVERY_MAX);
+    let recovery = recovery(case);
     let episodes = case.schedule.episodes();
     let before = gaps(episodes);
     let pause_max = |episode: &Episode| {

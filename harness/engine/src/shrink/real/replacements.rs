@@ -35,35 +35,13 @@ pub(super) enum Replacement {
     InterruptedRecovery,
     /// They also lose power after the next recovery. Only that one repairs the files that a node changes at its start.
     TwoInterruptedRecoveries,
-    /// The operator performs a `task`, and then all nodes `crash`, so that they must read what it has written.
-    RestartAfter {
-        task: Fault,
-        crash: Fault,
-    },
 }
 
 /// The replacements to try, of the families that `case` has. Those of the families that the report suspects come first.
 pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Vec<Replacement> {
     let families = evidence.by_suspicion(case).map(|episode| episode.fault.family());
-    distinct(families).flat_map(simplest).collect()
-}
-
-/// One for each action and upgrade of `case`, if that also has a crash.
-pub(super) fn restarts_after_tasks(case: &Case, evidence: Evidence<'_>) -> Vec<Replacement> {
-    let faults = || evidence.by_suspicion(case).map(|episode| episode.fault);
-    let crash = faults().find_map(|fault| match fault.family() {
-        FaultFamily::Kill => Some(Fault::Kill),
-        FaultFamily::Power => Some(Fault::Power),
-        _ => None,
-    });
-    let Some(crash) = crash else { return Vec::new() };
-    let tasks = faults().filter(|fault| matches!(fault, Fault::Action(_) | Fault::Upgrade(_)));
-    distinct(tasks).map(|task| Replacement::RestartAfter { task, crash }).collect()
-}
-
-fn distinct<T: Ord + Copy>(items: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
     let mut seen = BTreeSet::new();
-    items.filter(move |item| seen.insert(*item))
+    families.filter(|family| seen.insert(*family)).flat_map(simplest).collect()
 }
 
 impl Replacement {
@@ -102,10 +80,6 @@ impl Replacement {
             Self::OfBackups(fault) => vec![episode(fault, Target::Backups)],
             Self::OfOne(fault) => vec![episode(fault, Target::One)],
             Self::OfAll(fault) => vec![episode(fault, Target::All)],
-            Self::RestartAfter { task, crash } => vec![
-                Episode { until: from + length / 4, ..episode(task, task.target_default()) },
-                Episode { id: FaultId(2), from: until - BRIEF, ..episode(crash, Target::All) },
-            ],
             Self::InterruptedRecovery if attempt.is_multiple_of(2) => {
                 vec![kill, loss(2, Trigger::next_write())]
             }
@@ -126,11 +100,9 @@ impl Replacement {
     /// That of its last fault.
     fn family(self) -> FaultFamily {
         match self {
-            Self::OfPrimary(fault)
-            | Self::OfBackups(fault)
-            | Self::OfOne(fault)
-            | Self::OfAll(fault)
-            | Self::RestartAfter { crash: fault, .. } => fault.family(),
+            Self::OfPrimary(fault) | Self::OfBackups(fault) | Self::OfOne(fault) | Self::OfAll(fault) => {
+                fault.family()
+            }
             Self::InterruptedRecovery | Self::TwoInterruptedRecoveries => FaultFamily::Power,
         }
     }

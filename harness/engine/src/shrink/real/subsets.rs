@@ -122,7 +122,7 @@ fn with_earlier_restarts(
     [0].into_iter().chain(LOOK_BACK).map(with_related).collect()
 }
 
-fn restarts(episode: &Episode) -> bool {
+pub(super) fn restarts(episode: &Episode) -> bool {
     matches!(episode.fault.family(), FaultFamily::Kill | FaultFamily::Power)
 }
 

@@ -6,6 +6,9 @@
 /// The weight falls by this factor each time that the number of bursts doubles.
 pub(super) const EARLIER_BURSTS_DIVISOR: f64 = 3.0;
 
+/// The weight of windows falls by this factor if the report does not suspect the crash.
+pub(super) const UNSUSPECTED_CRASH_DIVISOR: f64 = 6.0;
+
 /// A case is small if it has at most so many faults, or only one burst.
 const SMALL_FAULTS_MAX: usize = 8;
 
@@ -16,9 +19,8 @@ pub(super) struct Weights {
     pub(super) guess: f64,
     pub(super) kind: f64,
     pub(super) part: f64,
-    pub(super) anchor: f64,
+    pub(super) window: f64,
     pub(super) stall: f64,
-    pub(super) restart_after_task: f64,
     pub(super) replacement: f64,
     pub(super) prefix: f64,
     /// Whether the further steps of a kind have less. Otherwise the many steps of a large case would leave the best ones no time.
@@ -31,9 +33,8 @@ impl Weights {
         guess: 6.0,
         kind: 8.0,
         part: 3.0,
-        anchor: 24.0,
+        window: 48.0,
         stall: 32.0,
-        restart_after_task: 24.0,
         replacement: 3.0,
         prefix: 1.5,
         falls: true,
@@ -44,9 +45,8 @@ impl Weights {
         guess: 5.0,
         kind: 4.0,
         part: 4.0,
-        anchor: 8.0,
+        window: 24.0,
         stall: 8.0,
-        restart_after_task: 8.0,
         replacement: 6.0,
         prefix: 1.0,
         falls: false,
@@ -58,7 +58,11 @@ impl Weights {
 
     /// The `steps` of one kind, the most promising `first`, with their weights.
     pub(super) fn in_order<T>(self, first: f64, steps: Vec<T>) -> impl Iterator<Item = (T, f64)> {
-        let weight = move |place: u32| if self.falls { first / f64::from(place) } else { first };
-        steps.into_iter().zip((1..).map(weight))
+        falling(first, steps).map(move |(step, weight)| (step, if self.falls { weight } else { first }))
     }
+}
+
+/// The `steps` with weights that fall from that of the `first` one.
+pub(super) fn falling<T>(first: f64, steps: Vec<T>) -> impl Iterator<Item = (T, f64)> {
+    steps.into_iter().zip((1_u32..).map(move |place| first / f64::from(place)))
 }
