@@ -30,6 +30,11 @@ pub(super) fn recovery(case: &Case) -> Duration {
     (2 * case.test.system.detector()).clamp(RECOVERY_MIN, RECOVERY_MAX)
 }
 
+/// People read and edit the times of a schedule.
+pub(super) const fn whole_ms(time: Duration) -> Duration {
+    Duration::from_millis(time.as_millis() as u64)
+}
+
 /// For each of `episodes`, how long no fault was in effect before it.
 pub(super) fn gaps(episodes: &[Episode]) -> Vec<Duration> {
     let mut busy_until = Duration::ZERO;

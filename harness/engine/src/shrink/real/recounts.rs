@@ -5,6 +5,7 @@
 
 use nemesis_policy::{Episode, Trigger, Triggers};
 
+use super::pauses::whole_ms;
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::with_faults;
@@ -19,7 +20,7 @@ pub(super) fn of(case: &Case, smaller: &Case, evidence: Evidence<'_>) -> Option<
     if passed.iter().all(|episode| kept.contains(episode)) {
         return None;
     }
-    let saved = begin.saturating_sub(first.from);
+    let saved = whole_ms(begin.saturating_sub(first.from));
     let moved = |episode: &Episode| match &episode.triggers.on {
         Some(on) if episode.from == first.from => recounted(episode, on, &passed),
         Some(_) | None if begin <= episode.from => {

@@ -10,7 +10,7 @@ use nemesis_policy::trigger::Spot;
 use nemesis_policy::{Episode, Event, Fault, FaultFamily, FaultId, Shape, Target, Trigger, Triggers};
 
 use super::crash::{Crash, Injected};
-use super::pauses::{early_time, recovery};
+use super::pauses::{early_time, recovery, whole_ms};
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::{with_faults, with_test};
@@ -295,10 +295,6 @@ fn takes_nodes_away(episode: &Episode) -> bool {
 
 fn by_turns<T: Clone>(options: &[T], turn: u64) -> T {
     options[turn as usize % options.len()].clone()
-}
-
-const fn whole_ms(time: Duration) -> Duration {
-    Duration::from_millis(time.as_millis() as u64)
 }
 
 #[cfg(test)]
