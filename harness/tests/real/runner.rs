@@ -25,6 +25,7 @@ const LONG: &[&str] = &[
     "a_race_of_a_stripped_program_in_an_image_is_found",
     "programs_without_a_race_survive_their_stalls",
     "a_series_lists_the_functions_of_go_that_no_run_has_entered",
+    "the_functions_of_go_are_found_although_its_table_lacks_their_base_address",
     "a_search_without_a_finding_lists_the_functions_that_no_run_has_entered",
     "a_series_that_is_killed_while_it_copies_sockets_leaves_no_process",
     "a_search_makes_no_branch_after_one_with_a_new_failure",

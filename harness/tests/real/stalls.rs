@@ -1,5 +1,8 @@
 //! Inside unmodified programs: threads that stall between system calls, and functions that no run has entered.
 
+use std::path::Path;
+use std::process::Command;
+
 use serde_json::Value;
 
 use crate::branches::{first_failure, planted};
@@ -27,6 +30,7 @@ pub(crate) const TESTS: &[Test] = &[
     ("a_series_lists_the_functions_of_go_that_no_run_has_entered", || {
         in_go().iter().for_each(|workdir| unreached(workdir, "main.forgetEverything"));
     }),
+    ("the_functions_of_go_are_found_although_its_table_lacks_their_base_address", go_linked_with_lld),
     ("a_search_without_a_finding_lists_the_functions_that_no_run_has_entered", unreached_by_search),
     ("go_has_parked_goroutines_and_two_cpus_in_most_seeds", goroutines),
 ];
@@ -53,11 +57,17 @@ fn in_c(flag: &str) -> Workdir {
 
 /// `None` if Go is not installed.
 fn in_go() -> Option<Workdir> {
+    in_go_with(&["-ldflags=-s -w"], "0")
+}
+
+fn in_go_with(flags: &[&str], cgo_enabled: &str) -> Option<Workdir> {
     let workdir = Workdir::new();
     workdir.write("race.go", include_str!("race.go"));
     let mut go = workdir.command("go");
-    go.args(["build", "-ldflags=-s -w", "race.go"])
-        .env("CGO_ENABLED", "0")
+    go.arg("build")
+        .args(flags)
+        .arg("race.go")
+        .env("CGO_ENABLED", cgo_enabled)
         .env("GOCACHE", workdir.path("cache"));
     let Ok(status) = go.status() else {
         skipped::because("go", "it is not installed");
@@ -162,6 +172,20 @@ fn unreached(workdir: &Workdir, function: &str) {
     assert!(workdir.read("store/latest/series.html").contains(function));
     // A replay measures nothing.
     workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
+}
+
+/// That is so in any program of Go 1.26, and with any Go in a PIE from this linker. The C runtime comes first in `.text`.
+fn go_linked_with_lld() {
+    let libraries =
+        Command::new("rustc").args(["--print", "target-libdir"]).output().expect("it has built this");
+    let linkers = Path::new(String::from_utf8_lossy(&libraries.stdout).trim()).with_file_name("bin/gcc-ld");
+    if !linkers.exists() {
+        return skipped::because("lld", "this Rust toolchain has none");
+    }
+    let flags =
+        format!("-ldflags=-s -w -linkmode=external -extldflags '-B{} -fuse-ld=lld'", linkers.display());
+    let Some(workdir) = in_go_with(&["-buildmode=pie", &flags], "1") else { return };
+    unreached(&workdir, "main.forgetEverything");
 }
 
 /// The list is true after any number of runs, but there is none before a server has started.

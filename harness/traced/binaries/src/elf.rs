@@ -107,6 +107,22 @@ impl Elf {
         Some(Section { address: extent.address, bytes })
     }
 
+    /// The same with its pointers as if the file were loaded at address 0. Some linkers leave those of a PIE to the loader.
+    pub(crate) fn relocated_section(&self, name: &str) -> Option<Section> {
+        let Section { address, mut bytes } = self.section(name)?;
+        let table = self.section(".rela.dyn").map_or_else(Vec::new, |section| section.bytes);
+        let relocations = object::pod::slice_from_all_bytes::<elf::Rela64<LE>>(&table).unwrap_or_default();
+        for relocation in relocations.iter().filter(|it| it.r_type(LE, false) == elf::R_X86_64_RELATIVE) {
+            let offset = relocation.r_offset.get(LE).checked_sub(address);
+            if let Some(pointer) =
+                offset.and_then(|offset| bytes.get_mut(offset as usize..)?.first_chunk_mut())
+            {
+                *pointer = relocation.r_addend.get(LE).to_le_bytes();
+            }
+        }
+        Some(Section { address, bytes })
+    }
+
     pub(crate) fn extent(&self, name: &str) -> Option<Extent> {
         self.sections.get(name.as_bytes()).map(|section| section.extent)
     }

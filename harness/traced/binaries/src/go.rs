@@ -16,6 +16,11 @@ const SECTIONS: [&str; 3] = [".gopclntab", ".data.rel.ro.gopclntab", ".data.rel.
 /// Those that may contain the runtime's `moduledata`.
 const MODULE_SECTIONS: [&str; 2] = [".go.module", ".noptrdata"];
 
+// The indexes of the words `text` and `gofunc` in `moduledata`.
+const MODULE_TEXT: usize = 22;
+const MODULE_FUNCTION_DATA_GO18: usize = 38;
+const MODULE_FUNCTION_DATA_GO20: usize = 40;
+
 /// What follows the magic number on x86-64: padding, the size of the shortest instruction, and that of a pointer.
 const ARCHITECTURE: [u8; 4] = [0, 0, 1, 8];
 
@@ -131,18 +136,22 @@ impl Table {
         bytes.drain(..start);
         let word = |index: usize| u64_at(&bytes, 8 * index);
         let offset = |index| word(index).map(|offset| offset as usize).filter(|offset| *offset < bytes.len());
-        let (text, first_part) = match format {
-            Format::Go16 => (0, 3),
-            Format::Go18 | Format::Go20 => {
-                (word(3).filter(|text| *text != 0).or_else(|| Some(elf.extent(".text")?.address))?, 4)
-            }
-        };
+        let first_part = if format == Format::Go16 { 3 } else { 4 };
         let names = offset(first_part)?;
+        let module = module_data(elf, section.address.checked_add(start as u64)?, names);
+        let in_module = |field: usize| u64_at(module.as_ref()?, 8 * field);
+        // Since Go 1.26, the table lacks this address. It is not that of `.text` if the program has C code.
+        let text = || word(3).filter(|text| *text != 0).or_else(|| in_module(MODULE_TEXT));
+        let (text, function_data) = match format {
+            Format::Go16 => (0, None),
+            Format::Go18 => (text()?, in_module(MODULE_FUNCTION_DATA_GO18)),
+            Format::Go20 => (text()?, in_module(MODULE_FUNCTION_DATA_GO20)),
+        };
         Some(Self {
             format,
             count: offset(1)?,
             text,
-            function_data: function_data(elf, format, section.address.checked_add(start as u64)?, names),
+            function_data,
             names,
             units: offset(first_part + 1)?,
             files: offset(first_part + 2)?,
@@ -315,16 +324,11 @@ impl<'a> Place<'a> {
     }
 }
 
-/// The field `gofunc` of `moduledata`, which begins with the address of the `table` and that of its `names`.
-fn function_data(elf: &Elf, format: Format, table: u64, names: usize) -> Option<u64> {
-    let field = match format {
-        Format::Go16 => return None,
-        Format::Go18 => 38,
-        Format::Go20 => 40,
-    };
+/// The runtime's `moduledata`, which begins with the address of the `table` and that of its `names`.
+fn module_data(elf: &Elf, table: u64, names: usize) -> Option<Vec<u8>> {
     let beginning = [table, table.checked_add(names as u64)?].map(u64::to_le_bytes);
-    let mut sections = MODULE_SECTIONS.iter().filter_map(|name| elf.section(name));
-    sections.find_map(|it| u64_at(&it.bytes, memmem::find(&it.bytes, beginning.as_flattened())? + 8 * field))
+    let mut sections = MODULE_SECTIONS.iter().filter_map(|name| elf.relocated_section(name));
+    sections.find_map(|it| Some(it.bytes[memmem::find(&it.bytes, beginning.as_flattened())?..].to_vec()))
 }
 
 fn u32_at(bytes: &[u8], offset: usize) -> Option<u32> {
