@@ -186,6 +186,7 @@ fn go_linked_with_lld() {
         format!("-ldflags=-s -w -linkmode=external -extldflags '-B{} -fuse-ld=lld'", linkers.display());
     let Some(workdir) = in_go_with(&["-buildmode=pie", &flags], "1") else { return };
     unreached(&workdir, "main.forgetEverything");
+    workdir.call("inspect latest --at 0.5s --stacks").exits(0).says(&["goroutine 1: parked", "main.main  "]);
 }
 
 /// The list is true after any number of runs, but there is none before a server has started.

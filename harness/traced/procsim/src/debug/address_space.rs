@@ -63,8 +63,10 @@ impl AddressSpace {
     /// The Go program of the process, and how much higher its addresses are than those for which it was linked.
     pub(super) fn go_program(&self, modules: &mut Modules) -> Option<(Rc<Binary>, u64)> {
         self.code.iter().find_map(|mapping| {
-            let Located { module, address } = self.locate(mapping.addresses.start, modules)?;
-            module.is_go().then(|| (module, mapping.addresses.start.wrapping_sub(address)))
+            // The first and the last page may also hold parts of other segments.
+            let middle = mapping.addresses.start.midpoint(mapping.addresses.end);
+            let Located { module, address } = self.locate(middle, modules)?;
+            module.is_go().then(|| (module, middle.wrapping_sub(address)))
         })
     }
 
