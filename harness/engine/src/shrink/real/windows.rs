@@ -20,7 +20,7 @@ const COUNTS_IN_LOAD: [u32; 4] = [1, 1, 2, 3];
 
 /// The moments of a window that come last: repetitions of the operation, other delays, and the syncs of any file.
 const LATER_COUNTS: [u32; 2] = [2, 3];
-const OTHER_DELAYS: [f64; 2] = [2.0, 0.5];
+const OTHER_DELAYS: [f64; 2] = [0.25, 2.0];
 const SYNC_COUNTS: [u32; 4] = [1, 2, 4, 8];
 
 /// A node catches up after at most this many different faults of other nodes.
@@ -97,18 +97,17 @@ impl<'a> Windows<'a> {
         let is_at_node = |fault: &Injected<'_>| fault.has_hit(self.crash.node);
         let is_suspect = |fault: &Injected<'_>| self.suspects.contains(&fault.episode.id);
         let tasks = self.earlier().filter(|fault| fault.episode.fault.family().is_of_operator());
-        let (likely, unlikely): (Vec<_>, Vec<_>) =
-            tasks.partition(|task| is_at_node(task) && is_suspect(task));
+        let (at_node, elsewhere): (Vec<_>, Vec<_>) = tasks.partition(is_at_node);
         let mut kinds = BTreeSet::new();
         let mut one_of_each_kind = |tasks: Vec<Injected<'_>>| {
             let distinct = tasks.into_iter().filter(|task| kinds.insert(task.episode.fault));
             Vec::from_iter(distinct.map(|task| Window::Task(task.episode.id)))
         };
-        let mut windows = one_of_each_kind(likely);
+        let mut windows = one_of_each_kind(at_node);
         if self.crash.operation.is_some() {
             windows.push(Window::Load);
         }
-        windows.extend(one_of_each_kind(unlikely));
+        windows.extend(one_of_each_kind(elsewhere));
         let meanwhile = self
             .earlier()
             .filter(|fault| takes_nodes_away(fault.episode) && !is_at_node(fault) && is_suspect(fault));
@@ -154,8 +153,10 @@ impl<'a> Windows<'a> {
         let first = operation.clone().map(|operation| at_node(operation, 1));
         let likely = [
             (Timing::Early, Moment::Afterwards),
-            (Timing::Early, Moment::SameTime),
             (Timing::AsInRun, Moment::Delay(1.0)),
+            // Without the outages of the other faults, the system gets as far in less time.
+            (Timing::AsInRun, Moment::Delay(0.5)),
+            (Timing::Early, Moment::SameTime),
             (Timing::AsInRun, Moment::Afterwards),
             (Timing::Early, Moment::Delay(1.0)),
         ];

@@ -81,9 +81,9 @@ const BARE_QUORUM: &str = "
     { from = '9.2s', until = '12s', on = 'file-write *.wal at n1', lasts = '1s', fault = 'kill', target = ['n2'] },";
 
 #[test]
-fn a_suspect_task_of_the_node_comes_first_and_each_kind_of_task_once() {
+fn a_task_of_the_node_comes_first_and_each_kind_of_task_once() {
     assert_eq!(
-        Run::new(DEFRAGMENTATION, &[3, 4]).windows().candidates(),
+        Run::new(DEFRAGMENTATION, &[2, 4]).windows().candidates(),
         [Window::Task(FaultId(3)), Window::Task(FaultId(2)), Window::CatchUp { meanwhile: None }]
     );
 }
@@ -96,11 +96,11 @@ fn each_attempt_strikes_at_another_moment_of_a_task() {
         assert_eq!(run.faults(Window::Task(FaultId(3)), attempt), expected);
     };
     check(0, "500..600", "2600..2601 power of all");
-    check(1, "1117..1217", "9000..9500 power of n2");
-    check(2, "8000..8100", "9000..9500 power of n2");
-    check(4, "968..1068", "1968..2468 power of n2");
-    check(6, "8000..8100", "10000..10500 power of n2");
-    check(12, "8000..8100", "8000..10600 power of n2 on 2 file-sync at n2");
+    check(1, "8000..8100", "9000..9500 power of n2");
+    check(2, "8000..8100", "8500..9000 power of n2");
+    check(3, "1351..1451", "9000..9500 power of n2");
+    check(5, "585..685", "1585..2085 power of n2");
+    check(13, "8000..8100", "8000..10600 power of n2 on 2 file-sync at n2");
 }
 
 #[test]
