@@ -219,10 +219,9 @@ impl Step {
     /// `case` after this step, in its `attempt` with this number. `None` if that is no valid case, or the same one.
     fn apply(&self, case: &Case, exact: &Case, evidence: Evidence<'_>, attempt: u64) -> Option<Case> {
         let smaller = match self {
-            // These two keep the seed, and with it what the run did until their fault.
+            // These two keep the seed at first, and with it the load of the run.
             Self::Before(cut) => return prefixes::before(exact, evidence, *cut, attempt),
-            Self::InWindow(Window::Load) => return Windows::of(case, evidence)?.case(Window::Load, attempt),
-            Self::InWindow(window) => Windows::of(case, evidence)?.case(*window, attempt)?,
+            Self::InWindow(window) => return Windows::of(case, evidence)?.case(*window, attempt),
             Self::Faults(subset) => with_subset(case, subset, evidence, attempt)?,
             Self::Replaced(replacement) => replacement.apply(case, evidence, attempt)?,
             Self::OnlyStall(id) => stalls::alone(case, evidence, *id, attempt % STALL_ATTEMPTS)?,

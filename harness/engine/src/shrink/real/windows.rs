@@ -11,6 +11,7 @@ use nemesis_policy::{Episode, Event, Fault, FaultFamily, FaultId, Shape, Target,
 
 use super::crash::{Crash, Injected};
 use super::pauses::{early_time, recovery, whole_ms};
+use super::reseeded;
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::{with_faults, with_test};
@@ -125,6 +126,8 @@ impl<'a> Windows<'a> {
     }
 
     /// The case of this `attempt`, counted from 0, in `window`. `None` if it has no fewer faults.
+    ///
+    /// Until every moment has been tried, it has the seeds of the run: as many writes come before a moment, and files are torn alike.
     pub(super) fn case(&self, window: Window, attempt: u64) -> Option<Case> {
         let (timing, moment) = by_turns(&self.moments(), attempt);
         let opening = match window {
@@ -137,9 +140,10 @@ impl<'a> Windows<'a> {
         if room == 0 {
             return None;
         }
-        let mut strike = self.strike(&opening, &moment, attempt / self.attempts(window));
+        let round = attempt / self.attempts(window);
+        let mut strike = self.strike(&opening, &moment, round);
         strike.truncate(room);
-        let smaller = with_faults(self.case, [opening.episodes, strike].concat())?;
+        let smaller = with_faults(&reseeded(self.case, round), [opening.episodes, strike].concat())?;
         Some(with_test(&smaller, |test| test.time_limit = smaller.schedule.ends() + recovery(self.case)))
     }
 
@@ -223,7 +227,7 @@ impl<'a> Windows<'a> {
         Opening { episodes, at, at_in_run, closes: at + recovery(self.case) }
     }
 
-    /// The crash at this `moment`, and then the faults that began with it. In `round` 0, files are torn with the seed of the run.
+    /// The crash at this `moment`, and then the faults that began with it.
     fn strike(&self, opening: &Opening, moment: &Moment, round: u64) -> Vec<Episode> {
         let crash = self.crash.fault;
         let delay = crash.begin().saturating_sub(opening.at_in_run);

@@ -104,14 +104,16 @@ fn each_attempt_strikes_at_another_moment_of_a_task() {
 }
 
 #[test]
-fn files_are_torn_as_in_the_run_until_every_moment_has_been_tried() {
+fn the_load_and_the_crash_keep_their_seeds_until_every_moment_has_been_tried() {
     let run = Run::new(DEFRAGMENTATION, &[3, 4]);
     let window = Window::Task(FaultId(3));
-    let seed = |case: &Case| case.schedule.episodes().last().expect("it has faults").seed;
-    let is_as_in_run =
-        |attempt| seed(&run.windows().case(window, attempt).expect("it is smaller")) == seed(&run.case);
+    let seed_of_crash = |case: &Case| case.schedule.episodes().last().expect("it has faults").seed;
+    let are_kept = |attempt| {
+        let case = run.windows().case(window, attempt).expect("it is smaller");
+        [case.test.seed == run.case.test.seed, seed_of_crash(&case) == seed_of_crash(&run.case)]
+    };
     let attempts = run.windows().attempts(window);
-    assert_eq!([1, attempts - 1, attempts].map(is_as_in_run), [true, true, false]);
+    assert_eq!([1, attempts - 1, attempts].map(are_kept), [[true; 2], [true; 2], [false; 2]]);
 }
 
 #[test]
