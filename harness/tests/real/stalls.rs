@@ -174,7 +174,8 @@ fn unreached(workdir: &Workdir, function: &str) {
     workdir.call("replay latest").exits(0).says(&["exact       1 of 1"]);
 }
 
-/// That is so in any program of Go 1.26, and with any Go in a PIE from this linker. The C runtime comes first in `.text`.
+/// In a PIE from lld, the table of functions lacks their base address, as it always does since Go 1.26. That address is not the start
+/// of `.text`, where the C runtime is.
 fn go_linked_with_lld() {
     let libraries =
         Command::new("rustc").args(["--print", "target-libdir"]).output().expect("it has built this");

@@ -12,6 +12,9 @@ use crate::shrink::reduction::{with_faults, with_test};
 const RECOVERY_MIN: Duration = Duration::from_secs(1);
 const RECOVERY_MAX: Duration = Duration::from_secs(5);
 
+/// The shortest fault, such as a crash after which the nodes restart at once.
+pub(super) const BRIEF: Duration = Duration::from_millis(1);
+
 /// No pause is shortened below this.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 

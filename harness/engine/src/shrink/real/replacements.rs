@@ -7,13 +7,10 @@ use nemesis_policy::{
     Episode, Event, Fault, FaultFamily, FaultId, Rollout, Shape, Target, Trigger, Triggers,
 };
 
-use super::pauses::early_time;
+use super::pauses::{BRIEF, early_time};
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::{with_faults, with_test};
-
-/// The length of a crash after which the nodes restart at once.
-const BRIEF: Duration = Duration::from_millis(1);
 
 /// Responses that were sent before a crash have arrived after this time.
 const IN_FLIGHT_MAX: Duration = Duration::from_millis(50);

@@ -7,6 +7,7 @@ use nemesis_policy::{Episode, Fault, FaultId, Triggers};
 use record::fault::FaultRecord;
 use record::text::quantity::Count;
 
+use super::pauses::BRIEF;
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 use crate::shrink::reduction::{with_faults, with_test};
@@ -17,9 +18,6 @@ const UNTIL: Duration = Duration::from_millis(1_500);
 
 /// The load goes on for this long.
 const AFTERWARDS: Duration = Duration::from_millis(1_500);
-
-/// The length of a crash.
-const BRIEF: Duration = Duration::from_millis(1);
 
 /// The stalls of `case` at different sites, the most suspect first.
 pub(super) fn of(case: &Case, evidence: Evidence<'_>) -> Vec<FaultId> {

@@ -10,7 +10,7 @@ use nemesis_policy::trigger::Spot;
 use nemesis_policy::{Episode, Event, Fault, FaultFamily, FaultId, Shape, Target, Trigger, Triggers};
 
 use super::crash::{Crash, Injected};
-use super::pauses::{early_time, recovery, whole_ms};
+use super::pauses::{BRIEF, early_time, recovery, whole_ms};
 use super::reseeded;
 use crate::Case;
 use crate::shrink::evidence::Evidence;
@@ -26,9 +26,6 @@ const SYNC_COUNTS: [u32; 4] = [1, 2, 4, 8];
 
 /// A node catches up after at most this many different faults of other nodes.
 const MEANWHILE_MAX: usize = 3;
-
-/// The shortest fault.
-const BRIEF: Duration = Duration::from_millis(1);
 
 /// What the node is doing when it crashes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
