@@ -149,6 +149,13 @@ impl Shown<'_> {
         self.operation.completed.unwrap_or(self.operation.call)
     }
 
+    /// Whether both are reads to which one node gave the same answer.
+    fn repeats(&self, other: &Self) -> bool {
+        let [one, other] = [self.operation, other.operation];
+        one.f == Function::Read
+            && (one.f, one.key, one.node, one.ending) == (other.f, other.key, other.node, other.ending)
+    }
+
     fn row(&self, history: &History, narrator: Narrator<'_>, column: &impl Fn(Time) -> usize) -> Row {
         let Self { id, operation, part } = self;
         Row {
@@ -222,7 +229,7 @@ fn position_of_append(history: &History, proof: &[Shown<'_>]) -> Option<usize> {
     Some(its_own.or_else(next).unwrap_or(list.len()))
 }
 
-/// Adds the other operations on the object between the two times; if there are too many, the last ones.
+/// Adds the other operations on the object between the two times; if there are too many, the last ones. A repeated read is only counted.
 fn with_those_around<'a>(
     history: &'a History,
     mut shown: Vec<Shown<'a>>,
@@ -244,9 +251,16 @@ fn with_those_around<'a>(
     // A refused operation had no effect and saw nothing, so it proves nothing.
     around.retain(|shown| !matches!(shown.operation.ending, Ending::Fail { saw: None, .. }));
     around.sort_by_key(|shown| Reverse(shown.end()));
-    let room = ROWS_MAX.saturating_sub(shown.len()).min(around.len());
-    let hidden = all - room;
-    shown.extend(around.into_iter().take(room));
+    let proof = shown.len();
+    for candidate in around {
+        if ROWS_MAX <= shown.len() {
+            break;
+        }
+        if !shown.iter().any(|other| candidate.repeats(other)) {
+            shown.push(candidate);
+        }
+    }
+    let hidden = all - (shown.len() - proof);
     shown.sort_by_key(|shown| (shown.operation.call, shown.id));
     (shown, hidden)
 }
@@ -332,5 +346,30 @@ mod tests {
             assert!(lines[0].contains(&format!("append {lost}")), "{lines:?}");
             assert!(lines[1].contains(shown), "{shown} is not in {lines:?}");
         }
+    }
+
+    #[test]
+    fn a_read_that_repeats_another_is_only_counted() {
+        let operations =
+            [("write", 1), ("read", 1), ("read", 1), ("write", 2), ("read", 2), ("read", 2), ("read", 1)];
+        let mut journal = String::new();
+        for (number, (f, value)) in operations.into_iter().enumerate() {
+            for (t, kind) in [(2 * number, "invoke"), (2 * number + 1, "ok")] {
+                journal += &format!(
+                    r#"{{"t":{t},"type":"{kind}","process":0,"f":"{f}","key":"k","value":{value}}}"#
+                );
+                journal.push('\n');
+            }
+        }
+        let history = History::parse(journal.as_bytes(), "journal").expect("it is well formed").history;
+        let ops = [0, 6, 12].map(Index).into();
+        let anomaly =
+            Anomaly { kind: AnomalyKind::StaleRead, key: None, ops, sentence: String::new(), at_ns: None };
+        let scene = Scene::of(&history, &anomaly, &[]).expect("operations prove it");
+        assert_eq!(
+            Vec::from_iter(scene.rows.iter().map(|row| &row.brief)),
+            ["write 1", "write 2", "read = 2", "read = 1"]
+        );
+        assert_eq!(scene.hidden, 3);
     }
 }
