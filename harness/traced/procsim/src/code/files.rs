@@ -143,8 +143,18 @@ impl Language {
     }
 }
 
-/// The regular file that is at the path of a mapping, as the process sees it. No link is followed.
+/// The file of a mapping of the thread `tid`.
 pub(crate) fn open_mapped(tid: Pid, mapping: &Mapping) -> Option<File> {
+    // The host may hide the path of the program, for example behind its own `/tmp`.
+    let program = format!("/proc/{tid}/exe");
+    if std::fs::read_link(&program).is_ok_and(|path| path == Path::new(&mapping.path)) {
+        return File::open(program).ok();
+    }
+    open_in_view(tid, mapping)
+}
+
+/// The regular file that is at the path of a mapping, as the process sees it. No link is followed.
+fn open_in_view(tid: Pid, mapping: &Mapping) -> Option<File> {
     let root = File::open(format!("/proc/{tid}/root")).ok()?;
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let resolve = ResolveFlags::IN_ROOT | ResolveFlags::NO_SYMLINKS;
