@@ -1,6 +1,7 @@
 //! `tribunal run`: tests a system.
 
 mod consistency;
+mod simulation_hint;
 mod upgrade;
 
 use std::path::PathBuf;
@@ -79,7 +80,7 @@ impl RunArgs {
         let jobs = self.jobs.map(Count::size);
         let series =
             Series { template, settings: self.settings, count, jobs, store: Store::at(self.store), options };
-        let totals = series.run(&mut console)?;
+        let totals = series.run(&mut console).map_err(|error| simulation_hint::add_to(error, &series))?;
         if 1 < count {
             console.conclude(&totals)?;
         }
