@@ -12,7 +12,6 @@ use record::text::quoting::shell;
 use serde::{Deserialize, Serialize, de};
 use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
-use twox_hash::XxHash64;
 
 use crate::canary::Canary;
 use crate::known::Known;
@@ -115,7 +114,7 @@ pub struct Plan {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Program {
     pub commit: String,
-    /// Digest of the file.
+    /// The size and the checksum of the file.
     pub digest: String,
 }
 
@@ -286,8 +285,8 @@ impl TryFrom<StoredCell> for Cell {
 
 impl Program {
     pub fn this() -> io::Result<Self> {
-        let digest =
-            format!("{:016x}", XxHash64::oneshot(0, &fs_err::read(processes::host::this_program()?)?));
+        let file = fs_err::read(processes::host::this_program()?)?;
+        let digest = format!("{:08x}{:08x}", file.len(), crc32fast::hash(&file));
         Ok(Self { commit: COMMIT.to_owned(), digest })
     }
 }

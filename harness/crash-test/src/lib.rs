@@ -7,6 +7,7 @@
 //! without a crash, and that it can fail.
 //!
 //! This crate does not decide what a power loss can do to a disk; only `disks` does.
+#![cfg(target_os = "linux")]
 #![expect(clippy::disallowed_methods, reason = "it runs real programs on all CPUs, within a time budget")]
 
 mod acknowledgements;

@@ -132,6 +132,9 @@ mod variants;
 mod wire;
 mod workload;
 
+// Linking this crate lets each run name its commit.
+use build_info as _;
+
 pub use client_table::ClientTable;
 pub use contract::BuiltinNode;
 pub use draw::Draw;

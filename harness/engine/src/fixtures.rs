@@ -56,7 +56,13 @@ pub(crate) fn test(system: &str) -> Test {
     Test::new(system.parse().expect("it is one of ours"), Workload::Append, WorldKind::Real)
 }
 
-/// The same as the judge sees it.
+/// A real run of an external system of three nodes, with two actions and changing members. It needs no installed program.
+pub(crate) fn external() -> Test {
+    let manifest = Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/src/fixtures/store.toml"));
+    Test::new(of_manifest(manifest).expect("it is well-formed"), Workload::Append, WorldKind::Real)
+}
+
+/// A real run of `system`, as the judge sees it.
 pub(crate) fn judged(system: &str) -> Test<SystemFacts> {
     let test = test(system);
     let facts = SystemFacts::of(&test);

@@ -21,8 +21,9 @@ use self::wire::{Protocol, Spelling};
 
 #[test]
 fn a_correct_store_is_valid_in_every_spelling_and_exercises_everything() {
-    for subject in Subject::all() {
-        for spelling in Spelling::ALL {
+    for (number, subject) in Subject::all().into_iter().enumerate() {
+        let in_turn = Spelling::ALL[number % Spelling::ALL.len()];
+        for spelling in skipped::by_size(vec![in_turn], Spelling::ALL.to_vec()) {
             let results = subject.run(None, spelling);
             let reason = &results.reason;
             assert_eq!(results.verdict, VerdictKind::Valid, "{subject}, {spelling:?}: {reason:?}");

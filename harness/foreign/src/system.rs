@@ -254,6 +254,7 @@ fn is_here(needed: &str) -> bool {
 mod tests {
     use super::*;
 
+    #[cfg(target_os = "linux")]
     #[test]
     fn a_readable_directory_must_exist_before_the_start() {
         let manifest = "run = 'a'\nclient = 'b'\nreadable = ['/no/such/directory']";

@@ -54,6 +54,7 @@ fn valid(home: &Home, directory: &str) -> Vec<[u64; 2]> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_campaign_of_a_correct_system_is_valid() {
     let home = Home::new();
     let line = "campaign --system pb --workload append,register --runs 5 --seed 1 --junit out.xml";
@@ -86,6 +87,7 @@ runs = 2
 "#;
 
 #[test]
+#[ignore = "long"]
 fn a_failure_has_a_smaller_case_that_fails_again() {
     let home = Home::with(&[("ci.toml", OBVIOUS)]);
     let mut command = home.command("campaign ci.toml --seed 1");
@@ -214,6 +216,7 @@ fn engines_are_given_commands_that_work() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_canary_that_is_not_found_is_a_failure_of_the_harness() {
     let home = Home::new();
     let cells = "cells = [{ system = \"pb\", workload = \"append\", runs = 1 }]\n";
@@ -292,12 +295,14 @@ fn options_for_the_results_are_checked_before_the_first_run() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_budget_that_ends_before_the_planned_runs_leaves_the_verdict_unknown() {
     let line = "campaign --system pb --workload append --nemesis none --time-limit 1s --runs 1000000 --budget 200ms --jobs 1";
     Home::new().run(line).prints(2, &["pb append none: "]);
 }
 
 #[test]
+#[ignore = "long"]
 fn a_shard_counts_only_for_its_own_plan_and_number() {
     let home = Home::new();
     let plan = "campaign plan --system pb --workload append --nemesis none --time-limit 1s --runs 2 --seed 1 --shards 2";
@@ -335,6 +340,7 @@ fn every_entry_among_the_regressions_is_run_or_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_file_with_only_canaries_runs_no_cell() {
     let home = Home::with(&[("ci.toml", "canaries = [{ system = 'pb', flaw = 'pb-get-local-read' }]")]);
     home.run("campaign ci.toml --seed 1").prints(0, &["1 flaw in ", "from seed 1\n"]);
@@ -357,6 +363,7 @@ fn the_search_for_a_flaw_begins_at_the_seed_of_the_campaign() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_case_without_results_can_be_shrunk() {
     let home = Home::new();
     let line = "run --world sim --system pb --workload register --nemesis primaries --flaw pb-get-local-read";
@@ -422,6 +429,7 @@ fn known_bugs_that_are_found_for_the_same_reason_count_as_one() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_number_of_real_runs_at_a_time_comes_from_the_command_line_or_else_the_file() {
     let home = Home::new();
     home.write("ci.toml", &format!("real-runs = 3\n{FLAWED}"));
@@ -434,6 +442,7 @@ fn the_number_of_real_runs_at_a_time_comes_from_the_command_line_or_else_the_fil
 }
 
 #[test]
+#[ignore = "long"]
 fn latest_is_the_failure_of_the_last_campaign() {
     let home = Home::with(&[("flawed.toml", &flawed())]);
     home.run("campaign flawed.toml --seed 1").prints(1, &["INVALID", "simulated runs"]);

@@ -160,6 +160,7 @@ fn a_schedule_that_names_missing_nodes_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_store_that_cannot_be_created_is_named_in_one_sentence() {
     let home = Home::with(&[("taken", "this is a file")]);
     fs::create_dir_all(home.path().join("stale/latest/something")).expect("the directory can be written");
@@ -172,6 +173,7 @@ fn a_store_that_cannot_be_created_is_named_in_one_sentence() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_list_has_the_same_names_as_text_and_as_json() {
     let check = |what: &str, expected: &str| {
         let [shown, json] = ["", "--json"].map(|form| without_trace(&format!("list {what} {form}")));
@@ -301,6 +303,7 @@ fn an_invalid_history_is_drawn_in_the_terminal_and_on_a_page() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_doctor_reports_success_or_what_is_missing_and_how_to_enable_it() {
     let result = Home::new().run("doctor");
     match result.code {

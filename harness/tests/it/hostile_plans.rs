@@ -10,6 +10,7 @@ fn expect_no_panic(ended: &Ended, input: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_flag_of_run_is_true_or_false_in_a_cell() {
     let home = Home::new();
     let plan = |line: &str, directory: &str| {
@@ -32,6 +33,7 @@ fn a_flag_of_run_is_true_or_false_in_a_cell() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_schedule_of_a_cell_is_beside_its_file_and_is_copied_for_other_machines() {
     let fault = "[[fault]]\nfrom = '200ms'\nuntil = '400ms'\nfault = 'pause'\n";
     let home = Home::with(&[

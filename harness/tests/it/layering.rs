@@ -17,6 +17,7 @@ const PURE: &[(&str, &str)] = &[
     ("contract", "harness/engine/contract"),
     ("simulator", "harness/engine/simulator"),
     ("engine", "harness/engine"),
+    ("build_info", "harness/engine/build-info"),
 ];
 
 /// The other crates, their directories, and what they may import beside the pure ones.
@@ -118,6 +119,16 @@ fn each_crate_depends_only_on_the_crates_below_it() {
 fn manifest(directory: &str) -> toml::Table {
     let text = fs::read_to_string(root().join(directory).join("Cargo.toml")).expect("a crate has a manifest");
     text.parse().expect("a manifest is TOML")
+}
+
+#[test]
+fn the_unit_tests_of_every_crate_run_before_the_skipped_tests_are_counted() {
+    for (name, directory) in crates() {
+        let library = &manifest(directory)["lib"];
+        assert_eq!(library.get("test"), None, "{name}");
+        assert_eq!(library.get("doctest"), Some(&false.into()), "{name}");
+        assert!(name < "wrap_up", "{name}");
+    }
 }
 
 #[test]

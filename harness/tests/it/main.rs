@@ -13,6 +13,7 @@ mod hostile_plans;
 mod interruption;
 mod jepsen_runs;
 mod layering;
+mod library;
 mod load;
 mod logs;
 mod options;

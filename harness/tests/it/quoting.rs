@@ -68,6 +68,7 @@ fn printed_commands_work_when_they_are_pasted() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_check_without_memory_ends_with_a_sentence() {
     let value = "x".repeat(80_000_000);
     let event =

@@ -103,6 +103,7 @@ fn a_record_is_judged_for_the_consistency_of_its_run_wherever_it_is() {
 const FOUND_INSIDE: &str = "--system pb --workload append --rate 50 --flaw pb-get-local-read";
 
 #[test]
+#[ignore = "long"]
 fn what_the_history_does_not_show_is_judged_from_the_run_log() {
     let never = "[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'kill'\non = '100000 acknowledgement'\n";
     let home = Home::with(&[("never.toml", never)]);

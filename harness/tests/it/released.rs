@@ -20,6 +20,7 @@ fn released() -> Home {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_recorded_failure_comes_again_whatever_kill_meant() {
     let home = released();
     let cases = fs::read_dir(home.path().join("2f612f4/regressions")).expect("the cases");

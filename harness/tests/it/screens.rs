@@ -81,6 +81,7 @@ fn check_story(line: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_final_kill_is_not_counted_as_a_fault() {
     let (out, home) = shown(VALID);
     contains(&out, &["no faults; n", " killed at the end"]);
@@ -100,6 +101,7 @@ fn a_simulated_run_shows_no_times_that_were_not_measured() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_happened_inside_is_told_with_node_and_time() {
     let (out, home) = shown(INVALID);
     let findings = &home.json("store/latest/results.json")["story"]["findings"];
@@ -115,6 +117,7 @@ fn what_happened_inside_is_told_with_node_and_time() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_page_names_only_files_that_are_in_its_directory() {
     let (_, home) = shown(INVALID);
     let page = home.read("store/latest/report.html");

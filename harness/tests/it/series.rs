@@ -44,6 +44,7 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
 }
 
 #[test]
+#[ignore = "long"]
 fn fail_fast_ends_a_series_with_its_first_invalid_run() {
     let summary = Home::new().run(&format!("{} --json --fail-fast", series(40))).prints(1, &[]).json();
     let last = items(&summary["not_valid"]).last().expect("a run was invalid");

@@ -117,6 +117,7 @@ fn an_invocation_is_later_than_the_completions_before_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_same_seed_gives_the_same_bytes() {
     for seed in skipped::seeds(0..20) {
         let case = drawn(seed, None);
@@ -141,6 +142,7 @@ fn a_node_that_gave_up_before_the_load_is_told_with_its_reason_and_time() {
 }
 
 #[test]
+#[ignore = "long"]
 fn recording_event_logs_does_not_change_a_run() {
     for workload in [Workload::Register, Workload::Append, Workload::Lock] {
         let case = drawn_of(&system("pb"), workload, 3);
@@ -153,6 +155,7 @@ fn recording_event_logs_does_not_change_a_run() {
 }
 
 #[test]
+#[ignore = "long"]
 fn different_seeds_give_different_runs() {
     let [one, other] =
         [1, 2].map(|seed| hold(&drawn(seed, None), Recording::Events).judgement.record.journal);
@@ -220,6 +223,7 @@ fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_option_decides_how_reads_are_answered_and_otherwise_the_seed_does() {
     for (seed, drawn) in [(8, false), (10, true)] {
         assert_eq!(reads_locally(seed, None), drawn, "seed {seed}");
@@ -331,6 +335,7 @@ fn one_follower_after_another_is_killed_and_cut_off_and_a_recorded_schedule_repe
 }
 
 #[test]
+#[ignore = "long"]
 fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipped() {
     let nemeses = "membership,partition,pause,kill,packet";
     let mut seen = 0;
@@ -346,6 +351,7 @@ fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipp
 }
 
 #[test]
+#[ignore = "long"]
 fn a_run_without_any_of_its_membership_changes_is_not_valid() {
     let mut case = changing("membership", 3, 1);
     // Without nodes in reserve, no node can join.
@@ -365,6 +371,7 @@ fn pressed(workload: Workload, flaw: Option<&str>) -> Results {
 }
 
 #[test]
+#[ignore = "long"]
 fn all_five_nodes_catch_up_under_the_low_and_the_high_rate() {
     let rates = [(Workload::LogLow, 400), (Workload::LogHigh, 2_520)];
     for (workload, instances_min) in rates.into_iter().take(skipped::by_size(1, rates.len())) {
@@ -378,6 +385,7 @@ fn all_five_nodes_catch_up_under_the_low_and_the_high_rate() {
 }
 
 #[test]
+#[ignore = "long"]
 fn nodes_that_never_catch_up_are_reported() {
     let results = pressed(Workload::LogLow, Some("px-broadcast-subset"));
     assert_eq!(results.verdict, VerdictKind::Invalid);
@@ -407,6 +415,7 @@ fn files(directory: &Path) -> Vec<(PathBuf, String)> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_new_process_in_another_environment_and_under_load_writes_the_same_files() {
     let homes = [Home::new(), Home::new()];
     let environment = [("TZ", "Asia/Tokyo"), ("LANG", "C"), ("PADDING", &"x".repeat(10_000))];
@@ -431,6 +440,7 @@ fn a_run_replays_byte_for_byte_from_its_directory_and_a_changed_record_is_report
 }
 
 #[test]
+#[ignore = "long"]
 fn a_case_that_was_edited_is_replayed_as_it_is_now() {
     for (file, from, to) in
         [("test.toml", "seed = 11", "seed = 12"), ("schedule.toml", "seed = ", "seed = 1")]

@@ -5,23 +5,23 @@ use std::fs;
 use rustix::process::Signal;
 use serde_json::Value;
 
-use crate::program::Workdir;
-use crate::runner::Test;
-use crate::wait::{LIMIT, await_that};
+use super::program::Workdir;
+use super::runner::Test;
+use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
-    ("a_branch_stalls_one_thread_while_the_others_go_on", stalled_thread),
-    ("a_series_reports_a_failure_while_it_goes_on", early_report),
-    ("an_interrupted_series_reports_the_crash_of_an_unfinished_run", interrupted_series),
-    ("a_branch_follows_an_assertion_that_is_reached_for_the_first_time", new_state),
-    ("a_series_stops_a_run_only_at_a_violation_that_it_has_not_reported", early_stop),
-    ("a_simulated_run_stops_at_an_alarm", stop_at_alarm),
-    ("branches_give_the_same_run_without_snapshots", without_snapshots),
-    ("the_branches_of_a_correct_system_are_valid", correct_system),
-    ("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
-    ("shrinking_opens_the_window_of_a_crash_with_one_long_absence", one_long_absence),
-    ("interrupted_shrinking_keeps_its_smallest_failing_run", interrupted_shrinking),
+    Test::long("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
+    Test::long("a_branch_stalls_one_thread_while_the_others_go_on", stalled_thread),
+    Test::long("a_series_reports_a_failure_while_it_goes_on", early_report),
+    Test::long("an_interrupted_series_reports_the_crash_of_an_unfinished_run", interrupted_series),
+    Test::long("a_branch_follows_an_assertion_that_is_reached_for_the_first_time", new_state),
+    Test::long("a_series_stops_a_run_only_at_a_violation_that_it_has_not_reported", early_stop),
+    Test::long("a_simulated_run_stops_at_an_alarm", stop_at_alarm),
+    Test::long("branches_give_the_same_run_without_snapshots", without_snapshots),
+    Test::long("the_branches_of_a_correct_system_are_valid", correct_system),
+    Test::long("shrinking_replaces_faults_of_which_none_is_enough_by_one_that_is", one_simpler_fault),
+    Test::long("shrinking_opens_the_window_of_a_crash_with_one_long_absence", one_long_absence),
+    Test::long("interrupted_shrinking_keeps_its_smallest_failing_run", interrupted_shrinking),
 ];
 
 /// With so many keys, later writes do not hide a loss.

@@ -1,27 +1,24 @@
 //! The built-in clients, against the servers that they are made for.
 
-use nemesis::programs::is_installed;
-
-use crate::foreign::block;
-use crate::program::{Ended, Workdir};
-use crate::runner::Test;
+use super::foreign::block;
+use super::needs;
+use super::program::{Ended, Workdir};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("the_http_client_of_the_manual_needs_no_program", || {
+    Test::short("the_http_client_of_the_manual_needs_no_program", || {
         let workdir = Workdir::new();
         workdir.call("init").exits(0);
         let manifest = block(include_str!("../../../docs/reference/clients.md"), "Give a request for each");
         workdir.write("kv.toml", format!("nodes = 1\n{LONGEST_TIMEOUT}\n{manifest}"));
         succeeds(workdir.call("try kv.toml"), &["write ", "read "]);
     }),
-    ("the_redis_client_logs_in_and_finds_the_master", || {
-        let Some(workdir) = with("redis-server", REPLICATED) else { return };
+    Test::short("the_redis_client_logs_in_and_finds_the_master", || {
+        let workdir = with("redis-server", REPLICATED);
         succeeds(workdir.call("try kv.toml"), &["cas ", "dequeue ", "release ", "put "]);
     }),
-    ("a_wrong_password_or_port_is_named", || {
-        let Some(workdir) = with("redis-server", &REPLICATED.replace("'secret'", "'guess'")) else {
-            return;
-        };
+    Test::long("a_wrong_password_or_port_is_named", || {
+        let workdir = with("redis-server", &REPLICATED.replace("'secret'", "'guess'"));
         let expected = ["rejects the `user` or the `password`", "check `client` in the manifest"];
         workdir.call("try kv.toml").exits(254).says(&expected);
         workdir.write(
@@ -31,26 +28,27 @@ pub(crate) const TESTS: &[Test] = &[
         let expected = ["6380 refuses connections", "expects the protocol redis on port 6380"];
         workdir.run("--world sim --seed 1 --system kv.toml --workload register").exits(2).says(&expected);
     }),
-    ("the_etcd_client_logs_in", || {
-        let Some(workdir) = with("etcd", ETCD) else { return };
+    Test::long("the_etcd_client_logs_in", || {
+        let workdir = with("etcd", ETCD);
         succeeds(
             workdir.call("try kv.toml"),
             &["cas ", "dequeue ", "release ", "put ", "poll", "delete", "renew"],
         );
     }),
-    ("the_postgres_client_logs_in_with_every_method", || {
-        let Some(workdir) = with("pg_ctlcluster", POSTGRES) else { return };
+    Test::long("the_postgres_client_logs_in_with_every_method", || {
+        let workdir = with("pg_ctlcluster", POSTGRES);
         succeeds(workdir.call("try kv.toml"), &["cas ", "inc ", "put ", "txn "]);
     }),
 ];
 
-pub(crate) const SIMULATED: &[Test] = &[("the_redis_client_follows_the_slots_of_a_cluster", || {
-    let Some(workdir) = with("redis-server", CLUSTER) else { return };
-    workdir
-        .run("--world sim --seed 1 --system kv.toml --workload append --time-limit 2s --rate 50")
-        .exits(0)
-        .says(&[" 0 fail, 0 info"]);
-})];
+pub(crate) const SIMULATED: &[Test] =
+    &[Test::long("the_redis_client_follows_the_slots_of_a_cluster", || {
+        let workdir = with("redis-server", CLUSTER);
+        workdir
+            .run("--world sim --seed 1 --system kv.toml --workload append --time-limit 2s --rate 50")
+            .exits(0)
+            .says(&[" 0 fail, 0 info"]);
+    })];
 
 /// On a busy machine, an operation may take longer than the default timeout.
 const LONGEST_TIMEOUT: &str = "timeout = '1m'";
@@ -101,13 +99,11 @@ client = { protocol = "postgres", user = "app", password = "secret", database = 
 "#;
 
 /// A working directory with `manifest` as `kv.toml`, if this `program` of its server is installed.
-fn with(program: &str, manifest: &str) -> Option<Workdir> {
-    if skipped::unless(is_installed(program), "servers", "etcd, Redis or PostgreSQL is not installed") {
-        return None;
-    }
+fn with(program: &str, manifest: &str) -> Workdir {
+    needs::program("servers", program);
     let workdir = Workdir::new();
     workdir.write("kv.toml", format!("{LONGEST_TIMEOUT}\n{manifest}"));
-    Some(workdir)
+    workdir
 }
 
 fn succeeds(tried: Ended, operations: &[&str]) {

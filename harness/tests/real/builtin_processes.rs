@@ -1,12 +1,12 @@
 //! The servers of the built-in systems as simulated processes.
 
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("the_advice_to_simulate_a_built_in_server_leads_to_its_stacks", stacks),
-    ("a_flaw_of_a_built_in_server_replays_exactly_and_is_explained", flaw),
-    ("the_built_in_servers_are_valid_as_simulated_processes", correct),
+    Test::short("the_advice_to_simulate_a_built_in_server_leads_to_its_stacks", stacks),
+    Test::long("a_flaw_of_a_built_in_server_replays_exactly_and_is_explained", flaw),
+    Test::long("the_built_in_servers_are_valid_as_simulated_processes", correct),
 ];
 
 fn stacks() {

@@ -1,18 +1,18 @@
 //! From a failing run of real processes to a small case: `replay` and `shrink`.
 
-use crate::program::Workdir;
-use crate::results::results;
-use crate::runner::Test;
+use super::program::Workdir;
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("shrink_says_that_it_removed_nothing_if_the_failure_is_gone", || {
+    Test::long("shrink_says_that_it_removed_nothing_if_the_failure_is_gone", || {
         let workdir = failed("echo PANIC;", "", "--time-limit 1s");
         // The copy in the run is what `shrink` starts.
         workdir.write("store/latest/system/two.toml", manifest(""));
         workdir.call("shrink latest --runs 1 --repetitions 1").exits(2).says(&["Nothing was removed"]);
         workdir.call("shrink latest --anomaly hole").exits(254).says(&["no such anomaly; it has alarm"]);
     }),
-    ("replay_counts_each_anomaly_and_waits_for_all", || {
+    Test::long("replay_counts_each_anomaly_and_waits_for_all", || {
         let crash = "[ {name} = n2 ] && test -e started && exit 3; touch started;";
         let workdir = failed(&format!("echo PANIC; {crash}"), &fault("kill", "n2", 0), "--time-limit 6s");
         let both = ["reproduced  1 of 1", "1 of 1: alarm", "1 of 1: departed"];
@@ -24,7 +24,7 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 pub(crate) const SIMULATED: &[Test] =
-    &[("shrink_finds_the_one_fault_that_matters_and_moves_it_to_the_start", shrunk)];
+    &[Test::long("shrink_finds_the_one_fault_that_matters_and_moves_it_to_the_start", shrunk)];
 
 fn shrunk() {
     let pauses = [100, 400, 700, 1_000, 1_300, 3_300].map(|from_ms| fault("pause", "n1", from_ms)).concat();

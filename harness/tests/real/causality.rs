@@ -2,15 +2,15 @@
 
 use std::ops::RangeInclusive;
 
-use crate::branches::{LOAD, first_failure, planted};
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::branches::{LOAD, first_failure, planted};
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("explain_points_near_the_line_that_a_fault_exposes", exposed_lines),
-    ("explain_points_at_the_planted_line", planted_line),
-    ("explain_admits_that_there_is_no_jump", no_jump),
-    ("explain_refuses_what_it_cannot_explain", refusals),
+    Test::long("explain_points_near_the_line_that_a_fault_exposes", exposed_lines),
+    Test::long("explain_points_at_the_planted_line", planted_line),
+    Test::long("explain_admits_that_there_is_no_jump", no_jump),
+    Test::short("explain_refuses_what_it_cannot_explain", refusals),
 ];
 
 const TOLERANCE_NS: i64 = 200_000_000;

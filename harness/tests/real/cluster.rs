@@ -11,20 +11,12 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Map, Value};
 
-use crate::marks::{Process, processes};
-use crate::program::Workdir;
-use crate::wait::await_some;
+use super::marks::{Process, processes};
+use super::program::Workdir;
+use super::runner::Test;
+use super::wait::await_some;
 
-/// A test, and whether what it needs is installed.
-pub(crate) struct Installed {
-    pub(crate) name: &'static str,
-    pub(crate) test: fn(),
-    /// What is missing if it is not possible.
-    pub(crate) needs: &'static str,
-    pub(crate) is_possible: fn() -> bool,
-}
-
-pub(crate) const TESTS: [Installed; 3] = [slurm::TEST, hyperqueue::TEST, s3::TEST];
+pub(crate) const TESTS: &[Test] = &[slurm::TEST, hyperqueue::TEST, s3::TEST];
 
 /// How long a daemon may take to start.
 const START_TIMEOUT: Duration = Duration::from_secs(60);
@@ -62,7 +54,8 @@ impl Site {
     fn daemon(&mut self, program: &str, args: &str) -> i32 {
         let mut command = self.workdir.command(program);
         command.args(args.split(' ')).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        self.daemons.push_mut(command.spawn().expect("it is installed")).id().cast_signed()
+        self.daemons.push(command.spawn().expect("it is installed")).id().cast_signed();
+        self.daemons.last_mut().expect("one was just added")
     }
 
     /// Submits the campaign to `scheduler`. It must come to the same although `harm` is done to the first process that works on it.

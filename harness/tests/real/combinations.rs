@@ -9,18 +9,20 @@ use std::time::Duration;
 use rustix::process::Signal;
 use serde_json::json;
 
-use crate::image_builder::ImageBuilder;
-use crate::program::{Ended, Workdir};
-use crate::runner::Test;
-use crate::wait::await_that;
+use super::image_builder::ImageBuilder;
+use super::program::{Ended, Workdir};
+use super::runner::Test;
+use super::wait::await_that;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_broken_system_does_not_pass_in_a_few_ways_to_run", || check(sample(&FLAWS).take(SHORT_SAMPLE))),
-    ("a_server_that_never_syncs_fails_with_every_seed", never_syncs),
-    ("a_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("sim")),
-    ("a_real_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("real")),
-    ("no_way_to_run_passes_a_broken_system_or_fails_a_correct_one", many),
-    ("no_way_to_run_passes_a_system_that_its_operator_breaks", || {
+    Test::long("a_broken_system_does_not_pass_in_a_few_ways_to_run", || {
+        check(sample(&FLAWS).take(SHORT_SAMPLE))
+    }),
+    Test::long("a_server_that_never_syncs_fails_with_every_seed", never_syncs),
+    Test::long("a_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("sim")),
+    Test::short("a_real_partition_of_nodes_that_never_talk_is_not_valid", || idle_partition("real")),
+    Test::long("no_way_to_run_passes_a_broken_system_or_fails_a_correct_one", many),
+    Test::long("no_way_to_run_passes_a_system_that_its_operator_breaks", || {
         check(sample(&OPERATOR_FLAWS).take(OPERATOR_SAMPLE))
     }),
 ];

@@ -3,36 +3,34 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use nemesis::programs::is_installed;
 use serde_json::json;
 
-use crate::foreign::block;
-use crate::image_builder::ImageBuilder;
-use crate::program::{Ended, Workdir};
-use crate::runner::Test;
+use super::foreign::block;
+use super::image_builder::ImageBuilder;
+use super::needs;
+use super::program::{Ended, Workdir};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("the_compose_file_of_the_tutorial_is_valid_and_loses_writes_without_fsync", tutorial),
-    ("a_node_with_a_host_name_can_be_tried_twice", tried_twice),
-    ("a_compose_file_with_a_job_and_a_shared_volume_runs_real", || job_and_volume("real")),
+    Test::long("the_compose_file_of_the_tutorial_is_valid_and_loses_writes_without_fsync", tutorial),
+    Test::short("a_node_with_a_host_name_can_be_tried_twice", tried_twice),
+    Test::short("a_compose_file_with_a_job_and_a_shared_volume_runs_real", || job_and_volume("real")),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("a_compose_file_with_a_job_and_a_shared_volume_runs_simulated", || job_and_volume("sim")),
-    ("the_restart_policy_of_a_compose_file_hides_no_crash", restart_policy),
-    ("a_service_of_a_compose_file_starts_as_in_docker", as_in_docker),
-    ("a_name_of_several_nodes_spreads_its_connections", spread_connections),
-    ("a_campaign_in_a_mounted_directory_does_not_mount_its_own_files", mounted_store),
-    ("tests_that_contact_no_server_are_not_valid_under_faults", no_contact),
-    ("a_service_that_keeps_exiting_is_quoted", crash_loop),
+    Test::long("a_compose_file_with_a_job_and_a_shared_volume_runs_simulated", || job_and_volume("sim")),
+    Test::long("the_restart_policy_of_a_compose_file_hides_no_crash", restart_policy),
+    Test::long("a_service_of_a_compose_file_starts_as_in_docker", as_in_docker),
+    Test::long("a_name_of_several_nodes_spreads_its_connections", spread_connections),
+    Test::long("a_campaign_in_a_mounted_directory_does_not_mount_its_own_files", mounted_store),
+    Test::short("tests_that_contact_no_server_are_not_valid_under_faults", no_contact),
+    Test::short("a_service_that_keeps_exiting_is_quoted", crash_loop),
 ];
 
 /// Does what `docs/tutorial/compose-file.md` says, with less load, and with an image of this machine's etcd.
 fn tutorial() {
-    if skipped::unless(is_installed("etcd") && is_installed("etcdctl"), "servers", "the tutorial on Compose")
-    {
-        return;
-    }
+    needs::program("servers", "etcd");
+    needs::program("servers", "etcdctl");
     let compose = block(include_str!("../../../docs/tutorial/compose-file.md"), "Save this as");
     let workdir = Workdir::new();
     workdir.write("compose.yaml", &compose);
@@ -57,9 +55,7 @@ fn tutorial() {
 }
 
 fn job_and_volume(world: &str) {
-    if skipped::unless(is_installed("redis-server"), "servers", "Redis from a Compose file") {
-        return;
-    }
+    needs::program("servers", "redis-server");
     let compose = r#"
 x-tribunal: { client: { protocol: redis, port: 7001 } }
 services:

@@ -1,17 +1,17 @@
 //! Programs that lie, or that let a run test nothing, from the command line. `trials` tries every lie against every workload in memory.
 
-use crate::program::{Ended, Workdir};
-use crate::results::results;
-use crate::runner::Test;
+use super::program::{Ended, Workdir};
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_malformed_reply_ends_the_run_and_is_shown", || {
+    Test::short("a_malformed_reply_ends_the_run_and_is_shown", || {
         let ended = maelstrom("-w txn-list-append --time-limit 1000", "empty-txn").exits(1);
         ended
             .says(&["A reply does not match its request", "has different accesses than the transaction: []"]);
         maelstrom("-w echo --time-limit 1000", "wrong-field").exits(1).says(&["has no field `echo`"]);
     }),
-    ("a_program_that_draws_may_start_slowly_and_need_not_read", || {
+    Test::long("a_program_that_draws_may_start_slowly_and_need_not_read", || {
         let workdir = with_manifest("none", 1);
         let program = r#"program = '''sleep 1.5; yes '{"f": "echo", "value": "{text}"}' '''"#;
         workdir.write("w.toml", format!("{program}\nrules = [{{ echoes = 'echo' }}]"));
@@ -19,7 +19,7 @@ pub(crate) const TESTS: &[Test] = &[
         let drawn = || workdir.so_far("journal.jsonl").matches(r#""value":"{text}""#).count();
         workdir.run_until("--system liar.toml --workload w.toml --rate 1000 --seed 1", || 4_000 < drawn());
     }),
-    ("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
+    Test::short("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
         let workdir = with_manifest("none", 1);
         let workload = |program: &str| format!("program = '''{program}'''\nrules = [{{ echoes = 'echo' }}]");
         workdir.write(
@@ -35,21 +35,21 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("a_cas_that_never_compares_is_invalid", || {
+    Test::long("a_cas_that_never_compares_is_invalid", || {
         maelstrom("--world sim -w lin-kv --time-limit 4", "blind-cas").exits(1);
     }),
-    ("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
+    Test::long("an_operation_that_is_not_offered_is_named_and_counted_over_all_runs", || {
         let once = maelstrom("--world sim -w lin-kv", "no-cas");
         once.exits(0).says(&["not exercised: a successful `cas` ("]);
         let series = maelstrom("--world sim -w lin-kv --runs 2", "no-cas");
         series.exits(0).says(&["not exercised: a successful `cas` in 2 of 2 runs"]);
     }),
-    ("transactions_that_store_nothing_are_not_valid_at_any_level", || {
+    Test::short("transactions_that_store_nothing_are_not_valid_at_any_level", || {
         let ended =
             maelstrom("--world sim -w txn-rw-register --consistency-models read-committed", "stores-nothing");
         ended.omits(&["Every promise was kept"]).says(&["own writes"]);
     }),
-    ("a_bank_that_refuses_every_transfer_is_unknown", || {
+    Test::short("a_bank_that_refuses_every_transfer_is_unknown", || {
         let workdir = with_manifest("refuses-transfers", 1);
         workdir.write("w.toml", "operations = { transfer = {}, read = {} }\nrules = [{ total = 'read' }]");
         run(&workdir, "--world sim --rate 50").exits(2).says(&["Not exercised: a successful `transfer`"]);
@@ -58,7 +58,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         assert_eq!(results["not_exercised"][0]["situation"], "a successful `transfer`");
         workdir.call("check store/latest").exits(2).says(&["not exercised: "]);
     }),
-    ("a_node_that_never_answers_the_final_reads_makes_the_run_unknown", || {
+    Test::long("a_node_that_never_answers_the_final_reads_makes_the_run_unknown", || {
         let workdir = with_manifest("n1-refuses", 2);
         let operations = "operations = { add.value = '{n}', read = {} }\ndraw.n = 'unique'\nlast = ['read']";
         workdir.write(

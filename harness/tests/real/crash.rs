@@ -6,27 +6,30 @@ pub(crate) mod reports;
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::foreign::block;
-use crate::program::{Ended, Running, Workdir};
-use crate::runner::Test;
-use crate::wait::{LIMIT, await_that};
+use super::foreign::block;
+use super::needs;
+use super::program::{Ended, Running, Workdir};
+use super::runner::Test;
+use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("crash_finds_the_missing_fsyncs_of_the_tutorial_and_passes_its_fix", || with_fuse(tutorial)),
-    ("crash_names_the_lost_range_and_keeps_the_state_before_recovery", || with_fuse(evidence)),
-    ("crash_knows_whether_a_line_was_printed_before_or_after_a_sync", || with_fuse(order_of_lines)),
-    ("crash_accepts_every_way_to_make_data_durable", || with_fuse(ways_to_sync)),
-    ("crash_does_not_blame_concurrent_writers", || with_fuse(concurrent_writers)),
-    ("crash_lets_a_store_to_a_mapping_arrive_early", || with_fuse(early_mapping)),
-    ("crash_finds_data_that_was_never_committed", || with_fuse(uncommitted)),
-    ("crash_lets_the_check_judge_what_was_acknowledged", || with_fuse(own_promise)),
-    ("crash_finds_a_recovery_that_is_not_crash_safe", || with_fuse(recovery)),
-    ("crash_tells_ext4_from_posix", || with_fuse(file_systems)),
-    ("crash_has_no_verdict_on_commands_that_do_not_work", || with_fuse(no_verdict)),
-    ("crash_gives_each_check_a_fresh_machine_and_leaves_nothing", || with_fuse(confinement)),
-    ("crash_ends_a_check_that_hangs_or_prints_without_end", || with_fuse(endless_checks)),
-    ("crash_samples_within_its_budget_and_stops_when_interrupted", || with_fuse(budget)),
-    ("crash_passes_sqlite_with_a_journal_and_fails_it_without", || with_fuse(sqlite)),
+    Test::long("crash_finds_the_missing_fsyncs_of_the_tutorial_and_passes_its_fix", || with_fuse(tutorial)),
+    Test::long("crash_names_the_lost_range_and_keeps_the_state_before_recovery", || with_fuse(evidence)),
+    Test::short("crash_knows_whether_a_line_was_printed_before_or_after_a_sync", || {
+        with_fuse(order_of_lines)
+    }),
+    Test::long("crash_accepts_every_way_to_make_data_durable", || with_fuse(ways_to_sync)),
+    Test::short("crash_does_not_blame_concurrent_writers", || with_fuse(concurrent_writers)),
+    Test::short("crash_lets_a_store_to_a_mapping_arrive_early", || with_fuse(early_mapping)),
+    Test::long("crash_finds_data_that_was_never_committed", || with_fuse(uncommitted)),
+    Test::long("crash_lets_the_check_judge_what_was_acknowledged", || with_fuse(own_promise)),
+    Test::long("crash_finds_a_recovery_that_is_not_crash_safe", || with_fuse(recovery)),
+    Test::short("crash_tells_ext4_from_posix", || with_fuse(file_systems)),
+    Test::long("crash_has_no_verdict_on_commands_that_do_not_work", || with_fuse(no_verdict)),
+    Test::long("crash_gives_each_check_a_fresh_machine_and_leaves_nothing", || with_fuse(confinement)),
+    Test::long("crash_ends_a_check_that_hangs_or_prints_without_end", || with_fuse(endless_checks)),
+    Test::long("crash_samples_within_its_budget_and_stops_when_interrupted", || with_fuse(budget)),
+    Test::long("crash_passes_sqlite_with_a_journal_and_fails_it_without", || with_fuse(sqlite)),
 ];
 
 /// A correct log. `sync FILE` is an fsync.
@@ -40,10 +43,8 @@ const READS: &str = "grep -a '^[0-9][0-9]*$' {data}/log; true";
 const GENEROUS_LIMITS: [[&str; 2]; 2] = [["--budget", "10m"], ["--check-timeout", "2m"]];
 
 fn with_fuse(test: fn(&Workdir)) {
-    match nemesis::lab::check_disks() {
-        Ok(()) => test(&Workdir::new()),
-        Err(missing) => skipped::because("fuse", missing.to_string()),
-    }
+    needs::fuse();
+    test(&Workdir::new());
 }
 
 fn start(workdir: &Workdir, workload: &str, check: &str, options: &[&str]) -> Running {

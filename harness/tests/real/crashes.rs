@@ -11,9 +11,9 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::clients::Client;
-use crate::trial::{ClusterConfig, Trial};
-use crate::wait::{LIMIT, await_some, sleep};
+use super::clients::Client;
+use super::trial::{ClusterConfig, Trial};
+use super::wait::{LIMIT, await_some, sleep};
 
 /// How many servers are killed, one after another.
 const KILLS: usize = 10;

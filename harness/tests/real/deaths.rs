@@ -9,20 +9,24 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use rustix::process::{Signal, kill_process};
 
-use crate::marks::{MARK, Mark, Process, foreign_namespaces, holders, processes, surroundings};
-use crate::program::{Ended, Running, Workdir};
-use crate::results::{recorded, results};
-use crate::runner::Test;
-use crate::wait::{LIMIT, await_some, await_that, sleep};
+use super::marks::{MARK, Mark, Process, foreign_namespaces, holders, processes, surroundings};
+use super::program::{Ended, Running, Workdir};
+use super::results::{recorded, results};
+use super::runner::Test;
+use super::wait::{LIMIT, await_some, await_that, sleep};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_killed_outer_process_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Outer)),
-    ("a_killed_engine_leaves_nothing_but_a_readable_journal", || kill_at_all_moments(Victim::Engine)),
-    ("a_kill_while_the_disks_are_slow_leaves_no_process", kill_during_slow_syncs),
-    ("a_signal_after_the_verdict_also_ends_a_series", interrupt_at_the_end),
-    ("a_signal_ends_a_series_of_runs_and_the_results_report_it", interrupt),
-    ("a_signal_while_the_cluster_starts_also_ends_a_series", interrupt_setup),
-    ("a_verdict_that_cannot_be_written_is_printed", results_unwritable),
+    Test::long("a_killed_outer_process_leaves_nothing_but_a_readable_journal", || {
+        kill_at_all_moments(Victim::Outer)
+    }),
+    Test::long("a_killed_engine_leaves_nothing_but_a_readable_journal", || {
+        kill_at_all_moments(Victim::Engine)
+    }),
+    Test::long("a_kill_while_the_disks_are_slow_leaves_no_process", kill_during_slow_syncs),
+    Test::long("a_signal_after_the_verdict_also_ends_a_series", interrupt_at_the_end),
+    Test::long("a_signal_ends_a_series_of_runs_and_the_results_report_it", interrupt),
+    Test::short("a_signal_while_the_cluster_starts_also_ends_a_series", interrupt_setup),
+    Test::long("a_verdict_that_cannot_be_written_is_printed", results_unwritable),
 ];
 
 /// Number of kills of each process in each part of a run, in the full suite.
@@ -168,7 +172,7 @@ fn kill_during_slow_syncs() {
         assert!(await_that(LIMIT, || is_slow() || run.is_over()), "the fault did not begin: {:?}", run.end());
         if run.is_over() {
             let ended = run.end().says(&["nemesis power and disk: "]);
-            return skipped::because("fuse", ended.said);
+            skipped::stop("fuse", ended.said);
         }
         let leftovers = Leftovers::of(&run, &workdir);
         signals.iter().for_each(|signal| run.signal(*signal));

@@ -2,21 +2,21 @@
 
 use std::fs;
 
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_simulated_node_can_be_inspected_at_any_moment", inspect),
-    ("the_command_for_java_frames_works_at_a_failure", || {
+    Test::long("a_simulated_node_can_be_inspected_at_any_moment", inspect),
+    Test::long("the_command_for_java_frames_works_at_a_failure", || {
         let source = "class S { static void giveUp() { System.exit(3); } \
             public static void main(String[] arguments) throws Exception { Thread.sleep(1500); giveUp(); } }";
         own_frames(&["java", "javac", "jhsdb"], ("S.java", source), "javac S.java", "java -cp . S # S.class");
     }),
-    ("the_command_for_python_frames_works_at_a_failure", || {
+    Test::short("the_command_for_python_frames_works_at_a_failure", || {
         let source = "import os, time\ndef giveUp(): os.abort()\ntime.sleep(1.5)\ngiveUp()";
         own_frames(&["/usr/bin/python3", "py-spy"], ("s.py", source), "true", "/usr/bin/python3 s.py");
     }),
-    ("the_command_for_javascript_frames_works_at_a_failure", || {
+    Test::long("the_command_for_javascript_frames_works_at_a_failure", || {
         let source = "setTimeout(function giveUp() { process.exit(3) }, 1500)";
         own_frames(&["node", "gdb"], ("s.js", source), "true", "node s.js");
     }),
@@ -98,7 +98,7 @@ fn own_frames(tools: &[&str], (file, source): (&str, &str), build: &str, run: &s
         workdir.spawn(workdir.command("sh").args(["-c", &script, env!("CARGO_BIN_EXE_tribunal")])).end()
     };
     if let Some(tool) = tools.iter().find(|tool| shell(&format!("command -v {tool}")).printed.is_empty()) {
-        return skipped::because(tool, "it is not installed");
+        skipped::stop(tool, "it is not installed");
     }
     workdir.write(file, source);
     shell(build).exits(0);

@@ -4,20 +4,20 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::PathBuf;
 
-use crate::program::Workdir;
-use crate::runner::Test;
-use crate::wait::{LIMIT, await_that};
+use super::program::Workdir;
+use super::runner::Test;
+use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_try_removes_only_what_the_try_before_wrote", tried),
-    ("a_second_try_in_the_same_folder_is_refused", tried_twice),
-    ("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
-    ("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),
-    ("a_base_excuses_no_other_system_and_a_case_needs_no_results", base_of_another_system),
+    Test::short("a_try_removes_only_what_the_try_before_wrote", tried),
+    Test::short("a_second_try_in_the_same_folder_is_refused", tried_twice),
+    Test::long("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
+    Test::short("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),
+    Test::long("a_base_excuses_no_other_system_and_a_case_needs_no_results", base_of_another_system),
 ];
 
 pub(crate) const SIMULATED: &[Test] =
-    &[("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known)];
+    &[Test::long("a_known_anomaly_hides_no_alarm_and_the_base_may_have_any_name", known)];
 
 /// A server that writes a file and raises an alarm on demand.
 const SERVER: &str = "nodes = 1\nready = 'test -s wal/1'\nalarms = ['PANIC']\nrun = 'echo ALARM; mkdir -p {data}/wal; echo 1 >{data}/wal/1; exec sleep 1000'\n";

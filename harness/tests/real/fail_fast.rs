@@ -1,17 +1,17 @@
 //! Runs that stop at their first anomaly. Their time limit is longer than a test may take.
 
-use crate::program::{Ended, Workdir};
-use crate::results::results;
-use crate::runner::Test;
+use super::program::{Ended, Workdir};
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("fail_fast_stops_at_a_wrong_answer_and_ends_the_series", || {
+    Test::short("fail_fast_stops_at_a_wrong_answer_and_ends_the_series", || {
         let workdir = Workdir::new();
         let ended = run(&workdir, "exec sleep 1000", "--runs 3").exits(1);
         ended.says(&["A read returned an old value", "stopped   early, at ", "0 unknown, 1 invalid"]);
         workdir.call("check store/latest").exits(1);
     }),
-    ("fail_fast_stops_at_an_alarm_or_a_crash_and_does_not_judge_reads_as_final", || {
+    Test::long("fail_fast_stops_at_an_alarm_or_a_crash_and_does_not_judge_reads_as_final", || {
         for (server, kind) in [("echo PANIC; exec sleep 1000", "alarm"), ("exit 3", "departed")] {
             let workdir = Workdir::new();
             // The clients have done enough when they have logged this many operations.
@@ -24,7 +24,7 @@ pub(crate) const TESTS: &[Test] = &[
             workdir.call("check alone.jsonl").exits(2).says(&["stopped before its final reads"]);
         }
     }),
-    ("fail_fast_lets_a_correct_system_run_to_its_end", || {
+    Test::long("fail_fast_lets_a_correct_system_run_to_its_end", || {
         let workdir = Workdir::new();
         let options = "--system vr --workload append --nemesis kill --time-limit 3s --rate 100 --fail-fast";
         workdir.run(options).finds_nothing().omits(&["stopped   early"]);

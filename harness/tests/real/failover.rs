@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use systems::{Conclusion, NodeId};
 
-use crate::clients::get;
-use crate::trial::{ClusterConfig, Pair, Trial};
+use super::clients::get;
+use super::trial::{ClusterConfig, Pair, Trial};
 
 /// How long a client must get no answer.
 const SILENCE: Duration = Duration::from_secs(2);

@@ -2,15 +2,15 @@
 
 use serde_json::Value;
 
-use crate::program::{Ended, UNTIL_FOUND, Workdir};
-use crate::results::{list, results};
-use crate::runner::Test;
+use super::program::{Ended, UNTIL_FOUND, Workdir};
+use super::results::{list, results};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_lock_whose_lease_ends_while_its_holder_sleeps_is_found", || {
+    Test::long("a_lock_whose_lease_ends_while_its_holder_sleeps_is_found", || {
         run("none", "plain", &format!("{PAUSED_HOLDERS} {UNTIL_FOUND}")).0.exits(1);
     }),
-    ("a_system_that_never_accepts_a_write_again_is_not_valid", || {
+    Test::long("a_system_that_never_accepts_a_write_again_is_not_valid", || {
         let (ended, results) = run("read-only", "plain", READ_ONLY);
         let has_refused = results["ops"]["ok"].as_u64() > Some(100);
         assert!(!(has_refused && ended.is_valid()), "{}", ended.said);
@@ -18,17 +18,17 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("the_lease_of_a_simulated_holder_that_sleeps_is_named", || {
+    Test::long("the_lease_of_a_simulated_holder_that_sleeps_is_named", || {
         let (ended, _) = run("none", "plain", &format!("{PAUSED_HOLDERS} {UNTIL_FOUND} --world sim"));
         ended.exits(1).says(&["its lease ended while its client was paused"]);
     }),
-    ("a_line_that_is_no_answer_shifts_no_answers", || {
+    Test::long("a_line_that_is_no_answer_shifts_no_answers", || {
         let (ended, results) =
             run("none", "chatty", "--world sim --workload register -c 2 --rate 50 --time-limit 3s");
         assert_eq!(results["verdict"], "valid", "{}", ended.said);
         assert!(results["ops"]["info"].as_u64() > Some(0), "{}", ended.said);
     }),
-    ("a_simulated_system_that_never_accepts_a_write_again_has_an_outage", || {
+    Test::long("a_simulated_system_that_never_accepts_a_write_again_has_an_outage", || {
         let (ended, results) = run("read-only", "plain", &format!("{READ_ONLY} --world sim"));
         assert_eq!(results["cause"], "unavailable", "{}", ended.said);
         let is_last_write =
@@ -36,7 +36,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         assert!(list(&results["anomalies"]).iter().any(is_last_write), "{}", ended.said);
         ended.says(&["longest outage of writes", "no write was answered"]);
     }),
-    ("a_system_that_refuses_nearly_everything_gets_a_warning", || {
+    Test::long("a_system_that_refuses_nearly_everything_gets_a_warning", || {
         let options = "--world sim --workload register --nemesis none --time-limit 3s";
         let (ended, results) = run("strict", "plain", options);
         assert_eq!(results["refused"]["reason"], "too many requests", "{}", ended.said);

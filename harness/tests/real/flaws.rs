@@ -1,21 +1,22 @@
 //! Flaws of primary/backup are found, and the same runs of the correct system are not invalid.
 
-use crate::program::{MANY_CHANCES, Running, Workdir};
-use crate::results::{expect_fields, expect_messages, list, results};
-use crate::runner::Test;
+use super::program::{MANY_CHANCES, Running, Workdir};
+use super::results::{expect_fields, expect_messages, list, results};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_restarted_backup_that_is_not_synchronised_is_found", || UNSYNCHRONISED_BACKUP.is_found()),
-    ("a_sole_primary_that_serves_after_its_restart_is_found", || RESTARTED_PRIMARY.is_found()),
-    ("a_view_service_that_forgets_is_found", || VOLATILE_VIEWS.is_found()),
-    ("a_primary_that_reads_locally_is_found", || LOCAL_READS.is_found()),
+    Test::long("a_restarted_backup_that_is_not_synchronised_is_found", || UNSYNCHRONISED_BACKUP.is_found()),
+    Test::long("a_sole_primary_that_serves_after_its_restart_is_found", || RESTARTED_PRIMARY.is_found()),
+    Test::long("a_view_service_that_forgets_is_found", || VOLATILE_VIEWS.is_found()),
+    Test::long("a_primary_that_reads_locally_is_found", || LOCAL_READS.is_found()),
 ];
 
-pub(crate) const SIMULATED: &[Test] = &[("simulated_clients_see_the_flaws_that_real_runs_find", || {
-    for flaw in [UNSYNCHRONISED_BACKUP, RESTARTED_PRIMARY, VOLATILE_VIEWS, LOCAL_READS] {
-        flaw.is_seen_by_simulated_clients();
-    }
-})];
+pub(crate) const SIMULATED: &[Test] =
+    &[Test::long("simulated_clients_see_the_flaws_that_real_runs_find", || {
+        for flaw in [UNSYNCHRONISED_BACKUP, RESTARTED_PRIMARY, VOLATILE_VIEWS, LOCAL_READS] {
+            flaw.is_seen_by_simulated_clients();
+        }
+    })];
 
 /// A flaw, and the options of a run that gives it several chances to show.
 struct Flaw {

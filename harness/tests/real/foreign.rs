@@ -4,26 +4,28 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
-use crate::program::{Ended, SCHEDULES, UNTIL_FOUND, Workdir};
-use crate::results::results;
-use crate::runner::Test;
+use super::program::{Ended, SCHEDULES, UNTIL_FOUND, Workdir};
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("the_files_of_init_work_at_once", tried),
-    ("the_bug_of_the_tutorial_is_found_and_its_fix_is_valid", tutorial),
-    ("a_run_is_repeated_on_a_machine_that_has_only_its_files", travelled),
-    ("a_mistake_in_a_client_is_reported_before_the_load", wrong_client),
-    ("a_server_that_ends_is_reported_with_its_last_line_also_without_ready", ended),
-    ("a_client_that_knows_only_some_operations_can_be_tried", incomplete),
-    ("the_first_node_sets_the_cluster_up_once_and_a_stopped_node_may_end_by_itself", || stopped("real")),
-    ("a_server_run_by_root_writes_only_to_its_own_folder", hostile),
+    Test::short("the_files_of_init_work_at_once", tried),
+    Test::long("the_bug_of_the_tutorial_is_found_and_its_fix_is_valid", tutorial),
+    Test::long("a_run_is_repeated_on_a_machine_that_has_only_its_files", travelled),
+    Test::short("a_mistake_in_a_client_is_reported_before_the_load", wrong_client),
+    Test::short("a_server_that_ends_is_reported_with_its_last_line_also_without_ready", ended),
+    Test::short("a_client_that_knows_only_some_operations_can_be_tried", incomplete),
+    Test::long("the_first_node_sets_the_cluster_up_once_and_a_stopped_node_may_end_by_itself", || {
+        stopped("real")
+    }),
+    Test::short("a_server_run_by_root_writes_only_to_its_own_folder", hostile),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("the_fix_of_the_tutorial_is_valid_in_a_simulation", || fix(&init(""), "sim")),
-    ("the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid", bank),
-    ("what_fails_on_the_base_branch_too_does_not_count", base),
-    ("the_stop_of_a_simulated_node_that_ends_by_itself_is_verified", || stopped("sim")),
+    Test::long("the_fix_of_the_tutorial_is_valid_in_a_simulation", || fix(&init(""), "sim")),
+    Test::long("the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid", bank),
+    Test::long("what_fails_on_the_base_branch_too_does_not_count", base),
+    Test::long("the_stop_of_a_simulated_node_that_ends_by_itself_is_verified", || stopped("sim")),
 ];
 
 /// The indented lines of a page after the line that begins with `before`.

@@ -1,17 +1,17 @@
 //! What a run makes of the logs and the start of a user's programs.
 
-use crate::program::{Ended, Workdir};
-use crate::results::results;
-use crate::runner::Test;
+use super::program::{Ended, Workdir};
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("an_alarm_counts_as_the_first_line_and_without_a_newline", || {
+    Test::long("an_alarm_counts_as_the_first_line_and_without_a_newline", || {
         for server in ["echo PANIC; echo up", "printf PANIC >&2; echo up"] {
             let manifest = format!("run = '{server}; exec sleep 1000'\nalarms = ['PANIC']\n{READY}");
             run(&Workdir::new(), &manifest, "", "").exits(1).says(&["n1 logged an alarm: PANIC"]);
         }
     }),
-    ("logs_are_limited_during_the_start_and_for_clients", || {
+    Test::long("logs_are_limited_during_the_start_and_for_clients", || {
         let workdir = Workdir::new();
         // Holes make the logs long without filling the disk. The server is ready only when its log has been truncated.
         let server = "python3 -c \"import os; os.ftruncate(1, 300 << 20)\"; exec sleep 1000";
@@ -21,7 +21,7 @@ pub(crate) const TESTS: &[Test] = &[
         run(&workdir, &manifest, &format!("{client};"), "").says(&warnings);
         assert!(workdir.read("store/latest/system/clients/n1-1.log").len() < 1_000);
     }),
-    ("a_client_that_reads_chunks_instead_of_lines_gets_whole_questions", || {
+    Test::short("a_client_that_reads_chunks_instead_of_lines_gets_whole_questions", || {
         let workdir = Workdir::new();
         let script = "import json, os\nwhile chunk := os.read(0, 4096): print(json.dumps({'ok': json.loads(chunk)['value']}), flush=True)";
         workdir.write("chunks.py", script);
@@ -29,7 +29,7 @@ pub(crate) const TESTS: &[Test] = &[
         let ended = run(&workdir, manifest, "exec python3 chunks.py;", "").finds_nothing();
         assert_eq!(results(&workdir.latest())["ops"]["info"], 0, "{}", ended.said);
     }),
-    ("try_does_the_operations_that_a_program_draws", || {
+    Test::short("try_does_the_operations_that_a_program_draws", || {
         let workdir = Workdir::new();
         let client = r#"while read -r line; do echo '{"ok": 7}'; done"#;
         workdir.write("one.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nclient = '''{client}'''"));
@@ -44,7 +44,7 @@ pub(crate) const TESTS: &[Test] = &[
         workdir.write("draw.sh", "read -r line; echo nonsense");
         workdir.call(tried).exits(254).says(&["printed \"nonsense\""]);
     }),
-    ("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
+    Test::short("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
         let server = "run = 'echo no licence; exit 3'\nready = 'false'";
         run(&Workdir::new(), server, "", "").exits(2).says(&["no licence"]);
         let workdir = Workdir::new();
@@ -56,7 +56,7 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("an_alarm_of_a_node_that_aborts_under_a_disk_fault_does_not_count", || {
+    Test::short("an_alarm_of_a_node_that_aborts_under_a_disk_fault_does_not_count", || {
         let workdir = Workdir::new();
         workdir.write(
             "full.toml",
@@ -67,12 +67,12 @@ pub(crate) const SIMULATED: &[Test] = &[
         let ended = run(&workdir, &manifest, "", "--world sim --schedule full.toml");
         ended.exits(0).says(&["does not count: PANIC cannot write"]);
     }),
-    ("a_client_that_starts_slowly_does_not_use_up_the_time_limit", || {
+    Test::long("a_client_that_starts_slowly_does_not_use_up_the_time_limit", || {
         let workdir = Workdir::new();
         let ended = run(&workdir, "run = 'exec sleep 1000'", "sleep 2.5;", "--world sim").exits(0);
         assert!(Some(5) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
     }),
-    ("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
+    Test::short("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
         let workdir = Workdir::new();
         let client = r#"while read -r line; do case $line in *cas*) echo '{"info": "no"}' ;; *) echo '{"ok": null}' ;; esac; done"#;
         let manifest =

@@ -6,23 +6,28 @@ use std::io::Write;
 use flate2::write::GzEncoder;
 use serde_json::{Value, json};
 
-use crate::image_builder::{ImageBuilder, MODIFIED, installed};
-use crate::program::{Ended, Workdir};
-use crate::runner::{Test, is_root};
+use super::image_builder::{ImageBuilder, MODIFIED, installed};
+use super::needs;
+use super::program::{Ended, Workdir};
+use super::runner::{Test, is_root};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_real_node_runs_in_its_image_as_a_container_would", || container(&Workdir::new(), "real")),
-    ("a_musl_image_without_a_shell_changes_its_user", musl),
-    ("a_real_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || power_loss("real")),
-    ("nodes_with_images_share_a_volume", shared_volume),
-    ("an_image_is_found_by_its_name_or_the_message_says_how_to_export_it", names),
+    Test::short("a_real_node_runs_in_its_image_as_a_container_would", || container(&Workdir::new(), "real")),
+    Test::long("a_musl_image_without_a_shell_changes_its_user", musl),
+    Test::long("a_real_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || power_loss("real")),
+    Test::long("nodes_with_images_share_a_volume", shared_volume),
+    Test::long("an_image_is_found_by_its_name_or_the_message_says_how_to_export_it", names),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("a_simulated_node_runs_in_its_image_as_a_container_would", || container(&Workdir::new(), "sim")),
-    ("a_simulated_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || power_loss("sim")),
-    ("a_packed_run_in_images_replays_exactly_for_another_user", pack),
-    ("a_snapshot_of_an_image_continues_exactly_as_a_run_from_the_start", snapshots),
+    Test::short("a_simulated_node_runs_in_its_image_as_a_container_would", || {
+        container(&Workdir::new(), "sim")
+    }),
+    Test::long("a_simulated_power_loss_reaches_the_volumes_of_an_image_but_not_its_layer", || {
+        power_loss("sim")
+    }),
+    Test::long("a_packed_run_in_images_replays_exactly_for_another_user", pack),
+    Test::long("a_snapshot_of_an_image_continues_exactly_as_a_run_from_the_start", snapshots),
 ];
 
 /// Prints what differs between two unpacked copies of an image, and between users.
@@ -95,9 +100,7 @@ fn shell_image(workdir: &Workdir, programs: &[&str]) {
 }
 
 fn musl() {
-    if skipped::unless(nemesis::programs::is_installed("musl-gcc"), "musl-gcc", "the image with musl") {
-        return;
-    }
+    needs::program("musl-gcc", "musl-gcc");
     let workdir = Workdir::new();
     workdir.write("server.c", include_str!("image_server.c"));
     workdir.spawn(workdir.command("musl-gcc").args(["server.c", "-o", "server"])).end().exits(0);
@@ -118,10 +121,8 @@ fn musl() {
 
 /// Each start lists the files that have survived, and writes them again.
 fn power_loss(world: &str) {
-    if world == "real"
-        && skipped::unless(nemesis::lab::check_disks().is_ok(), "fuse", "a power loss in an image")
-    {
-        return;
+    if world == "real" {
+        needs::fuse();
     }
     let workdir = Workdir::new();
     shell_image(&workdir, &["sync", "rm"]);
@@ -215,9 +216,7 @@ fn names() {
 }
 
 fn pack() {
-    if skipped::unless(nemesis::programs::is_installed("redis-server"), "servers", "the packed run") {
-        return;
-    }
+    needs::program("servers", "redis-server");
     let workdir = Workdir::new();
     shell_image(&workdir, &["redis-server", "ls", "stat", "id", "mkdir"]);
     workdir.write("conf/redis.conf", "protected-mode no\n");

@@ -2,20 +2,21 @@
 
 use serde_json::{Value, json};
 
-use crate::program::{UNTIL_FOUND, Workdir};
-use crate::results::results;
-use crate::runner::Test;
+use super::needs;
+use super::program::{UNTIL_FOUND, Workdir};
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_power_loss_that_waits_for_log_lines_takes_an_unsynced_term", real_power_loss),
-    ("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
-    ("built_in_probes_find_readiness_the_primary_and_values", || crate::probes::check("real")),
-    ("an_assertion_that_cannot_be_read_makes_the_run_unknown", unreadable),
+    Test::short("a_power_loss_that_waits_for_log_lines_takes_an_unsynced_term", real_power_loss),
+    Test::short("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
+    Test::short("built_in_probes_find_readiness_the_primary_and_values", || super::probes::check("real")),
+    Test::short("an_assertion_that_cannot_be_read_makes_the_run_unknown", unreadable),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
-    ("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
+    Test::long("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
+    Test::long("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
 ];
 
 const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
@@ -55,9 +56,7 @@ invariants = [
 ]"#;
 
 fn real_power_loss() {
-    if skipped::unless(nemesis::lab::check_disks().is_ok(), "fuse", "a power loss") {
-        return;
-    }
+    needs::fuse();
     let workdir = workdir(UNSYNCED);
     let fault = "from = '0s'\nuntil = '10m'\nevery = '5s'\nlasts = '200ms'\non = '3 view-change'\nfault = 'power'\ntarget = 'that-node'";
     workdir.write("faults.toml", format!("format = 2\n[[fault]]\n{fault}\nseed = 7"));

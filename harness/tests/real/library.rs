@@ -10,13 +10,13 @@ use trials::config::test::WorldKind;
 use trials::workload::Workload;
 use trials::{Case, RunOptions, Test};
 
-use crate::runner::{self, this_binary};
+use super::runner::{self, this_binary};
 
 /// The first argument that selects [`main`].
 pub(crate) const ROLE: &str = "library";
 
 pub(crate) const TESTS: &[runner::Test] =
-    &[("a_program_makes_runs_in_both_worlds_through_the_library", || {
+    &[runner::Test::short("a_program_makes_runs_in_both_worlds_through_the_library", || {
         assert!(this_binary().arg(ROLE).status().is_ok_and(|status| status.success()));
     })];
 

@@ -5,27 +5,28 @@ use std::fs;
 
 use serde_json::Value;
 
-use crate::program::{Ended, MANY_CHANCES, Workdir};
-use crate::results::results;
-use crate::runner::Test;
+use super::needs;
+use super::program::{Ended, MANY_CHANCES, Workdir};
+use super::results::results;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_power_loss_is_silent_changes_the_boot_id_and_is_described", || power_loss("real")),
-    ("a_full_disk_has_room_again_while_the_server_runs", || full_disk("real")),
-    ("a_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("real")),
-    ("a_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("real")),
-    ("bit_rot_is_verified_in_the_files", || bit_rot("real")),
-    ("all_clocks_and_file_times_of_a_node_agree", || clocks("real")),
+    Test::long("a_power_loss_is_silent_changes_the_boot_id_and_is_described", || power_loss("real")),
+    Test::long("a_full_disk_has_room_again_while_the_server_runs", || full_disk("real")),
+    Test::long("a_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("real")),
+    Test::long("a_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("real")),
+    Test::long("bit_rot_is_verified_in_the_files", || bit_rot("real")),
+    Test::short("all_clocks_and_file_times_of_a_node_agree", || clocks("real")),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described", || power_loss("sim")),
-    ("a_simulated_full_disk_has_room_again_while_the_server_runs", || full_disk("sim")),
-    ("a_simulated_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("sim")),
-    ("a_simulated_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("sim")),
-    ("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
-    ("the_power_nemesis_aims_at_a_rare_fsync", aiming),
-    ("all_simulated_clocks_and_file_times_of_a_node_agree", || clocks("sim")),
+    Test::long("a_simulated_power_loss_is_silent_changes_the_boot_id_and_is_described", || power_loss("sim")),
+    Test::long("a_simulated_full_disk_has_room_again_while_the_server_runs", || full_disk("sim")),
+    Test::long("a_simulated_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("sim")),
+    Test::short("a_simulated_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("sim")),
+    Test::short("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
+    Test::long("the_power_nemesis_aims_at_a_rare_fsync", aiming),
+    Test::long("all_simulated_clocks_and_file_times_of_a_node_agree", || clocks("sim")),
 ];
 
 /// Writes the manifest of `log_store.py` in this mode. Returns the options that run it.
@@ -39,15 +40,17 @@ fn store(workdir: &Workdir, mode: &str) -> &'static str {
     "--system store.toml --workload set --rate 30 --seed 1"
 }
 
-/// Runs `log_store.py` in this mode. `None` if this machine has no FUSE.
-fn run(workdir: &Workdir, mode: &str, options: &str) -> Option<Ended> {
+/// Runs `log_store.py` in this mode.
+fn run(workdir: &Workdir, mode: &str, options: &str) -> Ended {
     let ended = workdir.call(&format!("run {} --progress none {options}", store(workdir, mode)));
-    let lacks_fuse = ended.said.contains("nemesis power and disk: ");
-    if skipped::unless(!lacks_fuse, "fuse", "a run with disks that fail") { None } else { Some(ended) }
+    if ended.said.contains("nemesis power and disk: ") {
+        needs::fuse();
+    }
+    ended
 }
 
 /// The same for four seconds with one fault, from the second to the third.
-fn run_with(workdir: &Workdir, mode: &str, options: &str, fault: &str) -> Option<Ended> {
+fn run_with(workdir: &Workdir, mode: &str, options: &str, fault: &str) -> Ended {
     let schedule = format!("format = 2\n[[fault]]\nfrom = '1s'\nuntil = '2s'\ntarget = ['n1']\n{fault}\n");
     workdir.write("faults.toml", schedule);
     run(workdir, mode, &format!("{options} --schedule faults.toml --time-limit 4s"))
@@ -66,7 +69,7 @@ fn power_loss(world: &str) {
     let workdir = Workdir::new();
     // With this seed, the power loss takes everything that was not synced.
     let fault = "fault = 'power'\nseed = 7";
-    let Some(ended) = run_with(&workdir, "unsynced", search_in(world), fault) else { return };
+    let ended = run_with(&workdir, "unsynced", search_in(world), fault);
     let ended = ended.exits(1);
     if world == "sim" {
         ended.says(&[
@@ -109,7 +112,7 @@ fn power_loss(world: &str) {
 fn full_disk(world: &str) {
     let workdir = Workdir::new();
     let options = format!("--world {world}");
-    let Some(ended) = run_with(&workdir, "synced", &options, "fault = 'disk-full'") else { return };
+    let ended = run_with(&workdir, "synced", &options, "fault = 'disk-full'");
     let ended = ended.passes_in(world);
     let fault = &results(&workdir.latest())["faults"][0];
     let repaired = fault["repaired_ns"].as_u64().expect("the server has outlived the fault");
@@ -123,9 +126,7 @@ fn full_disk(world: &str) {
 
 fn repeated_fsync(world: &str) {
     let workdir = Workdir::new();
-    let Some(ended) = run_with(&workdir, "retrying", search_in(world), "fault = 'failed-sync'") else {
-        return;
-    };
+    let ended = run_with(&workdir, "retrying", search_in(world), "fault = 'failed-sync'");
     let ended = ended.exits(1);
     if world == "sim" {
         ended.says(&[
@@ -139,7 +140,7 @@ fn repeated_fsync(world: &str) {
 fn stalled_sync(world: &str) {
     let workdir = Workdir::new();
     let options = format!("--world {world}");
-    let Some(ended) = run_with(&workdir, "synced", &options, "fault = 'stalled-sync'") else { return };
+    let ended = run_with(&workdir, "synced", &options, "fault = 'stalled-sync'");
     ended.passes_in(world);
     let fault = &results(&workdir.latest())["faults"][0];
     assert!(fault["verified"] == true && fault["losses"][0].is_null(), "{fault}");
@@ -156,7 +157,7 @@ fn stalled_sync(world: &str) {
 fn bit_rot(world: &str) {
     let workdir = Workdir::new();
     let options = format!("--world {world} --recovery 2s");
-    let Some(ended) = run_with(&workdir, "synced", &options, "fault = 'bit-rot'") else { return };
+    let ended = run_with(&workdir, "synced", &options, "fault = 'bit-rot'");
     ended.omits(&["exited by itself"]);
     let fault = &results(&workdir.latest())["faults"][0];
     assert!(fault["verified"] == true && fault["losses"][0]["node"] == "n1", "{fault}");
@@ -173,8 +174,8 @@ fn aiming() {
 
 fn clocks(world: &str) {
     let workdir = Workdir::new();
-    if world == "real" && skipped::unless(nemesis::lab::check_disks().is_ok(), "fuse", "file times") {
-        return;
+    if world == "real" {
+        needs::fuse();
     }
     // The faults follow the samples that the server prints, so that it takes some under each of them.
     let schedule = "format = 2

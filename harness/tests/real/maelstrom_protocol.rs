@@ -2,18 +2,18 @@
 
 use serde_json::Value;
 
-use crate::program::{Ended, Running, Workdir};
-use crate::results::{list, results};
-use crate::runner::Test;
+use super::program::{Ended, Running, Workdir};
+use super::results::{list, results};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_program_for_maelstrom_may_ask_a_service_before_init_ok", || {
+    Test::long("a_program_for_maelstrom_may_ask_a_service_before_init_ok", || {
         let workdir = Workdir::new();
         test(&workdir, "--node-count 2 asks-first").finds_nothing();
         assert!(workdir.read("store/latest/n1/stderr.log").contains("read_ok intact"));
         assert!(workdir.read("store/latest/report.html").contains("1180591620717411303425"));
     }),
-    ("a_broken_program_for_maelstrom_is_blamed_for_what_it_did", || {
+    Test::long("a_broken_program_for_maelstrom_is_blamed_for_what_it_did", || {
         for (mode, expected) in [
             ("exit", "no configuration"),
             ("no-src", "whose `src` is not a string"),
@@ -33,7 +33,7 @@ pub(crate) const TESTS: &[Test] = &[
             .exits(2)
             .says(&["n0 did not answer `init`"]);
     }),
-    ("nodes_have_the_given_names_and_arguments_and_log_to_the_terminal", || {
+    Test::short("nodes_have_the_given_names_and_arguments_and_log_to_the_terminal", || {
         let workdir = Workdir::new();
         let ended = test(
             &workdir,
@@ -49,12 +49,12 @@ pub(crate) const TESTS: &[Test] = &[
         let has_data = workdir.latest().join("a/data").exists();
         assert!(!(ended.is_valid() && has_data), "nobody needs the data of a valid run");
     }),
-    ("a_test_without_load_tests_no_workload", || {
+    Test::short("a_test_without_load_tests_no_workload", || {
         let workdir = Workdir::new();
         start(&workdir, "-w lin-kv --node-count 1 --rate 0 plain").end().exits(2).says(&["without load"]);
         assert_eq!(results(&workdir.latest())["ops"]["invoked"], 0);
     }),
-    ("tests_of_one_program_in_one_store_keep_their_own_arguments", || {
+    Test::long("tests_of_one_program_in_one_store_keep_their_own_arguments", || {
         let workdir = Workdir::new();
         let liar = start(&workdir, "-w echo --node-count 1 --rate 20 --seed 1 liar");
         start(&workdir, "-w echo --node-count 1 --rate 20 --seed 2 plain").end().finds_nothing();
@@ -64,7 +64,7 @@ pub(crate) const TESTS: &[Test] = &[
             runs.iter().find(|run| run.to_string_lossy().ends_with("Z-1")).expect("the run was kept");
         workdir.start("replay", &format!("{failed:?}")).end().exits(1);
     }),
-    ("an_impossible_option_of_maelstrom_is_refused_in_one_line", || {
+    Test::short("an_impossible_option_of_maelstrom_is_refused_in_one_line", || {
         let workdir = Workdir::new();
         for option in [
             "--rate=NaN",
@@ -86,7 +86,7 @@ pub(crate) const TESTS: &[Test] = &[
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("bodies_reach_peers_and_services_byte_for_byte_and_are_counted", || {
+    Test::long("bodies_reach_peers_and_services_byte_for_byte_and_are_counted", || {
         let workdir = Workdir::new();
         test(&workdir, "--world sim --seed 1 --node-count 2 wide").exits(0).says(&["between servers 10 ("]);
         let log = workdir.read("store/latest/n1/stderr.log");
@@ -98,12 +98,12 @@ pub(crate) const SIMULATED: &[Test] = &[
         let per_op = results["net"]["servers"]["msgs_per_op"].as_f64().expect("there were operations");
         assert!((per_op - 10.0 / operations as f64).abs() < 1e-9, "{per_op}");
     }),
-    ("messages_of_peers_wait_for_init_ok", || {
+    Test::long("messages_of_peers_wait_for_init_ok", || {
         let workdir = Workdir::new();
         test(&workdir, "--world sim --seed 1 --node-count 2 slow").exits(0);
         assert!(workdir.read("store/latest/n1/stderr.log").contains("note intact at n1"));
     }),
-    ("transactions_have_the_given_length_and_keep_every_listed_model", || {
+    Test::short("transactions_have_the_given_length_and_keep_every_listed_model", || {
         let workdir = Workdir::new();
         let models = "--consistency-models snapshot-isolation,PL-2.99,read-committed";
         let options = format!(

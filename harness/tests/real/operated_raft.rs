@@ -3,15 +3,15 @@
 
 use buggy_raft::Bug;
 
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("two_overlapping_changes_of_members_split_a_raft_group", || {
+    Test::long("two_overlapping_changes_of_members_split_a_raft_group", || {
         let script = "case {name} in n4) sleep 4; join n1;; n5) sleep 5; join n1;; *) serve old;; esac";
         check(Bug::OverlappingChanges, script, &partition("1500ms", "7s", "'n1', 'n4', 'n5'"));
     }),
-    ("a_wiped_raft_node_that_keeps_its_id_elects_a_stale_one", || {
+    Test::long("a_wiped_raft_node_that_keeps_its_id_elects_a_stale_one", || {
         let wipe = "serve old & sleep 3; ask remove n1 n4; kill $!; rm raft.*; echo became follower; init; serve old";
         let script = format!(
             "case {{name}} in n2) {wipe};; n4) sleep 2; join n1 n2;; n5) sleep 99;; *) serve old;; esac"
@@ -22,11 +22,11 @@ pub(crate) const SIMULATED: &[Test] = &[
             &(partition("500ms", "4s", "'n3'") + &partition("4s", "7s", "'n2', 'n3'")),
         );
     }),
-    ("a_field_that_an_old_raft_node_drops_is_missed_when_it_leads", || {
+    Test::long("a_field_that_an_old_raft_node_drops_is_missed_when_it_leads", || {
         let script = "case {name} in n1) serve new;; n2|n3) serve old;; *) sleep 99;; esac";
         check(Bug::DroppedField, script, &partition("2s", "5s", "'n1'"));
     }),
-    ("a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator", under_nemesis),
+    Test::long("a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator", under_nemesis),
 ];
 
 /// Makes `n1` the first leader: it has the longest log, and `n3` starts late.

@@ -2,27 +2,30 @@
 
 use serde_json::json;
 
-use crate::image_builder::ImageBuilder;
-use crate::program::{Ended, Workdir};
-use crate::runner::Test;
+use super::image_builder::ImageBuilder;
+use super::program::{Ended, Workdir};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("try_performs_each_task_of_the_operator_once", try_each),
-    ("a_real_upgrade_replaces_the_image_and_keeps_the_volumes", real_images),
+    Test::short("try_performs_each_task_of_the_operator_once", try_each),
+    Test::long("a_real_upgrade_replaces_the_image_and_keeps_the_volumes", real_images),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("an_action_is_undone_and_one_that_never_succeeds_is_a_gap", actions),
-    ("every_short_run_with_actions_and_kills_restarts_all_nodes_after_each_action", restart_after_actions),
-    ("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
-    ("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
-    ("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
-    ("a_node_that_leaves_is_not_asked_for_its_values", values_while_leaving),
-    ("a_node_joins_with_the_files_of_its_manifest_as_they_were", wiped_files),
-    ("a_node_with_an_image_joins_without_its_writable_layer", wiped_image),
-    ("two_manifests_are_enough_for_an_upgrade", two_manifests),
-    ("a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes", simulated_images),
-    ("a_backup_lags_until_it_needs_a_snapshot", lag),
+    Test::short("an_action_is_undone_and_one_that_never_succeeds_is_a_gap", actions),
+    Test::long(
+        "every_short_run_with_actions_and_kills_restarts_all_nodes_after_each_action",
+        restart_after_actions,
+    ),
+    Test::long("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
+    Test::long("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
+    Test::long("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
+    Test::long("a_node_that_leaves_is_not_asked_for_its_values", values_while_leaving),
+    Test::short("a_node_joins_with_the_files_of_its_manifest_as_they_were", wiped_files),
+    Test::long("a_node_with_an_image_joins_without_its_writable_layer", wiped_image),
+    Test::long("two_manifests_are_enough_for_an_upgrade", two_manifests),
+    Test::long("a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes", simulated_images),
+    Test::long("a_backup_lags_until_it_needs_a_snapshot", lag),
 ];
 
 /// A client that is always right.

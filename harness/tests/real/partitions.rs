@@ -8,9 +8,9 @@ use nemesis::lab::Impairment;
 use systems::NodeId;
 use systems::service::kv::Answer;
 
-use crate::clients::{Client, DirectSession, Reply};
-use crate::trial::{ClusterConfig, Pair, Trial};
-use crate::wait::{LIMIT, await_some, await_that};
+use super::clients::{Client, DirectSession, Reply};
+use super::trial::{ClusterConfig, Pair, Trial};
+use super::wait::{LIMIT, await_some, await_that};
 
 /// How long a client waits for an answer that must not come.
 const SILENCE: Duration = Duration::from_secs(4);

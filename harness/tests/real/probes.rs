@@ -1,6 +1,6 @@
 //! The probes of a manifest that start no program.
 
-use crate::program::Workdir;
+use super::program::Workdir;
 
 const MANIFEST: &str = r#"
 nodes = 2

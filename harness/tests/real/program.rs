@@ -11,10 +11,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::marks::{MARK, Mark};
-use crate::python;
-use crate::results::results;
-use crate::wait::{LIMIT, await_that};
+use super::marks::{MARK, Mark};
+use super::needs;
+use super::python;
+use super::results::results;
+use super::wait::{LIMIT, await_that};
 
 /// The directory of the schedules that tests use.
 pub(crate) const SCHEDULES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/real");
@@ -86,8 +87,13 @@ impl Workdir {
         self.directory.path().join(name)
     }
 
-    /// Writes a file, and makes the directories on the way to it. Returns its path.
+    /// Writes a file, and makes the directories on the way to it. Returns its path. If the file needs Python and there is none, the test is skipped.
     pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) -> PathBuf {
+        if name.ends_with(".py")
+            || str::from_utf8(content.as_ref()).is_ok_and(|text| text.contains("python3"))
+        {
+            needs::python();
+        }
         let path = self.path(name);
         let directory = fs::create_dir_all(path.parent().expect("a file has a directory"));
         directory.and_then(|()| fs::write(&path, content)).expect("the directory can be written");
@@ -161,6 +167,10 @@ impl Workdir {
 
     /// Starts `tribunal` with the words of `line`, as a shell would split it.
     pub(crate) fn begin(&self, line: &str) -> Running {
+        // The example system is written in Python.
+        if line.starts_with("init") || line.contains("--system register") || line.contains("try register") {
+            needs::python();
+        }
         self.spawn(self.command(&self.program).args(shlex::split(line).expect("all quotes are closed")))
     }
 
@@ -186,7 +196,7 @@ impl Workdir {
 
 impl Drop for Workdir {
     fn drop(&mut self) {
-        if std::thread::panicking() {
+        if skipped::is_failing() {
             self.directory.disable_cleanup(true);
             eprintln!("The files of the test are kept in {}", self.directory.path().display());
         }

@@ -6,12 +6,12 @@ use std::fs;
 use buggy_raft::Bug;
 use serde_json::Value;
 
-use crate::program::{UNTIL_FOUND, Workdir};
-use crate::results::{list, results};
-use crate::runner::Test;
+use super::program::{UNTIL_FOUND, Workdir};
+use super::results::{list, results};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_real_run_draws_every_family_in_reaction_to_the_system_and_records_it", || {
+    Test::long("a_real_run_draws_every_family_in_reaction_to_the_system_and_records_it", || {
         let workdir = raft(None);
         workdir.run_until(ALL_FAULTS, || {
             let journal = workdir.so_far("journal.jsonl");
@@ -22,22 +22,25 @@ pub(crate) const TESTS: &[Test] = &[
         });
         expect_every_family(&workdir);
     }),
-    ("a_stale_read_from_a_deposed_leader_is_found_and_a_replay_injects_the_recorded_faults", || {
-        let workdir = raft(Some(Bug::ReadWithoutQuorum));
-        workdir.run(&format!("-s raft.toml -w append -r 100 --nemesis primaries {UNTIL_FOUND}")).exits(1);
-        let original = workdir.latest();
-        let schedule = workdir.read("store/latest/schedule.toml");
-        // Whether a client asks the old leader in time is left to chance, so the verdict may differ.
-        workdir.call("replay latest");
-        assert!(workdir.latest() != original && workdir.read("store/latest/schedule.toml") == schedule);
-        // The fault is skipped if no leader is elected in time.
-        let fault = &results(&workdir.latest())["faults"][0];
-        assert!(fault["verified"] == true || fault["skipped"].is_string(), "{fault}");
-    }),
+    Test::long(
+        "a_stale_read_from_a_deposed_leader_is_found_and_a_replay_injects_the_recorded_faults",
+        || {
+            let workdir = raft(Some(Bug::ReadWithoutQuorum));
+            workdir.run(&format!("-s raft.toml -w append -r 100 --nemesis primaries {UNTIL_FOUND}")).exits(1);
+            let original = workdir.latest();
+            let schedule = workdir.read("store/latest/schedule.toml");
+            // Whether a client asks the old leader in time is left to chance, so the verdict may differ.
+            workdir.call("replay latest");
+            assert!(workdir.latest() != original && workdir.read("store/latest/schedule.toml") == schedule);
+            // The fault is skipped if no leader is elected in time.
+            let fault = &results(&workdir.latest())["faults"][0];
+            assert!(fault["verified"] == true || fault["skipped"].is_string(), "{fault}");
+        },
+    ),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("a_simulated_run_draws_every_family_and_skips_no_fault", || {
+    Test::long("a_simulated_run_draws_every_family_and_skips_no_fault", || {
         let workdir = raft(None);
         workdir.run(&format!("{ALL_FAULTS} --world sim --time-limit 12s")).exits(0);
         expect_every_family(&workdir);
@@ -47,14 +50,14 @@ pub(crate) const SIMULATED: &[Test] = &[
             list(faults).iter().partition(|fault| fault["family"] == "stall");
         assert!(!stalls.is_empty() && others.iter().all(|fault| fault["skipped"].is_null()), "{faults}");
     }),
-    ("a_run_whose_nemesis_finds_nothing_to_affect_is_not_valid", || {
+    Test::short("a_run_whose_nemesis_finds_nothing_to_affect_is_not_valid", || {
         let workdir = raft(None);
         // Its only node holds the last copy of the data, which no kill may hit.
         workdir.write("raft.toml", format!("durable = false\n{}", workdir.read("raft.toml")));
         let ended = workdir.run(&format!("{SIMULATED_RAFT} --nodes 1 --nemesis kill --time-limit 2s"));
         ended.exits(2).says(&["No fault took place"]);
     }),
-    ("a_fault_on_the_primary_waits_until_there_is_one", || {
+    Test::long("a_fault_on_the_primary_waits_until_there_is_one", || {
         let workdir = raft(None);
         let total_kill = "[[fault]]\nfrom = '500ms'\nuntil = '1s'\nfault = 'kill'\ntarget = 'all'";
         let cut = "[[fault]]\nfrom = '600ms'\nuntil = '6s'\nfault = 'primaries'";
@@ -63,8 +66,12 @@ pub(crate) const SIMULATED: &[Test] = &[
         let cut = &results(&workdir.latest())["faults"][1];
         assert!(cut["verified"] == true && cut["begin_ns"].as_u64() > Some(1_000_000_000), "{cut}");
     }),
-    ("clients_return_to_nodes_that_were_down", || all_nodes_are_asked_after_kill_of("['n2', 'n3']")),
-    ("clients_return_after_they_have_asked_a_new_primary", || all_nodes_are_asked_after_kill_of("['n1']")),
+    Test::long("clients_return_to_nodes_that_were_down", || {
+        all_nodes_are_asked_after_kill_of("['n2', 'n3']")
+    }),
+    Test::long("clients_return_after_they_have_asked_a_new_primary", || {
+        all_nodes_are_asked_after_kill_of("['n1']")
+    }),
 ];
 
 const ALL_FAULTS: &str = "-s raft.toml -w append -r 50 --nemesis all --seed 1";

@@ -7,7 +7,7 @@ use std::path::Path;
 use histories::History;
 use serde_json::Value;
 
-use crate::program::Workdir;
+use super::program::Workdir;
 
 /// The results of the run in `directory`.
 pub(crate) fn results(directory: &Path) -> Value {

@@ -2,20 +2,22 @@
 
 use serde_json::Value;
 
-use crate::foreign::{BUG, FIX};
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::foreign::{BUG, FIX};
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("services_start_in_order_with_their_names_and_addresses", || in_order("real")),
-    ("a_job_that_fails_is_named_with_its_last_line", failed_job),
-    ("a_service_is_restarted_and_gets_its_own_stop_signal", || restarted_and_stopped("real")),
+    Test::short("services_start_in_order_with_their_names_and_addresses", || in_order("real")),
+    Test::short("a_job_that_fails_is_named_with_its_last_line", failed_job),
+    Test::long("a_service_is_restarted_and_gets_its_own_stop_signal", || restarted_and_stopped("real")),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("simulated_services_start_in_order_with_their_names_and_addresses", || in_order("sim")),
-    ("faults_hit_every_role_but_no_excluded_service", faults_by_role),
-    ("a_simulated_service_is_restarted_and_gets_its_own_stop_signal", || restarted_and_stopped("sim")),
+    Test::long("simulated_services_start_in_order_with_their_names_and_addresses", || in_order("sim")),
+    Test::long("faults_hit_every_role_but_no_excluded_service", faults_by_role),
+    Test::long("a_simulated_service_is_restarted_and_gets_its_own_stop_signal", || {
+        restarted_and_stopped("sim")
+    }),
 ];
 
 const LOAD: &str = "--system kv.toml --workload register --rate 10 --concurrency 3 --seed 1";

@@ -9,30 +9,34 @@ use record::store::RunDirectory;
 use serde_json::Value;
 use trials::Case;
 
-use crate::program::{Ended, SCHEDULES, Workdir};
-use crate::results::{expect_fields, expect_files, list, recorded, results};
-use crate::runner::{Test, is_root};
+use super::needs;
+use super::program::{Ended, SCHEDULES, Workdir};
+use super::results::{expect_fields, expect_files, list, recorded, results};
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_run_under_all_faults_is_valid_and_writes_all_its_files", || all_faults(&Workdir::new())),
-    ("two_runs_at_the_same_time_do_not_disturb_each_other", side_by_side),
-    ("a_real_group_changes_its_members_while_it_works", || changing_members("real")),
-    ("a_campaign_reduces_a_failing_run_of_real_processes", reduced),
-    ("a_run_can_be_repeated_with_its_own_schedule", run_again),
+    Test::short("a_run_under_all_faults_is_valid_and_writes_all_its_files", || all_faults(&Workdir::new())),
+    Test::long("a_run_under_all_faults_is_valid_without_privileges", || {
+        needs::root();
+        if let Some(missing) = missing_for_others() {
+            skipped::stop("unprivileged-lab", missing);
+        }
+        all_faults(&Workdir::unprivileged());
+    }),
+    Test::long("two_runs_at_the_same_time_do_not_disturb_each_other", side_by_side),
+    Test::long("a_real_group_changes_its_members_while_it_works", || changing_members("real")),
+    Test::long("a_campaign_reduces_a_failing_run_of_real_processes", reduced),
+    Test::long("a_run_can_be_repeated_with_its_own_schedule", run_again),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("a_simulated_run_under_all_faults_is_valid", || {
+    Test::short("a_simulated_run_under_all_faults_is_valid", || {
         let workdir = Workdir::new();
         let ended = workdir.run(&format!("{} --world sim", short(5))).exits(0);
         expect_verified(&results_of_correct_system(ended, &workdir.latest()));
     }),
-    ("a_simulated_group_makes_every_change_of_its_members", || changing_members("sim")),
+    Test::long("a_simulated_group_makes_every_change_of_its_members", || changing_members("sim")),
 ];
-
-/// Needs [`has_other_users`].
-pub(crate) const UNPRIVILEGED: Test =
-    ("a_run_under_all_faults_is_valid_without_privileges", || all_faults(&Workdir::unprivileged()));
 
 /// A short run with fixed faults. In so few seconds, drawn faults might keep all clients from being answered, and such a run shows nothing.
 fn short(seed: u64) -> String {
@@ -148,17 +152,6 @@ fn expect_verified(results: &Value) {
         let last = faults.last().map(|fault| &fault["fault"]);
         assert!(last == Some(&Value::from("final-kill")) || results["excuse"].is_string(), "{results:#}");
     }
-}
-
-/// Whether this process can run tribunal as another user, who can start runs. Prints the reason if not.
-pub(crate) fn has_other_users() -> bool {
-    let missing =
-        if is_root() { missing_for_others() } else { Some("only root can switch to one".to_owned()) };
-    if let Some(missing) = &missing {
-        let need = if is_root() { "unprivileged-lab" } else { "root" };
-        skipped::because(need, format!("the run by an unprivileged user: {missing}"));
-    }
-    missing.is_none()
 }
 
 /// What users other than root lack on this machine.

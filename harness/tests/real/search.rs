@@ -1,16 +1,16 @@
 //! `tribunal search` on systems with a manifest. These searches end at their first failure, so their budget does not matter.
 
-use crate::branches::planted;
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::branches::planted;
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_search_finds_and_shrinks_a_bug_with_only_the_system", finds_a_bug),
-    ("a_search_stops_the_first_run_with_a_violation_unless_it_has_a_base", stops_early),
-    ("a_search_reports_a_bug_once_although_two_workloads_show_it", two_workloads),
-    ("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
-    ("a_manifest_says_which_consistency_is_judged", consistency),
-    ("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
+    Test::long("a_search_finds_and_shrinks_a_bug_with_only_the_system", finds_a_bug),
+    Test::long("a_search_stops_the_first_run_with_a_violation_unless_it_has_a_base", stops_early),
+    Test::long("a_search_reports_a_bug_once_although_two_workloads_show_it", two_workloads),
+    Test::short("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
+    Test::short("a_manifest_says_which_consistency_is_judged", consistency),
+    Test::long("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
 ];
 
 const RESULTS: &str = "store/campaigns/latest";

@@ -5,20 +5,20 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::program::Workdir;
-use crate::runner::Test;
-use crate::wait::await_that;
+use super::program::Workdir;
+use super::runner::Test;
+use super::wait::await_that;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_branch_that_cannot_be_simulated_makes_its_series_unknown", unsupported_branch),
-    ("a_frequent_failure_hides_no_other_of_its_kind", frequent_and_rare),
-    ("an_excuse_names_its_alarm_or_its_exit_message", excuses),
-    ("a_series_gives_up_a_system_that_never_starts", never_starts),
-    ("a_failure_that_needs_a_snapshot_is_not_blamed_on_the_system", copied_state),
-    ("a_campaign_counts_the_cpu_time_of_simulated_programs", cpu_time),
-    ("a_killed_series_leaves_no_process", killed_series),
-    ("a_series_that_is_killed_while_it_copies_sockets_leaves_no_process", killed_among_sockets),
-    ("a_search_makes_no_branch_after_one_with_a_new_failure", new_failure_in_search),
+    Test::long("a_branch_that_cannot_be_simulated_makes_its_series_unknown", unsupported_branch),
+    Test::long("a_frequent_failure_hides_no_other_of_its_kind", frequent_and_rare),
+    Test::long("an_excuse_names_its_alarm_or_its_exit_message", excuses),
+    Test::long("a_series_gives_up_a_system_that_never_starts", never_starts),
+    Test::long("a_failure_that_needs_a_snapshot_is_not_blamed_on_the_system", copied_state),
+    Test::long("a_campaign_counts_the_cpu_time_of_simulated_programs", cpu_time),
+    Test::long("a_killed_series_leaves_no_process", killed_series),
+    Test::long("a_series_that_is_killed_while_it_copies_sockets_leaves_no_process", killed_among_sockets),
+    Test::long("a_search_makes_no_branch_after_one_with_a_new_failure", new_failure_in_search),
 ];
 
 /// With `kill`, seed 3 has a branch that leaves the file `tmp` behind.

@@ -7,12 +7,13 @@ use std::process::Command;
 use nemesis::programs::is_installed;
 use serde_json::json;
 
-use crate::foreign::block;
-use crate::image_builder::ImageBuilder;
-use crate::program::{UNTIL_FOUND, Workdir};
-use crate::runner::Test;
+use super::foreign::block;
+use super::image_builder::ImageBuilder;
+use super::program::{UNTIL_FOUND, Workdir};
+use super::runner::Test;
 
-pub(crate) const TESTS: &[Test] = &[("the_shop_of_the_tutorial_charges_twice_until_it_is_fixed", tutorial)];
+pub(crate) const TESTS: &[Test] =
+    &[Test::long("the_shop_of_the_tutorial_charges_twice_until_it_is_fixed", tutorial)];
 
 const PAGE: &str = include_str!("../../../docs/tutorial/compose-file.md");
 
@@ -35,8 +36,8 @@ fn tutorial() {
     let has_libraries = Command::new(PYTHON).args(["-c", "import flask, psycopg2, pytest"]).output();
     let is_complete =
         postgres().is_some() && is_installed("gosu") && has_libraries.is_ok_and(|it| it.status.success());
-    if skipped::unless(is_complete, "servers", "the tutorial on an application") {
-        return;
+    if !is_complete {
+        skipped::stop("servers", "PostgreSQL, gosu, Flask, psycopg2 or pytest is not installed");
     }
     let workdir = Workdir::new();
     workdir.write("compose.yaml", block(PAGE, "A shop records").replace("build: .", "image: shop"));

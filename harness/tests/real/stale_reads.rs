@@ -1,11 +1,11 @@
 //! Stale reads that are possible only for a moment, in simulated runs.
 
-use crate::branches::planted;
-use crate::runner::Test;
+use super::branches::planted;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_simulated_client_that_never_pauses_must_see_its_own_write", own_write),
-    ("a_deposed_primary_is_asked_for_the_first_write_of_its_successor", deposed_primary),
+    Test::long("a_simulated_client_that_never_pauses_must_see_its_own_write", own_write),
+    Test::long("a_deposed_primary_is_asked_for_the_first_write_of_its_successor", deposed_primary),
 ];
 
 const RUN: &str = "run --world sim --workload register --seed 1";

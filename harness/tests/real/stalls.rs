@@ -5,34 +5,37 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::branches::{first_failure, planted};
-use crate::image_builder::ImageBuilder;
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::branches::{first_failure, planted};
+use super::image_builder::ImageBuilder;
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_race_in_c_is_found_and_shrinks_to_one_stall_in_its_window", || {
+    Test::long("a_race_in_c_is_found_and_shrinks_to_one_stall_in_its_window", || {
         shrinks(&in_c("-g"), "append", "race.c")
     }),
-    ("a_race_in_stripped_go_is_found_and_shrinks_to_one_stall_in_its_window", || {
-        in_go().iter().for_each(|workdir| shrinks(workdir, "main.add", "race.go"));
+    Test::long("a_race_in_stripped_go_is_found_and_shrinks_to_one_stall_in_its_window", || {
+        shrinks(&in_go(), "main.add", "race.go");
     }),
-    ("a_race_in_java_is_found_and_shrinks_to_one_stall_in_its_window", || {
-        in_java().iter().for_each(|workdir| shrinks(workdir, "Race.add", "Race.java"));
+    Test::long("a_race_in_java_is_found_and_shrinks_to_one_stall_in_its_window", || {
+        shrinks(&in_java(), "Race.add", "Race.java");
     }),
-    ("a_jvm_with_a_debugger_runs_without_stalls", with_debugger),
-    ("a_race_of_a_stripped_program_in_an_image_is_found", in_image),
-    ("programs_without_a_race_survive_their_stalls", fixed),
-    ("a_stall_that_stops_no_thread_is_no_test", no_stall),
-    ("a_series_lists_the_functions_of_c_that_no_run_has_entered", || {
+    Test::long("a_jvm_with_a_debugger_runs_without_stalls", with_debugger),
+    Test::long("a_race_of_a_stripped_program_in_an_image_is_found", in_image),
+    Test::long("programs_without_a_race_survive_their_stalls", fixed),
+    Test::short("a_stall_that_stops_no_thread_is_no_test", no_stall),
+    Test::short("a_series_lists_the_functions_of_c_that_no_run_has_entered", || {
         unreached(&in_c("-g"), "forget_everything");
     }),
-    ("a_series_lists_the_functions_of_go_that_no_run_has_entered", || {
-        in_go().iter().for_each(|workdir| unreached(workdir, "main.forgetEverything"));
+    Test::long("a_series_lists_the_functions_of_go_that_no_run_has_entered", || {
+        unreached(&in_go(), "main.forgetEverything");
     }),
-    ("the_functions_of_go_are_found_although_its_table_lacks_their_base_address", go_linked_with_lld),
-    ("a_search_without_a_finding_lists_the_functions_that_no_run_has_entered", unreached_by_search),
-    ("go_has_parked_goroutines_and_two_cpus_in_most_seeds", goroutines),
+    Test::long(
+        "the_functions_of_go_are_found_although_its_table_lacks_their_base_address",
+        go_linked_with_lld,
+    ),
+    Test::long("a_search_without_a_finding_lists_the_functions_that_no_run_has_entered", unreached_by_search),
+    Test::long("go_has_parked_goroutines_and_two_cpus_in_most_seeds", goroutines),
 ];
 
 const SERVER: &str = "nodes = 1\ndurable = false\nready = { tcp = '{ip}:8000' }\n\
@@ -55,12 +58,11 @@ fn in_c(flag: &str) -> Workdir {
     workdir
 }
 
-/// `None` if Go is not installed.
-fn in_go() -> Option<Workdir> {
+fn in_go() -> Workdir {
     in_go_with(&["-ldflags=-s -w"], "0")
 }
 
-fn in_go_with(flags: &[&str], cgo_enabled: &str) -> Option<Workdir> {
+fn in_go_with(flags: &[&str], cgo_enabled: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.write("race.go", include_str!("race.go"));
     let mut go = workdir.command("go");
@@ -70,26 +72,23 @@ fn in_go_with(flags: &[&str], cgo_enabled: &str) -> Option<Workdir> {
         .env("CGO_ENABLED", cgo_enabled)
         .env("GOCACHE", workdir.path("cache"));
     let Ok(status) = go.status() else {
-        skipped::because("go", "it is not installed");
-        return None;
+        skipped::stop("go", "it is not installed");
     };
     assert!(status.success());
     workdir.write("kv.toml", format!("run = ['./race']\n{SERVER}"));
-    Some(workdir)
+    workdir
 }
 
-/// `None` if no JDK is installed.
-fn in_java() -> Option<Workdir> {
+fn in_java() -> Workdir {
     let workdir = Workdir::new();
     workdir.write("Race.java", include_str!("Race.java"));
     let Ok(status) = workdir.command("javac").args(["--release", "11", "Race.java"]).status() else {
-        skipped::because("javac", "it is not installed");
-        return None;
+        skipped::stop("javac", "it is not installed");
     };
     assert!(status.success());
     workdir.spawn(workdir.command("jar").args(["cfe", "race.jar", "Race", "Race.class"])).end().exits(0);
     workdir.write("kv.toml", format!("run = ['java', '-jar', 'race.jar']\n{SERVER}"));
-    Some(workdir)
+    workdir
 }
 
 fn fix(workdir: &Workdir) {
@@ -98,7 +97,7 @@ fn fix(workdir: &Workdir) {
 
 /// Only one agent can have the breakpoints.
 fn with_debugger() {
-    let Some(workdir) = in_java() else { return };
+    let workdir = in_java();
     let java = "'java', '-agentlib:jdwp=transport=dt_socket,server=y,suspend=n,address=5005'";
     workdir.write("kv.toml", workdir.read("kv.toml").replace("'java'", java));
     let run = workdir.call(&format!("{RUN} --nemesis stall --time-limit 2s"));
@@ -137,7 +136,7 @@ fn in_image() {
 }
 
 fn fixed() {
-    for workdir in [in_c("-g")].into_iter().chain(in_go()).chain(in_java()) {
+    for workdir in [|| in_c("-g"), in_go, in_java].into_iter().map(|build| build()) {
         fix(&workdir);
         workdir
             .call(&format!("{RUN} --nemesis stall --time-limit 5s --runs 4"))
@@ -181,11 +180,11 @@ fn go_linked_with_lld() {
         Command::new("rustc").args(["--print", "target-libdir"]).output().expect("it has built this");
     let linkers = Path::new(String::from_utf8_lossy(&libraries.stdout).trim()).with_file_name("bin/gcc-ld");
     if !linkers.exists() {
-        return skipped::because("lld", "this Rust toolchain has none");
+        skipped::stop("lld", "this Rust toolchain has none");
     }
     let flags =
         format!("-ldflags=-s -w -linkmode=external -extldflags '-B{} -fuse-ld=lld'", linkers.display());
-    let Some(workdir) = in_go_with(&["-buildmode=pie", &flags], "1") else { return };
+    let workdir = in_go_with(&["-buildmode=pie", &flags], "1");
     unreached(&workdir, "main.forgetEverything");
     workdir.call("inspect latest --at 0.5s --stacks").exits(0).says(&["goroutine 1: parked", "main.main  "]);
 }
@@ -206,7 +205,7 @@ fn unreached_by_search() {
 }
 
 fn goroutines() {
-    let Some(workdir) = in_go() else { return };
+    let workdir = in_go();
     workdir.write(
         "cpus.go",
         "package main\nimport \"runtime\"\nfunc main() { println(runtime.NumCPU(), \"CPUs\") }",

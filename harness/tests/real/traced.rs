@@ -5,44 +5,47 @@ use std::path::{Path, PathBuf};
 
 use rustix::process::Signal;
 
-use crate::program::{Ended, Workdir};
-use crate::runner::Test;
-use crate::wait::{LIMIT, await_some, await_that};
+use super::needs;
+use super::program::{Ended, Workdir};
+use super::runner::Test;
+use super::wait::{LIMIT, await_some, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
-    ("a_simulated_stale_read_is_found_and_replays_exactly", || stale_read(&Workdir::new())),
-    ("a_simulated_failure_shrinks_to_a_case_that_replays_exactly", shrinking),
-    ("faults_that_were_drawn_during_a_simulated_run_replay_exactly", drawn_faults),
-    ("a_simulated_seed_gives_the_same_journal_and_another_seed_does_not", seeds),
-    ("a_simulated_replay_names_a_changed_file_and_the_first_call_that_differs", changed_input),
-    ("a_call_that_cannot_be_simulated_is_not_blamed_on_the_system", unsupported_call),
-    ("a_simulated_node_writes_only_to_its_own_directories", confinement),
-    ("a_simulated_power_loss_takes_only_what_was_not_synced", power_loss),
-    ("no_simulated_program_survives_sigkill", sigkill),
-    ("a_program_for_maelstrom_can_be_simulated", maelstrom),
-    ("a_series_and_a_campaign_simulate_a_system_with_a_manifest", many_runs),
-    ("simulated_built_in_probes_find_readiness_the_primary_and_values", || crate::probes::check("sim")),
-    ("an_idle_simulated_node_makes_no_calls_and_no_spare_client_is_started", idle),
-    ("simulated_replicas_are_read_without_starting_another_client", replica_readers),
-    ("a_line_just_before_a_simulated_kill_has_the_time_of_the_kill", last_line),
-    ("a_simulation_without_inotify_is_not_blamed_on_the_system", without_inotify),
-    ("a_simulated_replay_has_the_recorded_variables_unless_they_lead_nowhere", variables),
-    ("a_simulated_replay_with_another_alarm_is_neither_exact_nor_a_reproduction", another_alarm),
-    ("a_simulated_log_is_truncated_at_the_same_moment_each_time", long_log),
-    ("an_unsupported_restart_keeps_the_faults_and_the_data", unsupported_restart),
-    ("an_interrupted_second_run_is_not_called_different", interrupted_second_run),
-    ("a_slow_simulation_shows_its_phase_and_what_takes_the_time", slow_start),
-    ("final_reads_pause_after_an_unknown_outcome", unanswered_final_reads),
-    ("the_version_is_not_asked_again_after_a_restart", version_once),
-    ("what_a_simulation_cannot_do_is_refused", refusals),
+    Test::long("a_simulated_stale_read_is_found_and_replays_exactly", || stale_read(&Workdir::new())),
+    Test::long("a_simulated_failure_shrinks_to_a_case_that_replays_exactly", shrinking),
+    Test::long("faults_that_were_drawn_during_a_simulated_run_replay_exactly", drawn_faults),
+    Test::short("a_simulated_seed_gives_the_same_journal_and_another_seed_does_not", seeds),
+    Test::long("a_simulated_replay_names_a_changed_file_and_the_first_call_that_differs", changed_input),
+    Test::short("a_call_that_cannot_be_simulated_is_not_blamed_on_the_system", unsupported_call),
+    Test::short("a_simulated_node_writes_only_to_its_own_directories", confinement),
+    Test::long("a_simulated_power_loss_takes_only_what_was_not_synced", power_loss),
+    Test::short("no_simulated_program_survives_sigkill", sigkill),
+    Test::long("a_program_for_maelstrom_can_be_simulated", maelstrom),
+    Test::long("a_series_and_a_campaign_simulate_a_system_with_a_manifest", many_runs),
+    Test::short("simulated_built_in_probes_find_readiness_the_primary_and_values", || {
+        super::probes::check("sim")
+    }),
+    Test::long("an_idle_simulated_node_makes_no_calls_and_no_spare_client_is_started", idle),
+    Test::long("simulated_replicas_are_read_without_starting_another_client", replica_readers),
+    Test::long("a_line_just_before_a_simulated_kill_has_the_time_of_the_kill", last_line),
+    Test::short("a_simulation_without_inotify_is_not_blamed_on_the_system", without_inotify),
+    Test::long("a_simulated_replay_has_the_recorded_variables_unless_they_lead_nowhere", variables),
+    Test::long("a_simulated_replay_with_another_alarm_is_neither_exact_nor_a_reproduction", another_alarm),
+    Test::long("a_simulated_log_is_truncated_at_the_same_moment_each_time", long_log),
+    Test::long("an_unsupported_restart_keeps_the_faults_and_the_data", unsupported_restart),
+    Test::long("an_interrupted_second_run_is_not_called_different", interrupted_second_run),
+    Test::long("a_slow_simulation_shows_its_phase_and_what_takes_the_time", slow_start),
+    Test::long("final_reads_pause_after_an_unknown_outcome", unanswered_final_reads),
+    Test::long("the_version_is_not_asked_again_after_a_restart", version_once),
+    Test::short("what_a_simulation_cannot_do_is_refused", refusals),
+    Test::long("a_simulated_run_replays_exactly_without_privileges", || {
+        needs::root();
+        let workdir = Workdir::unprivileged();
+        stale_read(&workdir);
+        one_node(&workdir, "echo > /dev/null || exit", "");
+        run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(0);
+    }),
 ];
-
-pub(crate) const UNPRIVILEGED: Test = ("a_simulated_run_replays_exactly_without_privileges", || {
-    let workdir = Workdir::unprivileged();
-    stale_read(&workdir);
-    one_node(&workdir, "echo > /dev/null || exit", "");
-    run(&workdir, &format!("{ONE_NODE} --seed 1")).exits(0);
-});
 
 /// The system of the tutorial, whose nodes read their own copy.
 const TUTORIAL: &str = "--world sim --system register --workload register --rate 30 --keys 1 --seed 1";
@@ -324,7 +327,7 @@ fn without_inotify() {
     unshare.args(["-Ur", "sh", "-c", &script, env!("CARGO_BIN_EXE_tribunal")]);
     let output = unshare.output().expect("unshare is installed");
     if output.status.code() == Some(9) {
-        return skipped::because("lab", "the limits of a user namespace cannot be set");
+        skipped::stop("lab", "the limits of a user namespace cannot be set");
     }
     let results = workdir.json("store/latest/results.json");
     assert_eq!(results["cause"], "harness");

@@ -16,9 +16,9 @@ use systems::server::EventLine;
 use systems::{ClientId, NodeId};
 use worlds::real::event_log::EventLog;
 
-use crate::clients::{Client, DirectSession};
-use crate::scenario::scratch;
-use crate::wait::{LIMIT, await_some, await_that};
+use super::clients::{Client, DirectSession};
+use super::scenario::scratch;
+use super::wait::{LIMIT, await_some, await_that};
 
 /// Every node listens on this port.
 const PORT: u16 = 7000;

@@ -1,22 +1,19 @@
 //! The workloads `watch` and `lease`, with the built-in client for etcd and with a client program.
 
-use nemesis::programs::is_installed;
-
-use crate::program::Workdir;
-use crate::runner::Test;
+use super::needs;
+use super::program::Workdir;
+use super::runner::Test;
 
 pub(crate) const SIMULATED: &[Test] = &[
-    ("simulated_etcd_keeps_its_watches_and_leases", || {
-        if skipped::unless(is_installed("etcd"), "servers", "etcd is not installed") {
-            return;
-        }
+    Test::long("simulated_etcd_keeps_its_watches_and_leases", || {
+        needs::program("servers", "etcd");
         let options =
             "--world sim --seed 1 --system etcd --nemesis kill --nemesis-interval 2s --time-limit 6s";
         for workload in ["watch", "lease"] {
             Workdir::new().run(&format!("{options} --workload {workload}")).exits(0);
         }
     }),
-    ("a_server_that_skips_an_event_or_forgets_a_renewal_is_found", || {
+    Test::long("a_server_that_skips_an_event_or_forgets_a_renewal_is_found", || {
         check("watch", "none", 0, "VALID");
         check("watch", "skips-first-event", 1, "poll-skip: ");
         check("lease", "none", 0, "VALID");

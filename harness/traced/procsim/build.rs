@@ -8,6 +8,9 @@ fn main() {
     println!("cargo::rerun-if-changed=jvm-agent");
     let variable = |name: &str| env::var_os(name).filter(|value| !value.is_empty());
     let required = |name: &str| variable(name).expect("cargo sets it");
+    if required("CARGO_CFG_TARGET_OS") != "linux" || required("CARGO_CFG_TARGET_ARCH") != "x86_64" {
+        return;
+    }
     // Under `cargo clippy`, the wrapper is Clippy.
     let mut words = variable("RUSTC_WORKSPACE_WRAPPER").into_iter().chain([required("RUSTC")]);
     let mut rustc = Command::new(words.next().expect("there is a compiler"));

@@ -5,3 +5,9 @@ pub(crate) mod registry;
 pub mod settings;
 
 pub use engine::config::*;
+
+/// The settings of one run.
+pub mod test {
+    pub use build_info::{COMMIT, VERSION_AND_COMMIT};
+    pub use engine::config::test::*;
+}

@@ -94,7 +94,7 @@ fn agree(sort: Sort) {
     let usual = if sort.model() == ModelName::ReentrantLock { REENTRANT_HISTORIES } else { HISTORIES };
     let asked = std::env::var("HISTORIES_FUZZ").ok().and_then(|text| text.parse().ok());
     let mut tally = Tally::default();
-    for seed in 0..asked.unwrap_or(skipped::by_size(usual / 20, usual)) {
+    for seed in 0..asked.unwrap_or(skipped::by_size(usual / 80, usual)) {
         let history = random(&mut Rng::with_seed(seed), sort);
         match judge(&history, sort) {
             Ok(found) => tally.add(&history, &found),

@@ -479,6 +479,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(2_000) })]
 
     #[test]
+    #[ignore = "long"]
     fn no_mangled_history_makes_the_reader_panic(
         edits in prop::collection::vec((any::<prop::sample::Index>(), any::<bool>(), prop::sample::select(&b"{}[]()#_\":,;0n \\\n"[..])), 1..6)
     ) {

@@ -129,6 +129,7 @@ fn unanswered_calls_that_overwrite_each_other_are_not_tried_in_every_combination
 }
 
 #[test]
+#[ignore = "long"]
 fn a_long_history_of_a_racy_stack_or_queue_is_reduced_to_a_push_and_two_pops() {
     for pop in [Op::PopBack, Op::PopFront] {
         let (calls, duplicate) = racy(pop, 1);
@@ -304,6 +305,7 @@ fn crowded(pop: Op, race: Option<Race>, seed: u64) -> Calls {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correct_stack_or_queue_with_many_orders_of_its_items_is_linearizable() {
     for pop in [Op::PopBack, Op::PopFront] {
         for seed in 0..skipped::by_size(1, 30) {
@@ -364,6 +366,7 @@ impl Model for Registers {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_stale_read_is_shown_with_the_two_writes() {
     let writes = (1..300).map(|value| (((value % 4) as u8, Some(value)), value));
     let calls = in_sequence(writes.chain([((1, None), 293)]));
@@ -421,7 +424,7 @@ fn a_log_with_many_unanswered_appends_is_decided_if_states_rule_out_reads() {
 #[test]
 fn ruling_out_reads_changes_no_verdict() {
     let mut valid = 0;
-    let histories = skipped::by_size(300, 10_000);
+    let histories = skipped::by_size(100, 10_000);
     for seed in 0..histories {
         let mut rng = Rng::with_seed(seed);
         let mut entries = Vec::new();

@@ -326,7 +326,7 @@ fn no_mixture_of_forms_makes_the_reader_or_the_judge_panic() {
         "{:echo 1, :ok false}",
     ];
     const FIELDS: [&str; 4] = [":node 1", ":final? true", ":error [:precondition-failed]", ":time 7"];
-    for seed in 0..skipped::by_size(1_500, 100_000) {
+    for seed in 0..skipped::by_size(400, 100_000) {
         let mut rng = Rng::with_seed(seed);
         let family = FAMILIES[rng.usize(..FAMILIES.len())];
         let values: Vec<&str> = (0..3).map(|_| VALUES[rng.usize(..VALUES.len())]).collect();

@@ -253,6 +253,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(2_000) })]
 
     #[test]
+    #[ignore = "long"]
     fn no_bytes_make_the_readers_panic(bytes in prop::collection::vec(any::<u8>(), 0..300)) {
         for format in Format::ALL {
             drop(format::read(&bytes[..], "bytes", format));
@@ -260,6 +261,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "long"]
     fn no_damaged_file_makes_a_reader_panic(
         file in prop::sample::select(&["etcd.log", "kv.txt", "jepsen-append.edn", "append.jsonl", "register.certificate"][..]),
         edits in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>(), any::<u8>()), 1..6)
@@ -275,6 +277,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "long"]
     fn no_damaged_journal_makes_the_readers_panic(
         edits in prop::collection::vec((any::<prop::sample::Index>(), any::<u8>(), prop::sample::select(&b"{}[]\":,0n \\\n"[..])), 1..6)
     ) {

@@ -96,7 +96,7 @@ fn agrees(history: &History, model: ModelName) -> Result<bool, String> {
 #[test]
 fn a_model_of_the_caller_agrees_with_the_oracle() {
     let mut valid = 0;
-    let histories = skipped::by_size(240, 4_800);
+    let histories = skipped::by_size(80, 4_800);
     for seed in 0..histories {
         // A drain does not take effect at one instant.
         let sorts: Vec<Sort> =

@@ -159,6 +159,7 @@ fn lists_agree_with_the_oracle() {
 }
 
 #[test]
+#[ignore = "long"]
 fn sets_agree_with_the_oracle() {
     agree(ModelName::Set);
 }

@@ -5,6 +5,7 @@
 //! of day.
 //!
 //! It works for 64-bit programs on x86-64. nemesis/README.md explains how, and docs/explanation/clocks.md lists the limits.
+#![cfg(target_os = "linux")]
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "no program is traced"))]
 
 mod clock;

@@ -1,19 +1,28 @@
 //! Runs a command in a new directory on a disk that knows what was synced: `cargo run -p disks --example cover -- COMMAND ..`
 
-use std::fs::{self, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
-use std::process::{Command, ExitCode};
+use std::process::ExitCode;
 
-use disks::Disk;
-
+#[cfg(target_os = "linux")]
 #[path = "../tests/mounted/namespace.rs"]
 mod namespace;
 
-/// The room on the disk.
-const BYTES_MAX: u64 = 4 << 30;
-
+#[cfg(not(target_os = "linux"))]
 fn main() -> io::Result<ExitCode> {
+    Err(io::Error::other("disks need Linux"))
+}
+
+#[cfg(target_os = "linux")]
+fn main() -> io::Result<ExitCode> {
+    use std::fs::{self, Permissions};
+    use std::os::unix::fs::PermissionsExt;
+    use std::process::Command;
+
+    use disks::Disk;
+
+    /// The room on the disk.
+    const BYTES_MAX: u64 = 4 << 30;
+
     let mut words = std::env::args_os().skip(1);
     let Some(program) = words.next() else {
         println!("usage: cover COMMAND ..");

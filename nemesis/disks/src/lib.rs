@@ -5,6 +5,7 @@
 //!
 //! [`Volume`] is the pure part: files, directories, and what of them would survive. It knows neither FUSE nor a clock. All contents are in
 //! memory while the disk is mounted, so nothing waits for the real disk.
+#![cfg(target_os = "linux")]
 
 mod attributes;
 mod compat;

@@ -12,10 +12,10 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::Pid;
 
-use crate::engine::ENDED_IN_ORDER;
-use crate::marks::{LIMIT, MARK, await_some, await_that, holders, marked, marked_as, mounts, namespaces};
-use crate::runner::{SCRATCH, Scratch, User, this_binary};
-use crate::{ENGINE, OUTER, SERVER};
+use super::engine::ENDED_IN_ORDER;
+use super::marks::{LIMIT, MARK, await_some, await_that, holders, marked, marked_as, mounts, namespaces};
+use super::runner::{SCRATCH, Scratch, User, this_binary};
+use super::{ENGINE, OUTER, SERVER};
 
 /// A lab takes about this long to open; kills come at random moments up to twice as late.
 const SETUP_US: u64 = 30_000;

@@ -6,9 +6,9 @@ use std::time::Duration;
 use nemesis::lab::{Ahead, Drift, Lab, LabError, NodeState, Shift};
 use replication_core::NodeId;
 
-use crate::engine::{lab_of, server};
-use crate::marks::LIMIT;
-use crate::nodes::pause_while_starting;
+use super::engine::{lab_of, server};
+use super::marks::LIMIT;
+use super::nodes::pause_while_starting;
 
 fn n1() -> NodeId {
     NodeId::replica(1)

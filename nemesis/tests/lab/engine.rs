@@ -10,10 +10,10 @@ use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
 use nix::unistd::pause;
 use replication_core::NodeId;
 
-use crate::marks::{LIMIT, await_some};
-use crate::runner::SCRATCH;
-use crate::servers::PORT;
-use crate::{SERVER, clocks, faults, limits, machine, nodes};
+use super::marks::{LIMIT, await_some};
+use super::runner::SCRATCH;
+use super::servers::PORT;
+use super::{SERVER, clocks, faults, limits, machine, nodes};
 
 /// The exit code of an engine that handled SIGTERM or SIGINT.
 pub(crate) const ENDED_IN_ORDER: u8 = 42;

@@ -8,9 +8,9 @@ use nemesis::Release;
 use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
 use replication_core::NodeId;
 
-use crate::engine::{clients, connect, lab_of, link, ping, server};
-use crate::marks::{LIMIT, await_that};
-use crate::servers::PORT;
+use super::engine::{clients, connect, lab_of, link, ping, server};
+use super::marks::{LIMIT, await_that};
+use super::servers::PORT;
 
 const N1: fn() -> NodeId = || NodeId::replica(1);
 const N2: fn() -> NodeId = || NodeId::replica(2);

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use nemesis::lab::{Lab, Limit, Limits, NodeState};
 use replication_core::NodeId;
 
-use crate::engine::{connect, lab_of, ping, server};
-use crate::marks::{LIMIT, await_that};
-use crate::servers::PORT;
+use super::engine::{connect, lab_of, ping, server};
+use super::marks::{LIMIT, await_that};
+use super::servers::PORT;
 
 fn n1() -> NodeId {
     NodeId::replica(1)

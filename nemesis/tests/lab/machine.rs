@@ -8,9 +8,9 @@ use std::time::Duration;
 use nemesis::lab::{self, Feature, Lab, LabConfig, LabError, MissingFeature, Outcome};
 use nix::mount::{MsFlags, mount};
 
-use crate::engine::clients;
-use crate::faults;
-use crate::servers::{STANDARD_DESCRIPTORS, descriptors};
+use super::engine::clients;
+use super::faults;
+use super::servers::{STANDARD_DESCRIPTORS, descriptors};
 
 /// Takes features away from the namespaces in which the scenario runs, not from the machine.
 pub(crate) fn missing_parts() {
@@ -45,7 +45,7 @@ fn outcome(part: Feature) -> Outcome {
 /// Takes the TUN devices away. Everything about the network is as before.
 pub(crate) fn pairs_of_cards() {
     mount(Some("nothing"), "/dev/net", Some("tmpfs"), MsFlags::empty(), None::<&str>).unwrap();
-    assert!(crate::engine::lab_of(1).replaced().is_some(), "it has TUN devices");
+    assert!(super::engine::lab_of(1).replaced().is_some(), "it has TUN devices");
     for test in [
         faults::cut_and_mend,
         faults::probes_and_counters,
@@ -80,7 +80,7 @@ pub(crate) fn shared_network() {
     lab::check().expect("a lab can be opened without namespaces");
     let outer = |scenario: &str| {
         let mut outer = Command::new("/proc/self/exe");
-        outer.arg0("lab-test").args([crate::OUTER, scenario]).output().expect("this binary can start itself")
+        outer.arg0("lab-test").args([super::OUTER, scenario]).output().expect("this binary can start itself")
     };
     let new = ["a_connection_begins_when_its_link_is_mended", "two_nodes_use_the_same_port"];
     for scenario in SHARED.into_iter().chain(new) {

@@ -12,8 +12,8 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
 use replication_core::NodeId;
 
-use crate::engine::{clients, connect, lab_of, ping, scratch, server};
-use crate::marks::{LIMIT, await_some, await_that};
+use super::engine::{clients, connect, lab_of, ping, scratch, server};
+use super::marks::{LIMIT, await_some, await_that};
 
 fn n1() -> NodeId {
     NodeId::replica(1)

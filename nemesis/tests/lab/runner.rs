@@ -10,7 +10,7 @@ use libtest_mimic::{Arguments, Failed, Trial};
 use nix::sys::prctl::set_child_subreaper;
 use nix::unistd::geteuid;
 
-use crate::{DOCTOR, OUTER, chain, engine};
+use super::{DOCTOR, OUTER, chain, engine};
 
 /// The tests wait for processes and packets most of the time.
 const AT_A_TIME: usize = 6;
@@ -39,8 +39,6 @@ impl User {
 
 pub(crate) fn run() -> ExitCode {
     let mut arguments = Arguments::from_args();
-    // Tests that this machine cannot run stay ignored in the full suite.
-    arguments.include_ignored = false;
     arguments.test_threads.get_or_insert(AT_A_TIME);
     set_child_subreaper(true).expect("any process may adopt orphans");
     let mut trials = trials(User::Caller);
@@ -56,21 +54,18 @@ pub(crate) fn run() -> ExitCode {
 
 fn trials(user: User) -> Vec<Trial> {
     let missing = missing(user);
-    if let Some(missing) = &missing {
-        let need = if user == User::Caller { "lab" } else { "unprivileged-lab" };
-        skipped::because(need, format!("the lab's tests: {missing}"));
-    }
-    let scenarios = engine::SCENARIOS.iter().map(|(name, _)| {
-        let is_ignored = missing.is_some()
-            || lacks_fuse(user, name)
-            || engine::needs(name).is_some_and(|(need, file)| skipped::unless(file.exists(), need, name));
-        let test = move || confined(user, name);
-        Trial::test(format!("{}{name}", user.prefix()), test).with_ignored_flag(is_ignored)
-    });
-    let chains = chain::TESTS.iter().map(|(name, test)| {
-        let trial = Trial::test(format!("{}{name}", user.prefix()), move || test(user));
-        trial.with_ignored_flag(missing.is_some())
-    });
+    let trial = |name: &str, test: Box<dyn FnOnce() -> Result<(), Failed> + Send>| {
+        let missing = missing.clone();
+        skipped::trial(format!("{}{name}", user.prefix()), move || {
+            if let Some(missing) = missing {
+                skipped::stop(if user == User::Caller { "lab" } else { "unprivileged-lab" }, missing);
+            }
+            test().unwrap_or_else(|failed| panic!("{}", failed.message().unwrap_or_default()));
+        })
+    };
+    let scenarios =
+        engine::SCENARIOS.iter().map(|(name, _)| trial(name, Box::new(move || confined(user, name))));
+    let chains = chain::TESTS.iter().map(|(name, test)| trial(name, Box::new(move || test(user))));
     scenarios.chain(chains).collect()
 }
 
@@ -82,7 +77,7 @@ fn lacks_fuse(user: User, scenario: &str) -> bool {
         "syncfs_reaches_the_disk_and_a_node_sees_no_error_when_it_loses_power",
     ];
     let needs_fuse = user == User::Unprivileged && with_disks.contains(&scenario);
-    needs_fuse && skipped::unless(is_open, "unprivileged-lab", scenario)
+    needs_fuse && !is_open
 }
 
 /// What this user lacks for a lab, according to the doctor; `None` when nothing is missing.
@@ -123,12 +118,20 @@ impl Drop for Scratch {
 }
 
 fn confined(user: User, scenario: &str) -> Result<(), Failed> {
+    if lacks_fuse(user, scenario) {
+        skipped::stop("unprivileged-lab", "only root may open /dev/fuse");
+    }
+    if let Some((need, file)) = engine::needs(scenario)
+        && !file.exists()
+    {
+        skipped::stop(need, format!("there is no {}", file.display()));
+    }
     let scratch = Scratch::new(&format!("{user:?}-{scenario}"));
     let mut command = this_binary(user);
     command.args([OUTER, scenario]).env(SCRATCH, &scratch.0).stdin(Stdio::null());
     let output = command.output()?;
     if output.status.success() {
-        skipped::repeat(&String::from_utf8_lossy(&output.stderr));
+        skipped::stop_like_child(&String::from_utf8_lossy(&output.stderr));
         Ok(())
     } else {
         Err(format!("{}\n{}", output.status, String::from_utf8_lossy(&output.stderr)).into())

@@ -9,7 +9,7 @@ use std::thread;
 use nix::sys::signal::{SigHandler, Signal, signal};
 use nix::unistd::{pause, setsid};
 
-use crate::SERVER;
+use super::SERVER;
 
 /// Where `echo` and `sink` listen.
 pub(crate) const PORT: u16 = 7000;

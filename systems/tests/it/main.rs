@@ -5,6 +5,7 @@ mod cluster;
 mod flaws;
 mod group;
 mod kv;
+mod oracle_rules;
 mod paxos;
 mod pb;
 mod random_runs;

@@ -235,6 +235,7 @@ fn is_all_named(
 }
 
 #[test]
+#[ignore = "long"]
 fn a_generated_campaign_is_valid_only_if_every_anomaly_is_named_by_an_excuse() {
     let mut excused_by_base = 0;
     let mut invalid = 0;

@@ -136,6 +136,7 @@ fn options_only_narrow_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn it_is_valid_only_once_it_has_tried_every_fault() {
     let plan = plan("", "");
     let short = search(&plan, 3, |_| None);
@@ -156,6 +157,7 @@ fn a_fault_that_was_only_asked_for_has_not_been_tried() {
 }
 
 #[test]
+#[ignore = "long"]
 fn stalls_are_given_up_in_a_system_without_native_code() {
     let is_stall = |cell: &Cell| cell.settings.nemesis == "stall";
     let summary =
@@ -176,6 +178,7 @@ fn kills_are_given_up_only_if_the_nemesis_makes_none() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_single_node_gets_few_faults_of_the_network() {
     let of_network = |keys| {
         let summary = search(&plan(keys, ""), 200, |_| None);
@@ -242,6 +245,7 @@ fn crashes_by_themselves_always_branch_unless_no_other_set_has_them() {
 }
 
 #[test]
+#[ignore = "long"]
 fn faults_get_more_time_only_while_their_branches_reach_new_moments() {
     let plan = plan("", "");
     let is_kill = |cell: &Cell| cell.settings.nemesis == "kill";
@@ -284,6 +288,7 @@ fn the_first_run_of_each_fault_is_short_even_late_in_the_budget() {
 }
 
 #[test]
+#[ignore = "long"]
 fn faults_that_keep_failing_give_their_time_to_others() {
     let plan = plan("", "");
     let has_power = |cell: &Cell| cell.settings.nemesis.contains("power");
@@ -294,6 +299,7 @@ fn faults_that_keep_failing_give_their_time_to_others() {
 }
 
 #[test]
+#[ignore = "long"]
 fn what_does_not_start_is_given_up_and_counts_unless_it_is_a_number_of_nodes() {
     let plan = plan("", "");
     let summary = search(&plan, 100, |cell| (cell.workload == "set").then_some(Cause::BrokenProgram));

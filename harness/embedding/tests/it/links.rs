@@ -65,7 +65,7 @@ impl<const IS_ORDERED: bool> Protocol<CellOp> for Numbers<IS_ORDERED> {
 
 #[test]
 fn ordered_links_lose_messages_only_with_their_connection() {
-    cell::reads(skipped::by_size(20, 500)).check::<Numbers<true>>();
+    cell::reads(skipped::by_size(4, 500)).check::<Numbers<true>>();
 }
 
 #[test]

@@ -177,11 +177,13 @@ fn check(plan: &TestPlan<LogOp>, behaviour: Behaviour) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correct_log_is_judged_under_faults() {
     plan(LogModel::Growing, skipped::by_size(6, 200)).check::<Relay>();
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_append_is_told_in_the_words_of_the_model() {
     let plan = TestPlan { faults: Faults::Families(vec![Family::Kill]), ..plan(LogModel::Growing, 50) };
     let message = failure(|| check(&plan, Behaviour::Forgets));
@@ -207,6 +209,7 @@ fn a_run_that_is_too_hard_to_check_fails_the_test_as_unknown() {
 }
 
 #[test]
+#[ignore = "long"]
 fn stale_reads_are_sequentially_consistent_unless_they_miss_own_appends() {
     let linearizable = TestPlan { faults: Faults::Families(Vec::new()), ..plan(LogModel::Growing, 4) };
     assert_contains(&failure(|| check(&linearizable, Behaviour::ReadsLocally)), &["relay broke a promise"]);

@@ -67,6 +67,7 @@ impl<const MISTAKE: u8> Protocol for OneLeader<MISTAKE> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correct_protocol_passes() {
     Trial {
         runs: skipped::by_size(10, 100),

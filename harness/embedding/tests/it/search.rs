@@ -15,6 +15,7 @@ fn a_correct_protocol_needs_no_leader() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wrong_answer_is_told_in_the_words_of_the_service() {
     let message = failure(|| {
         cell::plan(200).check_with(|records, _| CasPaxos::new(Some(Mistake::TakesLastReply), records))

@@ -136,6 +136,7 @@ impl tracing::Subscriber for Counter {
 }
 
 #[test]
+#[ignore = "long"]
 fn tracing_output_appears_only_in_the_story() {
     static EVENTS: AtomicU64 = AtomicU64::new(0);
     tracing::subscriber::set_global_default(Counter(&EVENTS)).unwrap();

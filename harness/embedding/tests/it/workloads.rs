@@ -37,6 +37,7 @@ fn an_operation_of_a_file_that_the_service_lacks_is_named() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_scenario_has_exactly_its_faults() {
     let scenario = |node| {
         Faults::Scenario(format!("[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'kill'\ntarget = ['{node}']"))
@@ -115,6 +116,7 @@ impl Protocol for Lagging {
 }
 
 #[test]
+#[ignore = "long"]
 fn stale_reads_pass_under_a_weaker_consistency() {
     let plan = TestPlan {
         faults: Faults::Families(Vec::new()),

@@ -4,9 +4,9 @@
 //! The time to write it, its size, and, where Chromium is installed, the time until a click is answered: until every panel has drawn again.
 #![expect(clippy::disallowed_methods, reason = "a benchmark measures time")]
 
-#[path = "../tests/browser/browser.rs"]
+#[path = "../tests/it/pages/browser.rs"]
 mod browser;
-#[path = "../tests/browser/runs.rs"]
+#[path = "../tests/it/pages/runs.rs"]
 mod runs;
 
 use std::error::Error;

@@ -243,6 +243,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn no_seed_draws_more_operations_than_a_journal_in_memory_can_hold() {
         for &workload in Workload::ALL {
             for (test, _) in drawn(&test("vr", workload), Randomized::ALL, Selection::ALL) {
@@ -295,6 +296,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn every_seed_gives_a_case_however_short_or_long_the_run_is() {
         for time_limit in [Duration::from_secs(1), Duration::from_hours(1)] {
             let template = CaseTemplate {

@@ -29,6 +29,7 @@ use serde_json::json;
 use strum::IntoStaticStr;
 
 use crate::SystemName;
+use crate::config::commit::Commit;
 use crate::config::consistency::Consistency;
 use crate::config::fail_fast::FailFast;
 use crate::config::field_names;
@@ -40,13 +41,6 @@ pub use execution::Execution;
 
 /// The version of this program, as recorded in every run.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");
-
-/// The commit this program was built from; `unknown` outside a checkout.
-pub const COMMIT: &str = env!("TRIBUNAL_COMMIT");
-
-/// Both, as `tribunal --version` prints them.
-pub const VERSION_AND_COMMIT: &str =
-    concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("TRIBUNAL_COMMIT"), ")");
 
 /// Number of nodes in reserve when members change.
 pub const RESERVE: usize = 2;
@@ -266,7 +260,7 @@ impl Test {
             shrunk: false,
             fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
-            commit: COMMIT.to_owned(),
+            commit: Commit::of_program().to_owned(),
             conditions: (!execution.has_processes()).then(Conditions::default),
         }
     }

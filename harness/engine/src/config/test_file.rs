@@ -15,8 +15,9 @@ use toml::de::{DeTable, DeValue, Deserializer};
 
 use crate::SystemLookup;
 use crate::SystemName;
+use crate::config::commit::Commit;
 use crate::config::field_names;
-use crate::config::test::{COMMIT, Test, VERSION};
+use crate::config::test::{Test, VERSION};
 use crate::workload::custom::CustomWorkload;
 
 /// How the file names the copies in its own directory, so that the directory can be moved.
@@ -75,7 +76,7 @@ impl TestFile {
         }
         let problem = |error: toml::de::Error| source.error(error.span(), &error.message());
         let mut table = DeTable::parse(&source.text).map_err(problem)?;
-        if writer.commit != COMMIT {
+        if writer.commit != Commit::of_program() {
             source.ignore_unknown(table.get_mut(), field_names::of::<Test<SystemName, PathBuf>>());
             if let Some(DeValue::Table(conditions)) =
                 table.get_mut().get_mut("conditions").map(Spanned::get_mut)
@@ -217,7 +218,7 @@ mod tests {
     fn fields_that_only_another_build_knows_are_ignored() {
         assert!(read("weather = \"rain\"").is_ok());
         assert!(read("weather = [\n\"rain\",\n]\nseason.name = 1\nseason.length = 2").is_ok());
-        let typed = read(&format!("commit = \"{COMMIT}\"\nweather = \"rain\"")).unwrap_err();
+        let typed = read(&format!("commit = \"{}\"\nweather = \"rain\"", Commit::of_program())).unwrap_err();
         assert!(typed.contains("line 2: weather = \"rain\": unknown field"), "{typed}");
     }
 

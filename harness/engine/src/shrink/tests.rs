@@ -196,7 +196,7 @@ impl Reproducer for Rarely {
 
 #[test]
 fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
-    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::external() };
     let kill = |id: u64| episode(id, Fault::Kill, [id * 2_000, id * 2_000 + 500]);
     let case = Case { schedule: Schedule::new((1..=3).map(kill).collect(), &test.roster()).unwrap(), test };
     let mut system = Rarely(Needs { needed: [3].into(), tried: Vec::new() });
@@ -209,7 +209,7 @@ fn a_traced_failure_that_few_seeds_show_is_reduced_to_its_last_fault() {
 
 /// Shrinks a traced run with eight bursts of seven overlapping kills.
 fn shrink_traced_bursts(needed: &[u64], tries_max: u64) -> Shrunk {
-    let test = Test { world: WorldKind::Sim, time_limit: 4 * LOAD, ..fixtures::test("register") };
+    let test = Test { world: WorldKind::Sim, time_limit: 4 * LOAD, ..fixtures::external() };
     let kill = |id: u64| {
         let from = 1_000 + (id - 1) / 7 * 4_000 + (id - 1) % 7 * 200;
         episode(id, Fault::Kill, [from, from + 500])
@@ -258,7 +258,7 @@ impl Reproducer for NeedsTwoRounds {
 
 #[test]
 fn the_events_of_removed_faults_are_not_waited_for() {
-    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::external() };
     let round = |(id, on): (u64, &str)| Episode {
         triggers: Triggers { on: Some(on.parse().expect("it is a trigger")), ..Triggers::default() },
         ..episode(id, Fault::Partition(Shape::One), [1_000, 2_000 + id * 500])
@@ -275,7 +275,7 @@ fn the_events_of_removed_faults_are_not_waited_for() {
 
 #[test]
 fn only_a_few_faults_of_another_failure_are_tried() {
-    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::external() };
     let with_kills = |count: u64| {
         let kills = (1..=count).map(|id| episode(id, Fault::Kill, [id * 500, id * 500 + 100])).collect();
         Case {
@@ -317,7 +317,7 @@ impl Reproducer for NeedsExactly<'_> {
 
 /// Checks that four times the `original` fault are replaced by the `expected` ones.
 fn check_replacement(original: Fault, expected: &[Fault]) {
-    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("register") };
+    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::external() };
     let fault = |id: u64| episode(id, original, [id * 2_000, id * 2_000 + 500]);
     let case = Case { schedule: Schedule::new((1..=4).map(fault).collect(), &test.roster()).unwrap(), test };
     let results = Needs { needed: [4].into(), tried: Vec::new() }.run(&case).unwrap();
@@ -334,14 +334,9 @@ fn several_power_losses_are_replaced_by_those_that_interrupt_a_recovery() {
     check_replacement(Fault::Power, &[Fault::Kill, Fault::Power, Fault::Power]);
 }
 
-/// Shrinks a traced run of `system` in which these `faults` follow each other 12 times, and whose last fault shows the failure.
-fn shrink_repeated(
-    system: &str,
-    faults: &[Fault],
-    reproducer: &mut impl Reproducer,
-    tries_max: u64,
-) -> Vec<Fault> {
-    let test = Test { world: WorldKind::Sim, time_limit: 4 * LOAD, ..fixtures::test(system) };
+/// Shrinks a traced run in which these `faults` follow each other 12 times, and whose last fault shows the failure.
+fn shrink_repeated(faults: &[Fault], reproducer: &mut impl Reproducer, tries_max: u64) -> Vec<Fault> {
+    let test = Test { world: WorldKind::Sim, time_limit: 4 * LOAD, ..fixtures::external() };
     let fault = |(id, fault): (u64, Fault)| episode(id, fault, [id * 1_000, id * 1_000 + 500]);
     let episodes = Vec::from_iter((1..).zip(faults.repeat(12)).map(fault));
     let last = episodes.len() as u64;
@@ -360,7 +355,7 @@ fn a_task_and_a_restart_of_all_nodes_replace_many_of_them() {
         ["action.compact", "action.defragment"].map(|name| name.parse().expect("it is a fault"));
     let expected = [compact, Fault::Kill];
     let faults = [Fault::Kill, compact, defragment];
-    assert_eq!(shrink_repeated("etcd", &faults, &mut NeedsExactly(&expected), 12), expected);
+    assert_eq!(shrink_repeated(&faults, &mut NeedsExactly(&expected), 12), expected);
 }
 
 #[test]
@@ -378,7 +373,7 @@ fn all_faults_of_one_kind_go_at_once() {
     }
 
     let faults = [Fault::Kill, Fault::Pause, Fault::Partition(Shape::One)];
-    let left = shrink_repeated("register", &faults, &mut NeedsAllButPartitions, 40);
+    let left = shrink_repeated(&faults, &mut NeedsAllButPartitions, 40);
     assert_eq!(BTreeSet::from_iter(left), [Fault::Kill, Fault::Pause].into());
 }
 

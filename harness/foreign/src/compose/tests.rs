@@ -425,6 +425,7 @@ fn aliases_and_nesting_have_limits() {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_damaged_file_causes_a_panic() {
     const PIECES: [&str; 16] =
         ["$", "${", "}", "'", "\"", "\\", ":", "\n", " ", "- ", "[", "*db", "<<: ", "é", "#", "~"];

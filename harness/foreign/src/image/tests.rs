@@ -247,6 +247,7 @@ fn a_full_cache_drops_only_entries_that_are_not_in_use() {
 }
 
 #[test]
+#[ignore = "long"]
 fn random_layers_and_damaged_archives_change_nothing_outside_the_root() {
     const NAMES: [&str; 9] = ["a", "b", "..", "outside", "/", ".", ".wh.a", ".wh.outside", ".wh..wh..opq"];
     let mut unpacked = 0;

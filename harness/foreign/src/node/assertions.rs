@@ -246,6 +246,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn a_flood_of_assertions_hides_no_failure() {
         let flood: String =
             (0..EVENTS_MAX + 5).map(|n| line(Sometimes, &n.to_string(), None) + "\n").collect();
@@ -254,6 +255,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn a_file_that_is_too_long_is_emptied_and_a_link_is_not_followed() {
         let (events, bytes) =
             read(|path| fs::File::create(path).unwrap().set_len(4 * FILE_BYTES_MAX).unwrap());

@@ -1,17 +1,19 @@
 //! A real HyperQueue. PyPI has its server, its workers and a Python client, but not its command `hq`, so a script stands in for that.
 
+use crate::suite::runner::Test;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 
-use super::{Installed, Site, kill};
+use super::{Site, kill};
 
-pub(super) const TEST: Installed = Installed {
-    name: "a_campaign_on_hyperqueue_comes_to_the_same_although_a_worker_dies",
-    test: campaign,
-    needs: "hyperqueue",
-    is_possible,
-};
+pub(super) const TEST: Test =
+    Test::long("a_campaign_on_hyperqueue_comes_to_the_same_although_a_worker_dies", || {
+        if !is_possible() {
+            skipped::stop("hyperqueue", "Python has no module hyperqueue");
+        }
+        campaign();
+    });
 
 /// Starts a server with two workers, and stops them when its input ends.
 const CLUSTER: &str = r#"
@@ -64,7 +66,8 @@ fn campaign() {
     site.workdir.variables.push(("PATH", format!("{}:{path}", site.workdir.path("").display())));
     let mut python = site.workdir.command("python3");
     python.args(["-c", CLUSTER]).stdin(Stdio::piped()).stdout(Stdio::piped());
-    let cluster = site.daemons.push_mut(python.spawn().expect("it is installed"));
+    site.daemons.push(python.spawn().expect("it is installed"));
+    let cluster = site.daemons.last_mut().expect("one was just added");
     let message = BufReader::new(cluster.stdout.take().expect("it is piped")).lines();
     assert!(message.map_while(Result::ok).any(|line| line == "ready"), "HyperQueue does not start");
 

@@ -3,15 +3,16 @@
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
 
-use super::{Installed, START_TIMEOUT, Site, has};
-use crate::wait::await_that;
+use super::{START_TIMEOUT, Site, has};
+use crate::suite::runner::Test;
+use crate::suite::wait::await_that;
 
-pub(super) const TEST: Installed = Installed {
-    name: "a_campaign_over_an_s3_store_comes_to_the_same",
-    test: campaign,
-    needs: "s3",
-    is_possible: || has("moto_server") && has("rclone"),
-};
+pub(super) const TEST: Test = Test::long("a_campaign_over_an_s3_store_comes_to_the_same", || {
+    if !has("moto_server") || !has("rclone") {
+        skipped::stop("s3", "moto or rclone is not installed");
+    }
+    campaign();
+});
 
 /// The documentation, whose commands are run.
 const MANUAL: &str = include_str!("../../../../docs/reference/campaign.md");

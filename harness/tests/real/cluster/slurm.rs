@@ -3,16 +3,18 @@
 use std::fs;
 use std::path::Path;
 
-use super::{Installed, START_TIMEOUT, Site, kill};
-use crate::runner::is_root;
-use crate::wait::await_that;
+use super::{START_TIMEOUT, Site, kill};
+use crate::suite::runner::Test;
+use crate::suite::runner::is_root;
+use crate::suite::wait::await_that;
 
-pub(super) const TEST: Installed = Installed {
-    name: "a_campaign_on_slurm_comes_to_the_same_although_a_node_dies",
-    test: campaign,
-    needs: "slurm",
-    is_possible,
-};
+pub(super) const TEST: Test =
+    Test::long("a_campaign_on_slurm_comes_to_the_same_although_a_node_dies", || {
+        if !is_possible() {
+            skipped::stop("slurm", "it needs root, Slurm and MUNGE");
+        }
+        campaign();
+    });
 
 const NODES: [&str; 4] = ["n1", "n2", "n3", "n4"];
 

@@ -13,7 +13,7 @@
 //! 2 us. Reads, writes and polls that need no decision are made without a stop; see `buffered`. Each host and each link has its own random stream and each host its own CPU, so a fault changes only what it reaches.
 //!
 //! This crate knows neither nodes nor schedules. All `unsafe` code is in the module `sys`.
-
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![deny(unsafe_code)]
 
 mod buffered;

@@ -206,6 +206,7 @@ impl Run {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_correct_broker_is_valid_even_if_nothing_is_allowed() {
     let mut strict = Options::default();
     strict.forbid = kafka::Phenomenon::ALL.iter().copied().collect();

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::READER;
+use super::READER;
 
 /// A way to build a program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

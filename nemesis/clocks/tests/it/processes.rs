@@ -11,8 +11,8 @@ use clocks::Clock;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::user::User;
-use crate::{NOT_EXECUTED, Test};
+use super::user::User;
+use super::{NOT_EXECUTED, Test};
 
 pub(crate) const TESTS: [Test; 4] = [
     Test { name: "exit_codes_and_killers_are_passed_on", run: ends_are_passed_on },

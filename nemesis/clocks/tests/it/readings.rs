@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use clocks::{Ahead, Clock, Drift, Shift, machine_nanos};
 
-use crate::language::Language;
-use crate::user::{User, shared_directory};
+use super::language::Language;
+use super::user::{User, shared_directory};
 
 const DAY: Duration = Duration::from_secs(24 * 3600);
 

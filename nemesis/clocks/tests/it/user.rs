@@ -9,7 +9,7 @@ use clocks::Clock;
 use nix::unistd::geteuid;
 use tempfile::TempDir;
 
-use crate::TRACER;
+use super::TRACER;
 
 /// The id of `nobody`.
 const UNPRIVILEGED: u32 = 65_534;

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use clocks::{Ahead, Clock, Drift, Shift};
 
-use crate::Test;
-use crate::language::{compile, sources};
-use crate::user::{User, shared_directory};
+use super::Test;
+use super::language::{compile, sources};
+use super::user::{User, shared_directory};
 
 pub(crate) const TESTS: [Test; 3] = [
     Test { name: "a_wait_ends_when_the_clock_jumps_past_its_time", run: a_jump_ends_a_wait },

@@ -1,4 +1,5 @@
 //! Tests of the pure part.
+#![cfg(target_os = "linux")]
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 
 mod groups;

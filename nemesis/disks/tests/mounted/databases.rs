@@ -39,7 +39,7 @@ const PROMISES: [(&str, &str, &str); 6] = [
 
 pub(crate) fn sqlite_keeps_what_its_mode_promises() {
     if !Command::new("python3").args(["-c", "import sqlite3"]).status().is_ok_and(|status| status.success()) {
-        return skipped::because("python3", "the test with SQLite");
+        skipped::stop("python3", "python3 is not installed, or has no SQLite");
     }
     for (mode, syncs, expected) in PROMISES {
         assert_eq!(rows_after_power_loss(mode, syncs), expected, "{mode} {syncs}");

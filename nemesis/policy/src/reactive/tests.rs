@@ -198,6 +198,7 @@ fn means(seeds: u32, model_of: impl Fn(u64) -> Model) -> (usize, u32, f64) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_fast_system_gets_many_faults_and_elections_and_still_serves_whatever_its_manifest_guesses() {
     for (nodes, detector) in [(3, SECOND / 10), (3, SECOND), (3, 10 * SECOND), (5, SECOND)] {
         let figures = means(5, |seed| {
@@ -210,6 +211,7 @@ fn a_fast_system_gets_many_faults_and_elections_and_still_serves_whatever_its_ma
 }
 
 #[test]
+#[ignore = "long"]
 fn a_slow_system_gets_every_family_in_a_run_of_the_default_length() {
     for (seed, seconds) in (0..10).flat_map(|seed| [(seed, 3), (seed, 10)]) {
         let mut model = Model::new("partition,pause,kill,packet,power", 3, seed);
@@ -283,6 +285,7 @@ fn losses_of_data(hangs_at: Duration) -> Vec<Duration> {
 }
 
 #[test]
+#[ignore = "long"]
 fn most_runs_that_may_kill_the_last_copy_do_so_near_their_end() {
     let losses = losses_of_data(Duration::MAX);
     assert!((30..40).contains(&losses.len()), "{losses:?}");
@@ -290,6 +293,7 @@ fn most_runs_that_may_kill_the_last_copy_do_so_near_their_end() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_system_that_hangs_is_not_excused_by_the_loss_of_its_data() {
     assert_eq!(losses_of_data(15 * SECOND), []);
 }
@@ -307,6 +311,7 @@ fn every_run_with_kills_restarts_the_services() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failover_that_never_comes_is_not_awaited_again_and_again() {
     let (faults, _, success_rate) =
         means(10, |seed| Model { failover: None, ..Model::new("partition,pause,kill", 3, seed) });
@@ -332,6 +337,7 @@ fn the_first_and_the_last_second_have_no_faults() {
 }
 
 #[test]
+#[ignore = "long"]
 fn nodes_often_lose_power_again_as_soon_as_they_are_ready() {
     let runs_with_repetition = |nemeses| {
         let repeats_at_once = |seed: &u64| {

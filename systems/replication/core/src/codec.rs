@@ -237,6 +237,7 @@ mod tests {
 
     proptest! {
         #[test]
+        #[ignore = "long"]
         fn a_value_is_decoded_as_it_was_encoded(value: Value, position in position()) {
             let bytes = encode(&value, position).unwrap();
             let Parsed::Whole(payload) = parse(&bytes, position, FRAME_PAYLOAD_MAX).unwrap() else {

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "what fails in a test's helpers fails the test")]
 
 mod disk;
+#[cfg(target_os = "linux")]
 mod network;
 mod node;
 mod process;

@@ -3,10 +3,9 @@
 //! Time is counted in ticks of the nodes, which share a thread with the test. On a busy machine ticks take longer, so no bound depends on
 //! the machine's speed.
 
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::{fs, io, thread};
 
-use rustix::process::{PidfdFlags, PidfdGetfdFlags, getpid, pidfd_getfd, pidfd_open};
 use socket2::SockRef;
 use tokio::net::TcpListener;
 
@@ -148,12 +147,11 @@ fn set_cut(cluster: &TestCluster, cut: Cut) {
         Cut::Begin => libc::c_int::from(u8::MAX),
         Cut::End => 0,
     };
-    let this = pidfd_open(getpid(), PidfdFlags::empty()).unwrap();
     for entry in fs::read_dir("/proc/self/fd").unwrap() {
         let Ok(number) = entry.unwrap().file_name().to_string_lossy().parse() else {
             continue;
         };
-        let Ok(copy) = pidfd_getfd(&this, number, PidfdGetfdFlags::empty()) else {
+        let Some(copy) = duplicate(number) else {
             continue;
         };
         let socket = SockRef::from(&copy);
@@ -164,6 +162,14 @@ fn set_cut(cluster: &TestCluster, cut: Cut) {
             require_hops(&copy, hops).unwrap();
         }
     }
+}
+
+/// `None` if another thread has closed the descriptor.
+fn duplicate(number: RawFd) -> Option<OwnedFd> {
+    // SAFETY: the call accesses no memory, and fails if the descriptor is not open.
+    let copy = unsafe { libc::fcntl(number, libc::F_DUPFD_CLOEXEC, 0) };
+    // SAFETY: the copy is new, so nothing else owns it.
+    (0 <= copy).then(|| unsafe { OwnedFd::from_raw_fd(copy) })
 }
 
 /// The socket drops packets that may travel over fewer than this number of hops. Linux sends packets for 64 hops. No privilege is needed,

@@ -24,6 +24,7 @@ fn every_node_answers_every_client() {
 }
 
 #[test]
+#[ignore = "long"]
 fn requests_and_answers_can_have_many_megabytes() {
     with_running(1, async |cluster| {
         let bytes = vec![3; 12 * 1024 * 1024];

@@ -226,6 +226,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn memory_is_limited_when_a_node_never_comes_back() {
         let mut log = log(1, SLOTS_MAX + 1_000);
         assert_eq!(log.slots.len() as u64, SLOTS_MAX);

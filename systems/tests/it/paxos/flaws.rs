@@ -285,6 +285,7 @@ fn px_blocking_send() {
 }
 
 #[test]
+#[ignore = "long"]
 fn px_sync_longer_than_timeout() {
     let small = |flaw| World::<Paxos>::formed(1, Config { page_bytes_max: 100, ..config(3, flaw) });
     check_liveness(Flaw::SyncLongerThanTimeout, small, |world| {

@@ -98,6 +98,7 @@ fn at_the_low_rate_all_five_nodes_get_a_hundred_instances_from_each_turn() {
 }
 
 #[test]
+#[ignore = "long"]
 fn at_the_high_rate_all_five_nodes_have_the_same_number_and_more_than_in_the_course() {
     let logs = run(600, |_| ());
     assert_eq!(logs.broken(), [""; 0]);

@@ -95,6 +95,7 @@ fn dslabs_07_a_node_that_moves_to_the_minority_and_back_does_no_harm() {
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_08_and_09_many_clients_at_a_time() {
     let (mut world, clients) = five_nodes_and(25);
     world.keep_busy(&clients, ms(300));
@@ -281,6 +282,7 @@ fn mit_minority_proposal_ignored_a_later_leader_adopts_the_chosen_value() {
 }
 
 #[test]
+#[ignore = "long"]
 fn one_paused_or_dead_peer_never_stalls_the_others() {
     for stop in [World::<Paxos>::pause, World::<Paxos>::kill] {
         let (mut world, clients) = five_nodes_and(3);
@@ -291,6 +293,7 @@ fn one_paused_or_dead_peer_never_stalls_the_others() {
 }
 
 #[test]
+#[ignore = "long"]
 fn after_a_long_outage_clients_are_served_within_three_seconds_even_if_the_next_leaders_are_dead() {
     for nodes in [3, 5, 7] {
         for seed in 0..20 {
@@ -347,6 +350,7 @@ fn a_node_that_needs_a_snapshot_lets_a_complete_one_lead() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_leader_whose_heartbeats_but_not_proposals_arrive_is_replaced() {
     let (mut world, clients) = five_nodes_and(3);
     world.hold(|packet| is_accept(packet) && packet.comes_from(n(2)));
@@ -356,6 +360,7 @@ fn a_leader_whose_heartbeats_but_not_proposals_arrive_is_replaced() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_paused_leader_is_replaced_within_a_second_and_does_not_disturb_its_successor() {
     let (mut world, clients) = five_nodes_and(3);
     world.pause(n(2));

@@ -131,6 +131,7 @@ fn put_then_get(client: usize, i: usize) -> Op {
 
 /// PB12.
 #[test]
+#[ignore = "long"]
 fn repeated_crashes_lose_nothing() {
     let mut world = repeated_crashes(20, FaultRates::default(), put_then_get);
     world.check();

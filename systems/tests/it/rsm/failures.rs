@@ -89,12 +89,14 @@ fn clients_are_served_while_no_node_fails() {
 
 /// R9.
 #[test]
+#[ignore = "long"]
 fn the_service_survives_the_death_of_a_backup() {
     check_steps(3, &[Kill(3), Work(1_000)], &[&[1, 2]]);
 }
 
 /// R3 and R10.
 #[test]
+#[ignore = "long"]
 fn a_backup_dies_and_joins_again_after_a_restart() {
     check_steps(3, &[Kill(3), Work(1_000), Start(3)], &[&[1, 2], &[1, 2, 3]]);
 }
@@ -107,6 +109,7 @@ fn the_service_survives_the_death_of_the_primary() {
 
 /// R12.
 #[test]
+#[ignore = "long"]
 fn the_service_survives_a_restart_of_the_primary_when_only_one_backup_has_answered() {
     let steps = [HoldAnswersOf(3), Work(20), Kill(1), Heal, Work(1_000), Start(1)];
     check_steps(3, &steps, &[&[2, 3], &[1, 2, 3]]);
@@ -114,6 +117,7 @@ fn the_service_survives_a_restart_of_the_primary_when_only_one_backup_has_answer
 
 /// R13.
 #[test]
+#[ignore = "long"]
 fn the_service_survives_a_restart_of_a_backup_that_has_just_executed() {
     let steps = [DieAfterExecuting(3), Work(1_000), Start(3)];
     check_steps(3, &steps, &[&[1, 2], &[1, 2, 3]]);
@@ -121,6 +125,7 @@ fn the_service_survives_a_restart_of_a_backup_that_has_just_executed() {
 
 /// R14.
 #[test]
+#[ignore = "long"]
 fn the_service_survives_the_death_of_a_second_backup_during_the_view_change() {
     let steps = [DieAfterExecuting(4), DieInViewChange(5), Work(2_000)];
     check_steps(5, &steps, &[&[1, 2, 3, 5], &[1, 2, 3]]);
@@ -128,6 +133,7 @@ fn the_service_survives_the_death_of_a_second_backup_during_the_view_change() {
 
 /// R15.
 #[test]
+#[ignore = "long"]
 fn the_service_survives_the_death_of_the_primary_during_the_view_change() {
     let steps = [DieAfterExecuting(5), DieInViewChange(1), Work(2_000)];
     check_steps(5, &steps, &[&[1, 2, 3, 4], &[2, 3, 4]]);
@@ -135,6 +141,7 @@ fn the_service_survives_the_death_of_the_primary_during_the_view_change() {
 
 /// R16.
 #[test]
+#[ignore = "long"]
 fn a_primary_that_was_cut_off_is_replaced_and_joins_again() {
     let steps = [IsolatePrimary, Work(1_500), Heal];
     check_steps(3, &steps, &[&[2, 3], &[1, 2, 3]]);

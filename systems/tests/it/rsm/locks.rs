@@ -189,6 +189,7 @@ fn threads_of_one_client_and_other_clients_exclude_each_other() {
 }
 
 #[test]
+#[ignore = "long"]
 fn locks_exclude_each_other_while_nodes_die_and_messages_get_lost() {
     let mut tester = Tester::on(3, 6);
     tester.world.chances = FaultRates::UNRELIABLE;

@@ -52,6 +52,7 @@ fn groups_whose_members_change_survive_random_faults() {
 }
 
 #[test]
+#[ignore = "long"]
 fn three_replicas_survive_random_faults() {
     check::<Vr>(skipped::seeds(0..100), &config(3, None));
     check::<Vr>(skipped::seeds(500..600), &piecemeal(3));

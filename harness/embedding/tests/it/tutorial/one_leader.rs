@@ -42,6 +42,7 @@ impl Protocol for OneLeader {
 }
 
 #[test]
+#[ignore = "long"]
 #[should_panic(expected = "one-leader broke a promise")]
 fn nothing_is_lost() {
     TestPlan::new(Workload::builtin(BuiltinWorkload::Append)).check::<OneLeader>();

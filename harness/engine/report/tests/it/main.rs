@@ -3,6 +3,7 @@
 mod causes;
 mod index;
 mod leases;
+mod pages;
 
 use std::collections::BTreeMap;
 

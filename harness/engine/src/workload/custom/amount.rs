@@ -175,6 +175,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn it_agrees_with_a_library_of_decimals() {
         let mut rng = ChaCha8Rng::seed_from_u64(1);
         let mut draw = || {

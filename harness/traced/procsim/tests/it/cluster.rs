@@ -57,6 +57,11 @@ pub(crate) fn built(name: &str) -> PathBuf {
 
 fn compile(name: &str) -> PathBuf {
     let program = built(name);
+    let modified = |path: &Path| fs::metadata(path).and_then(|status| status.modified()).ok();
+    let mut sources = fs::read_dir(source("")).expect("it is part of the crate").flatten();
+    if sources.all(|source| modified(&source.path()) < modified(&program)) {
+        return program;
+    }
     // Another test process may be running the program of an earlier build.
     let fresh = program.with_extension(std::process::id().to_string());
     let mut compiler = Command::new("cc");

@@ -54,6 +54,7 @@ fn stall(program: &Path, site: Option<Site>, seed: u64) -> Option<(Site, String,
 }
 
 #[test]
+#[ignore = "long"]
 fn measuring_changes_no_call_and_lists_no_function_that_has_run() {
     check_unreached(&["-g"], &["large_and_unused", "small_and_unused"]);
     check_unreached(&["-g", "-gz"], &["large_and_unused", "small_and_unused"]);

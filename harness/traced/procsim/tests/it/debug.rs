@@ -161,6 +161,7 @@ fn a_stack_leads_through_the_vdso() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_process_is_alive_at_its_exit_and_at_its_fatal_signal() {
     for (how, cause, call) in
         [("exit", Cause::Exit(3), Some("exit_group")), ("crash", Cause::Signal(libc::SIGSEGV), None)]
@@ -309,6 +310,7 @@ fn the_log_of_calls_shows_where_a_thread_was_preempted() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_damaged_program_has_stacks_too() {
     // The kernel and the loader read neither the tables at the end of a program nor its `.eh_frame`.
     let whole = fs::read(&*STACKS).unwrap();

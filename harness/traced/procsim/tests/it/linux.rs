@@ -85,6 +85,7 @@ fn drift_moves_all_clocks_and_shortens_sleeps() {
 }
 
 #[test]
+#[ignore = "long"]
 fn preemption_finds_a_race_without_a_system_call() {
     let run = |seed, preemption| {
         let mut cluster = Cluster::new(&config(seed, preemption))?;

@@ -1,10 +1,8 @@
 //! Runs small programs in simulations.
+#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 mod cluster;
 mod code;
-// The library has no test binary, because that would compile all of it again.
-#[path = "../../src/sys/cpuid.rs"]
-mod cpuid;
 mod deadlines;
 mod debug;
 mod disks;

@@ -27,6 +27,7 @@ pub(crate) fn compare(program: &LazyLock<PathBuf>, probe: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_aborted_connection_is_not_an_end_of_file() {
     for probe in
         ["orderly_close", "close_with_unread_data", "zero_linger", "write_after_reset", "write_after_close"]

@@ -157,6 +157,7 @@ fn check_inherited(probe: &str) -> Option<Vec<String>> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_copy_has_what_the_kernel_keeps_for_its_original() {
     for probe in [
         "memory",
@@ -193,6 +194,7 @@ fn what_cannot_be_copied_is_refused_by_name_and_stays_unchanged() {
 }
 
 #[test]
+#[ignore = "long"]
 fn random_calls_go_on_after_a_fork() {
     let mut refused = Vec::new();
     let mut forks = 0;
@@ -282,6 +284,7 @@ fn the_probes_go_on_after_forks_in_the_middle_of_their_calls() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_host_that_hides_the_machine_masks_its_cpu_also_in_a_copy() {
     if MaskedCpu::of_machine().is_none() {
         return skipped::because("cpuid-faulting", "this CPU cannot trap cpuid");

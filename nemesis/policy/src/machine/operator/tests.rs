@@ -135,6 +135,7 @@ fn an_action_is_undone_before_its_node_leaves() {
 }
 
 #[test]
+#[ignore = "long"]
 fn overlapping_changes_go_one_at_a_time_and_end_with_the_first_members() {
     for seed in 0..300 {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);

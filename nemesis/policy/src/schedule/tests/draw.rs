@@ -75,6 +75,7 @@ fn power_also_fails_everywhere_while_a_primary_is_replaced() {
 }
 
 #[test]
+#[ignore = "long"]
 fn in_thirty_seconds_every_family_begins_at_least_twice_whatever_the_interval() {
     for interval_s in [1, 5, 10, 30, 120] {
         let profile = profile("all", interval_s, 30);

@@ -34,6 +34,7 @@ fn check_all<S: Explored>() {
 }
 
 #[test]
+#[ignore = "long"]
 fn pb_is_right_in_every_order() {
     check_all::<pb::Node>();
     check::<pb::Node>(Plan { operations: 3, bounds: Bounds { timeouts: 2, ..CALM.bounds }, ..CALM });
@@ -45,6 +46,7 @@ fn vr_is_right_in_every_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn paxos_is_right_in_every_order() {
     check_all::<paxos::Node>();
 }

@@ -12,7 +12,7 @@ use super::*;
 use crate::config::test::WorldKind;
 use crate::{Test, fixtures};
 
-/// A failing run of etcd, in which each fault has begun at the earliest time.
+/// A failing run of an external system, in which each fault has begun at the earliest time.
 struct Run {
     case: Case,
     results: Results,
@@ -23,7 +23,7 @@ impl Run {
     /// The report suspects the faults with these numbers.
     fn new(faults: &str, suspects: &[u64]) -> Self {
         let test =
-            Test { world: WorldKind::Sim, time_limit: Duration::from_secs(20), ..fixtures::test("etcd") };
+            Test { world: WorldKind::Sim, time_limit: Duration::from_secs(20), ..fixtures::external() };
         let schedule =
             test.parse_schedule("faults", &format!("fault = [{faults}]")).expect("it is a schedule");
         let record = |episode: &Episode| FaultRecord {

@@ -22,9 +22,9 @@ use trials::runner::progress::NoProgress;
 use trials::workload::Workload;
 use trials::{Case, Test};
 
-use crate::mock_world::Call::{Completed, Healed, Injected, Invoked, Retired, Verified};
-use crate::mock_world::{MockWorld, cluster_state, ok, roster, unknown};
-use crate::script::Script;
+use crate::library::mock_world::Call::{Completed, Healed, Injected, Invoked, Retired, Verified};
+use crate::library::mock_world::{MockWorld, cluster_state, ok, roster, unknown};
+use crate::library::script::Script;
 
 /// The recovery limit in these runs.
 const RECOVERY: Duration = Duration::from_secs(10);

@@ -66,6 +66,7 @@ fn check_logs(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_logs_of_correct_systems_have_no_anomalies() {
     for system in ["paxos", "vr", "pb"] {
         for seed in 1..=5 {

@@ -1,14 +1,12 @@
-//! The pages in a real browser: they draw, answer clicks, and no script fails. Ignored where there is no Chromium.
+//! The pages in a real browser: they draw, answer clicks, and no script fails. Skipped where there is no Chromium.
 
 mod browser;
 mod runs;
 
 use std::io;
-use std::process::ExitCode;
-use std::sync::Arc;
+use std::sync::LazyLock;
 
 use browser::{Browser, Visit};
-use libtest_mimic::{Arguments, Failed, Trial};
 use record::NodeOutput;
 use report::Run;
 use serde_json::{Value, json};
@@ -72,69 +70,96 @@ seen.commits = text("commits");
 seen.campaigns = text("campaigns");
 "#;
 
-fn main() -> ExitCode {
-    // Tests that this machine cannot run stay ignored in the full suite.
-    let arguments = Arguments { include_ignored: false, ..Arguments::from_args() };
-    let browser = Browser::find();
-    let is_ignored = skipped::unless(browser.is_some(), "chromium", "the tests of pages in a browser");
-    // All pages are opened at once, unless the tests are only listed.
-    let seen = match browser {
-        Some(browser) if !arguments.list => visits().and_then(|visits| browser.open(&visits)),
-        _ => Ok(Value::Null),
-    };
-    let seen = Arc::new(seen.map_err(|error| error.to_string()));
-    let test = |name: &str, check: fn(&Value) -> Result<(), Failed>| {
-        let seen = Arc::clone(&seen);
-        let check = move || check(seen.as_ref().as_ref().map_err(Failed::from)?);
-        Trial::test(name, check).with_ignored_flag(is_ignored)
-    };
-    let tests = vec![
-        test("a_small_page_answers_clicks", |seen| answers_clicks(&seen["small"], 40)),
-        test("a_page_of_100000_operations_answers_clicks", |seen| answers_clicks(&seen["large"], 100_000)),
-        test("a_run_without_operations_says_so", |seen| {
-            has(&seen["begun"], "headline", "no operation has been recorded yet")?;
-            has(&seen["begun"], "canvases", "0")
-        }),
-        test("a_valid_run_is_drawn", |seen| {
-            has(&seen["valid"], "headline", "Every promise was kept")?;
-            has(&seen["valid"], "canvases", "3")
-        }),
-        test("a_cycle_is_drawn_with_the_text_of_users", |seen| {
-            has(&seen["cycle"], "boxes", "2")?;
-            has(&seen["cycle"], "made", "0")?;
-            has(&seen["cycle"], "below", "true")?;
-            has(&seen["cycle"], "drawn", "T1 read <i>k</i> before T2 appended 8 to it")
-        }),
-        test("values_and_properties_are_drawn_with_the_text_of_users", |seen| {
-            has(&seen["values"], "canvases", "2")?;
-            has(&seen["values"], "values", "n1<img src=x>")?;
-            has(&seen["values"], "properties", "assertions: 1 not exercised")?;
-            has(&seen["values"], "images", "0")
-        }),
-        test("the_index_finds_runs_among_10000", |seen| {
-            has(&seen["index"], "all", "10000 of 10000 runs, the first 300 are shown")?;
-            has(&seen["index"], "found", "10 of 10000 runs")?;
-            has(&seen["index"], "commits", "10 invalid")?;
-            has(&seen["index"], "campaigns", "1 invalid, 8 valid")
-        }),
-    ];
-    libtest_mimic::run(&arguments, tests).exit_code()
+#[test]
+fn a_small_page_answers_clicks() {
+    check(|seen| answers_clicks(&seen["small"], 40));
+}
+
+#[test]
+#[ignore = "long"]
+fn a_page_of_100000_operations_answers_clicks() {
+    check(|seen| answers_clicks(&seen["large"], 100_000));
+}
+
+#[test]
+fn a_run_without_operations_says_so() {
+    check(|seen| {
+        has(&seen["begun"], "headline", "no operation has been recorded yet")?;
+        has(&seen["begun"], "canvases", "0")
+    });
+}
+
+#[test]
+fn a_valid_run_is_drawn() {
+    check(|seen| {
+        has(&seen["valid"], "headline", "Every promise was kept")?;
+        has(&seen["valid"], "canvases", "3")
+    });
+}
+
+#[test]
+fn a_cycle_is_drawn_with_the_text_of_users() {
+    check(|seen| {
+        has(&seen["cycle"], "boxes", "2")?;
+        has(&seen["cycle"], "made", "0")?;
+        has(&seen["cycle"], "below", "true")?;
+        has(&seen["cycle"], "drawn", "T1 read <i>k</i> before T2 appended 8 to it")
+    });
+}
+
+#[test]
+fn values_and_properties_are_drawn_with_the_text_of_users() {
+    check(|seen| {
+        has(&seen["values"], "canvases", "2")?;
+        has(&seen["values"], "values", "n1<img src=x>")?;
+        has(&seen["values"], "properties", "assertions: 1 not exercised")?;
+        has(&seen["values"], "images", "0")
+    });
+}
+
+#[test]
+fn the_index_finds_runs_among_10000() {
+    check(|seen| {
+        has(&seen["index"], "all", "10000 of 10000 runs, the first 300 are shown")?;
+        has(&seen["index"], "found", "10 of 10000 runs")?;
+        has(&seen["index"], "commits", "10 invalid")?;
+        has(&seen["index"], "campaigns", "1 invalid, 8 valid")
+    });
+}
+
+fn check(test: fn(&Value) -> Result<(), String>) {
+    // All pages are opened at once, for the first test that runs. `None` without a browser.
+    static SEEN: LazyLock<Option<Value>> = LazyLock::new(|| {
+        let browser = Browser::find()?;
+        Some(visits().and_then(|visits| browser.open(&visits)).expect("the browser opens the pages"))
+    });
+    match &*SEEN {
+        Some(seen) => assert_eq!(test(seen), Ok(())),
+        None => skipped::because("chromium", "neither Chromium nor Chrome is installed"),
+    }
 }
 
 fn visits() -> Result<Vec<Visit>, Box<dyn std::error::Error + Send + Sync>> {
     let index = report::index::PAGE.replacen("</head>", &format!("{SERVE}</head>"), 1);
-    Ok(vec![
+    let mut visits = vec![
         Visit { name: "small", page: runs::page(&runs::stale_read(40, 1)?), scripts: &[READ] },
-        Visit { name: "large", page: runs::page(&runs::stale_read(100_000, 50)?), scripts: &[READ] },
         Visit { name: "valid", page: runs::page(&valid()?), scripts: &[LOOK] },
         Visit { name: "begun", page: runs::page(&begun()?), scripts: &[LOOK] },
         Visit { name: "cycle", page: runs::page(&write_skew()?), scripts: &[CYCLE] },
         Visit { name: "values", page: runs::page(&with_values()?), scripts: &[VALUES] },
         Visit { name: "index", page: index, scripts: &[SEARCH] },
-    ])
+    ];
+    if skipped::is_full_suite() {
+        visits.push(Visit {
+            name: "large",
+            page: runs::page(&runs::stale_read(100_000, 50)?),
+            scripts: &[READ],
+        });
+    }
+    Ok(visits)
 }
 
-fn answers_clicks(seen: &Value, operations: usize) -> Result<(), Failed> {
+fn answers_clicks(seen: &Value, operations: usize) -> Result<(), String> {
     has(seen, "all", &format!("{operations} of {operations} operations"))?;
     has(seen, "operation", "read = null on key k0")?;
     // Each operation has two lines, the first line of all is the header, and this is the call of the last operation.
@@ -148,12 +173,12 @@ fn answers_clicks(seen: &Value, operations: usize) -> Result<(), Failed> {
 }
 
 /// Whether that was seen, and no script has failed.
-fn has(seen: &Value, field: &str, part: &str) -> Result<(), Failed> {
+fn has(seen: &Value, field: &str, part: &str) -> Result<(), String> {
     if seen["failures"] != json!([]) {
-        return Err(format!("scripts failed: {seen}").into());
+        return Err(format!("scripts failed: {seen}"));
     }
     let text = seen[field].as_str().map_or_else(|| seen[field].to_string(), str::to_owned);
-    if text.contains(part) { Ok(()) } else { Err(format!("{field} has no {part:?}: {seen}").into()) }
+    if text.contains(part) { Ok(()) } else { Err(format!("{field} has no {part:?}: {seen}")) }
 }
 
 /// A run that is in progress, before its first operation.
