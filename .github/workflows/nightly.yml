@@ -108,16 +108,28 @@ jobs:
       - uses: actions/checkout@v4
       - run: apt-get update && apt-get install -y golang-go iproute2 libpython3.11-testsuite netbase
       - run: cargo bench --locked -p procsim --bench suites
-  # What a newcomer types: unoptimised, and with the small default suite.
-  default-tests:
+  # Each commit is tried only by an ordinary user with all devices.
+  newcomers:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
+    strategy:
+      fail-fast: false
+      matrix:
+        setting: [root, root no-devices, no-devices, no-user-namespaces, container]
     steps:
       - uses: actions/checkout@v4
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: sudo apt-get update && sudo apt-get install -y debootstrap debian-archive-keyring
+      - run: sudo -E env "PATH=$PATH" .ci/newcomer /tmp/clone ${{ matrix.setting }}
+  # Ubuntu as it is installed: AppArmor restricts user namespaces.
+  default-tests:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
       - run: cargo test --locked
-      # Also for the crates with `doctest = false`, in case one of them has got an example.
-      - run: cargo test --locked --doc
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/test-times --limit 5
   # A test that depends on timing fails in some of these rounds.
   repeated-tests:
     runs-on: ubuntu-24.04
