@@ -180,7 +180,8 @@ impl ModelName {
 /// Whether all answered reads returned integers, and there is at least one.
 fn reads_numbers(history: &History) -> bool {
     let reads = history.operations().iter().filter(|operation| operation.f == Function::Read);
-    let mut answers = reads.filter_map(|read| read.answer().copied()).peekable();
+    let mut answers =
+        reads.filter_map(|read| read.answer().copied()).filter(|answer| *answer != Datum::NULL).peekable();
     let is_number = |answer| matches!(answer, Datum::One(symbol) if history.values().int(symbol).is_some());
     answers.peek().is_some() && answers.all(is_number)
 }

@@ -37,7 +37,9 @@ impl Counter {
                 .ok_or_else(|| needs("an integer in an increment")),
             (Function::Inc | Function::Add, Datum::Many(_), _) => Err(needs("an integer in an increment")),
             (Function::Read, _, None) => Ok(Reading::Nothing),
-            (Function::Read, _, Some(Datum::One(value))) if value != Symbol::NULL => values
+            // A counter that does not exist yet.
+            (Function::Read, _, Some(Datum::NULL)) => Ok(Reading::Must(CounterOp::Read(0))),
+            (Function::Read, _, Some(Datum::One(value))) => values
                 .int(value)
                 .map(|value| Reading::Must(CounterOp::Read(value)))
                 .ok_or_else(|| needs("an integer from a `read`")),

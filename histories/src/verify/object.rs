@@ -251,6 +251,7 @@ impl Object for Counter {
             Datum::Many(_) => None,
         };
         Ok(match (operation.f, known(operation)) {
+            (Function::Read, Some(Known::Answer(Datum::NULL))) => Applied::from(self.0 == 0),
             (Function::Read, Some(Known::Answer(answer))) => Applied::from(amount(answer) == Some(self.0)),
             (Function::Inc | Function::Add, Some(Known::Answer(_) | Known::Unknown)) => {
                 let by = if operation.value == Datum::NULL { Some(1) } else { amount(operation.value) };

@@ -344,3 +344,9 @@ fn no_mixture_of_forms_makes_the_reader_or_the_judge_panic() {
         }
     }
 }
+
+#[test]
+fn a_counter_that_does_not_exist_yet_reads_as_nil() {
+    check("0 read nil > ok nil; 0 add 4 > ok 4; 0 add 3 > ok 3; 1 read nil > ok 7", "valid: counter");
+    check("0 add 4 > ok 4; 0 read nil > ok nil; 1 read nil > ok 4", "invalid: counter");
+}
