@@ -20,6 +20,7 @@ const MODULE_SECTIONS: [&str; 2] = [".go.module", ".noptrdata"];
 const MODULE_TEXT: usize = 22;
 const MODULE_FUNCTION_DATA_GO18: usize = 38;
 const MODULE_FUNCTION_DATA_GO20: usize = 40;
+const MODULE_FUNCTION_DATA_GO27: usize = 43;
 
 /// What follows the magic number on x86-64: padding, the size of the shortest instruction, and that of a pointer.
 const ARCHITECTURE: [u8; 4] = [0, 0, 1, 8];
@@ -145,7 +146,12 @@ impl Table {
         let (text, function_data) = match format {
             Format::Go16 => (0, None),
             Format::Go18 => (text()?, in_module(MODULE_FUNCTION_DATA_GO18)),
-            Format::Go20 => (text()?, in_module(MODULE_FUNCTION_DATA_GO20)),
+            Format::Go20 => {
+                // Go 1.27 has the same format of the table. In earlier versions its word is the size of a slice, which is no address in the table.
+                let of_go27 =
+                    in_module(MODULE_FUNCTION_DATA_GO27).filter(|address| section.address <= *address);
+                (text()?, of_go27.or_else(|| in_module(MODULE_FUNCTION_DATA_GO20)))
+            }
         };
         Some(Self {
             format,

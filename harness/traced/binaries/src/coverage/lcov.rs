@@ -6,7 +6,7 @@ use std::fmt::Write;
 use super::{Part, Unreached};
 
 impl Unreached {
-    /// A record for each source file. Of a function that was entered, only the first line is known to have run, so the others are left out.
+    /// A record for each source file. Only entries into functions are measured, so each function counts with its first line.
     pub fn lcov(&self) -> String {
         self.parts.iter().filter(|part| part.is_file()).map(record).collect()
     }
@@ -23,13 +23,7 @@ fn record(Part { name, entered, unreached }: &Part) -> String {
             let name = function.name.replace(',', ";");
             writeln!(declarations, "FN:{first},{name}").expect("writing to a string cannot fail");
             writeln!(counts, "FNDA:{count},{name}").expect("writing to a string cannot fail");
-            if count == 0 {
-                lines.extend(function.lines.iter().map(|line| (*line, 0)));
-            } else {
-                // Such as those of a closure, which shares them with the function around it.
-                function.lines.iter().for_each(|line| _ = lines.remove(line));
-                lines.insert(*first, 1);
-            }
+            lines.insert(*first, count);
         }
     }
     let functions = format!("FNF:{}\nFNH:{}\n", entered.len() + unreached.len(), entered.len());

@@ -18,6 +18,8 @@ const NOT_INLINED_BYTES_MIN: u64 = 1024;
 /// Parts of the names of functions that Go's compiler makes for `defer` and `go`.
 const GO_WRAPPERS: [&str; 3] = [".deferwrap", ".gowrap", "·dwrap·"];
 
+const CPP_EXTENSIONS: [&str; 7] = [".cc", ".cpp", ".cxx", ".C", ".h", ".hh", ".hpp"];
+
 /// How generated files begin, within so many bytes.
 const GENERATED_MARKS: [&str; 2] = ["DO NOT EDIT", "@generated"];
 const HEADER_BYTES: u64 = 1024;
@@ -52,6 +54,8 @@ pub struct SourceFunction {
 struct Key {
     part: String,
     function: String,
+    /// The first line of a function of C++, whose overloads share their name.
+    overload: Option<u32>,
 }
 
 /// All that is part of code that may have run.
@@ -138,7 +142,11 @@ impl Part {
 impl Reached {
     fn add(&mut self, SourceFrame { function, line }: &SourceFrame) {
         let Some(line) = line else { return };
-        self.functions.extend(function.clone().map(|function| Key { part: line.file.clone(), function }));
+        self.functions.extend(function.clone().map(|function| Key {
+            part: line.file.clone(),
+            function,
+            overload: None,
+        }));
         self.lines.insert(line.clone());
     }
 
@@ -149,8 +157,10 @@ impl Reached {
         // The first and the last line of a closure also have code of the function around it.
         let count = function.lines.len();
         let mut lines = function.lines.iter().take(count.max(3) - 1).skip(usize::from(2 < count));
-        self.functions.contains(key)
-            || lines.any(|&number| self.lines.contains(&Line { file: key.part.clone(), number }))
+        // The name does not say which overload has run, so any line of a function with that name counts.
+        let has_name = self.functions.contains(&Key { overload: None, ..key.clone() });
+        let has_line = |&number: &u32| self.lines.contains(&Line { file: key.part.clone(), number });
+        (has_name && (key.overload.is_none() || function.lines.iter().any(has_line))) || lines.any(has_line)
     }
 }
 
@@ -169,10 +179,13 @@ fn describe(
     let Some(file) = own.clone().next().map(|line| &line.file) else {
         let module = name.split('<').next().and_then(|path| path.rsplit_once("::"));
         let part = module.map_or(program, |(module, _)| module).to_owned();
-        return Some((Key { part, function: name }, Vec::new()));
+        return Some((Key { part, function: name, overload: None }, Vec::new()));
     };
     let lines = own.filter(|line| line.file == *file && line.number != 0).map(|line| line.number);
-    Some((Key { part: file.clone(), function: name }, lines.collect()))
+    let lines = Vec::from_iter(lines);
+    let is_cpp = CPP_EXTENSIONS.iter().any(|extension| file.ends_with(extension));
+    let overload = if is_cpp { lines.first().copied() } else { None };
+    Some((Key { part: file.clone(), function: name, overload }, lines))
 }
 
 /// Whether this machine has the source file, and that says of itself that it is generated.
