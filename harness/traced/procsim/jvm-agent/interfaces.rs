@@ -5,6 +5,7 @@ use core::ptr::null_mut;
 
 const JVMTI_VERSION_1_0: i32 = 0x3001_0000;
 const ENABLE: i32 = 1;
+const CLASS_STATUS_PREPARED: i32 = 2;
 const NORMAL_PRIORITY: i32 = 5;
 
 /// The positions of `can_get_bytecodes`, `can_get_source_file_name`, `can_get_line_numbers` and `can_generate_breakpoint_events`.
@@ -123,6 +124,20 @@ impl Jvmti {
 
     pub(crate) fn clear_breakpoint(self, method: MethodId, location: u64) -> Option<()> {
         jvmti!(self, 39, method => MethodId, location => u64)
+    }
+
+    pub(crate) fn for_each_prepared_class(self, visit: impl Fn(Object)) {
+        let classes =
+            self.allocate(|it| jvmti!(self, 78, &mut it.length => &mut u32, &mut it.address => &mut u64));
+        for index in 0..classes.length as usize {
+            // SAFETY: JVMTI has allocated an array of so many references.
+            let class = unsafe { *(classes.address as *const Object).add(index) };
+            let mut status = 0;
+            jvmti!(self, 49, class => Object, &mut status => &mut i32);
+            if status & CLASS_STATUS_PREPARED != 0 {
+                visit(class);
+            }
+        }
     }
 
     /// `None` for the classes of the bootstrap loader.

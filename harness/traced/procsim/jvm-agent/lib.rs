@@ -47,7 +47,10 @@ fn start(jvmti: Jvmti, jni: Jni) -> Option<()> {
     jvmti.add_capabilities()?;
     jvmti.run_agent_thread(jni.new_thread(c"tribunal")?, serve)?;
     jvmti.enable(Event::Breakpoint)?;
-    jvmti.enable(Event::ClassPrepare)
+    jvmti.enable(Event::ClassPrepare)?;
+    // The classes of an AOT cache are prepared already, and get no event.
+    jvmti.for_each_prepared_class(|class| add_class(jvmti, class));
+    Some(())
 }
 
 /// The agent's own thread.
@@ -59,6 +62,10 @@ extern "C" fn serve(jvmti: Jvmti, _jni: Jni, _argument: u64) {
 
 /// No code of the class has run yet.
 extern "C" fn on_class_prepare(jvmti: Jvmti, _jni: Jni, _thread: Object, class: Object) {
+    add_class(jvmti, class);
+}
+
+fn add_class(jvmti: Jvmti, class: Object) {
     if jvmti.class_loader(class).is_none() {
         return;
     }
