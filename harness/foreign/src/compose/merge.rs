@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use super::volumes::absolute;
 use super::yaml::{Entry, Merging, Node, Value};
 use crate::ManifestError;
 
@@ -14,6 +15,16 @@ pub(super) fn normalize(service: &mut Node) -> Result<(), ManifestError> {
             ("environment", Value::List(_)) => assignment,
             ("depends_on", Value::List(_)) => dependency,
             ("networks", Value::List(_)) => network,
+            ("extra_hosts", Value::Map(entries)) => {
+                let item = |entry: &Entry| {
+                    Ok(Node::new(
+                        &entry.node.origin,
+                        Value::Text(format!("{}={}", entry.key, entry.node.text()?)),
+                    ))
+                };
+                node.value = Value::List(entries.iter().map(item).collect::<Result<_, ManifestError>>()?);
+                continue;
+            }
             ("env_file" | "tmpfs", Value::Text(_)) => {
                 node.value = Value::List(vec![Node::new(&node.origin, node.value.clone())]);
                 continue;
@@ -39,7 +50,7 @@ pub(super) fn service(base: &mut Node, other: Node) {
         "command" | "entrypoint" => *base = other,
         "environment" => merge_maps(base, other, |_, base, other| *base = other),
         "healthcheck" => merge_maps(base, other, |_, base, other| *base = other),
-        "volumes" | "secrets" | "configs" | "tmpfs" => {
+        "volumes" | "secrets" | "configs" | "tmpfs" | "env_file" => {
             any(base, other);
             if let Value::List(items) = &mut base.value {
                 *items = last_of_each(std::mem::take(items), |item| target(key, item));
@@ -101,11 +112,15 @@ fn last_of_each<T>(items: Vec<T>, key: impl Fn(&T) -> String) -> Vec<T> {
     kept
 }
 
-/// Where an `item` of the list with this `key` is mounted.
+/// What identifies an `item` of the list with this `key`: the path of an `env_file`, or else where the item is mounted.
 fn target(key: &str, item: &Node) -> String {
-    let text = item.get("target").or_else(|| item.get("source")).unwrap_or(item).text().unwrap_or_default();
+    let named = ["target", "source", "path"].into_iter().find_map(|name| item.get(name));
+    let text = named.unwrap_or(item).text().unwrap_or_default();
+    if key == "env_file" {
+        return item.origin.directory.join(text.trim_start_matches("./")).display().to_string();
+    }
     let position = usize::from(key == "volumes" && text.contains(':'));
-    text.split(':').nth(position).unwrap_or_default().to_owned()
+    absolute(text.split(':').nth(position).unwrap_or_default())
 }
 
 /// `NAME=value`, or a name alone.

@@ -151,8 +151,11 @@ fn with_dependencies<'a>(
     while let Some(name) = pending.pop() {
         let is_new = found.insert(name);
         if is_new && let Some(service) = by_name.get(name) {
-            pending
-                .extend(service.entries_of("depends_on")?.iter().map(|dependency| dependency.key.as_str()));
+            for Entry { key, node, .. } in service.entries_of("depends_on")? {
+                if node.get("required").map_or(Ok(true), Node::flag)? {
+                    pending.push(key);
+                }
+            }
         }
     }
     Ok(found)

@@ -388,7 +388,7 @@ fn a_key_that_is_not_supported_is_refused_by_name_and_line() {
     check_refusal("include: [compose.yaml]", None, "compose.yaml, line 1: this leads back to itself");
     check_refusal(TWO_PEERS, Some("\ntimeout = 'x'"), "compose.toml, line 3: \"x\" is not a time");
     check_refusal(TWO_PEERS, Some("[services.db]"), "compose.toml, line 2: unknown service or role \"db\"");
-    check_refusal("", None, "compose.yaml: it is empty");
+    check_refusal("", None, "compose.yaml: it has no `services`");
 }
 
 #[test]
@@ -451,4 +451,59 @@ fn no_damaged_file_causes_a_panic() {
         accepted += usize::from(Files::of_compose_file(&path).convert_with(&environment).is_ok());
     }
     assert!((20..180).contains(&accepted), "{accepted}");
+}
+
+/// The service `kv` with these `keys`, after an override with the text `changes`.
+fn overridden(keys: &str, changes: &str) -> Value {
+    let directory = tempfile::tempdir().unwrap();
+    let db = "db: { image: db, networks: { default: { ipv4_address: 10.1.0.2 } } }";
+    let compose = format!("name: shop\nservices: {{ kv: {{ image: kv, {keys} }}, {db} }}");
+    for (name, text) in
+        [("compose.yaml", compose.as_str()), ("compose.override.yaml", changes), ("a", "X=a"), ("b", "X=b")]
+    {
+        fs::write(directory.path().join(name), text).unwrap();
+    }
+    let (project, _) =
+        Files::of_compose_file(&directory.path().join("compose.yaml")).project(&BTreeMap::new()).unwrap();
+    project.draft.render().0.parse::<Table>().unwrap().remove("services").unwrap()
+}
+
+#[test]
+fn an_override_is_merged_as_by_compose() {
+    let check = |keys, changes: &str, merged| {
+        assert_eq!(
+            overridden(keys, &format!("services: {{ kv: {{ {changes} }} }}")),
+            overridden(merged, "# Only a comment.")
+        );
+    };
+    check("volumes: ['./a:/conf/']", "volumes: ['./b:/conf']", "volumes: ['./b:/conf']");
+    check("env_file: [a, b]", "env_file: ./a", "env_file: b");
+    check(
+        "extra_hosts: ['one:10.1.0.2']",
+        "extra_hosts: { two: 10.1.0.2 }",
+        "extra_hosts: ['one:10.1.0.2', 'two:10.1.0.2']",
+    );
+}
+
+#[test]
+fn an_optional_dependency_does_not_enable_its_profile() {
+    let compose = "services:
+  tests: { image: t, depends_on: { kv: {}, extra: { required: false } } }
+  kv: { image: kv, ports: [80] }
+  extra: { image: extra, profiles: [debug] }";
+    assert_eq!(convert(compose, None).unwrap().manifest.services.len(), 2);
+}
+
+#[test]
+fn the_mode_of_a_config_makes_it_executable() {
+    for (mode, is_executable) in [("0555", true), ("'0o700'", true), ("365", true), ("0444", false)] {
+        let compose = format!(
+            "services: {{ kv: {{ image: kv, configs: [{{ source: c, mode: {mode} }}] }} }}\nconfigs: {{ c: {{ content: x }} }}"
+        );
+        assert_eq!(
+            convert(compose, None).unwrap().manifest.services[0].volumes[0].is_executable,
+            is_executable,
+            "{mode}"
+        );
+    }
 }

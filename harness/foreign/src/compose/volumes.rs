@@ -40,7 +40,10 @@ enum Source {
     Empty(PathBuf),
     /// Relative to the Compose file.
     Files(PathBuf),
-    Text(String),
+    Text {
+        text: String,
+        is_executable: bool,
+    },
     Tmpfs,
     TimeZone,
 }
@@ -86,7 +89,12 @@ pub(super) fn convert(services: &mut [ServiceDraft], context: &mut Context<'_>) 
                 add("shared", format!("bind-{number}").into());
             }
             Source::Anonymous | Source::Named(_) | Source::Empty(_) => {}
-            Source::Text(text) => add("content", text.as_str().into()),
+            Source::Text { text, is_executable } => {
+                add("content", text.as_str().into());
+                if *is_executable {
+                    add("executable", true.into());
+                }
+            }
             Source::Files(path) => {
                 add("source", path.display().to_string().into());
                 if is_shared && std::ptr::eq(mount, &users[0].mount) && context.directory.join(path).is_dir()
@@ -195,7 +203,9 @@ impl Mount {
         }
         let name = if is_long { node.required("source")? } else { node }.text()?;
         let kind = if key == "secrets" { "secret" } else { "config" };
-        let source = Source::of_definition(definition(kind, key, &name, &node.origin, context)?, context)?;
+        let mode = node.get("mode").map(file_mode).transpose()?;
+        let source =
+            Source::of_definition(definition(kind, key, &name, &node.origin, context)?, mode, context)?;
         let target = Path::new(directory).join(node.get("target").map_or(Ok(name), Node::text)?);
         let target = target.display().to_string();
         Ok(Self { origin: node.origin.clone(), source, target, is_read_only: true, is_empty: false })
@@ -217,17 +227,18 @@ impl Source {
         Ok(Self::Named(name.to_owned()))
     }
 
-    /// The contents of a secret or a config.
-    fn of_definition(node: &Node, context: &Context<'_>) -> Result<Self, ManifestError> {
+    /// The contents of a secret or a config. As in Compose, the `mode` does not apply to a file of the machine.
+    fn of_definition(node: &Node, mode: Option<u32>, context: &Context<'_>) -> Result<Self, ManifestError> {
         node.only_keys(&["name", "labels", "file", "environment", "content"])?;
+        let of_text = |text| Self::Text { text, is_executable: mode.is_some_and(|mode| mode & 0o111 != 0) };
         if let Some(content) = node.get("content") {
-            return content.text().map(Self::Text);
+            return content.text().map(of_text);
         }
         if let Some(variable) = node.get("environment") {
             let name = variable.text()?;
             let value = context.variables.get(&name).cloned();
             return value
-                .map(Self::Text)
+                .map(of_text)
                 .ok_or_else(|| variable.origin.error(format!("the variable {name} is not set")));
         }
         let file = node.required("file")?;
@@ -283,8 +294,16 @@ fn definition<'a>(
     all.iter().find(|entry| entry.key == name).map(|entry| &entry.node).ok_or_else(unknown)
 }
 
+/// `0555`, `0o555`, or the same number in decimal.
+fn file_mode(node: &Node) -> Result<u32, ManifestError> {
+    let text = node.text()?;
+    let radix = if text.starts_with('0') { 8 } else { 10 };
+    u32::from_str_radix(text.trim_start_matches("0o"), radix)
+        .map_err(|_| node.origin.error(format!("{text:?} is not a mode such as 0555")))
+}
+
 /// Docker takes a relative target for an absolute one, and removes `.` and `..`.
-fn absolute(target: &str) -> String {
+pub(super) fn absolute(target: &str) -> String {
     normalized(&Path::new("/").join(target)).display().to_string()
 }
 

@@ -67,14 +67,16 @@ struct Anchored {
     depth: usize,
 }
 
-/// The only document of `text`.
+/// The only document of `text`. Without one, it is an empty map: an override may have only comments.
 pub(super) fn parse(text: &str, file: &Origin) -> Result<Node, ManifestError> {
     let mut reader =
         Reader { events: Parser::new_from_str(text), text, file, anchors: BTreeMap::new(), size: 0 };
     let mut root = None;
     loop {
         match reader.next()? {
-            (Event::StreamEnd { .. }, _) => return root.ok_or_else(|| file.error("it is empty")),
+            (Event::StreamEnd { .. }, _) => {
+                return Ok(root.unwrap_or_else(|| Node::new(file, Value::Map(Vec::new()))));
+            }
             (Event::StreamStart { .. } | Event::DocumentStart { .. } | Event::DocumentEnd { .. }, _) => {}
             (event, origin) => {
                 let node = reader.node(event, origin.clone(), 0)?;

@@ -23,6 +23,8 @@ pub struct Volume {
     pub is_read_only: bool,
     /// Whether it begins without the files that the image has there.
     pub is_empty: bool,
+    /// Whether a file with a text can be executed.
+    pub is_executable: bool,
 }
 
 /// What a [`Volume`] has at the first start.
@@ -66,6 +68,8 @@ struct VolumeTable {
     read_only: bool,
     #[serde(default)]
     empty: bool,
+    #[serde(default)]
+    executable: bool,
 }
 
 impl<'de> Deserialize<'de> for Volume {
@@ -76,9 +80,12 @@ impl<'de> Deserialize<'de> for Volume {
 
 impl Volume {
     fn of_table(
-        VolumeTable { target, source, shared, content, read_only, empty }: VolumeTable,
+        VolumeTable { target, source, shared, content, read_only, empty, executable }: VolumeTable,
     ) -> Result<Self, String> {
         check_target(&target)?;
+        if executable && content.is_none() {
+            return Err("only a volume with `content` can be `executable`".to_owned());
+        }
         let is_name = |name: &str| {
             name.starts_with(|char: char| char.is_ascii_alphanumeric())
                 && name.chars().all(|char| char.is_ascii_alphanumeric() || "._-".contains(char))
@@ -100,12 +107,18 @@ impl Volume {
             (None, None, Some(text)) => VolumeContents::Text(text),
             _ => return Err("a volume has either `source` or `shared` or `content`".to_owned()),
         };
-        Ok(Self { target, contents, is_read_only: read_only, is_empty: empty })
+        Ok(Self { target, contents, is_read_only: read_only, is_empty: empty, is_executable: executable })
     }
 
     /// One that begins with the files of the image.
     pub(crate) const fn of_image(target: PathBuf) -> Self {
-        Self { target, contents: VolumeContents::Image, is_read_only: false, is_empty: false }
+        Self {
+            target,
+            contents: VolumeContents::Image,
+            is_read_only: false,
+            is_empty: false,
+            is_executable: false,
+        }
     }
 }
 

@@ -124,6 +124,9 @@ impl Volumes<'_> {
             VolumeContents::Text(text) => {
                 let path = self.place_on_disk(&volume.target);
                 fs::write(&path, text)?;
+                if volume.is_executable {
+                    fs::set_permissions(&path, Permissions::from_mode(0o755))?;
+                }
                 path
             }
             VolumeContents::Image if volume.is_empty => {
