@@ -160,6 +160,7 @@ done
 "#;
 
 #[test]
+#[ignore = "long"]
 fn the_time_is_shared_between_entries_whatever_they_contain() {
     let file =
         "[[cells]]\nweight = 3\n\n[[cells]]\nworld = \"real\"\nsystem = \"pb\"\nworkload = \"append\"\n";
@@ -173,6 +174,7 @@ fn the_time_is_shared_between_entries_whatever_they_contain() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_directory_of_a_planned_campaign_has_the_systems_on_trial() {
     let manifest = "run = \"./server\"\nclient = \"./client\"\n";
     let script = "#!/bin/sh\n";
@@ -229,6 +231,7 @@ fn a_canary_that_is_not_found_is_a_failure_of_the_harness() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_mistake_is_told_in_a_sentence_and_nothing_is_begun() {
     let home = Home::new();
     let files = [

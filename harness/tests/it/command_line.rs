@@ -58,6 +58,7 @@ fn the_error_for_an_unknown_way_to_answer_reads_lists_the_known_ways() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_help_says_what_leases_rely_on() {
     for line in ["run --help", "list systems"] {
         without_trace(line).prints(0, &["lease", "clocks"]);
@@ -194,6 +195,7 @@ fn every_list_has_the_same_names_as_text_and_as_json() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_command_has_help_with_an_example() {
     let program = <tribunal::cli::Cli as clap::CommandFactory>::command();
     let commands: Vec<_> = program.get_subcommands().filter(|command| !command.is_hide_set()).collect();

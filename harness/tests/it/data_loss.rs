@@ -34,6 +34,7 @@ fn has_gap(results: &Results) -> bool {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_key_is_read_before_the_last_copy_is_killed() {
     for workload in [Workload::Append, Workload::Set, Workload::Queue, Workload::Log] {
         let results = run(workload, GeneratorVersion::CURRENT, KILL_ALL).judgement.results;

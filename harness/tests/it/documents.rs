@@ -150,6 +150,7 @@ fn the_table_of_anomalies_lists_every_kind() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_example_of_a_schedule_can_be_run() {
     let page = include_str!("../../../docs/reference/schedules.md");
     let example = page.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next());

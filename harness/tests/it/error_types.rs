@@ -24,6 +24,7 @@ fn string_errors(source: &str) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_public_function_returns_a_string_as_its_error() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     for directory in ["harness", "histories", "nemesis", "systems"] {

@@ -162,6 +162,7 @@ const GUESTS: [(&str, &str); 3] = [
 
 /// So a further system needs an adapter and an oracle, and no change elsewhere.
 #[test]
+#[ignore = "long"]
 fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
     for system in ["pb", "vr", "paxos", "rsm"] {
         for (_, directory) in crates().filter(|(name, ..)| *name != "systems") {

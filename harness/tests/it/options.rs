@@ -91,6 +91,7 @@ fn the_overview_lists_every_command_under_a_heading() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_history_is_found_by_the_name_of_its_run_in_any_store() {
     let home = Home::new();
     home.run("run --world sim --system pb --workload register --time-limit 1s --seed 1 --store runs")

@@ -78,6 +78,7 @@ fn a_record_of_many_megabytes_has_the_verdict_of_its_run() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_record_is_judged_for_the_consistency_of_its_run_wherever_it_is() {
     let home = Home::new();
     for (workload, consistency) in

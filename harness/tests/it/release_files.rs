@@ -65,6 +65,7 @@ fn the_release_of_the_same_sources_is_installed() {
 }
 
 #[test]
+#[ignore = "long"]
 fn without_a_release_for_these_sources_and_this_target_the_program_must_be_built() {
     let Some(checkout) = Checkout::released() else { return };
     checkout.check_refused("riscv64gc-unknown-linux-gnu", NO_BINARY, "the release has no");

@@ -62,6 +62,7 @@ fn old_histories_have_the_verdict_they_had() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_kill_of_an_old_schedule_spares_what_the_system_needs() {
     let home = released();
     let line = "run --world sim --system vr --workload append --time-limit 12s --seed 1 --rate 100 --progress none --json \

@@ -31,6 +31,7 @@ fn shown(line: &str) -> (String, Home) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_named_line_of_the_journal_has_that_operation() {
     let (_, home) = shown(VALID);
     let Ended { out: timeline, .. } = home.run("inspect latest --key k1");

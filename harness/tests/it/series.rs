@@ -98,6 +98,7 @@ fn explain_finds_the_fault_that_exposes_a_flaw_of_a_built_in_system() {
 }
 
 #[test]
+#[ignore = "long"]
 #[expect(clippy::disallowed_methods, reason = "the index tells by the time whether a run is going on")]
 fn a_series_has_a_page_with_its_failures_and_the_index_counts_its_valid_runs() {
     let home = Home::new();

@@ -100,6 +100,7 @@ fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_invocation_is_later_than_the_completions_before_it() {
     let busy = Test {
         rate: Rate::new(10_000.0),
@@ -132,6 +133,7 @@ fn the_same_seed_gives_the_same_bytes() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_node_that_gave_up_before_the_load_is_told_with_its_reason_and_time() {
     let run = |seed| hold(&drawn(seed, Some("pb-exit-on-sync-failure")), Recording::Events).judgement.results;
     let silent = (0..20).map(run).find(|results| results.ops.ok == 0);
@@ -163,6 +165,7 @@ fn different_seeds_give_different_runs() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_drawn_cluster_can_lose_a_server() {
     for system in SystemUnderTest::all() {
         let drawn = |seed| drawn_of(&system, Workload::Append, seed).test.nodes.size();
@@ -293,6 +296,7 @@ fn a_node_can_be_killed_at_every_kind_of_event() {
 
 /// The schedule is from a run in which n2 was primary. Here that is n1.
 #[test]
+#[ignore = "long"]
 fn a_fault_that_keeps_the_roles_of_its_nodes_waits_at_the_node_that_has_the_role() {
     let faults = "fault = [
         { from = '0.5s', until = '0.501s', fault = 'pause', target = ['n2'], primary = 'n2' },

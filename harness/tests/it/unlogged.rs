@@ -36,6 +36,7 @@ fn run(name: &str, nodes: u64, target: &str, seed: u64) -> SimRun {
 }
 
 #[test]
+#[ignore = "long"]
 fn no_oracle_blames_a_correct_system_for_lines_that_a_kill_has_lost() {
     let clusters = [
         ("pb", 3, "services"),

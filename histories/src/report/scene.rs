@@ -355,6 +355,8 @@ mod tests {
         let mut journal = String::new();
         for (number, (f, value)) in operations.into_iter().enumerate() {
             for (t, kind) in [(2 * number, "invoke"), (2 * number + 1, "ok")] {
+                let value =
+                    if (f, kind) == ("read", "invoke") { "null".to_owned() } else { value.to_string() };
                 journal += &format!(
                     r#"{{"t":{t},"type":"{kind}","process":0,"f":"{f}","key":"k","value":{value}}}"#
                 );

@@ -180,6 +180,7 @@ fn links_and_pipes_in_a_directory_stop_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_damaged_archive_gives_the_same_history_or_one_sentence() {
     let files = [("run/history.edn", EDN), ("run/results.edn", "{:valid? true}")];
     for (is_checked, whole) in

@@ -35,6 +35,7 @@ fn reason(limits: &Limits<'_>) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn at_the_memory_limit_the_reason_says_how_far_it_got_and_what_to_do() {
     let reason = reason(&Limits { memory_bytes_max: 1 << 20, ..Limits::default() });
     let begin = "key k1: the search reached its limit of 1048576 bytes at the ";

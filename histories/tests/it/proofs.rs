@@ -163,6 +163,7 @@ fn a_read_outside_the_bounds_of_a_counter_needs_no_search() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_lost_update_is_found_among_a_million_pairs_of_writers_of_one_register() {
     for seen in ["nil", "0"] {
         let mut script = Script::default();
@@ -180,6 +181,7 @@ fn a_lost_update_is_found_among_a_million_pairs_of_writers_of_one_register() {
 }
 
 #[test]
+#[ignore = "long"]
 fn anomalies_on_hot_lists_and_on_two_hot_registers_are_found() {
     let mut list = Script::default();
     let mut registers = Script::default();

@@ -69,6 +69,7 @@ fn an_enqueue_of_an_unknown_value_explains_one_value() {
 
 /// The search for repeated values is exponential at worst, but not usually.
 #[test]
+#[ignore = "long"]
 fn a_long_queue_with_repeated_values_and_drains_is_judged_soon() {
     const LOOKS_MAX: u64 = 2_000;
     for (seed, unknown_percent) in [(1, 0), (2, 0), (3, 5), (4, 5)] {

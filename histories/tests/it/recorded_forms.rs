@@ -171,6 +171,7 @@ fn choose_late(rng: &mut Rng, events: &mut [Event]) {
 
 /// A register may start with any value, and its verdict is that of the best one.
 #[test]
+#[ignore = "long"]
 fn registers_may_start_with_any_value() {
     for sort in [Sort::Register, Sort::UniqueRegister, Sort::CasRegister, Sort::UniqueCas, Sort::SilentCas] {
         for seed in seeds() {
@@ -301,6 +302,7 @@ fn a_later_operation_excuses_nothing() {
 }
 
 #[test]
+#[ignore = "long"]
 fn names_do_not_matter() {
     let is_named = |sort: &Sort| chooses_values(*sort);
     for (sort, seed) in

@@ -149,6 +149,7 @@ fn agree(model: ModelName) {
 }
 
 #[test]
+#[ignore = "long"]
 fn registers_agree_with_the_oracle() {
     agree(ModelName::CasRegister);
 }

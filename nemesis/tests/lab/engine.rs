@@ -21,6 +21,9 @@ pub(crate) const ENDED_IN_ORDER: u8 = 42;
 /// The scenarios that are tests of their own.
 #[rustfmt::skip]
 pub(crate) const SCENARIOS: &[(&str, fn())] = &[
+    // These two take longest, so they begin first.
+    ("pairs_of_cards_take_the_place_of_tun_devices", machine::pairs_of_cards),
+    ("nodes_share_the_network_of_a_machine_without_namespaces", machine::shared_network),
     ("a_cut_stalls_one_direction_until_it_is_mended", faults::cut_and_mend),
     ("a_connection_begins_when_its_link_is_mended", faults::new_connections),
     ("two_nodes_use_the_same_port", faults::same_port),
@@ -56,8 +59,6 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
     ("impossible_requests_are_refused_with_the_nodes_name", nodes::refusals),
     ("an_engine_inherits_no_descriptors_of_the_chain", machine::inheritance),
     ("a_missing_part_is_reported_with_what_to_type", machine::missing_parts),
-    ("pairs_of_cards_take_the_place_of_tun_devices", machine::pairs_of_cards),
-    ("nodes_share_the_network_of_a_machine_without_namespaces", machine::shared_network),
     ("the_retransmission_timeout_is_as_requested", machine::retransmission_timeout),
     ("a_node_that_waits_for_a_processor_is_noticed", nodes::busy_processors),
     ("a_closed_lab_leaves_no_node_and_is_opened_again", nodes::reopen),

@@ -194,6 +194,7 @@ fn a_lost_append_is_told_in_the_words_of_the_model() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_run_that_is_too_hard_to_check_fails_the_test_as_unknown() {
     // Appends time out while the first node is paused, and only the last read tells in which order they took effect.
     let scenario = "[[fault]]\nfrom = '0s'\nuntil = '4s'\nfault = 'pause'\ntarget = ['n1']\n\
@@ -223,6 +224,7 @@ fn stale_reads_are_sequentially_consistent_unless_they_miss_own_appends() {
 }
 
 #[test]
+#[ignore = "long"]
 fn stale_reads_stay_sequentially_consistent_under_faults() {
     // A node that is killed forgets its copy, so its clients would go back in time.
     let faults = Faults::Named("partition,pause".to_owned());

@@ -145,6 +145,7 @@ fn tracing_output_appears_only_in_the_story() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_protocol_that_is_not_deterministic_is_told_where_its_runs_differ() {
     let story = story_of(Mistake::IteratesOverHashSet);
     assert_contains(

@@ -52,6 +52,7 @@ fn a_scenario_has_exactly_its_faults() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_scenario_can_wait_for_a_variant_of_the_users_messages() {
     let check = |variant: &str| {
         let kill = format!("fault = 'kill'\ntarget = 'that-node'\non = 'after-send {variant}'\nlasts = '1s'");

@@ -105,6 +105,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn a_long_chain_takes_no_stack() {
         let found =
             components(1_000_000, |node, next| next.extend((node + 1 < 1_000_000).then_some(node + 1)));

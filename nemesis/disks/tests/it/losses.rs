@@ -167,6 +167,7 @@ fn a_truncation_that_arrives_counts_as_a_loss_until_new_data_arrives_too() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_last_page_of_a_long_append_can_arrive_alone() {
     let mut machine = Machine::new();
     machine.write_pages(3, 20);

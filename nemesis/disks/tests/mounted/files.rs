@@ -76,7 +76,7 @@ fn write_directly(path: &Path, page: usize, byte: u8) -> io::Result<()> {
 pub(crate) fn a_file_has_the_same_bytes_as_on_the_machine_and_loses_what_was_not_synced() {
     let directory = tempfile::tempdir().unwrap();
     let mut machine = Machine::new();
-    for seed in 0..FILES {
+    for seed in skipped::seeds(0..FILES) {
         println!("seed {seed}");
         let mut rng = fastrand::Rng::with_seed(seed);
         let paths = [machine.path(&seed.to_string()), directory.path().join(seed.to_string())];

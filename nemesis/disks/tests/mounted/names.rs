@@ -99,7 +99,7 @@ fn look(directory: &Path) -> BTreeMap<PathBuf, Sight> {
 pub(crate) fn names_behave_as_on_the_machine() {
     let directory = tempfile::tempdir().unwrap();
     let machine = Machine::new();
-    for seed in 0..DIRECTORIES {
+    for seed in skipped::seeds(0..DIRECTORIES) {
         let directories = [machine.path(&seed.to_string()), directory.path().join(seed.to_string())];
         directories.iter().for_each(|directory| fs::create_dir(directory).unwrap());
         let mut rng = fastrand::Rng::with_seed(seed);

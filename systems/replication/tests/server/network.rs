@@ -19,6 +19,7 @@ const RECOVERY_TICKS: usize = 75;
 const PROMPT_TICKS: usize = 50;
 
 #[test]
+#[ignore = "long"]
 fn a_restarted_node_gets_messages_again_at_once() {
     with_running(2, async |mut cluster| {
         eventually(|| 0 < cluster.last_ping(node(1), node(2))).await;
@@ -31,6 +32,12 @@ fn a_restarted_node_gets_messages_again_at_once() {
 }
 
 #[test]
+fn messages_flow_within_a_second_after_a_short_cut() {
+    cut_and_heal(10);
+}
+
+#[test]
+#[ignore = "long"]
 fn messages_flow_within_a_second_after_a_cut_whether_or_not_it_ended_connections() {
     in_parallel(&[10, 40, 60, 100], cut_and_heal);
 }
@@ -42,6 +49,7 @@ fn messages_flow_within_a_second_after_a_cut_with_long_tcp_retransmission_times(
 }
 
 #[test]
+#[ignore = "long"]
 fn a_client_is_answered_within_a_second_after_a_cut() {
     in_parallel(&[20, 100, 170], |ticks| {
         with_running(1, async |cluster| {

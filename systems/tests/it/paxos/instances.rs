@@ -107,6 +107,7 @@ fn at_the_high_rate_all_five_nodes_have_the_same_number_and_more_than_in_the_cou
 }
 
 #[test]
+#[ignore = "long"]
 fn the_third_rule_also_holds_on_an_unreliable_network() {
     let logs = run(100, |world| {
         world.chances = FaultRates::UNRELIABLE;

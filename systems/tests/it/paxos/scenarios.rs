@@ -124,6 +124,7 @@ fn dslabs_10_and_mit_rpc_counts_an_agreement_takes_at_most_fifteen_messages_per_
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_11_and_mit_forgetting_old_commands_are_dropped_even_while_a_node_is_down() {
     let config = Config { kept_bytes_max: 200_000, ..config(3, None) };
     let mut world = World::<Paxos>::formed(1, config);
@@ -145,6 +146,7 @@ fn dslabs_11_and_mit_forgetting_old_commands_are_dropped_even_while_a_node_is_do
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_12_and_13_clients_are_served_on_an_unreliable_network() {
     let (mut world, clients) = five_nodes_and(5);
     world.chances = FaultRates::UNRELIABLE;

@@ -24,6 +24,7 @@ fn check(seeds: Range<u64>, nodes: usize) {
 }
 
 #[test]
+#[ignore = "long"]
 fn three_nodes_survive_random_faults() {
     check(skipped::seeds(0..150), 3);
 }

@@ -74,6 +74,7 @@ fn every_append_takes_effect_once_even_if_requests_and_replies_get_lost() {
 
 /// PB9, PB11, and dslabs 10 and 12.
 #[test]
+#[ignore = "long"]
 fn concurrent_puts_to_the_same_keys_leave_the_same_values_on_both() {
     for chances in networks() {
         concurrently(chances, put, &["a", "b"]);
@@ -82,6 +83,7 @@ fn concurrent_puts_to_the_same_keys_leave_the_same_values_on_both() {
 
 /// PB10, PB11, and dslabs 11 and 13.
 #[test]
+#[ignore = "long"]
 fn concurrent_appends_take_effect_once_and_in_the_order_of_each_client() {
     for chances in networks() {
         concurrently(chances, append, &["a"]);

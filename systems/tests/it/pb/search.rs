@@ -70,6 +70,7 @@ fn check(seeds: Range<u64>, servers: usize, settings: RandomRun) {
 }
 
 #[test]
+#[ignore = "long"]
 fn dslabs_16_and_17_one_client_with_one_server_and_with_three_in_any_schedule() {
     for servers in [1, 3] {
         check(

@@ -103,6 +103,7 @@ fn a_backup_dies_and_joins_again_after_a_restart() {
 
 /// R11.
 #[test]
+#[ignore = "long"]
 fn the_service_survives_the_death_of_the_primary() {
     check_steps(3, &[Kill(1), Work(1_000)], &[&[2, 3]]);
 }

@@ -24,6 +24,7 @@ fn three_nodes_survive_random_faults() {
 }
 
 #[test]
+#[ignore = "long"]
 fn five_nodes_survive_random_faults() {
     check::<Rsm>(skipped::seeds(1_000..1_050), &piecemeal(5));
 }

@@ -269,6 +269,7 @@ fn a_change_in_enough_logs_takes_place_even_if_its_primary_is_gone() {
 
 /// Replicas die at any effect of the step that ends the epoch. None continues without the others, and all return.
 #[test]
+#[ignore = "long"]
 fn a_group_whose_replicas_all_die_during_a_change_recovers() {
     type KillPoint = fn(&Effect<Node>) -> bool;
     let dooms: [KillPoint; 4] = [

@@ -131,6 +131,7 @@ fn uw_dropped_reply_then_failed_leader_the_others_execute_it_once() {
 }
 
 #[test]
+#[ignore = "long"]
 fn uw_many_clients_all_replicas_have_the_same_order() {
     with_and_without_batches(|world, _| {
         append_in_rounds(world, 100);

@@ -23,6 +23,7 @@ fn check(probe: &str, shift: Shift, ends_at: f64, output: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_deadline_moves_when_the_clock_is_set() {
     let strobe = Shift::Strobe { swing: Ahead::by(Duration::from_mins(1)), half_period: FIVE_SECONDS };
     for probe in ["absolute_sleep", "absolute_futex", "absolute_timer"] {
@@ -39,6 +40,7 @@ fn a_timeout_follows_a_drift_but_not_a_step() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_step_cancels_a_timerfd_that_has_asked_for_it() {
     check(
         "cancelled_timer",
@@ -54,6 +56,7 @@ fn a_timer_counts_overruns_while_its_signal_is_pending() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_timer_of_cpu_time_fires() {
     compare(&DEADLINES, "cpu_timer");
 }

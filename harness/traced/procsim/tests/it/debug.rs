@@ -107,7 +107,7 @@ fn gdb(target: &[&str], commands: &[&str]) -> Option<String> {
 
 /// The cluster just before the process ends that ends its host, and the id of that process.
 fn before_end(how: &str, expected: Cause) -> Option<(Cluster, i32)> {
-    let script = format!("false; {} {how}; exit $?", STACKS.display());
+    let script = format!("false; '{}' {how}; exit $?", STACKS.display());
     let start = || started(Path::new("sh"), &["-c", &script]);
     let mut first = start()?;
     first.simulation.set_breakpoint(Breakpoint::Never);
@@ -122,6 +122,7 @@ fn before_end(how: &str, expected: Cause) -> Option<(Cluster, i32)> {
 }
 
 #[test]
+#[ignore = "long"]
 fn each_thread_shows_its_functions_and_its_call() {
     let Some(mut cluster) = started(&STACKS, &["wait"]) else { return };
     run_to(&mut cluster, at(0.905));
@@ -152,6 +153,7 @@ fn a_stack_has_lines_and_inlined_functions() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_stack_leads_through_the_vdso() {
     let Some(mut cluster) = started(&STACKS, &["watch", "clock"]) else { return };
     for step in 0..6 {
@@ -214,8 +216,13 @@ fn a_guest_reaches_a_server_and_time_stands_still_between_its_commands() {
     let Some(mut cluster) = started(Path::new("sleep"), &["0.6"]) else { return };
     cluster.start(B, &ECHO, &[]);
     run_to(&mut cluster, at(0.5));
-    let lines =
-        vec!["uname -n >&2", "$0 10.0.0.2 | head -n 1", "date +%S.%1N", "sleep 2", "date +%S.%1N; exit 7"];
+    let lines = vec![
+        "uname -n >&2",
+        "\"$0\" 10.0.0.2 | head -n 1",
+        "date +%S.%1N",
+        "sleep 2",
+        "date +%S.%1N; exit 7",
+    ];
     let mut script = Script { lines, ..Script::default() };
     let mut shell = Command::new("sh");
     std::os::unix::process::CommandExt::arg0(&mut shell, &*ECHO).env_clear().env("PATH", "/usr/bin:/bin");
@@ -240,6 +247,7 @@ fn a_guest_of_a_paused_host_runs_alone() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_breakpoint_reports_only_a_difference_before_it() {
     let checksums = tempfile::NamedTempFile::new().unwrap();
     let start = |how| {
@@ -285,6 +293,7 @@ fn a_list_of_calls_has_functions_and_data_and_does_not_change_the_run() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_log_of_calls_shows_where_a_thread_was_preempted() {
     // It cannot be compiled while a cluster exists.
     LazyLock::force(&STACKS);

@@ -85,6 +85,7 @@ fn a_server_in_go_repeats() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_second_run_names_the_first_call_that_differs() {
     let checksums = tempfile::NamedTempFile::new().expect("there is a temporary directory");
     let open = || Box::new(File::options().read(true).write(true).open(checksums.path()).expect("it exists"));

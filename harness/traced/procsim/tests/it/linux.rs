@@ -45,6 +45,7 @@ fn hosts_that_start_together_read_different_times() {
 }
 
 #[test]
+#[ignore = "long"]
 fn timers_fire_in_virtual_time() {
     check("timers", "10 signal 14\n30 signal 10\nleft 3598\n65 expired 3\n70 expired 1\n");
 }
@@ -58,6 +59,7 @@ fn signals_restart_or_interrupt_calls() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_process_waits_for_file_locks() {
     check("locks", "10 flock\n20 lockf\n");
 }
@@ -123,6 +125,7 @@ fn a_jit_compiler_runs_as_soon_as_it_is_woken() {
 }
 
 #[test]
+#[ignore = "long"]
 fn frequent_reads_are_counted_but_seldom_stop_their_thread() {
     let Some(mut cluster) = Cluster::new(&config(1, Preemption::Never)) else { return };
     cluster.probe(A, "many_reads");
@@ -148,6 +151,7 @@ fn a_monitor_thread_skips_its_ticks_only_while_no_other_thread_is_blocked() {
 }
 
 #[test]
+#[ignore = "long"]
 fn only_a_thread_that_rounds_its_timeouts_down_waits_longer() {
     let Some(output) = undisturbed("rounded_timeouts") else { return };
     assert_eq!(output, "5\n6\n");

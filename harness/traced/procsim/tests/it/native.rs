@@ -37,21 +37,25 @@ fn an_aborted_connection_is_not_an_end_of_file() {
 }
 
 #[test]
+#[ignore = "long"]
 fn msg_waitall_returns_when_all_has_arrived_or_nothing_more_can() {
     check("wait_for_all");
 }
 
 #[test]
+#[ignore = "long"]
 fn execve_ends_the_other_threads_only_if_it_succeeds() {
     check("exec_beside_threads");
 }
 
 #[test]
+#[ignore = "long"]
 fn fionread_gives_the_size_of_the_next_datagram() {
     check("datagram_size");
 }
 
 #[test]
+#[ignore = "long"]
 fn pipes_and_memfds_have_inode_numbers_of_their_own() {
     check("inode_numbers");
 }
@@ -62,11 +66,13 @@ fn a_process_can_have_several_signalfds() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wakeup_that_linux_would_miss_is_missed() {
     check("missed_wakeups");
 }
 
 #[test]
+#[ignore = "long"]
 fn the_exit_of_a_thread_releases_its_robust_mutex() {
     check("robust_mutex");
 }
@@ -83,11 +89,13 @@ fn a_floating_point_loop_is_not_a_spin_loop() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_signal_for_a_process_goes_to_its_main_thread() {
     check("main_thread");
 }
 
 #[test]
+#[ignore = "long"]
 fn signals_restart_or_interrupt_calls() {
     check("interrupted_calls");
 }
@@ -103,11 +111,13 @@ fn a_process_waits_for_a_lock_unless_that_is_a_deadlock() {
 }
 
 #[test]
+#[ignore = "long"]
 fn sendfile_sends_the_whole_file() {
     check("large_sendfile");
 }
 
 #[test]
+#[ignore = "long"]
 fn files_have_the_times_of_their_changes() {
     check("file_times");
 }
@@ -118,21 +128,25 @@ fn a_fifo_opens_when_both_ends_do() {
 }
 
 #[test]
+#[ignore = "long"]
 fn an_address_is_in_use_after_its_server_has_closed_a_connection() {
     check("time_wait");
 }
 
 #[test]
+#[ignore = "long"]
 fn proc_lists_a_listener_under_the_inode_of_its_descriptor() {
     check("listed_socket");
 }
 
 #[test]
+#[ignore = "long"]
 fn threads_that_wait_at_a_rewritten_call_site_go_on() {
     check("rewritten_site");
 }
 
 #[test]
+#[ignore = "long"]
 fn a_datagram_has_the_control_messages_that_its_receiver_has_asked_for() {
     check("packet_info");
 }
@@ -143,6 +157,7 @@ fn a_process_that_polls_its_status_and_its_children_sees_every_change() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_wakeup_without_a_stop_counts_the_threads_that_it_wakes() {
     check("frequent_wakeups");
 }

@@ -41,6 +41,7 @@ fn pb_is_right_in_every_order() {
 }
 
 #[test]
+#[ignore = "long"]
 fn vr_is_right_in_every_order() {
     check_all::<vr::Node<KeyValue>>();
 }
