@@ -70,6 +70,15 @@ jobs:
       - run: .ci/test --profile ci -- --include-ignored no_way_to_run_passes
         env:
           TRIBUNAL_COMBINATIONS: all
+  runtimes:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: cargo build --release --locked
+      - run: .ci/runtimes target/release/tribunal
   interleavings:
     runs-on: ubuntu-24.04
     timeout-minutes: 330
