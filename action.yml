@@ -73,7 +73,11 @@ runs:
       with:
         # Two artifacts of a workflow cannot have the same name.
         name: ${{ inputs.artifact || (strategy.job-total > 1 && format('tribunal-{0}', strategy.job-index)) || 'tribunal' }}
-        # Without the link `latest`, which would double it.
+        # A command of the system may read a file such as `.env`.
+        include-hidden-files: true
+        # Without the links, which the action would follow.
         path: |
           store/campaigns/2*
+          !store/campaigns/**/latest
+          !store/campaigns/**/shrunk
           junit.xml

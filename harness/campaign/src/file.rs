@@ -28,6 +28,7 @@ use crate::canary::Canary;
 use crate::known::Known;
 use crate::plan::{Cell, Goals};
 use crate::search;
+use crate::search::machine::Faults;
 
 pub use error::{FileError, Location};
 
@@ -174,7 +175,10 @@ impl CampaignFile {
         let mut goals = Goals { budget, shrink, fail_fast, real_runs, known: self.known.clone(), ..canaries };
         for (number, entry) in self.entries().iter().enumerate() {
             let systems = entry.systems(registry).map_err(|error| self.refuse(number, error))?;
-            goals.cells.extend(entry.cells(&systems).map_err(|error| self.refuse(number, error))?);
+            let cells = entry.cells(&systems).map_err(|error| self.refuse(number, error))?;
+            goals
+                .cells
+                .extend(cells.into_iter().map(|cell| Cell { entry: entry.search.then_some(number), ..cell }));
             goals.builds.extend(
                 systems
                     .into_iter()
@@ -199,7 +203,7 @@ impl CampaignFile {
         for (number, entry) in self.entries().iter().enumerate() {
             let systems = entry.systems(registry).map_err(|error| self.refuse(number, error))?;
             let mut cells = entry.cells(&systems).map_err(|error| self.refuse(number, error))?;
-            // A search has checked its cells. The machine must allow each set of faults, but need not allow real runs.
+            // One case for each set of faults shows whether the settings of a search are right. `fit_to_machine` checks what it needs.
             let mut seen = BTreeSet::new();
             let world = entry.world.unwrap_or(WorldKind::Sim);
             cells.retain(|cell| {
@@ -214,10 +218,30 @@ impl CampaignFile {
                 };
                 let template =
                     cell.settings.template_of(system).map_err(|error| refuse(&error.option, &error))?;
-                cases.push(template.case(seed, 0).map_err(|error| refuse("nemesis", &error))?);
+                let case = template.case(seed, 0).map_err(|error| refuse("nemesis", &error))?;
+                if !cell.is_of_search {
+                    cases.push(case);
+                }
             }
         }
         Ok(cases)
+    }
+
+    /// Lets the searches among its `goals` do without the cells that this machine cannot run. The process must have only one thread.
+    pub fn fit_to_machine(&self, goals: &mut Goals, registry: &Registry) -> std::io::Result<()> {
+        for cells in
+            goals.cells.chunk_by_mut(|one, next| (one.entry, &one.system) == (next.entry, &next.system))
+        {
+            if let Some(entry) = cells[0].entry {
+                let is_default = self.cells[entry].nemesis.0 == CellEntry::default().nemesis.0;
+                search::machine::fit(
+                    cells,
+                    if is_default { Faults::Default } else { Faults::Named },
+                    registry,
+                )?;
+            }
+        }
+        Ok(())
     }
 
     fn entries(&self) -> Vec<CellEntry> {
@@ -316,7 +340,8 @@ impl CellEntry {
         }
         let given = self.options.get("consistency").map(|name| Settings::default().with("consistency", name));
         let consistency = given.transpose()?.map(|settings| settings.consistency);
-        let workloads = self.workloads(system, || search::cells::workloads(system, consistency))?;
+        let usual = search::cells::workloads(system, consistency)?;
+        let workloads = self.workloads(system, || usual)?;
         search::cells::Request { system, workloads, has_chosen_world: self.world.is_some() }.cells()
     }
 

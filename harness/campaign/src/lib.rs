@@ -27,6 +27,7 @@ pub mod pool;
 pub mod progress;
 pub mod regressions;
 mod search;
+mod seed;
 pub mod series;
 pub mod summary;
 mod table;

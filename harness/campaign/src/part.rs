@@ -2,6 +2,7 @@
 
 use record::aggregate::shard::{Counts, Shard};
 use record::aggregate::tally::Thresholds;
+use trials::config::test::WorldKind;
 
 use crate::plan::{Cell, Plan};
 use crate::search::Search;
@@ -40,6 +41,11 @@ impl Part {
         let first = self.first_cell(plan);
         match self {
             Self::Cell(_) => first.name(),
+            Self::Search(search)
+                if search.other_world.is_empty() && first.settings.world == WorldKind::Real =>
+            {
+                format!("search of {} with real runs", first.system)
+            }
             Self::Search(_) => format!("search of {}", first.system),
         }
     }

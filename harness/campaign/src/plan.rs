@@ -15,6 +15,7 @@ use trials::{Registry, Settings};
 
 use crate::canary::Canary;
 use crate::known::Known;
+use crate::search::fault_set::FaultSet;
 use crate::search::seeds;
 
 /// What a campaign is to do.
@@ -63,6 +64,12 @@ pub struct Cell {
     pub settings: Settings,
     /// Whether a search has generated it. Such a cell need not be run.
     pub is_of_search: bool,
+    /// The nemeses that its search must test. Empty for any other cell.
+    pub(crate) faults: FaultSet,
+    /// The number of the entry of the campaign file that asks for its search. Older plans do not say.
+    pub(crate) entry: Option<usize>,
+    /// What the machine lacks to run it. Its search then does without it.
+    pub(crate) obstacle: Option<String>,
     /// A copy of `settings.nemesis`.
     #[doc(hidden)]
     pub nemesis: String,
@@ -89,6 +96,12 @@ struct StoredCell {
     settings: Option<Settings>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     search: bool,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    faults: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    entry: Option<usize>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    obstacle: Option<String>,
 }
 
 /// A campaign as it was planned.
@@ -217,6 +230,9 @@ impl Cell {
             weight,
             runs,
             is_of_search: false,
+            faults: FaultSet::default(),
+            entry: None,
+            obstacle: None,
             nemesis: settings.nemesis.clone(),
             world: settings.world,
             options: settings.arguments(),
@@ -252,7 +268,9 @@ impl Cell {
 }
 
 impl From<Cell> for StoredCell {
-    fn from(Cell { system, workload, weight, runs, settings, is_of_search, .. }: Cell) -> Self {
+    fn from(
+        Cell { system, workload, weight, runs, settings, is_of_search, faults, entry, obstacle, .. }: Cell,
+    ) -> Self {
         Self {
             system,
             workload,
@@ -263,6 +281,9 @@ impl From<Cell> for StoredCell {
             options: settings.arguments(),
             settings: Some(settings),
             search: is_of_search,
+            faults: is_of_search.then(|| faults.to_string()),
+            entry,
+            obstacle,
         }
     }
 }
@@ -271,7 +292,9 @@ impl TryFrom<StoredCell> for Cell {
     type Error = de::value::Error;
 
     fn try_from(
-        StoredCell { system, workload, weight, runs, options, settings, search, .. }: StoredCell,
+        StoredCell {
+            system, workload, weight, runs, options, settings, search, faults, entry, obstacle, ..
+        }: StoredCell,
     ) -> Result<Self, Self::Error> {
         let settings = match settings {
             Some(settings) => settings,
@@ -279,7 +302,18 @@ impl TryFrom<StoredCell> for Cell {
                 de::Error::custom(format_args!("the options {options:?}: {}", error.kind()))
             })?,
         };
-        Ok(Self { is_of_search: search, ..Self::new(system, workload, weight, runs, settings) })
+        let faults = if search {
+            FaultSet::stored(faults.as_ref().unwrap_or(&settings.nemesis))
+        } else {
+            FaultSet::default()
+        };
+        Ok(Self {
+            is_of_search: search,
+            faults,
+            entry,
+            obstacle,
+            ..Self::new(system, workload, weight, runs, settings)
+        })
     }
 }
 

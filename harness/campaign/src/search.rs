@@ -1,43 +1,64 @@
 //! A search: many small cells of one system, which differ in their workload, their faults, their nodes and their load.
 //!
-//! [`cells`] generates them for the plan. There are more than any budget can try, so [`choice`] decides which one runs next. It needs
-//! only the results of the shard, so a search can be continued like any other campaign. It then forgets which branches it has made.
+//! This is its whole policy:
+//!
+//! 1. [`weights`] lists the workloads and the sets of faults, and [`cells`] combines them into the cells of the plan. A set with `upgrade`
+//!    begins with the old version of a system, and every other set runs the new version.
+//! 2. [`machine`] marks the cells that this machine cannot run.
+//! 3. There are more cells than any budget can try, so [`choice`] decides which one runs next, and [`seeds`] gives it a seed.
+//! 4. Within a run, `nemesis_policy::reactive` chooses the faults and offers moments for branches. `traced::explore` branches at the
+//!    moments that are rarest in the `SearchMemory`.
+//! 5. If the simulation cannot run the system, [`fallback`] replaces the simulated cells by real ones.
+//! 6. The search can be valid only if each of its [`Subject`]s has had a run with a verdict, in the world in which the search has ended.
+//!
+//! All of this follows from the plan and the results of the shard, so a search can be continued like any other campaign. It then forgets
+//! only the `SearchMemory`.
 
 pub(crate) mod cells;
 pub(crate) mod choice;
+mod fallback;
+pub(crate) mod fault_set;
+pub(crate) mod machine;
 pub(crate) mod seeds;
+mod weights;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
-use nemesis_policy::Selection;
-use record::aggregate::shard::{Counts, Shard};
+use record::aggregate::shard::{Counts, Injections, Shard};
 use record::counted;
-use record::results::Cause;
 use report::wording::CoverageGap;
 use trials::config::test::WorldKind;
 
+use self::fallback::Fallback;
+use self::fault_set::Member;
 use crate::plan::{Cell, Plan};
 use crate::table::distinct;
 
-/// A correct system may give these nothing to affect: it may have no native code, no files, or only one copy of data in memory.
-const OPTIONAL_NEMESES: [&str; 5] = ["stall", "disk", "stalled-sync", "kill", "power"];
-
-/// One of those is given up if so many runs have had it, and none has had its faults.
+/// A nemesis that may find no target is given up after so many runs, if none of them has had its faults.
 const IDLE_RUNS_MAX: u64 = 3;
 
-/// The cells of a search that belong to one system, by their indexes in the plan.
-#[derive(Debug, Clone, Default)]
+/// The search of one system. Cells are named by their indexes in the plan.
+#[derive(Debug, Clone)]
 pub(crate) struct Search {
-    /// Those of the world in which it runs.
+    /// The cells that the machine can run, of the world in which the search runs now.
     pub(crate) cells: Vec<usize>,
-    /// Those among them whose workload or number of nodes does not start, although another one may.
+    /// The cells of the other world. Only their violations count.
+    pub(crate) other_world: Vec<usize>,
+    /// The cells of the current world that the machine cannot run.
+    impossible: Vec<usize>,
+    /// The `cells` whose workload or number of nodes does not start, although another one may.
     given_up: Vec<usize>,
-    /// Whether it has left the simulation, which cannot run the system.
-    has_fallen_back: bool,
-    /// The nemeses whose faults some run with a verdict has had.
-    tried: BTreeSet<String>,
-    /// Those of [`OPTIONAL_NEMESES`] that it has given up.
-    idle: Vec<&'static str>,
+    fallback: Option<Fallback>,
+    /// The nemeses that have found nothing to affect.
+    idle: Vec<Member>,
+}
+
+/// Something that a search has to test.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Subject<'a> {
+    Nemesis(Member),
+    Workload(&'a str),
 }
 
 /// The settings with which a cluster starts. Runs that agree in them can begin at one snapshot.
@@ -56,42 +77,28 @@ pub(crate) enum Precondition<'a> {
 }
 
 impl Search {
-    /// The search of each system of `plan`, after the runs of `shard`.
+    /// The searches of `plan`, after the runs of `shard`.
     pub(crate) fn all(plan: &Plan, shard: &Shard) -> Vec<Self> {
-        let mut by_system: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
+        let mut searches: BTreeMap<_, Vec<usize>> = BTreeMap::new();
         for (index, cell) in plan.goals.cells.iter().enumerate().filter(|(_, cell)| cell.is_of_search) {
-            by_system.entry(&cell.system).or_default().push(index);
+            searches.entry((&cell.system, cell.entry)).or_default().push(index);
         }
-        by_system.into_values().map(|cells| Self::of(cells, plan, shard)).collect()
+        searches.into_values().map(|cells| Self::of(cells, plan, shard)).collect()
     }
 
     fn of(cells: Vec<usize>, plan: &Plan, shard: &Shard) -> Self {
+        let is_possible = |cell: &usize| plan.goals.cells[*cell].obstacle.is_none();
         let (simulated, real): (Vec<usize>, Vec<usize>) =
             cells.into_iter().partition(|cell| plan.goals.cells[*cell].settings.world == WorldKind::Sim);
-        let has_fallen_back = !real.is_empty() && cannot_be_simulated(&simulated, shard);
-        let cells = if simulated.is_empty() || has_fallen_back { real } else { simulated };
+        let can_fall_back = !simulated.is_empty() && real.iter().any(is_possible);
+        let fallback = if can_fall_back { Fallback::of(&simulated, plan, shard) } else { None };
+        let is_real = simulated.is_empty() || fallback.is_some();
+        let (own_world, mut other_world) = if is_real { (real, simulated) } else { (simulated, real) };
+        other_world.retain(is_possible);
+        let (cells, impossible): (Vec<usize>, Vec<usize>) = own_world.into_iter().partition(is_possible);
         let given_up = without_start(&cells, plan, shard);
-        let mut tried = BTreeSet::from([Selection::NONE.to_owned()]);
-        let mut injected = BTreeSet::new();
-        let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
-        let with_counts = cells.iter().map(|cell| (&plan.goals.cells[*cell], &shard.cells[*cell]));
-        for (cell, counts) in with_counts.filter(|(_, counts)| 0 < counts.runs) {
-            for name in nemeses(cell) {
-                let without_fault = runs_without_fault(counts, name);
-                if without_fault < counts.runs - counts.unknown {
-                    tried.insert(name.to_owned());
-                }
-                if without_fault < counts.runs {
-                    injected.insert(name);
-                }
-                *runs.entry(name).or_default() += counts.runs;
-            }
-        }
-        let is_idle = |name: &&str| {
-            !injected.contains(name) && runs.get(name).is_some_and(|runs| IDLE_RUNS_MAX <= *runs)
-        };
-        let idle = OPTIONAL_NEMESES.into_iter().filter(is_idle).collect();
-        Self { cells, given_up, has_fallen_back, tried, idle }
+        let idle = idle_nemeses(&cells, plan, shard);
+        Self { cells, other_world, impossible, given_up, fallback, idle }
     }
 
     /// The cells whose runs count. A system need not start with a number of nodes that only the search has chosen.
@@ -105,13 +112,23 @@ impl Search {
 
     /// The cells that are worth further runs.
     pub(crate) fn useful_cells(&self, plan: &Plan) -> impl Iterator<Item = usize> {
-        let has_faults =
-            |cell: &usize| nemeses(&plan.goals.cells[*cell]).any(|name| !self.idle.contains(&name));
+        let has_faults = |cell: &usize| {
+            let mut nemeses = plan.goals.cells[*cell].faults.members();
+            nemeses.len() == 0 || nemeses.any(|nemesis| !self.idle.contains(&nemesis))
+        };
         self.open_cells().filter(has_faults)
     }
 
     pub(crate) fn precondition_of<'a>(&self, cell: usize, plan: &'a Plan) -> Precondition<'a> {
         Precondition::of(&plan.goals.cells[cell], &plan.goals.cells[self.cells[0]])
+    }
+
+    /// `5 nodes`, if all `cells` are of this search and have a number of nodes that neither the manifest nor the user has named.
+    pub(crate) fn chosen_sizes(&self, cells: &[usize], plan: &Plan) -> Option<String> {
+        let sizes = distinct(cells.iter().map(|cell| self.precondition_of(*cell, plan)));
+        let are_chosen = cells.iter().all(|cell| self.cells.contains(cell))
+            && sizes.iter().all(|size| matches!(size, Precondition::Nodes(_)));
+        are_chosen.then(|| Vec::from_iter(sizes.into_iter().map(Precondition::in_words)).join(" and "))
     }
 
     fn open_cells(&self) -> impl Iterator<Item = usize> {
@@ -122,19 +139,58 @@ impl Search {
         self.given_up.binary_search(&cell).is_ok()
     }
 
-    /// The names of the nemeses whose faults no run with a verdict has had, although the system may have something for them to affect.
-    pub(crate) fn untried_nemeses<'a>(&self, plan: &'a Plan) -> Vec<&'a str> {
-        let names = self.open_cells().flat_map(|cell| nemeses(&plan.goals.cells[cell]));
-        distinct(names.filter(|name| !self.tried.contains(*name) && !self.idle.contains(name)))
+    /// How long the search waits for its first simulated run. `None` if no real runs could follow.
+    pub(crate) fn first_run_timeout(&self, plan: &Plan) -> Option<Duration> {
+        if self.other_world.is_empty() {
+            return None;
+        }
+        Some(fallback::first_run_timeout(
+            plan.goals.budget?,
+            plan.goals.cells[self.cells[0]].settings.time_limit?,
+        ))
     }
 
-    /// What it has left out, in sentences.
+    /// All that the search has to test, in the order of the plan.
+    pub(crate) fn subjects<'a>(&self, plan: &'a Plan) -> Vec<Subject<'a>> {
+        let all = self.open_cells().flat_map(|cell| Subject::all_of(&plan.goals.cells[cell]));
+        distinct(all.filter(|subject| !self.idle.iter().any(|idle| *subject == Subject::Nemesis(*idle))))
+    }
+
+    /// The subjects that no run with a verdict has tested.
+    pub(crate) fn untested<'a>(&self, plan: &'a Plan, shard: &Shard) -> Vec<Subject<'a>> {
+        let mut tested = BTreeSet::new();
+        for &cell in self.cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
+            let counts = &shard.cells[cell];
+            tested.extend(Subject::all_of(&plan.goals.cells[cell]).filter(|subject| match subject {
+                Subject::Nemesis(nemesis) => 0 < injections(counts, *nemesis).with_verdict,
+                Subject::Workload(_) => counts.unknown < counts.runs,
+            }));
+        }
+        self.subjects(plan).into_iter().filter(|subject| !tested.contains(subject)).collect()
+    }
+
+    /// What the search has left out, in sentences.
     pub(crate) fn omissions(&self, plan: &Plan, shard: &Shard) -> Vec<String> {
         let cells = &plan.goals.cells;
         let system = &cells[self.cells[0]].system;
         let mut sentences = Vec::new();
-        if self.has_fallen_back {
-            sentences.push(format!("{system} cannot be simulated, so its runs were real ones"));
+        if let Some(fallback) = &self.fallback {
+            sentences.push(format!("{system} was searched with real runs: {fallback}"));
+        }
+        let mut missing: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for Cell { faults, obstacle, .. } in self.impossible.iter().map(|cell| &cells[*cell]) {
+            let is_missing =
+                |member: &Member| !self.cells.iter().any(|cell| cells[*cell].faults.contains(*member));
+            missing
+                .entry(obstacle.as_deref().unwrap_or_default())
+                .or_default()
+                .extend(faults.members().filter(is_missing).map(|it| it.name));
+        }
+        for (obstacle, names) in missing {
+            sentences.push(format!(
+                "this machine cannot inject {} ({obstacle})",
+                Vec::from_iter(names).join(", ")
+            ));
         }
         if self.open_cells().all(|cell| shard.cells[cell].runs == 0) {
             return sentences;
@@ -146,17 +202,16 @@ impl Search {
                 .push(format!("{system} does not start with {starts}; `offers` and --nodes leave those out"));
         }
         if !self.idle.is_empty() {
-            sentences
-                .push(format!("these faults found nothing to affect in {system}: {}", self.idle.join(", ")));
-        }
-        let workload = |cell: usize| cells[cell].workload.as_str();
-        let tried = self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).map(workload);
-        let workloads = untried(self.open_cells().map(workload), tried);
-        if !workloads.is_empty() {
-            sentences
-                .push(format!("no time was left for these workloads of {system}: {}", workloads.join(", ")));
+            let names = Vec::from_iter(self.idle.iter().map(|nemesis| nemesis.name)).join(", ");
+            sentences.push(format!("these faults found nothing to affect in {system}: {names}"));
         }
         sentences
+    }
+}
+
+impl<'a> Subject<'a> {
+    fn all_of(cell: &'a Cell) -> impl Iterator<Item = Self> {
+        cell.faults.members().map(Self::Nemesis).chain([Self::Workload(&cell.workload)])
     }
 }
 
@@ -182,32 +237,39 @@ impl<'a> Precondition<'a> {
     }
 }
 
-/// Those of a cell of a search. Empty for any other cell.
-pub(crate) fn chosen_nemeses(cell: &Cell) -> BTreeSet<String> {
-    if cell.is_of_search { nemeses(cell).map(str::to_owned).collect() } else { BTreeSet::new() }
+/// The runs among `counts` in which `nemesis` has touched the system.
+fn injections(counts: &Counts, nemesis: Member) -> Injections {
+    if let Some(injections) = &counts.injections {
+        return injections.get(nemesis.name).copied().unwrap_or_default();
+    }
+    // Older shards only count the runs without it, under the words of that gap.
+    let without = counts.not_exercised.get(&CoverageGap::UnusedNemesis(nemesis.name).minor().situation);
+    let runs = counts.runs.saturating_sub(without.copied().unwrap_or(0));
+    Injections { runs, with_verdict: runs.saturating_sub(counts.unknown) }
 }
 
-fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {
-    cell.settings.nemesis.split(',')
+/// The nemeses that have found no target in several runs of these `cells`, and may never find one.
+fn idle_nemeses(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<Member> {
+    let mut runs: BTreeMap<Member, u64> = BTreeMap::new();
+    let mut injected = BTreeSet::new();
+    for &cell in cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
+        let counts = &shard.cells[cell];
+        for nemesis in plan.goals.cells[cell].faults.members() {
+            // An invalid run may have stopped before its first fault.
+            *runs.entry(nemesis).or_default() +=
+                counts.runs.saturating_sub(counts.not_started + counts.invalid);
+            if 0 < injections(counts, nemesis).runs {
+                injected.insert(nemesis);
+            }
+        }
+    }
+    runs.retain(|nemesis, runs| {
+        weights::may_find_no_target(nemesis.family) && IDLE_RUNS_MAX <= *runs && !injected.contains(nemesis)
+    });
+    runs.into_keys().collect()
 }
 
-/// The number of runs that were asked for the nemesis with this `name`, and had no fault of it.
-fn runs_without_fault(counts: &Counts, name: &str) -> u64 {
-    let gap = CoverageGap::UnusedNemesis(name).minor();
-    counts.not_exercised.get(&gap.situation).copied().unwrap_or(0)
-}
-
-/// Whether the first runs of these `cells` have all met something that the simulation does not support.
-fn cannot_be_simulated(cells: &[usize], shard: &Shard) -> bool {
-    let sum = |count: fn(&Counts) -> u64| cells.iter().map(|cell| count(&shard.cells[*cell])).sum::<u64>();
-    let groups = shard.failures.values().filter(|group| group.failure.cause == Cause::Unsupported);
-    let unsupported: u64 =
-        groups.flat_map(|group| cells.iter().filter_map(|cell| group.runs.get(cell))).sum();
-    let runs = sum(|counts| counts.runs);
-    Counts::FAILED_STARTS_MAX <= runs && runs <= unsupported && sum(|counts| counts.unknown) == runs
-}
-
-/// Those of `cells` whose [`Precondition`] was tried, and has never held.
+/// The `cells` whose [`Precondition`] was tried, and has never held.
 fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
     let precondition_of =
         |cell: &usize| Precondition::of(&plan.goals.cells[*cell], &plan.goals.cells[cells[0]]);
@@ -217,12 +279,6 @@ fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
         *has_held.entry(precondition_of(cell)).or_default() |= not_started < runs;
     }
     cells.iter().copied().filter(|cell| has_held.get(&precondition_of(cell)) == Some(&false)).collect()
-}
-
-/// Each of `all` that is not among the `tried` ones, once and in order.
-fn untried<T: Ord + Copy>(all: impl Iterator<Item = T>, tried: impl IntoIterator<Item = T>) -> Vec<T> {
-    let tried = BTreeSet::from_iter(tried);
-    distinct(all.filter(|item| !tried.contains(item)))
 }
 
 #[cfg(test)]

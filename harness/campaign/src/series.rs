@@ -15,10 +15,12 @@ use trials::config::template::CaseTemplate;
 use trials::runner::interrupt;
 use trials::runner::progress::ProgressLine;
 use trials::runner::sim::SimRunOptions;
-use trials::{Case, RunOptions, Settings, StoredRun};
+use trials::search::ExploredRun;
+use trials::{Case, RunOptions, Settings};
 
 use crate::event::{Event, Reporter};
 use crate::pool::processors;
+use crate::seed::{self, REDRAWN_MAX, SeedRun};
 pub use crate::totals::Totals;
 
 /// Runs that differ in their seed only. The first has the seed of the template.
@@ -62,18 +64,27 @@ impl Series {
         let cases = (0..self.count).map(|number| self.template.case(totals.seed(number), 0));
         let cases: Vec<Case> = cases.collect::<Result<_, _>>()?;
         trials::check(&cases, self.options)?;
+        // Whoever asks for one seed wants to see the run of that seed.
+        let redrawn_max = if self.count == 1 { 0 } else { REDRAWN_MAX };
         for case in &cases {
             if interrupt::came_during_a_real_run() {
                 totals.interrupt();
                 break;
             }
-            match trials::run(case, &self.store, self.options) {
-                Ok(StoredRun { folder: directory, results }) => {
-                    let test = &case.test;
-                    let kept = Some(&directory);
-                    reporter.report(Event::Ran { test, results: &results, directory: kept })?;
-                    totals.add(&Outcome::of(&results, None));
-                    totals.keep(results.seed, directory.path().to_owned());
+            let execute = |case: &Case| trials::run(case, &self.store, self.options).map(Into::into);
+            match seed::run(&self.template, case.test.seed, redrawn_max, execute) {
+                Ok(SeedRun { case, explored, outcome }) => {
+                    let ExploredRun { results, directory } =
+                        explored.trunk.expect("a run without branches has a trunk");
+                    reporter.report(Event::Ran {
+                        test: &case.test,
+                        results: &results,
+                        directory: directory.as_ref(),
+                    })?;
+                    totals.add(&outcome);
+                    directory
+                        .iter()
+                        .for_each(|directory| totals.keep(results.seed, directory.path().to_owned()));
                     if results.cause == Some(Cause::Interrupted) {
                         totals.interrupt();
                         break;

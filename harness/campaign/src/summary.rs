@@ -91,6 +91,9 @@ pub struct Failure {
     pub shrunk: Option<Shrunk>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     also_with: Vec<OtherNemeses>,
+    /// Set if it has shown only with a number of nodes that the search has chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    only_with: Option<String>,
     /// The command that runs the first of them again.
     pub command: String,
     /// The runs of each signature.
@@ -181,8 +184,13 @@ impl Summary {
         let mut failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
         // A wrong answer is worse than none.
         failures.sort_by_key(|it| (it.status != Status::New, it.groups[0].failure.cause != Cause::Violation));
+        let searches = Search::all(&plan, &total);
+        for failure in failures.iter_mut().filter(|failure| failure.status == Status::New) {
+            let cells = Vec::from_iter(failure.groups.iter().flat_map(|group| group.runs.keys().copied()));
+            failure.only_with = searches.iter().find_map(|search| search.chosen_sizes(&cells, &plan));
+        }
         let mut warnings = broad_excuses(&plan, &total);
-        warnings.extend(Search::all(&plan, &total).iter().flat_map(|search| search.omissions(&plan, &total)));
+        warnings.extend(searches.iter().flat_map(|search| search.omissions(&plan, &total)));
         warnings.extend(failures.iter().filter_map(|failure| failure.advice_to_shrink(&plan)));
         let flaws = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
@@ -279,7 +287,7 @@ impl Summary {
             let counts = |cell: &usize| {
                 !self.plan.goals.cells[*cell].is_of_search || (counted.contains(cell) && !is_vacuous)
             };
-            group.failure.cause == Cause::Unsupported || group.runs.keys().any(counts)
+            group.is_invalid() || group.failure.cause == Cause::Unsupported || group.runs.keys().any(counts)
         };
         self.failures.iter().filter(|failure| failure.groups.iter().any(is_notable)).collect()
     }
@@ -318,6 +326,7 @@ impl Failure {
             record: group.failure.record.clone(),
             shrunk: group.first_shrunk().cloned(),
             also_with: groups.iter().flat_map(|group| OtherNemeses::all_of(group)).collect(),
+            only_with: None,
             command: command(plan, &group.symptom_sets()[0]),
             groups: groups.iter().copied().cloned().collect(),
         }
@@ -405,6 +414,12 @@ impl Failure {
                 self.groups.iter().find_map(|group| group.failure.otherwise_unknown.as_ref())
         {
             facts.push(("unknown", format!("apart from this failure: {}", undecided.reason)));
+        }
+        if let Some(sizes) = &self.only_with {
+            facts.push((
+                "only with",
+                format!("{sizes}, which the search chose; if the system is not meant for that, use --nodes"),
+            ));
         }
         if let Some(shrunk) = &self.shrunk {
             facts.extend(shrunk.needs.clone().map(|needs| ("needs", needs)));

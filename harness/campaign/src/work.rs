@@ -108,7 +108,12 @@ impl Work<'_> {
             (self.plan.goals.has_search() && has_all_runs).then(UnreachedCode::directory).transpose()?;
         let coverage = entered.as_ref().map(|directory| directory.path().to_owned());
         let setup = &Setup { cells, known, store: self.directory.runs(self.number), coverage };
-        let real = self.plan.goals.real_runs.unwrap_or(workers * REAL_RUNS_PER_PROCESSOR);
+        let is_serial = workers == 1 && self.plan.goals.has_search();
+        let real = self.plan.goals.real_runs.unwrap_or(if is_serial {
+            1
+        } else {
+            workers * REAL_RUNS_PER_PROCESSOR
+        });
         let is_done = pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
             && self.run_cells(Sim, workers, setup, interrupted)? == End::Done
             && self.run_cells(Real, real, setup, interrupted)? == End::Done

@@ -4,7 +4,6 @@ mod cells;
 mod reducer;
 
 use std::io;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use contract::Recording;
@@ -14,7 +13,7 @@ use processes::pool::send;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::Finding;
-use record::results::{Cause, VerdictKind};
+use record::results::VerdictKind;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
@@ -23,7 +22,7 @@ use trials::config::template::CaseTemplate;
 use trials::flaw_search::{FlawSearch, templates};
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
-use trials::search::{ExploreOptions, Explored, ExploredRun, Search};
+use trials::search::{ExploreOptions, RunnerCache};
 use trials::shrink::exact_schedule;
 use trials::{Case, Registry, RunOptions};
 
@@ -32,13 +31,7 @@ use self::reducer::Reducer;
 use crate::canary::Canary;
 use crate::excuse;
 use crate::job::{Answer, Job, SeedOptions, Setup};
-use crate::pool::remove_records;
-
-/// How many real runs are replaced by one of another seed because they showed nothing.
-const REDRAWN_MAX: u32 = 2;
-
-/// The distance to that seed. The next seeds belong to the next runs.
-const REDRAWN_SEED_STEP: u64 = 1_000_000_000;
+use crate::seed::{self, REDRAWN_MAX, SeedRun, outcome_of, valid_run};
 
 /// How long clients send operations in the runs of a canary.
 const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -49,7 +42,7 @@ struct Worker<'a> {
     cells: Cells<'a>,
     known: IdentitySet,
     store: Store,
-    search: Search,
+    runners: RunnerCache,
 }
 
 /// Answers all jobs, with the systems of `registry`.
@@ -62,8 +55,13 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
     let Setup { cells, known, store, coverage } = serde_json::from_str(&setup?)?;
     let cells = Cells::new(cells, registry);
-    let mut worker =
-        Worker { registry, cells, known, store: Store::at(store), search: Search::with_coverage(coverage) };
+    let mut worker = Worker {
+        registry,
+        cells,
+        known,
+        store: Store::at(store),
+        runners: RunnerCache::with_coverage(coverage),
+    };
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_str(&line?)?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
@@ -86,7 +84,7 @@ impl Worker<'_> {
             Job::Keep { .. } | Job::Shrink(_) | Job::Replay { .. } | Job::Find(_) => false,
         };
         if !keeps_snapshot {
-            self.search.release();
+            self.runners.release();
         }
         let before = self.cpu_time()?;
         let mut answer = match job {
@@ -103,9 +101,9 @@ impl Worker<'_> {
                 let directory = RunDirectory::open(case);
                 let mut case = Case::load(&directory, self.registry)?;
                 case.schedule = exact_schedule(&case, &directory)?;
-                let (outcome, valid_run) =
-                    outcome_of(trials::run(&case, &self.store, RunOptions::SILENT)?.into())?;
-                valid_run.iter().for_each(|run| _ = remove_run(run));
+                let explored = trials::run(&case, &self.store, RunOptions::SILENT)?.into();
+                let outcome = outcome_of(&explored)?;
+                valid_run(explored).iter().for_each(|run| _ = remove_run(run));
                 Answer::Ran(Box::new(outcome))
             }
             Job::Find(expected) => Answer::Searched(find(expected, self.registry)?),
@@ -128,32 +126,20 @@ impl Worker<'_> {
         Ok(Answer::Ran(Box::new(Outcome { redrawn: run.redrawn, ..outcome })))
     }
 
-    /// Runs the case of `seed` with processes. If the run and its branches show nothing, another seed is tried.
     fn run_processes(&mut self, cell: usize, seed: u64, options: &SeedOptions) -> io::Result<Answer> {
         let cell = self.cells.get(cell)?;
         let mut explore = ExploreOptions { known: self.known.clone(), ..options.explore.clone() };
         explore.known.identities.extend(options.explore.known.identities.iter().cloned());
-        let mut redrawn = 0;
-        loop {
-            let case = cell.template.case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?;
-            let explored = self.search.run(&case, &self.store, cell.options, &explore)?;
-            let (outcome, valid_run) = outcome_of(explored)?;
-            let shows_nothing = outcome.cause() == Some(Cause::Vacuous)
-                && outcome.runs().skip(1).all(|branch| branch.verdict == VerdictKind::Valid);
-            if shows_nothing && !options.may_be_vacuous && redrawn < REDRAWN_MAX {
-                remove_records(&outcome);
-                redrawn += 1;
-                continue;
+        let redrawn_max = if options.may_be_vacuous { 0 } else { REDRAWN_MAX };
+        let execute = |case: &Case| self.runners.run(case, &self.store, cell.options, &explore);
+        let SeedRun { explored, outcome, .. } = seed::run(&cell.template, seed, redrawn_max, execute)?;
+        if let Some(run) = valid_run(explored) {
+            if options.is_kept && outcome.worst_verdict() == VerdictKind::Valid {
+                return Ok(Answer::RanAndKept(outcome.into(), run.path().to_owned()));
             }
-            let outcome = Box::new(Outcome { redrawn, ..outcome });
-            if let Some(run) = valid_run {
-                if options.is_kept && outcome.worst_verdict() == VerdictKind::Valid {
-                    return Ok(Answer::RanAndKept(outcome, run.path().to_owned()));
-                }
-                remove_run(&run);
-            }
-            return Ok(Answer::Ran(outcome));
+            remove_run(&run);
         }
+        Ok(Answer::Ran(outcome.into()))
     }
 
     /// Of this process, of all that it has started, and of the programs that they have simulated.
@@ -163,7 +149,7 @@ impl Worker<'_> {
         let children = Duration::from_micros(
             (usage.user_time() + usage.system_time()).num_microseconds().unsigned_abs(),
         );
-        Ok(own + children + self.search.cpu_time_of_programs())
+        Ok(own + children + self.runners.cpu_time_of_programs())
     }
 
     fn keep(&self, template: &CaseTemplate, seed: u64, digest: Option<u64>) -> io::Result<Answer> {
@@ -185,36 +171,4 @@ fn find(
     let system = registry.installed(&system.as_str().into()).map_err(io::Error::other)?;
     let templates = templates(&system, flaw, FLAW_TIME_LIMIT);
     Ok(FlawSearch { templates, flaw, seeds_max: *within, client_seeds_max: *clients_within }.from(*start)?)
-}
-
-/// The outcome of a seed with those of all its branches, and the directory of its trunk if that is valid.
-fn outcome_of(explored: Explored) -> io::Result<(Outcome, Option<RunDirectory>)> {
-    let of_run = |ExploredRun { results, directory }: &ExploredRun, is_branch| {
-        let mut outcome = Outcome::of(results, None);
-        if let Some(failure) = &mut outcome.failure {
-            failure.record = directory.as_ref().map(|directory| PathBuf::from(directory.path()));
-            failure.is_of_branch = is_branch;
-        }
-        outcome
-    };
-    let mut branch_outcomes = Vec::from_iter(explored.branches.iter().map(|branch| of_run(branch, true)));
-    let first = match &explored.trunk {
-        Some(trunk) => of_run(trunk, false),
-        None => {
-            let failed = branch_outcomes.iter().rposition(|branch| branch.records().next().is_some());
-            branch_outcomes
-                .remove(failed.ok_or_else(|| io::Error::other("the run has ended without a failure"))?)
-        }
-    };
-    let valid_run = explored.trunk.filter(|trunk| trunk.results.verdict == VerdictKind::Valid);
-    let outcome = Outcome {
-        branches: explored.branches.len() as u64,
-        branch_outcomes,
-        branch_kinds: explored.branch_kinds,
-        skipped_branches: explored.skipped_branches,
-        is_cut_short: explored.is_cut_short,
-        snapshot_refusal: explored.refusal,
-        ..first
-    };
-    Ok((outcome, valid_run.and_then(|trunk| trunk.directory)))
 }

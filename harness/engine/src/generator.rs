@@ -63,6 +63,11 @@ pub trait Generator {
         None
     }
 
+    /// Operations that test the sessions of the load after the last fault, before the final reads replace those sessions.
+    fn session_check(&self, _recovery: Duration) -> Option<Box<dyn Generator>> {
+        None
+    }
+
     /// Why it cannot draw any more operations, if something went wrong.
     fn failure(&self) -> Option<String> {
         None

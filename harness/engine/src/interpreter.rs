@@ -4,6 +4,7 @@
 
 mod before_data_loss;
 mod displaced_clients;
+mod eventual;
 mod failover;
 pub mod faults;
 mod final_answers;
@@ -34,6 +35,7 @@ use serde_json::Value;
 use crate::commands::TestCommands;
 use crate::generator::{Generator, Load, Next};
 use crate::interpreter::displaced_clients::DisplacedClients;
+use crate::interpreter::eventual::{Event, Events};
 use crate::interpreter::faults::{FaultContext, Faults};
 use crate::interpreter::final_answers::FinalAnswers;
 use crate::interpreter::latest_primary::LatestPrimary;
@@ -85,6 +87,7 @@ pub struct Interpreter<'run> {
     undelivered: Vec<Completion>,
     /// `Some` while the last operations of a custom workload are in progress.
     final_answers: Option<FinalAnswers>,
+    events: Option<Events>,
     /// `None` unless the run stops at an anomaly.
     anomalies: Option<&'run mut dyn StopCondition>,
     /// `None` unless the system can have test commands.
@@ -115,6 +118,7 @@ impl<'run> Interpreter<'run> {
             observations: Observations::default(),
             undelivered: Vec::new(),
             final_answers: None,
+            events: Events::if_needed(test),
             anomalies: None,
             commands: None,
         }
@@ -316,6 +320,9 @@ impl<'run> Interpreter<'run> {
 
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         self.context.recorder.invoke(nanos(self.now()), &invocation)?;
+        if let Some(events) = &mut self.events {
+            events.0.push(Event::Invoked(invocation.clone()));
+        }
         self.tally.invoked += 1;
         self.touched.note(&invocation.key);
         self.context.world.invoke(&invocation);
@@ -348,6 +355,9 @@ impl<'run> Interpreter<'run> {
     fn complete(&mut self, invocation: &Invocation, completion: &Completion) -> io::Result<()> {
         self.context.recorder.complete(nanos(self.now()), invocation, completion)?;
         self.tally.count(&completion.outcome);
+        if let Some(events) = &mut self.events {
+            events.0.push(Event::Completed(completion.clone()));
+        }
         if let Some(answers) = &mut self.final_answers {
             answers.note(invocation, completion);
         }

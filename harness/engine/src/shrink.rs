@@ -8,7 +8,7 @@
 //! chance, so `real` tries likely cases first.
 
 mod evidence;
-mod real;
+mod of_processes;
 mod reduction;
 mod single_attempt;
 
@@ -20,7 +20,7 @@ use record::aggregate::failure::Failure;
 use record::results::Results;
 
 use self::evidence::Evidence;
-use self::real::Proposals;
+use self::of_processes::Proposals;
 use self::reduction::{smaller_than, with_faults, with_test};
 use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
@@ -129,7 +129,7 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         let test = Test { time_limit: other.test.time_limit, seed: other.test.seed, ..case.test.clone() };
         let case = self.stopping_at_failure(&Case { test, schedule: other.schedule.clone() });
         let failing =
-            self.first_failing((0..OTHER_FAULTS_SEEDS).map(|number| real::reseeded(&case, number)))?;
+            self.first_failing((0..OTHER_FAULTS_SEEDS).map(|number| of_processes::reseeded(&case, number)))?;
         Ok(failing.map(|(case, results)| Shrunk { case, results, tried: self.tried, end: End::OutOfTries }))
     }
 
@@ -143,7 +143,7 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         let first_shown = results.anomalies.iter().filter_map(|anomaly| anomaly.at_ns).min();
         let marked = with_test(&case, |test| test.shrunk = true);
         let trimmed = Evidence { results: &results, failure: &self.failure }.trim(&marked);
-        let with_last_faults = real::with_last_faults(&trimmed, LAST_FAULTS_SEEDS);
+        let with_last_faults = of_processes::with_last_faults(&trimmed, LAST_FAULTS_SEEDS);
         let first = with_last_faults.chain((trimmed != marked).then_some(trimmed));
         let mut failing =
             self.first_failing(first.chain(smaller_than(marked, first_shown.map(Duration::from_nanos))))?;

@@ -172,7 +172,7 @@ impl LogChecker for ExternalLogChecker {
         let Ok(line) = serde_json::from_str::<EventLine<Event>>(line) else { return };
         let is_judged = match line.event {
             Event::Reported(_) => !self.invariants.is_empty(),
-            ref other => matches!(other, Event::Assertion(_) | Event::AssertionFailed(_)),
+            ref other => matches!(other, Event::Alarm(_) | Event::Assertion(_) | Event::AssertionFailed(_)),
         };
         self.events += u64::from(self.watched || is_judged);
         match line.event {
@@ -194,20 +194,21 @@ impl LogChecker for ExternalLogChecker {
             }
             Event::Restarted { code, is_allowed_under_load } => {
                 let is_excused = is_allowed_under_load || self.has_shortage(node, line.t);
-                self.restarts.note(Exit { node, t: line.t, code, is_excused });
+                let message = self.restarts.take_error(node, code);
+                self.restarts.note(Exit { node, t: line.t, code, is_excused, message });
             }
+            Event::Said(text) => self.restarts.note_line(node, text),
+            Event::Started => self.restarts.note_start(node),
             Event::SetupComplete => self.setup.note_completion(line.t),
             Event::ListedTests(_) => self.setup.note_test_start(line.t),
             Event::Version(text) => self.version = Some(text),
             Event::Logged(pattern) => self.required_lines.note(node, &pattern),
             Event::Erased => self.erasures.push((node, line.t)),
-            Event::Started
-            | Event::Task(_)
+            Event::Task(_)
             | Event::Ready
             | Event::StoodForElection
             | Event::BecamePrimary
             | Event::LostPrimary
-            | Event::Said(_)
             | Event::Finished
             | Event::FoundTemplates(_)
             | Event::TestStarted { .. }

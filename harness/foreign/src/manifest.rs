@@ -118,6 +118,8 @@ pub struct Manifest {
     pub client: Option<Client>,
     /// Operations that the client offers. [`Self::offered`] has the default.
     pub offers: Option<Vec<Function>>,
+    /// The shipped workload files that a search runs too.
+    workloads: Option<Vec<String>>,
     /// What it promises about its answers.
     #[serde(default)]
     pub consistency: Consistencies,

@@ -14,6 +14,7 @@ mod probe;
 mod probes;
 mod query;
 pub(crate) mod round_robin;
+mod sanitizer;
 mod server;
 mod tasks;
 mod test_commands;

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use contract::program_files::{SEPARATORS, copy_file, create_parent, inside};
+use contract::system::ONLY_NEW_VERSION;
 use nemesis::programs::program_directories;
 use nemesis::toml_error;
 
@@ -75,7 +76,7 @@ impl Package {
     pub(crate) fn load_without_mounts(path: &Path) -> Result<Self, ManifestError> {
         let file = path.display().to_string();
         let refuse = |message: String| ManifestError { file: file.clone(), line: None, message };
-        let Converted { text, manifest, notes, builds } = if compose::is_compose_file(path) {
+        let Converted { text, mut manifest, notes, builds } = if compose::is_compose_file(path) {
             compose::Files::of_compose_file(path).convert()?
         } else {
             let text = toml_error::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;
@@ -95,8 +96,12 @@ impl Package {
         let images = Arc::new(Images::new(&directory, references, builds));
         let found = needed_files(manifest.texts(), &manifest.included(), &directory)
             .map_err(|error| refuse(error.to_string()))?;
-        let files =
+        let mut files: BTreeMap<_, _> =
             found.into_iter().map(|file| (file.clone(), Content::Disk(directory.join(file)))).collect();
+        if manifest.upgrade.is_some() && directory.join(ONLY_NEW_VERSION).exists() {
+            manifest.skip_old_version();
+            files.insert(ONLY_NEW_VERSION.into(), Content::Program(""));
+        }
         let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
         Ok(Self { name, manifest, path: Some(path), directory: Some(directory), images, notes, text, files })
     }
@@ -162,14 +167,14 @@ impl Package {
 
     /// Names of the files beside the manifest.
     pub fn files(&self) -> impl Iterator<Item = &Path> {
-        self.files.keys().map(PathBuf::as_path)
+        self.files.keys().map(PathBuf::as_path).filter(|name| *name != ONLY_NEW_VERSION)
     }
 
     /// Identifies the manifest, its files and the programs that its commands name as they are now.
     pub fn digest(&self) -> String {
         let mut hasher = DefaultHasher::new();
         self.text.hash(&mut hasher);
-        for (name, content) in &self.files {
+        for (name, content) in self.files.iter().filter(|(name, _)| *name != ONLY_NEW_VERSION) {
             name.hash(&mut hasher);
             match content {
                 Content::Disk(path) => fs::read(path).ok().hash(&mut hasher),

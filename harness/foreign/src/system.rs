@@ -128,7 +128,7 @@ impl System for ExternalSystem {
         }
     }
 
-    fn offered_workload_files(&self) -> &'static [&'static str] {
+    fn offered_workload_files(&self) -> Vec<&str> {
         self.package.manifest.offered_workload_files()
     }
 

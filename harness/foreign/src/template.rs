@@ -130,8 +130,12 @@ impl Template {
     /// Adds the names of paths, which exist only on the node.
     pub(crate) fn with_paths(mut self, home: &Path, data: &Path) -> Self {
         let log = format!("{} {}", home.join("stdout.log").display(), home.join("stderr.log").display());
-        self.values.insert("data".to_owned(), data.display().to_string());
-        self.values.insert("log".to_owned(), log);
+        let paths = Self {
+            values: [("data".to_owned(), data.display().to_string()), ("log".to_owned(), log)].into(),
+        };
+        // The items of lists may contain these names.
+        self.values.values_mut().for_each(|value| *value = paths.fill(value));
+        self.values.extend(paths.values);
         self
     }
 

@@ -1,6 +1,7 @@
 //! Judges a run whose nodes were processes, real or simulated, from the files that they have left in its directory.
 
 mod before_recovery;
+mod outside_volumes;
 
 use std::cell::OnceCell;
 use std::ops::RangeInclusive;
@@ -26,6 +27,7 @@ use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
 use record::{Message, NodeOutput};
 
+use self::outside_volumes::OutsideVolumes;
 use crate::cluster::DiskState;
 
 /// The packets of a run.
@@ -49,6 +51,7 @@ struct Artifacts<'a> {
     ended: Ended<'a>,
     traces: NodeOutput,
     faults: &'a [FaultRecord],
+    outside_volumes: OutsideVolumes,
     /// The checker of the event logs, which also provides properties and warnings.
     log_checker: OnceCell<Box<dyn LogChecker>>,
 }
@@ -74,10 +77,12 @@ pub fn judge(
         ended,
         traces,
         faults: &observations.faults,
+        outside_volumes: OutsideVolumes::of(&observations.faults, directory),
         log_checker: OnceCell::new(),
     };
     let mut analyzed = finish(&case, observations.clone(), record, &mut artifacts, interrupted);
     analyzed.results.notes.extend(unreached);
+    analyzed.results.notes.append(&mut artifacts.outside_volumes.warnings);
     before_recovery::keep(&mut analyzed, &artifacts.ended.disk_states, directory);
     Ok(analyzed)
 }
@@ -150,7 +155,9 @@ impl NodeArtifacts for Artifacts<'_> {
     }
 
     fn unread_evidence(&self) -> Vec<String> {
-        self.log_checker.get().map(|log_checker| log_checker.unread_evidence()).unwrap_or_default()
+        let of_logs =
+            self.log_checker.get().map(|log_checker| log_checker.unread_evidence()).unwrap_or_default();
+        [of_logs, self.outside_volumes.data.clone()].concat()
     }
 
     fn add_measurements(&self, history: &History, results: &mut Results) {

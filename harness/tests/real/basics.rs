@@ -1,5 +1,6 @@
 //! What must work on a machine that has only Rust and a C compiler. The real runs need no namespaces either.
 
+use super::list_server;
 use super::program::{MANY_CHANCES, Workdir};
 use super::runner::Test;
 
@@ -8,6 +9,12 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("a_real_cluster_of_vr_serves_its_clients", || builtin("vr")),
     Test::short("a_real_cluster_of_paxos_serves_its_clients", || builtin("paxos")),
     Test::short("a_real_cluster_of_rsm_serves_its_clients", || builtin("rsm")),
+    Test::short("a_search_begins_whatever_this_machine_lacks", || {
+        list_server::built(&[])
+            .call("search --system kv.toml --budget 1ms --jobs 1")
+            .exits(2)
+            .says(&["no run ended within the budget"]);
+    }),
     Test::short("a_real_server_of_a_manifest_fails_only_if_it_forgets", || manifest("real", MANY_CHANCES)),
 ];
 
@@ -24,18 +31,11 @@ fn builtin(system: &str) {
 }
 
 fn manifest(world: &str, chances: &str) {
-    let workdir = Workdir::new();
-    workdir.write("server.c", include_str!("combinations.c"));
-    workdir.spawn(workdir.command("cc").args(["server.c", "-o", "server"])).end().exits(0);
+    let workdir = list_server::built(&[]);
     workdir
         .write("kill.toml", "fault = [{ from = '0.7s', until = '0.8s', fault = 'kill', target = ['n1'] }]");
     let run = |flaw: &str, options: &str| {
-        let manifest = format!(
-            "nodes = 1\nrun = ['./server', '{flaw}']\nready = {{ tcp = '{{ip}}:8000' }}\n\
-             [client]\nprotocol = 'http'\nport = 8000\noperations.read.path = '/{{key}}'\n\
-             operations.append = {{ method = 'POST', path = '/{{key}}/{{value|text}}' }}"
-        );
-        workdir.write("kv.toml", manifest);
+        list_server::describe(&workdir, &format!("run = ['./server', '{flaw}']"));
         workdir.run(&format!("--system kv.toml --world {world} --schedule kill.toml {LOAD} {options}"))
     };
     run("none", "").passes_in(world);

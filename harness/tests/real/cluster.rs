@@ -54,8 +54,10 @@ impl Site {
     fn daemon(&mut self, program: &str, args: &str) -> i32 {
         let mut command = self.workdir.command(program);
         command.args(args.split(' ')).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        self.daemons.push(command.spawn().expect("it is installed")).id().cast_signed();
-        self.daemons.last_mut().expect("one was just added")
+        let daemon = command.spawn().expect("it is installed");
+        let id = daemon.id().cast_signed();
+        self.daemons.push(daemon);
+        id
     }
 
     /// Submits the campaign to `scheduler`. It must come to the same although `harm` is done to the first process that works on it.

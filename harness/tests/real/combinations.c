@@ -2,7 +2,8 @@
  *   forgets      a restart loses all data
  *   never-ready  a restart never ends
  *   never-syncs  nothing is synced
- * Any other word gives a correct server. */
+ *   late         a read shows an append only after 300 ms, which eventual consistency allows
+ * Any other word gives a correct server. The macro STARTUP may have statements to begin with. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -10,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { PORT = 8000, ENTRIES_MAX = 100000 };
@@ -17,6 +19,13 @@ enum { PORT = 8000, ENTRIES_MAX = 100000 };
 /* The log is an array of these. One whose key is empty was not written. */
 static struct entry { char key[32], item[32]; } entries[ENTRIES_MAX];
 static int count;
+static double visible_at[ENTRIES_MAX];
+
+static double now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec + time.tv_nsec / 1e9;
+}
 
 static int recover(const char *flaw) {
     if (access("log", F_OK) == 0 && strcmp(flaw, "never-ready") == 0) pause();
@@ -30,13 +39,16 @@ static int recover(const char *flaw) {
 static void answer(int connection, const char *key) {
     static char body[ENTRIES_MAX * 36];
     char *end = stpcpy(body, "[");
-    for (int index = 0; index < count; index++)
+    for (int index = 0; index < count && (!visible_at[index] || visible_at[index] < now()); index++)
         if (strcmp(entries[index].key, key) == 0) end += sprintf(end, "%s\"%s\"", end == body + 1 ? "" : ",", entries[index].item);
     dprintf(connection, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %td\r\n\r\n%s]", end + 1 - body, body);
 }
 
 int main(int word_count, char **words) {
     if (word_count != 2) return 1;
+#ifdef STARTUP
+    STARTUP
+#endif
     signal(SIGPIPE, SIG_IGN);
     int log = recover(words[1]), listener = socket(AF_INET, SOCK_STREAM, 0);
     dprintf(STDOUT_FILENO, "slow disk\n");
@@ -51,6 +63,7 @@ int main(int word_count, char **words) {
         if (parts == 2) {
             if (write(log, &entry, sizeof entry) != sizeof entry) return 1;
             if (strcmp(words[1], "never-syncs") != 0 && fsync(log)) return 1;
+            if (strcmp(words[1], "late") == 0) visible_at[count] = now() + 0.3;
             entries[count++] = entry;
         }
         if (0 < parts) answer(connection, entry.key);

@@ -13,6 +13,7 @@ use super::image_builder::ImageBuilder;
 use super::program::{Ended, Workdir};
 use super::runner::Test;
 use super::wait::await_that;
+use super::{list_server, stalls, watches};
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("a_broken_system_does_not_pass_in_a_few_ways_to_run", || {
@@ -25,6 +26,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("no_way_to_run_passes_a_system_that_its_operator_breaks", || {
         check(sample(&OPERATOR_FLAWS).take(OPERATOR_SAMPLE))
     }),
+    Test::long("a_search_fails_each_broken_system_and_no_correct_twin", searches),
 ];
 
 const SHORT_SAMPLE: usize = 2;
@@ -35,7 +37,8 @@ const OPERATOR_SAMPLE: usize = 8;
 const STRIDE: usize = 97;
 
 const FLAWS: [Flaw; 4] = [Flaw::Forgets, Flaw::NeverReady, Flaw::FinalCheckFails, Flaw::NeverSyncs];
-const OPERATOR_FLAWS: [Flaw; 3] = [Flaw::ActionDestroysData, Flaw::UpgradeForgets, Flaw::UpgradeNeverReady];
+const OPERATOR_FLAWS: [Flaw; 4] =
+    [Flaw::ActionDestroysData, Flaw::UpgradeForgets, Flaw::UpgradeNeverReady, Flaw::NewVersionNeverSyncs];
 const SHAPES: [Shape; 5] = [Shape::Plain, Shape::Roles, Shape::TestCommands, Shape::Image, Shape::Compose];
 
 const COMPOSE_FILE: &str = "services:
@@ -73,6 +76,7 @@ enum Flaw {
     ActionDestroysData,
     UpgradeForgets,
     UpgradeNeverReady,
+    NewVersionNeverSyncs,
 }
 
 /// What the manifest has besides the server.
@@ -111,6 +115,39 @@ fn many() {
     } else {
         check(sample(&FLAWS).skip(SHORT_SAMPLE).take(LONG_SAMPLE));
     }
+}
+
+/// A search of a broken system ends at its first failure, so its budget does not matter.
+fn searches() {
+    let compare = |system: &dyn Fn(bool) -> Workdir, options: &str| {
+        let cell = format!(
+            "shrink = '1ms'\nfail-fast = 1\n[[cells]]\nsearch = true\nsystem = 'kv.toml'\ntime-limit = '4s'\n{options}"
+        );
+        for (is_broken, budget, codes) in [(true, "10m", &[1][..]), (false, "3s", &[0, 2])] {
+            let workdir = system(is_broken);
+            workdir.write("ci.toml", &cell);
+            let Ended { code, said, .. } =
+                workdir.call(&format!("campaign ci.toml --budget {budget} --jobs 1 --seed 1"));
+            assert!(code.is_some_and(|code| codes.contains(&code)), "{options}:\n{said}");
+        }
+    };
+    for flaw in [Flaw::UpgradeForgets, Flaw::NewVersionNeverSyncs] {
+        compare(&|is_broken| Trial::new(Combination { is_broken, ..all("sim", &[flaw])[0] }).workdir, "");
+    }
+    for (workload, flaw) in [("watch", "goes-silent"), ("lease", "one-never-expires"), ("lease", "returns")] {
+        compare(
+            &|is_broken| watches::store(if is_broken { flaw } else { "none" }),
+            &format!("workload = '{workload}'\nnemesis = 'pause'"),
+        );
+    }
+    let race = |is_broken: bool| {
+        let workdir = stalls::in_c("-g");
+        if !is_broken {
+            workdir.write("kv.toml", workdir.read("kv.toml").replace("'./race'", "'./race', 'fixed'"));
+        }
+        workdir
+    };
+    compare(&race, "nemesis = 'stall'");
 }
 
 /// With some of these seeds, every power loss would keep all unsynced data if the nemesis left that to chance.
@@ -232,9 +269,7 @@ fn base_at_merge(trial: &Trial) -> Ended {
 
 impl Trial {
     fn new(combination: Combination) -> Self {
-        let workdir = Workdir::new();
-        workdir.write("server.c", include_str!("combinations.c"));
-        workdir.spawn(workdir.command("cc").args(["server.c", "-o", "server"])).end().exits(0);
+        let workdir = list_server::built(&[]);
         let program = match combination.shape {
             Shape::Image | Shape::Compose => {
                 let image = ImageBuilder::with(&["sh", "sleep"]).program(&workdir.path("server"));
@@ -297,7 +332,7 @@ impl Combination {
     fn settings(self) -> [(&'static str, &'static str); 8] {
         let nemesis = match self.flaw {
             Flaw::Forgets | Flaw::NeverReady | Flaw::FinalCheckFails => "kill",
-            Flaw::NeverSyncs => "power",
+            Flaw::NewVersionNeverSyncs | Flaw::NeverSyncs => "power",
             Flaw::ActionDestroysData => "action,kill",
             Flaw::UpgradeForgets | Flaw::UpgradeNeverReady => "upgrade",
         };
@@ -318,7 +353,7 @@ impl Combination {
             (false, _) | (true, Flaw::FinalCheckFails | Flaw::ActionDestroysData) => "none",
             (true, Flaw::Forgets | Flaw::UpgradeForgets) => "forgets",
             (true, Flaw::NeverReady | Flaw::UpgradeNeverReady) => "never-ready",
-            (true, Flaw::NeverSyncs) => "never-syncs",
+            (true, Flaw::NeverSyncs | Flaw::NewVersionNeverSyncs) => "never-syncs",
         };
         let program = if matches!(self.shape, Shape::Image | Shape::Compose) { "server" } else { "./server" };
         let mut server = format!(
@@ -331,7 +366,7 @@ impl Combination {
             Flaw::ActionDestroysData => {
                 format!("actions.compact = ': >{}'\n", if self.is_broken { "log" } else { "other" })
             }
-            Flaw::UpgradeForgets | Flaw::UpgradeNeverReady => {
+            Flaw::UpgradeForgets | Flaw::UpgradeNeverReady | Flaw::NewVersionNeverSyncs => {
                 format!("upgrade.from.run = ['{program}', 'old']\n")
             }
             Flaw::Forgets | Flaw::NeverReady | Flaw::FinalCheckFails | Flaw::NeverSyncs => String::new(),

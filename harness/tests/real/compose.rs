@@ -13,7 +13,7 @@ use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("the_compose_file_of_the_tutorial_is_valid_and_loses_writes_without_fsync", tutorial),
-    Test::short("a_node_with_a_host_name_can_be_tried_twice", tried_twice),
+    Test::long("a_node_with_a_host_name_can_be_tried_twice", tried_twice),
     Test::short("a_compose_file_with_a_job_and_a_shared_volume_runs_real", || job_and_volume("real")),
 ];
 
@@ -24,7 +24,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_name_of_several_nodes_spreads_its_connections", spread_connections),
     Test::long("a_campaign_in_a_mounted_directory_does_not_mount_its_own_files", mounted_store),
     Test::short("tests_that_contact_no_server_are_not_valid_under_faults", no_contact),
-    Test::short("a_service_that_keeps_exiting_is_quoted", crash_loop),
+    Test::long("a_service_that_keeps_exiting_is_quoted", crash_loop),
 ];
 
 /// Does what `docs/tutorial/compose-file.md` says, with less load, and with an image of this machine's etcd.

@@ -19,7 +19,7 @@ pub(crate) const TESTS: &[Test] = &[
         let drawn = || workdir.so_far("journal.jsonl").matches(r#""value":"{text}""#).count();
         workdir.run_until("--system liar.toml --workload w.toml --rate 1000 --seed 1", || 4_000 < drawn());
     }),
-    Test::short("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
+    Test::long("a_program_that_draws_a_handful_of_operations_or_garbage_makes_the_run_unknown", || {
         let workdir = with_manifest("none", 1);
         let workload = |program: &str| format!("program = '''{program}'''\nrules = [{{ echoes = 'echo' }}]");
         workdir.write(
@@ -49,7 +49,7 @@ pub(crate) const SIMULATED: &[Test] = &[
             maelstrom("--world sim -w txn-rw-register --consistency-models read-committed", "stores-nothing");
         ended.omits(&["Every promise was kept"]).says(&["own writes"]);
     }),
-    Test::short("a_bank_that_refuses_every_transfer_is_unknown", || {
+    Test::long("a_bank_that_refuses_every_transfer_is_unknown", || {
         let workdir = with_manifest("refuses-transfers", 1);
         workdir.write("w.toml", "operations = { transfer = {}, read = {} }\nrules = [{ total = 'read' }]");
         run(&workdir, "--world sim --rate 50").exits(2).says(&["Not exercised: a successful `transfer`"]);

@@ -15,12 +15,10 @@ use super::wait::{LIMIT, await_that};
 pub(crate) const TESTS: &[Test] = &[
     Test::long("crash_finds_the_missing_fsyncs_of_the_tutorial_and_passes_its_fix", || with_fuse(tutorial)),
     Test::long("crash_names_the_lost_range_and_keeps_the_state_before_recovery", || with_fuse(evidence)),
-    Test::short("crash_knows_whether_a_line_was_printed_before_or_after_a_sync", || {
-        with_fuse(order_of_lines)
-    }),
+    Test::long("crash_knows_whether_a_line_was_printed_before_or_after_a_sync", || with_fuse(order_of_lines)),
     Test::long("crash_accepts_every_way_to_make_data_durable", || with_fuse(ways_to_sync)),
-    Test::short("crash_does_not_blame_concurrent_writers", || with_fuse(concurrent_writers)),
-    Test::short("crash_lets_a_store_to_a_mapping_arrive_early", || with_fuse(early_mapping)),
+    Test::long("crash_does_not_blame_concurrent_writers", || with_fuse(concurrent_writers)),
+    Test::long("crash_lets_a_store_to_a_mapping_arrive_early", || with_fuse(early_mapping)),
     Test::long("crash_finds_data_that_was_never_committed", || with_fuse(uncommitted)),
     Test::long("crash_lets_the_check_judge_what_was_acknowledged", || with_fuse(own_promise)),
     Test::long("crash_finds_a_recovery_that_is_not_crash_safe", || with_fuse(recovery)),

@@ -9,7 +9,7 @@ use super::runner::Test;
 use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
-    Test::short("a_try_removes_only_what_the_try_before_wrote", tried),
+    Test::long("a_try_removes_only_what_the_try_before_wrote", tried),
     Test::short("a_second_try_in_the_same_folder_is_refused", tried_twice),
     Test::long("tidy_removes_a_whole_run_of_a_manifest_but_no_added_file", tidied),
     Test::short("shrink_leaves_the_store_as_it_was_but_for_the_smallest_run", shrunk),

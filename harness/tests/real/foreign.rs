@@ -12,7 +12,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("the_files_of_init_work_at_once", tried),
     Test::long("the_bug_of_the_tutorial_is_found_and_its_fix_is_valid", tutorial),
     Test::long("a_run_is_repeated_on_a_machine_that_has_only_its_files", travelled),
-    Test::short("a_mistake_in_a_client_is_reported_before_the_load", wrong_client),
+    Test::long("a_mistake_in_a_client_is_reported_before_the_load", wrong_client),
     Test::short("a_server_that_ends_is_reported_with_its_last_line_also_without_ready", ended),
     Test::short("a_client_that_knows_only_some_operations_can_be_tried", incomplete),
     Test::long("the_first_node_sets_the_cluster_up_once_and_a_stopped_node_may_end_by_itself", || {

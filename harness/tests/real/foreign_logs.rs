@@ -29,7 +29,7 @@ pub(crate) const TESTS: &[Test] = &[
         let ended = run(&workdir, manifest, "exec python3 chunks.py;", "").finds_nothing();
         assert_eq!(results(&workdir.latest())["ops"]["info"], 0, "{}", ended.said);
     }),
-    Test::short("try_does_the_operations_that_a_program_draws", || {
+    Test::long("try_does_the_operations_that_a_program_draws", || {
         let workdir = Workdir::new();
         let client = r#"while read -r line; do echo '{"ok": 7}'; done"#;
         workdir.write("one.toml", format!("nodes = 1\nrun = 'exec sleep 1000'\nclient = '''{client}'''"));
@@ -44,7 +44,7 @@ pub(crate) const TESTS: &[Test] = &[
         workdir.write("draw.sh", "read -r line; echo nonsense");
         workdir.call(tried).exits(254).says(&["printed \"nonsense\""]);
     }),
-    Test::short("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
+    Test::long("a_server_or_a_client_that_cannot_start_is_no_failure_of_the_harness", || {
         let server = "run = 'echo no licence; exit 3'\nready = 'false'";
         run(&Workdir::new(), server, "", "").exits(2).says(&["no licence"]);
         let workdir = Workdir::new();
@@ -72,7 +72,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         let ended = run(&workdir, "run = 'exec sleep 1000'", "sleep 2.5;", "--world sim").exits(0);
         assert!(Some(5) < results(&workdir.latest())["ops"]["ok"].as_u64(), "{}", ended.said);
     }),
-    Test::short("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
+    Test::long("the_check_before_the_load_sends_only_what_the_manifest_offers", || {
         let workdir = Workdir::new();
         let client = r#"while read -r line; do case $line in *cas*) echo '{"info": "no"}' ;; *) echo '{"ok": null}' ;; esac; done"#;
         let manifest =

@@ -10,7 +10,7 @@ use super::runner::Test;
 pub(crate) const TESTS: &[Test] = &[
     Test::short("a_power_loss_that_waits_for_log_lines_takes_an_unsynced_term", real_power_loss),
     Test::short("try_shows_the_values_of_logs_and_commands_and_what_they_violate", tried),
-    Test::short("built_in_probes_find_readiness_the_primary_and_values", || super::probes::check("real")),
+    Test::long("built_in_probes_find_readiness_the_primary_and_values", || super::probes::check("real")),
     Test::short("an_assertion_that_cannot_be_read_makes_the_run_unknown", unreadable),
 ];
 

@@ -24,7 +24,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulated_full_disk_has_room_again_while_the_server_runs", || full_disk("sim")),
     Test::long("a_simulated_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("sim")),
     Test::short("a_simulated_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("sim")),
-    Test::short("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
+    Test::long("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
     Test::long("the_power_nemesis_aims_at_a_rare_fsync", aiming),
     Test::long("all_simulated_clocks_and_file_times_of_a_node_agree", || clocks("sim")),
 ];

@@ -20,7 +20,7 @@ pub(crate) const TESTS: &[Test] = &[
             .says(&["`unreachable: two leaders` failed on n"])
             .omits(&["the program printed"]);
     }),
-    Test::short("a_program_for_maelstrom_that_prints_something_else_is_told_so", || {
+    Test::long("a_program_for_maelstrom_that_prints_something_else_is_told_so", || {
         test("-w echo", "chatty").exits(2).says(&["the program printed \"hello\", which is not a message"]);
     }),
 ];

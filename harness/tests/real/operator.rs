@@ -21,7 +21,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
     Test::long("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
     Test::long("a_node_that_leaves_is_not_asked_for_its_values", values_while_leaving),
-    Test::short("a_node_joins_with_the_files_of_its_manifest_as_they_were", wiped_files),
+    Test::long("a_node_joins_with_the_files_of_its_manifest_as_they_were", wiped_files),
     Test::long("a_node_with_an_image_joins_without_its_writable_layer", wiped_image),
     Test::long("two_manifests_are_enough_for_an_upgrade", two_manifests),
     Test::long("a_simulated_upgrade_replaces_the_image_and_keeps_the_volumes", simulated_images),
@@ -117,6 +117,10 @@ fn stuck_join() {
     simulate(&workdir, &[grow, late_kill], "--time-limit 2s --recovery 1s")
         .exits(2)
         .says(&["n4 had not joined the group: refused"]);
+
+    // A fault of another node does not make a mistyped command the system's failure.
+    let workdir = app(&format!("{keys}membership.admit = 'sleep 0.5; echo unknown flag; exit 1'"));
+    simulate(&workdir, &[grow, late_kill], "--time-limit 2s --recovery 1s").exits(2).says(&["unknown flag"]);
 
     // A join that was interrupted is refused from then on.
     let workdir = app(&format!("{keys}membership.admit = 'mkdir pending && sleep 0.2'"));

@@ -11,8 +11,8 @@ use super::{
     basics, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
     coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
     images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, operator,
-    reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands, traced,
-    watches,
+    ordinary_servers, reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls,
+    test_commands, traced, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -103,6 +103,7 @@ const COMPUTING: &[&[Test]] = &[
     crash::reports::TESTS,
     cluster::TESTS,
     basics::SIMULATED,
+    ordinary_servers::SIMULATED,
 ];
 
 pub(crate) fn run() -> ExitCode {

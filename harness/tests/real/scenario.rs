@@ -17,7 +17,7 @@ const SCRATCH: &str = "TRIBUNAL_TEST_SCRATCH";
 pub(crate) const ALL: &[Test] = &[
     Test::short("the_backup_of_a_dead_primary_has_every_value", failover::primary_dies), // PB4
     Test::long("a_new_server_does_not_answer_after_the_last_one_died", failover::last_server_dies), // PB5
-    Test::short("the_last_server_does_not_answer_after_it_restarts_empty", failover::last_server_returns), // PB5
+    Test::long("the_last_server_does_not_answer_after_it_restarts_empty", failover::last_server_returns), // PB5
     Test::long("clients_read_their_own_writes_while_servers_die_and_restart", crashes::repeated), // PB12
     Test::long("appends_take_effect_once_and_in_order_while_servers_die_and_packets_are_lost", crashes::repeated_and_unreliable), // PB13
     Test::short("a_paused_old_primary_does_not_answer_a_waiting_get", partitions::get_at_paused_primary), // PB14

@@ -9,7 +9,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_search_stops_the_first_run_with_a_violation_unless_it_has_a_base", stops_early),
     Test::long("a_search_reports_a_bug_once_although_two_workloads_show_it", two_workloads),
     Test::short("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
-    Test::short("a_manifest_says_which_consistency_is_judged", consistency),
+    Test::long("a_manifest_says_which_consistency_is_judged", consistency),
     Test::long("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
 ];
 

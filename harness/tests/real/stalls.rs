@@ -23,7 +23,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_jvm_with_a_debugger_runs_without_stalls", with_debugger),
     Test::long("a_race_of_a_stripped_program_in_an_image_is_found", in_image),
     Test::long("programs_without_a_race_survive_their_stalls", fixed),
-    Test::short("a_stall_that_stops_no_thread_is_no_test", no_stall),
+    Test::long("a_stall_that_stops_no_thread_is_no_test", no_stall),
     Test::short("a_series_lists_the_functions_of_c_that_no_run_has_entered", || {
         unreached(&in_c("-g"), "forget_everything");
     }),
@@ -47,7 +47,7 @@ const RUN: &str = "run --world sim --system kv.toml --workload append --seed 1";
 /// Nothing here says what kind of bug to look for.
 const SEARCH: &str = "--nemesis all --runs 100 --fail-fast --json";
 
-fn in_c(flag: &str) -> Workdir {
+pub(crate) fn in_c(flag: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.write("race.c", include_str!("race.c"));
     workdir

@@ -15,32 +15,32 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("a_failed_test_command_is_named_with_its_output_and_a_killed_one_is_not_blamed", || {
         failed_command("real")
     }),
-    Test::short("a_test_command_gets_a_quiet_period_and_loses_no_overwritten_assertion", || {
+    Test::long("a_test_command_gets_a_quiet_period_and_loses_no_overwritten_assertion", || {
         quiet_period("real")
     }),
-    Test::short("try_runs_each_test_command_once", tried),
-    Test::short("a_template_in_an_image_gets_the_sdk_library_whose_numbers_follow_the_seed", || {
+    Test::long("try_runs_each_test_command_once", tried),
+    Test::long("a_template_in_an_image_gets_the_sdk_library_whose_numbers_follow_the_seed", || {
         template_in_image("real")
     }),
 ];
 
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("a_template_finds_a_planted_bug_that_replays_exactly", planted_bug),
-    Test::short("the_correct_twin_of_the_planted_bug_is_valid", correct_twin),
+    Test::long("the_correct_twin_of_the_planted_bug_is_valid", correct_twin),
     Test::long("a_failure_of_a_template_shrinks_and_a_campaign_finds_it", shrinking),
-    Test::short("a_simulated_test_command_is_blamed_only_for_its_own_failure", || failed_command("sim")),
+    Test::long("a_simulated_test_command_is_blamed_only_for_its_own_failure", || failed_command("sim")),
     Test::short("a_simulated_test_command_gets_a_quiet_period", || quiet_period("sim")),
-    Test::short("a_simulated_template_in_an_image_gets_the_sdk_library", || template_in_image("sim")),
+    Test::long("a_simulated_template_in_an_image_gets_the_sdk_library", || template_in_image("sim")),
     Test::long("test_commands_that_show_nothing_are_not_valid", vacuous),
     Test::long("the_first_and_the_last_test_command_run_alone", first_and_last),
     Test::long("test_commands_run_beside_clients", beside_clients),
-    Test::short("a_node_that_is_never_ready_again_is_not_valid_for_lack_of_its_final_check", never_ready),
+    Test::long("a_node_that_is_never_ready_again_is_not_valid_for_lack_of_its_final_check", never_ready),
     Test::long("a_fault_of_a_schedule_waits_for_a_line_of_one_node_and_has_to_happen", log_trigger),
-    Test::short("the_error_of_a_node_is_quoted_from_the_log_that_has_it", error_on_stdout),
+    Test::long("the_error_of_a_node_is_quoted_from_the_log_that_has_it", error_on_stdout),
     Test::long("the_program_of_a_node_can_be_the_workload", own_program),
     Test::long("no_assertion_is_lost_to_a_second_program_a_hook_or_a_variable", other_writers),
-    Test::short("a_failed_command_is_shown_with_all_its_faults_and_its_output", long_command),
-    Test::short("an_assertion_just_before_a_kill_is_not_lost", last_assertion),
+    Test::long("a_failed_command_is_shown_with_all_its_faults_and_its_output", long_command),
+    Test::long("an_assertion_just_before_a_kill_is_not_lost", last_assertion),
 ];
 
 const SETUP_COMPLETE: &str = r#"echo '{"antithesis_setup": {"status": "complete", "details": null}}' >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl"#;

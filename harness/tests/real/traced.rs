@@ -17,12 +17,12 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("a_simulated_seed_gives_the_same_journal_and_another_seed_does_not", seeds),
     Test::long("a_simulated_replay_names_a_changed_file_and_the_first_call_that_differs", changed_input),
     Test::short("a_call_that_cannot_be_simulated_is_not_blamed_on_the_system", unsupported_call),
-    Test::short("a_simulated_node_writes_only_to_its_own_directories", confinement),
+    Test::long("a_simulated_node_writes_only_to_its_own_directories", confinement),
     Test::long("a_simulated_power_loss_takes_only_what_was_not_synced", power_loss),
-    Test::short("no_simulated_program_survives_sigkill", sigkill),
+    Test::long("no_simulated_program_survives_sigkill", sigkill),
     Test::long("a_program_for_maelstrom_can_be_simulated", maelstrom),
     Test::long("a_series_and_a_campaign_simulate_a_system_with_a_manifest", many_runs),
-    Test::short("simulated_built_in_probes_find_readiness_the_primary_and_values", || {
+    Test::long("simulated_built_in_probes_find_readiness_the_primary_and_values", || {
         super::probes::check("sim")
     }),
     Test::long("an_idle_simulated_node_makes_no_calls_and_no_spare_client_is_started", idle),
@@ -37,7 +37,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_slow_simulation_shows_its_phase_and_what_takes_the_time", slow_start),
     Test::long("final_reads_pause_after_an_unknown_outcome", unanswered_final_reads),
     Test::long("the_version_is_not_asked_again_after_a_restart", version_once),
-    Test::short("what_a_simulation_cannot_do_is_refused", refusals),
+    Test::long("what_a_simulation_cannot_do_is_refused", refusals),
     Test::long("a_simulated_run_replays_exactly_without_privileges", || {
         needs::root();
         let workdir = Workdir::unprivileged();

@@ -18,6 +18,7 @@ class Session(socketserver.StreamRequestHandler):
     """The connection of a client, which has at most one watch."""
 
     position = 0
+    polls = 0
 
     def handle(self) -> None:
         for line in self.rfile:
@@ -31,15 +32,21 @@ class Session(socketserver.StreamRequestHandler):
             changes.append([len(changes) + 1, value["key"], value.get("value")])
             return len(changes)
         if f == "watch":
+            self.polls = 0
             is_late = flaw == "skips-first-event" and value["from"] > 1
             self.position = value["from"] if is_late else value["from"] - 1
             return None
         if f == "poll":
-            events = changes[self.position :]
+            self.polls += 1
+            events = [] if flaw == "goes-silent" and self.polls > 10 else changes[self.position :]
             self.position += len(events)
             return {"events": events}
         now = time.monotonic()
         exists = now < deadlines.get(value["key"], 0)
+        if f == "exists" and flaw == "one-never-expires" and value["key"] == "lease/2":
+            return True
+        if f == "exists" and flaw == "returns" and not exists and value["key"] in deadlines:
+            deadlines[value["key"]] = now + 2
         if f == "grant" or (f == "renew" and exists and flaw != "forgets-renewals"):
             deadlines[value["key"]] = now + value["ttl"]
         return value["key"] if f == "grant" else exists

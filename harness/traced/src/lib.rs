@@ -12,9 +12,9 @@
 mod branches;
 mod children;
 pub mod debug;
+mod explore;
 mod futures;
 mod run;
-mod search;
 mod snapshots;
 mod stored_cases;
 mod tracer;

@@ -18,7 +18,7 @@ use crate::futures::FromSnapshots;
 use crate::run::{self, Replay, run_again};
 use crate::snapshots::Snapshots;
 use crate::stored_cases::{StoredCases, with_exact_schedule};
-use crate::{search, world};
+use crate::{explore, world};
 
 /// The runner of simulated processes.
 #[derive(Debug)]
@@ -73,7 +73,7 @@ impl Executor for Tracer {
 
 impl Runner for Tracer {
     fn explore(&mut self, case: &Case, store: &Store, options: &ExploreOptions) -> io::Result<Explored> {
-        search::explore(&self.cases, &mut self.snapshots, case, store, options)
+        explore::explore(&self.cases, &mut self.snapshots, case, store, options)
     }
 
     fn measure_coverage(&mut self, directory: &Path) {

@@ -13,15 +13,19 @@ use crate::{Case, RunOptions};
 
 pub use processes::runner::{EarlyStop, ExploreOptions, Explored, ExploredRun, SearchMemory};
 
+#[doc(hidden)]
+#[deprecated(note = "use `trials::search::RunnerCache`")]
+pub use RunnerCache as Search;
+
 /// Keeps a runner, and with it a snapshot, from one case to the next. Its process must have only one thread.
 #[derive(Debug, Default)]
-pub struct Search {
+pub struct RunnerCache {
     kept: Option<(Execution, Box<dyn Runner>)>,
     cpu_time_of_programs: Duration,
     coverage: Option<PathBuf>,
 }
 
-impl Search {
+impl RunnerCache {
     /// See [`Runner::measure_coverage`].
     pub fn with_coverage(directory: Option<PathBuf>) -> Self {
         Self { coverage: directory, ..Self::default() }
@@ -113,7 +117,8 @@ mod tests {
         let template = settings.template(&Registry::standard()).expect("the manifest is complete");
         let case = template.case(0, 0).expect("it has no faults");
         let runner = Box::new(Counting { cpu_time: Duration::from_secs(50) });
-        let mut search = Search { kept: Some((case.test.execution(), runner)), ..Search::default() };
+        let mut search =
+            RunnerCache { kept: Some((case.test.execution(), runner)), ..RunnerCache::default() };
         let store = Store::at(directory.path());
         let explored = search.run(&case, &store, RunOptions::SILENT, &ExploreOptions::default());
         assert!(explored.is_err());

@@ -237,6 +237,13 @@ impl Disk {
         self.shared.lock().volume.clone()
     }
 
+    /// Descriptions of losses call the second directory `/`, because programs see its subdirectories there.
+    pub fn show_second_directory_as_root(&self) {
+        if let Some(second) = self.directories.get(1) {
+            self.shared.lock().volume.show_as(second.directory, "/".into());
+        }
+    }
+
     /// Copies the first directory to `to`, and the others to `to/.outside/1` and so on.
     pub fn export(&self, to: &Path) -> io::Result<()> {
         self.volume().export_shown(to)

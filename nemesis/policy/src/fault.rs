@@ -1,7 +1,8 @@
 //! The families of faults, and the faults of each.
 //!
 //! A [`Fault`] says what is done, its [`Target`] to which nodes. To add one, add a variant with its sentence and its row of [`Spec`] to the
-//! file of its family: its name, `tribunal list nemeses`, schedule files and random schedules follow from these.
+//! file of its family: its name, `tribunal list nemeses`, schedule files and random schedules follow from these. The compiler then asks for
+//! its [`Effects`].
 
 use std::fmt;
 use std::str::FromStr;
@@ -18,6 +19,7 @@ use crate::unknown_name::UnknownName;
 
 mod clock;
 mod disk;
+mod effects;
 mod family;
 mod maintenance;
 mod membership;
@@ -31,6 +33,7 @@ mod upgrade;
 
 pub use clock::ClockFault;
 pub use disk::DiskFault;
+pub use effects::{Answers, DataLoss, Effects, ProcessEffect};
 pub use family::{Family, FaultFamily};
 pub use membership::Reconfiguration;
 pub use packet::PacketFault;
@@ -235,7 +238,7 @@ impl Fault {
 
     /// What to do to `target` now.
     pub(crate) fn plan(self, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
-        match self {
+        let plan = match self {
             Self::Partition(shape) => shape.plan(target, now),
             Self::Pause => process::pause(target, now),
             Self::PauseOne => process::pause_one(target, now),
@@ -254,7 +257,9 @@ impl Fault {
             Self::Action(name) => maintenance::plan(name, target, now),
             Self::Upgrade(rollout) => rollout.plan(target, now),
             Self::Stall(site) => stall::plan(site, target, now),
-        }
+        }?;
+        assert_eq!(plan.action.effects(), self.effects(), "the action of {self}");
+        Ok(plan)
     }
 
     /// Whether the fault can be done to `target` in a system of these nodes.

@@ -27,7 +27,7 @@ pub struct Limits {
 impl Limit {
     /// Whether programs must be restarted afterwards: one that has run out of memory may hang forever while it exits.
     pub fn needs_new_start(self) -> bool {
-        matches!(self, Self::Memory { .. })
+        self.fault().effects().restarts_node()
     }
 }
 

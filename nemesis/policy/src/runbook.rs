@@ -69,7 +69,7 @@ pub enum UpgradeOrder {
     Any,
 }
 
-/// One of the two versions of a system. All nodes begin with the old one.
+/// One of the two versions of a system. In a run with an upgrade, all nodes begin with the old one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Version {
@@ -98,7 +98,8 @@ pub struct UnfinishedTask {
     pub task: Task,
     /// Why its last attempt failed. `None` if the node is just not ready.
     pub failure: Option<String>,
-    /// Whether a wrong command in the manifest is an unlikely cause: the task has worked before, or a fault has interfered with it.
+    /// Whether a wrong command in the manifest is an unlikely cause: the task has worked before, its first attempt was
+    /// killed, or a fault has interfered with it and no command has failed.
     pub blames_system: bool,
 }
 

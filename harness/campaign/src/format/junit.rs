@@ -34,13 +34,25 @@ pub(super) fn junit(summary: &Summary) -> String {
     checks.add_test_cases(summary.unfulfilled.iter().filter(|check| !is_cell(check)).map(of_check));
     let mut report = Report::new("tribunal");
     report.set_time(Duration::try_from_secs_f64(summary.total.seconds).unwrap_or_default());
-    report.add_test_suites([cells, failures, checks]);
+    report.add_test_suites([cells, failures, checks].map(with_usual_attributes));
     report.to_string().expect("text is valid XML once characters that are not allowed were removed")
+}
+
+/// GitLab shows `classname` as the suite, and some reporters fail without `time`.
+fn with_usual_attributes(mut suite: TestSuite) -> TestSuite {
+    let mut total = Duration::ZERO;
+    for case in &mut suite.test_cases {
+        case.set_classname(suite.name.clone());
+        total = total.saturating_add(*case.time.get_or_insert_default());
+    }
+    suite.set_time(total);
+    suite
 }
 
 fn of_failure(failure: &Failure) -> TestCase {
     let headline = xml(&failure.headline());
-    let how = format!("{}\n{}", failure.reason, failure.command);
+    let facts = failure.facts().into_iter().map(|(name, fact)| format!("\n{name}: {fact}"));
+    let how = failure.reason.clone() + &facts.collect::<String>();
     let status = match failure.status {
         Status::New => with(NonSuccessKind::Failure, &headline, &how),
         Status::Harness => with(NonSuccessKind::Error, &headline, &how),

@@ -4,20 +4,22 @@
 //! A set of faults is taken to fail as often as any of its subsets does, or as all sets do that have what a shrunk failure needs.
 //! Branches at new moments do not count against the share of a set, so a set gets more time for as long as it reaches any.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use record::aggregate::shard::{Group, Shard};
 
 use super::cells::USUAL_NODES;
-use super::{Precondition, Search, Start, nemeses};
-use crate::plan::Plan;
+use super::fault_set::FaultSet;
+use super::{Precondition, Search, Start, Subject};
+use crate::plan::{Cell, Plan};
 
 /// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
 const RUNS_PER_START: u64 = 3;
 
-/// In the second half of its budget, a search gives a nemesis up to so many runs, until one with a verdict has had its faults.
-const RUNS_PER_UNTRIED_NEMESIS: u64 = 6;
+/// In the second half of its budget, a search gives each untested subject up to so many runs.
+const RUNS_PER_UNTESTED_SUBJECT: u64 = 6;
 
 /// A search that is in progress.
 pub(crate) struct Progress<'a> {
@@ -34,7 +36,7 @@ pub(crate) struct Progress<'a> {
 /// What some cells have got so far.
 #[derive(Debug, Clone, Copy, Default)]
 struct Usage {
-    /// The first of them in the plan, which decides between equals.
+    /// The first of the cells in the plan, which decides between equals.
     first: usize,
     weight: f64,
     begun: u64,
@@ -45,8 +47,36 @@ struct Usage {
     /// The finished runs and their branches, and those of them that were not valid.
     trials: u64,
     failed: u64,
-    /// Those among them that were invalid.
+    /// The failed trials that were invalid.
     invalid: u64,
+}
+
+/// The cell with the lowest rank runs next. The fields are compared in their order.
+#[derive(PartialEq, PartialOrd)]
+struct Rank {
+    urgency: Reverse<Urgency>,
+    start: Turn,
+    faults: Turn,
+    /// The time that the cell's load has had, for each unit of its weight.
+    load_due: f64,
+}
+
+/// How much a cell would test of what is overdue.
+#[derive(PartialEq, PartialOrd)]
+struct Urgency {
+    /// The number of the cell's overdue subjects that have never run.
+    first_runs: usize,
+    /// The length of a run, if earlier runs have not tested one of the cell's subjects. They were probably too short.
+    length: Duration,
+}
+
+/// When it is the turn of a group of cells.
+#[derive(PartialEq, PartialOrd)]
+struct Turn {
+    /// The time that the group has had, for each unit of its weight.
+    due: f64,
+    /// The group's first cell in the plan, which decides between equals.
+    first: usize,
 }
 
 /// The next cell among those that are `eligible`.
@@ -58,7 +88,7 @@ pub(crate) fn next_cell(
     let usages = Vec::from_iter(search.useful_cells(progress.plan).map(|cell| Usage::of(cell, progress)));
     let cell_of = |usage: &Usage| &progress.plan.goals.cells[usage.first];
     let start_of = |usage: &Usage| Start::of(cell_of(usage));
-    let faults_of = |usage: &Usage| cell_of(usage).settings.nemesis.as_str();
+    let faults_of = |usage: &Usage| &cell_of(usage).faults;
     let load_of = |usage: &Usage| {
         let settings = &cell_of(usage).settings;
         (settings.time_limit, settings.rate.map(|rate| rate.get().to_bits()))
@@ -68,8 +98,8 @@ pub(crate) fn next_cell(
     let fault_sets_of_starts = sums(&usages, |usage| (start_of(usage), faults_of(usage)));
     let loads = sums(&usages, load_of);
     let begun = usages.iter().filter(|usage| 0 < usage.begun);
-    let begun_nemeses = BTreeSet::from_iter(begun.flat_map(|usage| nemeses(cell_of(usage))));
-    let overdue_nemeses = overdue_nemeses(search, &usages, progress);
+    let begun = BTreeSet::from_iter(begun.flat_map(|usage| Subject::all_of(cell_of(usage))));
+    let overdue = overdue_subjects(search, &usages, progress);
     let all = usages.iter().copied().reduce(Usage::and)?;
     let usual_cost_s = all.cost_s().unwrap_or(1.0);
     let charge_s = |usage: Usage| usage.charge_s().or(all.charge_s()).unwrap_or(1.0);
@@ -95,20 +125,19 @@ pub(crate) fn next_cell(
         let here = fault_sets_of_starts[&(start_of(usage), faults_of(usage))];
         let weight_left = weights_left[faults_of(usage)];
         // Every nemesis is tried at once, with the first and cheapest load, and if possible without faults that are known to fail.
-        let [of_faults, of_load] = if nemeses(cell_of(usage)).any(|name| !begun_nemeses.contains(name)) {
+        let has_new_nemesis = faults_of(usage).members().any(|it| !begun.contains(&Subject::Nemesis(it)));
+        let [faults_due, load_due] = if has_new_nemesis {
             [-weight_left, 0.0]
         } else {
             let load = loads[&load_of(usage)];
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
-        // An overdue nemesis gets its first run before all others. After that it gets long ones, because a short one has not tested it.
-        let urgency = |name| match (overdue_nemeses.contains(name), begun_nemeses.contains(name)) {
-            (true, false) => f64::INFINITY,
-            (true, true) => cell_of(usage).settings.time_limit.unwrap_or_default().as_secs_f64(),
-            (false, _) => 0.0,
-        };
-        let of_urgency = -nemeses(cell_of(usage)).map(urgency).fold(0.0, f64::max);
-        [of_urgency, start_rank(start), start.first as f64, of_faults, here.first as f64, of_load]
+        Rank {
+            urgency: Reverse(Urgency::of(cell_of(usage), &overdue, &begun)),
+            start: Turn { due: start_rank(start), first: start.first },
+            faults: Turn { due: faults_due, first: here.first },
+            load_due,
+        }
     };
     let precondition_of = |usage: &Usage| search.precondition_of(usage.first, progress.plan);
     let preconditions = sums(&usages, precondition_of);
@@ -124,34 +153,45 @@ pub(crate) fn next_cell(
         .map(|(_, cell)| cell)
 }
 
-/// The nemeses that should run now, because no run has tested them, and the search would be unknown.
-fn overdue_nemeses<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a>) -> BTreeSet<&'a str> {
-    let Progress { plan, spent, .. } = *progress;
+impl Urgency {
+    fn of(cell: &Cell, overdue: &BTreeSet<Subject<'_>>, begun: &BTreeSet<Subject<'_>>) -> Self {
+        let own = Vec::from_iter(Subject::all_of(cell).filter(|subject| overdue.contains(subject)));
+        let first_runs = own.iter().filter(|subject| !begun.contains(subject)).count();
+        let length = if first_runs < own.len() { cell.settings.time_limit } else { None };
+        Self { first_runs, length: length.unwrap_or_default() }
+    }
+}
+
+/// The subjects that should run now, because no run has tested them, and the search would be unknown.
+fn overdue_subjects<'a>(search: &Search, usages: &[Usage], progress: &Progress<'a>) -> BTreeSet<Subject<'a>> {
+    let Progress { plan, shard, spent, .. } = *progress;
     if plan.goals.budget.is_none_or(|budget| spent < budget / 2) {
         return BTreeSet::new();
     }
-    let needs_run = |name: &&str| {
-        let has_it = |usage: &Usage| nemeses(&plan.goals.cells[usage.first]).any(|own| own == *name);
+    let needs_run = |subject: &Subject<'_>| {
+        let has_it =
+            |usage: &Usage| Subject::all_of(&plan.goals.cells[usage.first]).any(|own| own == *subject);
         let usage = usages.iter().copied().filter(has_it).reduce(Usage::and).unwrap_or_default();
-        usage.begun == usage.finished && usage.begun < RUNS_PER_UNTRIED_NEMESIS
+        usage.begun == usage.finished && usage.begun < RUNS_PER_UNTESTED_SUBJECT
     };
-    search.untried_nemeses(plan).into_iter().filter(needs_run).collect()
+    search.untested(plan, shard).into_iter().filter(needs_run).collect()
 }
 
 /// The factor by which the weight of each set of faults has fallen.
-fn weights_left<'a>(fault_sets: &BTreeMap<&'a str, Usage>, shard: &Shard) -> BTreeMap<&'a str, f64> {
-    let names = |set: &'a str| BTreeSet::from_iter(set.split(','));
-    let mut failing = Vec::from_iter(fault_sets.iter().map(|(set, usage)| (names(set), *usage)));
+fn weights_left<'a>(
+    fault_sets: &BTreeMap<&'a FaultSet, Usage>,
+    shard: &Shard,
+) -> BTreeMap<&'a FaultSet, f64> {
+    let mut failing = Vec::from_iter(fault_sets.iter().map(|(set, usage)| ((*set).clone(), *usage)));
     let shrunk =
         shard.failures.values().flat_map(|group| group.shrunk.iter().chain(group.shrunk_details.values()));
     for needed in shrunk.filter_map(|shrunk| shrunk.nemeses.as_ref()) {
-        let needed = BTreeSet::from_iter(needed.iter().map(String::as_str));
-        let with_needed = fault_sets.iter().filter(|(set, _)| needed.is_subset(&names(set)));
+        let needed = FaultSet::stored(&Vec::from_iter(needed.iter().map(String::as_str)).join(","));
+        let with_needed = fault_sets.iter().filter(|(set, _)| needed.is_subset(set));
         failing.extend(with_needed.map(|(_, usage)| *usage).reduce(Usage::and).map(|usage| (needed, usage)));
     }
-    let weight_left = |set: &'a str, own: &Usage| {
-        let names = names(set);
-        let subsets = failing.iter().filter(|(other, _)| other.is_subset(&names));
+    let weight_left = |set: &FaultSet, own: &Usage| {
+        let subsets = failing.iter().filter(|(other, _)| other.is_subset(set));
         // A subset that tests too little says nothing about the whole.
         let of_subsets = subsets.map(|(_, usage)| Usage { failed: usage.invalid, ..*usage }.weight_left());
         of_subsets.fold(own.weight_left(), f64::min)
@@ -206,7 +246,7 @@ impl Usage {
         (0.0 < self.cpu_s).then(|| self.cpu_s / self.finished as f64)
     }
 
-    /// The part of that which counts against its share.
+    /// The part of that cost which counts against the share of the cells.
     fn charge_s(self) -> Option<f64> {
         (0.0 < self.charged_s).then(|| self.charged_s / self.finished as f64)
     }

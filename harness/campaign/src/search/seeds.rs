@@ -1,18 +1,18 @@
 //! The seeds of the cells of a search. A seed decides how the cluster starts, and whether and where the run branches.
 
+use nemesis_policy::FaultFamily;
 use nemesis_policy::reactive::Focus;
 use trials::config::test::{SAME_START_STEP, SEEDS_PER_START, WorldKind};
 
-use super::nemeses;
 use crate::plan::{Cell, Plan};
 
 /// Which seeds a cell has.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Seeds {
     All,
-    /// Those that branch.
+    /// The seeds whose runs branch.
     Branching,
-    /// Those that branch while a quorum depends on a restarting node.
+    /// The seeds whose runs branch while a quorum depends on a restarting node.
     BareQuorum,
 }
 
@@ -20,15 +20,15 @@ impl Seeds {
     /// A kill or a power loss by itself rarely finds a bug, unless it comes at the right moment. So these cells always branch, and
     /// leave the other seeds to the larger sets. What a kill leaves on the disk matters most if no other node can make up for it.
     pub(crate) fn of(cell: &Cell, plan: &Plan) -> Self {
-        let seeds = match cell.settings.nemesis.as_str() {
-            "kill" => Self::BareQuorum,
-            "power" => Self::Branching,
-            _ => return Self::All,
+        let seeds = if cell.faults.is_only(FaultFamily::Kill) {
+            Self::BareQuorum
+        } else if cell.faults.is_only(FaultFamily::Power) {
+            Self::Branching
+        } else {
+            return Self::All;
         };
         let is_larger_set = |other: &Cell| {
-            other.system == cell.system
-                && other.settings.nemesis != cell.settings.nemesis
-                && nemeses(other).any(|name| name == cell.settings.nemesis)
+            other.system == cell.system && other.faults != cell.faults && cell.faults.is_subset(&other.faults)
         };
         let is_simulated = cell.settings.world == WorldKind::Sim;
         if is_simulated && plan.goals.cells.iter().any(is_larger_set) { seeds } else { Self::All }

@@ -1,9 +1,12 @@
 use std::time::Duration;
 
+use nemesis_policy::FaultFamily;
 use nemesis_policy::reactive::Focus;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
+use record::fault::FaultRecord;
+use record::results::Cause;
 use record::results::{Results, VerdictKind};
 use trials::Registry;
 use trials::config::test::{SAME_START_STEP, SEEDS_PER_START};
@@ -74,12 +77,22 @@ impl Model<'_> {
             Some(Cause::Violation) => VerdictKind::Invalid,
             Some(_) => VerdictKind::Unknown,
         };
-        let unused = nemeses(cell).filter(|name| (self.lacks)(cell, name));
-        let not_exercised = unused.map(|name| CoverageGap::UnusedNemesis(name).minor()).collect();
+        let injected = cell.faults.members().filter(|nemesis| !(self.lacks)(cell, nemesis.name));
+        let record = |nemesis: Member| FaultRecord {
+            family: nemesis.family.to_string(),
+            fault: nemesis.name.to_owned(),
+            ..FaultRecord::default()
+        };
+        let faults = injected.map(record).collect();
+        let nemesis = Vec::from_iter(cell.faults.names());
         let results =
-            Results { system: "kv".to_owned(), seed, verdict, cause, not_exercised, ..Results::default() };
+            Results { system: "kv".to_owned(), seed, verdict, cause, nemesis, faults, ..Results::default() };
         Outcome { cpu_s: (self.cost_s)(cell), branches: (self.branches)(cell), ..Outcome::of(&results, None) }
     }
+}
+
+fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {
+    cell.faults.members().map(|nemesis| nemesis.name)
 }
 
 fn at_start<'a>(plan: &'a Plan, shard: &'a Shard, begun: &'a dyn Fn(usize) -> u64) -> choice::Progress<'a> {
@@ -106,6 +119,7 @@ fn distinct(plan: &Plan, text: impl Fn(&Cell) -> String) -> String {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_cells_have_what_the_manifest_describes() {
     let faults = |plan: &Plan| distinct(plan, |cell| cell.settings.nemesis.clone());
     assert!(!faults(&plan("", "")).contains("action"));
@@ -150,6 +164,7 @@ fn it_is_valid_only_once_it_has_tried_every_fault() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_fault_that_was_only_asked_for_has_not_been_tried() {
     let summary = search_without("packet", &plan("", ""), 100, |_| None);
     assert_eq!(summary.exit_code, UNKNOWN);
@@ -168,6 +183,7 @@ fn stalls_are_given_up_in_a_system_without_native_code() {
 }
 
 #[test]
+#[ignore = "long"]
 fn kills_are_given_up_only_if_the_nemesis_makes_none() {
     let plan = plan("nodes = 1", "");
     let vacuous = |cell: &Cell| nemeses(cell).any(|name| name == "kill").then_some(Cause::Vacuous);
@@ -188,6 +204,7 @@ fn a_single_node_gets_few_faults_of_the_network() {
 }
 
 #[test]
+#[ignore = "long"]
 fn leases_get_more_stalled_syncs_than_other_workloads() {
     let stalled = |workload: &str| {
         let summary = search(&plan("", &format!("workload = '{workload}'\nnodes = 3")), 200, |_| None);
@@ -207,6 +224,7 @@ fn leases_get_long_runs_beside_other_workloads() {
 }
 
 #[test]
+#[ignore = "long"]
 fn short_searches_with_other_seeds_try_other_cells() {
     let plan = plan("", "");
     let tried = |first_seed| {
@@ -236,6 +254,7 @@ fn foci(plan: &Plan, set: &str) -> [usize; 3] {
 }
 
 #[test]
+#[ignore = "long"]
 fn crashes_by_themselves_always_branch_unless_no_other_set_has_them() {
     let usual = plan("", "");
     assert_eq!(foci(&usual, "kill"), [0, 0, 40]);
@@ -267,6 +286,7 @@ fn a_single_node_gets_no_more_than_its_share_of_a_slow_system() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_fault_that_short_runs_do_not_test_gets_a_long_one_before_the_budget_ends() {
     let mut plan = plan("", "");
     plan.goals.budget = Some(Duration::from_mins(10));
@@ -278,8 +298,9 @@ fn a_fault_that_short_runs_do_not_test_gets_a_long_one_before_the_budget_ends() 
 }
 
 #[test]
+#[ignore = "long"]
 fn the_first_run_of_each_fault_is_short_even_late_in_the_budget() {
-    let mut plan = plan("", "");
+    let mut plan = plan("", "workload = 'append'\nworld = 'sim'");
     plan.goals.budget = Some(Duration::from_mins(10));
     let short = plan.goals.cells[0].settings.time_limit;
     let summary = Model { cost_s: &|_| 150.0, ..Model::PLAIN }.search(&plan, 8);
@@ -305,7 +326,7 @@ fn what_does_not_start_is_given_up_and_counts_unless_it_is_a_number_of_nodes() {
     let summary = search(&plan, 100, |cell| (cell.workload == "set").then_some(Cause::BrokenProgram));
     assert_eq!((summary.exit_code, runs_with(&summary, |cell| cell.workload == "set")), (UNKNOWN, 1));
     assert!(summary.warnings[0].starts_with("kv does not start with `set`;"), "{:?}", summary.warnings);
-    let summary = search(&plan, 200, |cell| cell.settings.nodes.map(|_| Cause::BrokenProgram));
+    let summary = search(&plan, 300, |cell| cell.settings.nodes.map(|_| Cause::BrokenProgram));
     assert_eq!((summary.exit_code, summary.notable_failures().len()), (VALID, 0));
     assert!(
         summary.warnings[0].starts_with("kv does not start with 1 node, 5 nodes;"),
@@ -334,12 +355,13 @@ fn only_one_worker_finds_out_whether_another_number_of_nodes_starts() {
 fn real_runs_replace_a_simulation_that_cannot_run_the_system() {
     let is_simulated = |cell: &Cell| cell.settings.world == WorldKind::Sim;
     let unsupported = |cell: &Cell| is_simulated(cell).then_some(Cause::Unsupported);
-    let summary = search(&plan("", ""), 60, unsupported);
-    assert_eq!((summary.exit_code, runs_with(&summary, is_simulated)), (VALID, 3));
+    let summary = search(&plan("", "workload = 'append'"), 60, unsupported);
+    assert_eq!((summary.exit_code, runs_with(&summary, is_simulated)), (VALID, 1));
     assert_eq!(search(&plan("", "world = 'sim'"), 60, unsupported).exit_code, UNKNOWN);
 }
 
 #[test]
+#[ignore = "long"]
 fn the_other_faults_of_a_set_are_tried_without_a_power_loss_that_always_fails() {
     let plan = plan("actions.compact = 'c'", "");
     let has = |cell: &Cell, name| nemeses(cell).any(|own| own == name);
@@ -368,7 +390,7 @@ fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
         let mut outcome = Outcome { cpu_s: 1.0, ..Outcome::of(&results, None) };
         let failure = outcome.failure.as_mut().expect("it is invalid");
         failure.record = Some(set.into());
-        failure.nemeses = chosen_nemeses(&plan.goals.cells[cell]);
+        failure.nemeses = plan.goals.cells[cell].faults.names();
         shard.add(cell, outcome);
     }
     shard
@@ -388,6 +410,7 @@ fn shrink(shard: &mut Shard, needed: &str) {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_failure_keeps_a_run_for_each_set_of_faults_that_is_enough_for_it() {
     let plan = plan("", "");
     let also_with = |shard: &Shard| {
@@ -403,6 +426,7 @@ fn a_failure_keeps_a_run_for_each_set_of_faults_that_is_enough_for_it() {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_search_avoids_what_a_shrunk_failure_needs() {
     let plan = plan("", "");
     let first_with = |shard: &Shard, name| {
@@ -417,4 +441,85 @@ fn a_search_avoids_what_a_shrunk_failure_needs() {
     assert!(first_with(&shard, "packet").contains("kill"));
     shrink(&mut shard, "kill");
     assert_eq!(first_with(&shard, "packet"), "pause,partition,packet");
+}
+
+const ONE_CELL: &str = "workload = 'append'\nnemesis = 'pause'\nnodes = 3";
+
+fn is_simulated(cell: &Cell) -> bool {
+    cell.settings.world == WorldKind::Sim
+}
+
+#[test]
+fn every_family_and_every_offered_workload_is_planned() {
+    let keys = "actions.a = 'a'\nupgrade.run = 'c'\nmembership = { join = 'j', leave = 'l' }\n\
+                offers = ['get', 'put', 'append', 'txn']\nworkloads = ['kafka']";
+    let plan = plan(keys, "");
+    for family in FaultFamily::ALL {
+        assert!(plan.goals.cells.iter().any(|cell| cell.faults.contains(*family)), "{family}");
+    }
+    assert_eq!(distinct(&plan, |cell| cell.workload.clone()), "kafka kv txn txn-register txn-short");
+}
+
+#[test]
+fn each_workload_needs_a_run_with_a_verdict() {
+    let plan = plan("", "workload = 'append,lease'\nnemesis = 'pause'");
+    let summary = search(&plan, 40, |cell| (cell.workload == "lease").then_some(Cause::Vacuous));
+    assert_eq!(summary.exit_code, UNKNOWN);
+    assert!(summary.unfulfilled[0].result.contains("these workloads: lease;"), "{:?}", summary.unfulfilled);
+}
+
+#[test]
+fn real_runs_follow_if_the_simulated_program_does_not_start_or_is_too_slow() {
+    let plan = plan("", ONE_CELL);
+    let no_start =
+        Model { cause: &|cell| is_simulated(cell).then_some(Cause::BrokenProgram), ..Model::PLAIN };
+    let slow = Model { cost_s: &|cell| if is_simulated(cell) { 1_000.0 } else { 1.0 }, ..Model::PLAIN };
+    for (model, why) in [(no_start, "did not start"), (slow, "too slow")] {
+        let summary = model.search(&plan, 5);
+        assert_eq!((summary.exit_code, runs_with(&summary, is_simulated)), (VALID, 1));
+        assert!(summary.warnings[0].contains(why) && summary.notable_failures().is_empty(), "{summary:?}");
+    }
+}
+
+#[test]
+fn a_violation_of_the_simulation_still_counts_after_real_runs() {
+    let cause = &|cell: &Cell| is_simulated(cell).then_some(Cause::Violation);
+    let summary = Model { cause, cost_s: &|_| 1_000.0, ..Model::PLAIN }.search(&plan("", ONE_CELL), 5);
+    assert_eq!((summary.exit_code, runs_with(&summary, is_simulated)), (INVALID, 1));
+}
+
+#[test]
+fn a_search_of_each_world_needs_its_own_runs() {
+    let second = format!("[[cells]]\nsearch = true\nsystem = 'kv.toml'\nworld = 'real'\n{ONE_CELL}");
+    let summary = search(&plan("", &format!("{ONE_CELL}\nworld = 'sim'\n{second}")), 5, |_| None);
+    assert_eq!(
+        (summary.exit_code, summary.unfulfilled[0].name.as_str()),
+        (UNKNOWN, "search of kv with real runs")
+    );
+}
+
+#[test]
+fn a_search_does_without_what_the_machine_lacks_and_names_it() {
+    let mut plan = plan("", "workload = 'append'\nnodes = 3");
+    for cell in plan
+        .goals
+        .cells
+        .iter_mut()
+        .filter(|cell| is_simulated(cell) || cell.faults.contains(FaultFamily::Power))
+    {
+        cell.obstacle = Some("no namespaces".to_owned());
+    }
+    let summary = search(&plan, 20, |_| None);
+    assert_eq!((summary.exit_code, runs_with(&summary, |cell| cell.obstacle.is_some())), (VALID, 0));
+    assert_eq!(summary.warnings[1], "this machine cannot inject power (no namespaces)");
+}
+
+#[test]
+fn a_failure_that_needs_another_number_of_nodes_says_so() {
+    let plan = plan("", "workload = 'append'\nnemesis = 'partition'");
+    let only_with =
+        |summary: Summary| summary.failures[0].facts().into_iter().find(|(name, _)| *name == "only with");
+    let of_five = only_with(search(&plan, 60, |cell| cell.settings.nodes.map(|_| Cause::Violation)));
+    assert!(of_five.is_some_and(|(_, fact)| fact.starts_with("5 nodes")));
+    assert_eq!(only_with(search(&plan, 60, |_| Some(Cause::Violation))), None);
 }

@@ -7,6 +7,7 @@ use record::results::VerdictKind;
 
 use super::{Check, Status, Summary};
 use crate::part::Part;
+use crate::search::Subject;
 
 impl Summary {
     pub(crate) fn judge(&mut self) {
@@ -41,23 +42,37 @@ impl Summary {
     fn conclusion_of(&self, part: &Part) -> Conclusion {
         let planned = part.first_cell(&self.plan).runs.unwrap_or(1);
         let conclusion = self.tally(part).conclusion(planned, part.thresholds());
-        if self.untried_nemeses(part).is_empty() {
-            conclusion
-        } else {
-            conclusion.max(Conclusion::Incomplete)
-        }
+        let Part::Search(search) = part else { return conclusion };
+        let subjects = search.subjects(&self.plan).len();
+        let tested = subjects - search.untested(&self.plan, &self.total).len();
+        let of_subjects = Tally { runs: tested as u64, ..Tally::default() };
+        Conclusion::of_all([conclusion, of_subjects.conclusion(subjects as u64, Thresholds::SERIES)])
     }
 
-    fn untried_nemeses(&self, part: &Part) -> Vec<&str> {
-        match part {
-            Part::Cell(_) => Vec::new(),
-            Part::Search(search) => search.untried_nemeses(&self.plan),
+    /// `these faults: clock, disk`. Empty if `part` is no search, or has tested everything.
+    fn untested(&self, part: &Part) -> String {
+        let Part::Search(search) = part else { return String::new() };
+        let mut faults = Vec::new();
+        let mut workloads = Vec::new();
+        for subject in search.untested(&self.plan, &self.total) {
+            match subject {
+                Subject::Nemesis(nemesis) => faults.push(nemesis.name),
+                Subject::Workload(name) => workloads.push(name),
+            }
         }
+        let lists =
+            [("faults", faults), ("workloads", workloads)].into_iter().filter(|(_, names)| !names.is_empty());
+        Vec::from_iter(lists.map(|(noun, names)| format!("these {noun}: {}", names.join(", "))))
+            .join("; nor ")
     }
 
     fn tally(&self, part: &Part) -> Tally {
         let mut tally = Tally::default();
         part.cells(&self.plan).into_iter().for_each(|cell| tally.merge(self.tally_of_cell(cell)));
+        if let Part::Search(search) = part {
+            tally.invalid +=
+                search.other_world.iter().map(|cell| self.tally_of_cell(*cell).invalid).sum::<u64>();
+        }
         tally
     }
 
@@ -116,13 +131,14 @@ impl Summary {
     pub(crate) fn problem_of(&self, part: &Part) -> Option<String> {
         let Tally { runs, unknown, aborted, .. } = self.tally(part);
         let all = counted(runs, "run");
-        let untried = self.untried_nemeses(part).join(", ");
+        let untried = self.untested(part);
         match self.conclusion_of(part) {
             Conclusion::Valid | Conclusion::Invalid | Conclusion::HarnessFailed => None,
             Conclusion::NothingTested if 0 < runs => Some(format!("each of its {all} tested too little")),
-            Conclusion::NothingTested => Some("it was never run".to_owned()),
+            Conclusion::NothingTested if matches!(part, Part::Search(_)) && self.unfinished.is_empty() => Some("no run ended within the budget; raise `budget`, or see with `tribunal run` what takes the time".to_owned()),
+Conclusion::NothingTested => Some("it was never run".to_owned()),
             Conclusion::Incomplete if !untried.is_empty() => Some(format!(
-                "no run with a verdict had these faults: {untried}; raise `budget`, or narrow `nemesis`"
+                "no run with a verdict had {untried}; raise `budget`, or narrow `nemesis` and `workload`"
             )),
             Conclusion::Aborted if part.counts(&self.plan, &self.total).never_starts() => {
                 Some(format!("it was given up after {all} that did not start"))

@@ -22,7 +22,6 @@ use crate::part::Part;
 use crate::plan::{Cell, Goals};
 use crate::pool::Scheduler;
 use crate::search::choice::{self, Progress};
-use crate::search::chosen_nemeses;
 use crate::search::seeds::Seeds;
 
 /// The assumed cost of a run before the first one has ended.
@@ -46,6 +45,10 @@ pub(super) struct Cells<'a, 'b> {
     runs_max: usize,
     /// How many the machine can sustain, if their timing depends on it.
     capacity: Option<Capacity>,
+    /// Whether no simulated run has ended in time, so that real runs follow.
+    is_stuck: bool,
+    /// How much of the budget was spent before these runs.
+    began: Duration,
     work: &'a mut Work<'b>,
 }
 
@@ -86,16 +89,38 @@ impl<'a, 'b> Cells<'a, 'b> {
         };
         let cells = plan.goals.cells.iter().enumerate();
         let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
-        // Simulated runs come first, with their share of the time; real ones have the rest.
-        let parts = Part::all(plan, &work.shard);
-        let own = parts.iter().filter(|part| part.first_cell(plan).settings.world == world);
-        let own: f64 = own.map(|part| part.weight(plan)).sum();
-        let all: f64 = parts.iter().map(|part| part.weight(plan)).sum();
-        let share = if world == WorldKind::Sim { own / all.max(f64::MIN_POSITIVE) } else { 1.0 };
+        let share = share_of(world, work);
         let is_measured = world == WorldKind::Real && plan.goals.real_runs.is_none();
-        let capacity = (is_measured && 0.0 < own).then(|| Capacity::measured(runs_max));
+        let capacity = (is_measured && 0.0 < weight_of(world, work)).then(|| Capacity::measured(runs_max));
         work.failures.abandon();
-        Self { world, queues, share, under_way: 0, runs_max, capacity, work }
+        Self {
+            world,
+            queues,
+            share,
+            under_way: 0,
+            runs_max,
+            capacity,
+            is_stuck: false,
+            began: work.spent(),
+            work,
+        }
+    }
+
+    /// How long the simulation gets for its first run. `None` if a run has ended, or if some part has no real runs to go on with.
+    fn first_run_timeout(&self) -> Option<Duration> {
+        let Work { plan, shard, .. } = &*self.work;
+        if 0 < shard.runs() {
+            return None;
+        }
+        let mut longest = None;
+        for part in Part::all(plan, shard)
+            .iter()
+            .filter(|part| part.first_cell(plan).settings.world == WorldKind::Sim)
+        {
+            let Part::Search(search) = part else { return None };
+            longest = longest.max(Some(search.first_run_timeout(plan)?));
+        }
+        longest
     }
 
     /// A search shrinks its failures while it goes on.
@@ -132,7 +157,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let Work { plan, shard, .. } = &*self.work;
         let cell = &plan.goals.cells[run.cell];
         let explore = ExploreOptions {
-            known: shard.failures_before(run, &chosen_nemeses(cell)),
+            known: shard.failures_before(run, &cell.faults.names()),
             search: cell.is_of_search.then(|| self.memory_for(cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
             branching_time: branching_time(&plan.goals, cell),
@@ -220,12 +245,16 @@ impl<'a, 'b> Cells<'a, 'b> {
             *new_branches += u64::from(!earlier.contains_key(&kind));
             *branches.entry(kind).or_default() += 1;
         }
-        outcome.failures_mut().for_each(|failure| failure.nemeses = chosen_nemeses(&plan.goals.cells[cell]));
+        outcome.failures_mut().for_each(|failure| failure.nemeses = plan.goals.cells[cell].faults.names());
         runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
         while let Some(outcome) = runs.take() {
             unneeded.extend(shard.add(cell, outcome));
         }
         self.under_way -= 1;
+        // A search that has left the simulation takes its share of the time along.
+        if self.work.plan.goals.has_search() {
+            self.share = share_of(self.world, self.work);
+        }
     }
 
     /// Counts the runs that wait for an earlier one of their cell, which the end of the budget has interrupted.
@@ -262,15 +291,40 @@ impl Scheduler for Cells<'_, '_> {
 
     /// A search keeps its budget. Other campaigns let their last runs end, because each cell needs one.
     fn is_over(&self) -> bool {
-        self.work.plan.goals.has_search() && self.work.limit(1.0) <= self.work.spent()
+        self.is_stuck || (self.work.plan.goals.has_search() && self.work.limit(1.0) <= self.work.spent())
     }
 
     fn tick(&mut self) -> io::Result<()> {
         if let Some(capacity) = &mut self.capacity {
             capacity.decide(self.under_way);
         }
+        if self.world == WorldKind::Sim
+            && self.first_run_timeout().is_some_and(|timeout| timeout < self.work.spent() - self.began)
+        {
+            self.is_stuck = true;
+            self.work.shard.is_simulation_stuck = true;
+        }
         self.work.tick()
     }
+}
+
+/// The share of the budget after which the runs of `world` end. Simulated runs come first, and real runs have the rest.
+fn share_of(world: WorldKind, work: &Work<'_>) -> f64 {
+    match world {
+        WorldKind::Real => 1.0,
+        WorldKind::Sim => {
+            let simulated = weight_of(world, work);
+            simulated / (simulated + weight_of(WorldKind::Real, work)).max(f64::MIN_POSITIVE)
+        }
+    }
+}
+
+/// The weight of the parts that now run in `world`.
+fn weight_of(world: WorldKind, Work { plan, shard, .. }: &Work<'_>) -> f64 {
+    let parts = Part::all(plan, shard).into_iter();
+    parts
+        .filter(|part| part.first_cell(plan).settings.world == world)
+        .fold(0.0, |sum, part| sum + part.weight(plan))
 }
 
 /// A run of a search may stop at a violation that is neither known nor in `shard`. Later runs with it go to their end.

@@ -82,7 +82,7 @@ impl Reducer<'_> {
         Ok(Shrunk {
             record: run.folder.path().to_owned(),
             size: format!("faults {faults}, clients {clients}, operations {}", run.results.ops.invoked),
-            needs: Some(needs(&families, shrunk.end)),
+            needs: Some(needs(&families, &run.results, shrunk.end)),
             nemeses: (!nemeses.is_empty()).then(|| {
                 // A nemesis that the user has named may be only a part of its family.
                 if families.is_subset(nemeses) { families } else { nemeses.clone() }
@@ -161,9 +161,13 @@ impl Reducer<'_> {
 }
 
 /// The `families` of the faults of a smallest run, in words. Unless shrinking has come to its `end`, fewer may be enough.
-fn needs(families: &BTreeSet<String>, end: End) -> String {
+fn needs(families: &BTreeSet<String>, results: &Results, end: End) -> String {
+    let failed_at = results.story.as_ref().and_then(|story| story.at);
+    let follows_final_kill =
+        results.faults.iter().any(|fault| fault.is_final() && Some(fault.begin()) <= failed_at);
     let families = Vec::from_iter(families.iter().map(String::as_str)).join(" and ");
     match (families.as_str(), end) {
+        ("", _) if follows_final_kill => "only the final kill of the primary".to_owned(),
         ("", _) => "no fault".to_owned(),
         (_, End::LocalMinimum) => families,
         (_, End::OutOfTime | End::OutOfTries | End::Interrupted) => format!("at most {families}"),

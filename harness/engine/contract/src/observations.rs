@@ -83,6 +83,8 @@ pub enum PrimaryKill {
     Spared,
     /// Within the limit there was no primary that the system claims it can lose.
     NoneExpendable,
+    /// The key `primary` of the manifest matched no node.
+    NoneKnown,
     /// It was killed, and every object was read again.
     Killed(FinalReads),
 }

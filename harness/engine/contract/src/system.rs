@@ -35,6 +35,9 @@ pub const LIFETIME: &str = "lifetime.json";
 /// The file in the directory of a simulated node that says why its supervisor has ended through no fault of the system.
 pub const SUPERVISOR_ERROR: &str = "supervisor.error";
 
+/// A file beside a run's copy of a manifest with an `upgrade`. If it exists, the nodes have the new version from the start.
+pub const ONLY_NEW_VERSION: &str = "only-new-version";
+
 /// The directory beside those of the nodes with the volumes that they share.
 pub const SHARED_VOLUMES: &str = "shared-volumes";
 
@@ -94,8 +97,8 @@ pub trait System: fmt::Debug + Send + Sync {
     }
 
     /// The shipped workload files whose operations its clients are known to offer, and that `tribunal try` performs unasked.
-    fn offered_workload_files(&self) -> &'static [&'static str] {
-        &[]
+    fn offered_workload_files(&self) -> Vec<&str> {
+        Vec::new()
     }
 
     /// What it promises about its answers, unless the user says otherwise.

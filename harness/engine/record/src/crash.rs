@@ -2,6 +2,9 @@
 
 use histories::plain;
 
+/// Shells report the end by a signal with this code or a greater one.
+pub const SIGNAL_CODE_MIN: u8 = 128;
+
 /// A longer error is cut.
 const CHARS_MAX: usize = 300;
 

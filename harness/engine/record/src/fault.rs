@@ -1,15 +1,19 @@
 //! A fault as it was applied.
 
+pub mod evidence;
 mod text;
 
+use std::sync::LazyLock;
+
 use nemesis_policy::fault::ACTION_PREFIX;
-use nemesis_policy::{Action, DiskFault, Fault, FaultFamily, Impact, NodeLoss};
+use nemesis_policy::{Action, Fault, FaultFamily, Impact, NodeLoss};
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 
 pub use nemesis_policy::Family;
+pub use nemesis_policy::fault::{Answers, DataLoss, Effects, ProcessEffect};
 pub use nemesis_policy::runbook::{Task, UnfinishedTask};
 
 /// The name of the clients in faults.
@@ -86,6 +90,25 @@ impl FaultRecord {
         self.losses.iter().any(|node| !node.loss.is_empty())
     }
 
+    /// What the fault does to its nodes. An unknown name counts as the first fault of its family, and an unknown family has no effect.
+    pub fn effects(&self) -> Effects {
+        static FAULTS: LazyLock<Vec<Fault>> = LazyLock::new(Fault::all);
+        if self.is_thread_stall() {
+            return Fault::Stall(None).effects();
+        }
+        if let Some(action) = &self.action {
+            return action.effects();
+        }
+        let mut of_family = FAULTS.iter().filter(|fault| fault.family().name() == self.family);
+        let named = of_family.clone().find(|fault| fault.name() == self.fault);
+        named.or_else(|| of_family.next()).map_or(Effects::NONE, |fault| fault.effects())
+    }
+
+    /// Whether it was injected as a fault of `family`.
+    pub fn belongs_to(&self, family: FaultFamily) -> bool {
+        self.family == family.name()
+    }
+
     /// Its family. A stall counts as a pause. `None` for an action, an upgrade, and a family that only a later version knows.
     pub fn family(&self) -> Option<Family> {
         if self.is_stall() {
@@ -121,7 +144,7 @@ impl FaultRecord {
 
     /// Whether its nodes are down.
     pub fn is_kill(&self) -> bool {
-        matches!(self.family(), Some(Family::Kill | Family::Power)) || self.is_upgrade()
+        self.effects().is_down()
     }
 
     /// Whether its nodes were shut down, and started with another version.
@@ -136,21 +159,17 @@ impl FaultRecord {
 
     /// Whether it is a disk fault at whose end the nodes lose power.
     pub fn ends_with_power_loss(&self) -> bool {
-        self.is_of(Family::Disk) && !self.is_disk_fault(DiskFault::SlowSync) && !self.stalls_syncs()
+        self.effects().ends_with_power_loss()
     }
 
     /// Whether the syncs of its nodes block while it lasts.
     pub fn stalls_syncs(&self) -> bool {
-        self.is_disk_fault(DiskFault::StalledSync)
+        self.effects().answers == Answers::WithoutSync
     }
 
     /// Whether it has corrupted the stored data of its nodes, which may therefore never serve again.
     pub fn corrupts_data(&self) -> bool {
-        self.is_disk_fault(DiskFault::BitRot) && self.skipped.is_none()
-    }
-
-    fn is_disk_fault(&self, fault: DiskFault) -> bool {
-        self.fault == Fault::Disk(fault).name()
+        self.effects().loss == DataLoss::Permanent && self.skipped.is_none()
     }
 
     /// Whether a branch has paused only one thread of its node.
@@ -194,5 +213,23 @@ pub mod with_actions {
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<FaultRecord>, D::Error> {
         let stored = Vec::<Stored>::deserialize(deserializer)?;
         Ok(stored.into_iter().map(|Stored { fault, action }| FaultRecord { action, ..fault }).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn effects(family: FaultFamily, name: &str) -> Effects {
+        FaultRecord { family: family.to_string(), fault: name.to_owned(), ..FaultRecord::default() }.effects()
+    }
+
+    #[test]
+    fn a_stored_fault_has_the_effects_of_the_fault_with_its_name() {
+        for fault in Fault::all() {
+            assert_eq!(effects(fault.family(), fault.name()), fault.effects(), "{fault}");
+        }
+        assert_eq!(effects(FaultFamily::Kill, FINAL_KILL).process, ProcessEffect::Down);
+        assert_eq!(effects(FaultFamily::Pause, THREAD_STALL).process, ProcessEffect::ThreadStalled);
     }
 }

@@ -1,7 +1,7 @@
 //! What a node printed before it exited by itself.
 
 use record::Moment;
-use record::crash::{error_line, last_words};
+use record::crash::{SIGNAL_CODE_MIN, error_line, last_words};
 use record::results::NodeExit;
 
 use crate::node_log::NodeLog;
@@ -9,9 +9,6 @@ use crate::run::Run;
 
 /// The error is looked for among this many lines that the node logged before its exit.
 const LINES_MAX: usize = 500;
-
-/// Shells report the end by a signal with this code or a greater one.
-const SIGNAL_CODE_MIN: u8 = 128;
 
 impl Run {
     /// The error of a crash, or else the last words of a program that has chosen to exit. After a signal, the last line is arbitrary.

@@ -4,8 +4,9 @@ mod load;
 
 use std::io;
 
+use contract::system::ONLY_NEW_VERSION;
 use jiff::Timestamp;
-use nemesis_policy::Schedule;
+use nemesis_policy::{FaultFamily, Schedule, Selection};
 use record::store::files;
 use record::store::{RunDirectory, Store};
 
@@ -35,6 +36,20 @@ impl Case {
     /// When a file cannot be written.
     pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         test_file::write(&self.test, directory)?;
+        let marker = directory.system().join(ONLY_NEW_VERSION);
+        if self.skips_old_version() {
+            files::write(&marker, "")?;
+        } else if marker.exists() {
+            fs_err::remove_file(marker)?;
+        }
         files::write(&directory.schedule(), self.schedule.to_string())
+    }
+
+    /// Whether the system has two versions and no fault upgrades it. The new version is the one under test, so the run begins with it.
+    pub fn skips_old_version(&self) -> bool {
+        let named: Selection = self.test.nemesis.join(",").parse().unwrap_or_default();
+        let upgrades = named.nemeses().iter().any(|nemesis| nemesis.family == FaultFamily::Upgrade)
+            || self.schedule.families().contains(&FaultFamily::Upgrade);
+        self.test.generator.skips_old_version() && self.test.roster().runbook.upgrade.is_some() && !upgrades
     }
 }

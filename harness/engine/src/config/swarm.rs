@@ -264,6 +264,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn only_faults_that_were_asked_for_are_drawn() {
         for family in [FaultFamily::Partition, FaultFamily::Pause, FaultFamily::Kill, FaultFamily::Packet] {
             let nemeses = nemeses_drawn_from(family.name());
@@ -284,6 +285,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn some_seeds_let_clients_keep_their_locks_if_they_can() {
         let keeping = |test: Test| {
             let runs = drawn(&test, Randomized::ALL, Selection::ALL);

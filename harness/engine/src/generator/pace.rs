@@ -74,6 +74,10 @@ impl Generator for Pace {
         self.inner.final_generator(recovery)
     }
 
+    fn session_check(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
+        self.inner.session_check(recovery)
+    }
+
     fn failure(&self) -> Option<String> {
         self.inner.failure()
     }

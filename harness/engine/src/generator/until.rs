@@ -55,6 +55,10 @@ impl Generator for Until {
         self.inner.final_generator(recovery)
     }
 
+    fn session_check(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
+        self.inner.session_check(recovery)
+    }
+
     fn failure(&self) -> Option<String> {
         self.inner.failure()
     }

@@ -32,8 +32,12 @@ impl GeneratorVersion {
     /// In a fault whose nodes keep their roles, so does the node at which it waits for an event.
     pub const RENAMES_TRIGGERS: Self = Self(6);
 
+    /// The final checks await eventual consistency, the events of open watches and the expiry of every lease. A run without an upgrade has
+    /// the new version. Simulated programs can open every file of `/proc`, and can time a loop.
+    pub const AWAITS_OUTCOMES: Self = Self(7);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::RENAMES_TRIGGERS;
+    pub const CURRENT: Self = Self::AWAITS_OUTCOMES;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
@@ -54,6 +58,14 @@ impl GeneratorVersion {
 
     pub(crate) fn renames_triggers(self) -> bool {
         Self::RENAMES_TRIGGERS <= self
+    }
+
+    pub(crate) fn awaits_outcomes(self) -> bool {
+        Self::AWAITS_OUTCOMES <= self
+    }
+
+    pub(crate) fn skips_old_version(self) -> bool {
+        Self::AWAITS_OUTCOMES <= self
     }
 
     pub(crate) const fn first() -> Self {

@@ -19,7 +19,14 @@ impl Interpreter<'_> {
         if !reads.unread.is_empty() {
             return Ok(());
         }
-        let Some(mut generator) = load.final_generator(self.test.recovery) else { return Ok(()) };
+        if let Some(generator) = load.final_generator(self.test.recovery) {
+            reads.unread.extend(self.run_to_end(generator)?);
+        }
+        Ok(())
+    }
+
+    /// Returns the operation that the system has not answered, if `generator` has given up.
+    pub(super) fn run_to_end(&mut self, mut generator: Box<dyn Generator>) -> io::Result<Option<Key>> {
         let mut done = BTreeSet::new();
         while !self.must_stop() {
             let now = self.now();
@@ -31,8 +38,7 @@ impl Interpreter<'_> {
                 }
             }
             if done.len() as u64 == self.processes.size() {
-                reads.unread.extend(generator.failure().map(|name| Key::from(name.as_str())));
-                return Ok(());
+                return Ok(generator.failure().map(|name| Key::from(name.as_str())));
             }
             let until = self.processes.next_rested().unwrap_or(now + TICK);
             self.wait(until, |invocation, completion| generator.learn(invocation, completion))?;
@@ -40,6 +46,6 @@ impl Interpreter<'_> {
         while self.awaits_clients() {
             self.wait(self.now() + TICK, |_, _| {})?;
         }
-        Ok(())
+        Ok(None)
     }
 }

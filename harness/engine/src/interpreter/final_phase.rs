@@ -37,6 +37,10 @@ impl Interpreter<'_> {
         let must_accept_writes = self.test.execution().has_processes() && self.excuse().is_none();
         let write = if must_accept_writes { definition.last_write } else { None };
         let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
+        if let Some(generator) = load.session_check(self.test.recovery) {
+            // If the system does not answer, the final reads report that.
+            self.run_to_end(generator)?;
+        }
         let keys = std::mem::take(&mut self.touched).keys;
         let reads = match definition.recovered {
             Recovered::Answers(f) => Reads::of(&keys, f),
@@ -45,7 +49,7 @@ impl Interpreter<'_> {
                 self.test.own.as_ref().expect("a test that was checked has the file of its workload").file(),
             ),
         };
-        let mut healed = self.read_all(reads.clone())?;
+        let mut healed = self.read_until_consistent(&reads)?;
         let equal_nodes = self.equal_nodes();
         let silent_nodes =
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
@@ -130,7 +134,7 @@ impl Interpreter<'_> {
         }
     }
 
-    fn sleep(&mut self, span: Duration) {
+    pub(super) fn sleep(&mut self, span: Duration) {
         let until = self.now() + span;
         while self.now() < until && !self.is_interrupted() {
             self.progress.tick(self.phase, self.now(), self.tally, &self.faults);
@@ -226,12 +230,16 @@ impl Interpreter<'_> {
         }
         self.phase = Phase::AfterPrimary;
         if self.faults.kill_primary(&mut self.context, self.test.recovery)? {
-            let mut after_kill = self.read_all(reads)?;
+            let mut after_kill = self.read_until_consistent(&reads)?;
             self.run_final_generator(load, &mut after_kill)?;
             Ok(PrimaryKill::Killed(after_kill))
         } else if self.context.world.interrupted() {
             self.observations.interrupted = true;
             Ok(PrimaryKill::NotReached)
+        } else if self.test.system.manifest().is_some()
+            && self.context.world.cluster().cluster_state().primaries.is_empty()
+        {
+            Ok(PrimaryKill::NoneKnown)
         } else {
             Ok(PrimaryKill::NoneExpendable)
         }
@@ -239,7 +247,7 @@ impl Interpreter<'_> {
 
     /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
     /// recovery time, because some bugs let it answer with an empty state.
-    fn should_retry(&mut self, begin: Duration) -> bool {
+    pub(super) fn should_retry(&mut self, begin: Duration) -> bool {
         let silence = self.since(begin);
         let bound = self.test.recovery;
         silence < bound
@@ -248,7 +256,7 @@ impl Interpreter<'_> {
     }
 
     /// Repeats `reads` until all are answered, at most for the recovery time.
-    fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
+    pub(super) fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
         let begin = self.now();
         while !reads.are_answered() && self.should_retry(begin) {
             self.issue_reads(&mut reads)?;

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use contract::observations::{
-    ExitReason, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask, UnexpectedExit,
+    ExitReason, FinalPhase, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask, UnexpectedExit,
 };
 use histories::checker::availability::{self, Outage, Recovery};
 use histories::checker::progress::Window;
@@ -66,7 +66,12 @@ pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Chec
         .map(|&UnexpectedExit { node, at, .. }| Check::inconclusive(&Inconclusive::OutOfMemory { node, at }));
     let exits = Check::found(Cause::Unavailable, results.exits.iter().map(NodeExit::anomaly));
     let unanswered = unless_busy(unanswered(facts), facts, Cause::Unavailable);
-    killed.into_iter().chain([exits, unanswered]).chain(stuck_task(facts)).collect()
+    killed
+        .into_iter()
+        .chain([exits, unanswered])
+        .chain(stuck_task(facts))
+        .chain(unknown_primary(facts))
+        .collect()
 }
 
 /// After the last fault has ended, the operator completes its tasks. One that has never worked may just have a wrong command,
@@ -84,6 +89,18 @@ fn stuck_task(facts @ Facts { test, observations, .. }: Facts<'_>) -> Option<Che
     } else {
         Check::unknown(Cause::BrokenProgram, format!("{violation}; check the manifest with `tribunal try`"))
     })
+}
+
+/// If clients are served, some node is primary. A manifest that finds none may expect the log lines of another version.
+fn unknown_primary(Facts { observations, .. }: Facts<'_>) -> Option<Check> {
+    let final_phase = &observations.final_phase;
+    let reason = "clients were served, but `primary` in the manifest matched no node; compare it with the logs of the nodes";
+    (matches!(final_phase.primary_killed, PrimaryKill::NoneKnown) && serves_clients(final_phase))
+        .then(|| Check::unknown(Cause::BrokenProgram, reason))
+}
+
+fn serves_clients(final_phase: &FinalPhase) -> bool {
+    final_phase.healed.unread.is_empty() && final_phase.written.is_none_or(|write| write.accepted)
 }
 
 /// A node that the OOM killer has ended is missing from then on, so an outage in such a run says nothing about the system.
@@ -112,7 +129,8 @@ fn unanswered(Facts { test, observations, .. }: Facts<'_>) -> Vec<Missing> {
     }
     let after_kill = match &final_phase.primary_killed {
         PrimaryKill::NotReached | PrimaryKill::Spared => None,
-        PrimaryKill::NoneExpendable => {
+        PrimaryKill::NoneKnown if serves_clients(final_phase) => None,
+        PrimaryKill::NoneKnown | PrimaryKill::NoneExpendable => {
             let end = observations.load + observations.recover;
             Some(Missing::answer(
                 end.saturating_sub(test.recovery),

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use contract::test_commands::{CommandEnd, CommandFailure, CommandKind, CommandLog, CommandRun, TestCommand};
 use histories::{Anomaly, AnomalyKind, plain};
-use nemesis_policy::{Action, Limits};
 use record::fault::FaultRecord;
 use record::results::{
     Cause, Gap, OkCount, OpCounts, OutcomeCounts, Property, PropertyKind, PropertyStatus, Results,
@@ -54,12 +53,7 @@ pub(crate) fn is_blamed(run: &CommandRun, faults: &[FaultRecord]) -> bool {
 
 /// The fault that killed `run`, took its node out of the group, or denied its node a disk, memory or file descriptors.
 fn excuse<'a>(run: &CommandRun, faults: &'a [FaultRecord]) -> Option<&'a FaultRecord> {
-    let ends_programs = |fault: &FaultRecord| match fault.action {
-        Some(Action::Limit { limit, .. }) => Limits::from_iter([limit]).end_programs(),
-        Some(Action::Change(_) | Action::Rejoin { .. }) => true,
-        _ => fault.is_kill() || fault.ends_with_power_loss(),
-    };
-    during(run, faults).find(|fault| fault.nodes.contains(&run.node) && ends_programs(fault))
+    during(run, faults).find(|fault| fault.nodes.contains(&run.node) && fault.effects().may_end_programs())
 }
 
 /// The faults that were active at some time of `run`. One that is still active has no end yet.
@@ -225,7 +219,7 @@ fn injected(Facts { observations, .. }: Facts<'_>) -> impl Iterator<Item = &Faul
 fn is_under_fault(facts @ Facts { test, observations, .. }: Facts<'_>, run: &CommandRun) -> bool {
     injected(facts).any(|fault| {
         let load_end = Moment::after_begin(nanos(observations.load));
-        let end = if stops_system(fault, &test.system.roster.replicas) { load_end } else { fault.end() };
+        let end = if stops_system(fault, &test.system.roster) { load_end } else { fault.end() };
         fault.begin() < run.end && run.begin < end
     })
 }

@@ -2,7 +2,8 @@
 
 use nemesis_policy::fault::ACTION_PREFIX;
 use nemesis_policy::runbook::DescribedAction;
-use nemesis_policy::{Family, FaultFamily, Nemesis, catalogue};
+use nemesis_policy::{FaultFamily, Nemesis, catalogue};
+use record::fault::evidence::{faults_of, why_without_effect};
 use record::fault::{FaultRecord, NoEffect};
 use record::results::Gap;
 use report::wording::CoverageGap;
@@ -56,7 +57,7 @@ fn partial_upgrade(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> 
         return is_requested.then(|| CoverageGap::PartialUpgrade(&old).essential());
     };
     for fault in &injected[first..] {
-        if fault.verified && (fault.is_upgrade() || fault.is_of(Family::Membership)) {
+        if fault.verified && (fault.is_upgrade() || fault.belongs_to(FaultFamily::Membership)) {
             old.retain(|node| !fault.nodes.contains(node));
         }
     }
@@ -85,35 +86,11 @@ fn untriggered(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
 }
 
 fn unused(nemesis: &Nemesis, injected: &[&FaultRecord]) -> Option<Gap> {
-    let own = Vec::from_iter(injected.iter().copied().filter(|fault| belongs_to(fault, nemesis)));
+    let own = faults_of(nemesis, injected);
     if own.is_empty() {
         return Some(CoverageGap::UnusedNemesis(nemesis.name).minor());
     }
     why_without_effect(&own, injected).map(|why| CoverageGap::IneffectiveNemesis(nemesis.name, why).minor())
-}
-
-/// Why none of `faults` has touched the system. `None` if one has, or if there is none.
-///
-/// A power loss without unsynced data does not make up for one at which there was some, unless one of `all` faults has dropped data.
-fn why_without_effect(faults: &[&FaultRecord], all: &[&FaultRecord]) -> Option<NoEffect> {
-    let has_kept_all = all.iter().any(|fault| fault.no_effect == Some(NoEffect::NothingDropped))
-        && !all.iter().any(|fault| fault.has_dropped_data());
-    let why = |fault: &&FaultRecord| {
-        if has_kept_all && fault.is_of(Family::Power) {
-            Some(NoEffect::NothingDropped)
-        } else {
-            fault.no_effect
-        }
-    };
-    faults.iter().map(why).collect::<Option<Vec<_>>>()?.first().copied()
-}
-
-fn belongs_to(fault: &FaultRecord, nemesis: &Nemesis) -> bool {
-    if nemesis.is_family() {
-        fault.family == nemesis.family.name()
-    } else {
-        nemesis.attacks.iter().any(|attack| attack.fault.name() == fault.fault)
-    }
 }
 
 #[cfg(test)]

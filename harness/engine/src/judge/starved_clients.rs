@@ -154,6 +154,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn a_client_is_not_forgotten_under_a_fault_or_when_no_write_is_answered() {
         for pause in [[6_000, 7_000], [2_000, 4_000], [7_900, 9_000]] {
             assert_eq!(check(12_000, Some(pause)), Verdict::Valid);

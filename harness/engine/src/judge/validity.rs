@@ -7,8 +7,8 @@ use histories::History;
 use histories::Verdict;
 use histories::checker::progress::{Progress, Window, WindowSet};
 use histories::history::Time;
-use nemesis_policy::Family;
-use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
+use nemesis_policy::Roster;
+use record::fault::{Answers, FINAL_KILL, FaultRecord, NoEffect};
 use record::results::{Cause, OkCount, Results};
 use record::text::duration::nanos;
 use replication_core::NodeId;
@@ -28,11 +28,10 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
     results.under_fault = ok_counts(&progress);
     let mut verdict = progress.verdict;
     if verdict != Verdict::Valid {
-        let replicas = &test.system.roster.replicas;
         let load_ns = nanos(observations.load);
         let shown_until = |fault: &FaultRecord| {
             let is_done_by_operator = fault.verified && (fault.is_upgrade() || fault.action_name().is_some());
-            if is_done_by_operator || stops_system(fault, replicas) {
+            if is_done_by_operator || stops_system(fault, &test.system.roster) {
                 fault.end_ns.max(load_ns)
             } else {
                 fault.end_ns
@@ -58,14 +57,18 @@ fn windows(observations: &Observations, end_ns: impl Fn(&FaultRecord) -> u64) ->
     WindowSet { name: "faults".to_owned(), windows: windows.collect() }
 }
 
-/// Whether all `replicas` are down, paused or without a working disk, or no majority of them can sync. A node whose syncs stall still
-/// answers its peers, so even a system that would fail over to a single replica has no reason to do so.
-pub(super) fn stops_system(fault: &FaultRecord, replicas: &[NodeId]) -> bool {
-    let unaffected = replicas.iter().filter(|replica| !fault.nodes.contains(replica)).count();
-    if fault.stalls_syncs() {
-        return 2 * unaffected <= replicas.len();
+/// Whether `fault` leaves no replica that can answer, or fewer nodes of another role than the replicas need.
+pub(super) fn stops_system(fault: &FaultRecord, roster: &Roster) -> bool {
+    let affected = |nodes: &[NodeId]| nodes.iter().filter(|node| fault.nodes.contains(node)).count();
+    let lacks_role = roster.layout.roles.iter().any(|role| role.spares < affected(&role.nodes));
+    let replicas = &roster.replicas;
+    match fault.effects().answers {
+        Answers::Yes => false,
+        Answers::IfReachable => lacks_role,
+        // The nodes still answer their peers, so even a system that would fail over to a single replica has no reason to do so.
+        Answers::WithoutSync => lacks_role || replicas.len() <= 2 * affected(replicas),
+        Answers::No => lacks_role || affected(replicas) == replicas.len(),
     }
-    unaffected == 0 && (fault.is_kill() || fault.ends_with_power_loss() || fault.is_of(Family::Pause))
 }
 
 /// If every fault was skipped, the run shows nothing about them.
@@ -110,7 +113,7 @@ mod tests {
             nodes: first(affected),
             ..FaultRecord::default()
         };
-        stops_system(&fault, &first(replicas))
+        stops_system(&fault, &crate::fixtures::test("vr").system.roster(replicas))
     }
 
     #[test]
@@ -124,5 +127,23 @@ mod tests {
     fn a_pause_stops_a_system_only_if_no_replica_is_left() {
         assert!(stops("pause", "pause", 2, 2));
         assert!(!stops("pause", "pause", 1, 2) && !stops("pause", "pause", 2, 3));
+    }
+
+    #[test]
+    fn an_application_is_stopped_while_its_only_database_is_down_or_cut_off() {
+        let nodes = vec![NodeId::replica(9)];
+        let mut roster = crate::fixtures::test("vr").roster();
+        roster.layout.roles.push(nemesis_policy::layout::Role {
+            name: "db".to_owned(),
+            nodes: nodes.clone(),
+            spares: 0,
+        });
+        let stops = |family: &str| {
+            stops_system(
+                &FaultRecord { family: family.to_owned(), nodes: nodes.clone(), ..FaultRecord::default() },
+                &roster,
+            )
+        };
+        assert_eq!(["kill", "partition", "clock"].map(stops), [true, true, false]);
     }
 }

@@ -391,9 +391,9 @@ fn a_prefix_repeats_the_run_up_to_a_fault_and_lets_the_active_one_end_as_it_did(
     results.durations_ms.load = 10_000.0;
     let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
     let evidence = Evidence { results: &results, failure: &failure };
-    assert_eq!(real::prefixes::cuts(evidence), [5, 3, 7, 2, 4, 6, 8].map(FaultId));
+    assert_eq!(of_processes::prefixes::cuts(evidence), [5, 3, 7, 2, 4, 6, 8].map(FaultId));
 
-    let prefix = real::prefixes::before(&case, evidence, FaultId(3), 7).unwrap();
+    let prefix = of_processes::prefixes::before(&case, evidence, FaultId(3), 7).unwrap();
     let [at, end, until] = [3_000, 3_500, 5_500].map(Duration::from_millis);
     let branch = Branch::without_new_faults(at, 7, [(FaultId(2), end)].into(), until);
     assert_eq!(prefix, Case { schedule: case.schedule.clone().with_branch(branch), ..case });

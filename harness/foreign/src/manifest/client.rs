@@ -122,11 +122,13 @@ impl Manifest {
         self.offers.clone().or_else(|| self.builtin_client().map(Builtin::functions))
     }
 
-    /// The shipped workload files that a built-in client runs, unless the manifest limits it with `offers`.
-    pub(crate) const fn offered_workload_files(&self) -> &'static [&'static str] {
-        match (self.builtin_client(), &self.offers) {
-            (Some(Builtin::Etcd(_)), None) => &["watch", "lease"],
-            _ => &[],
+    /// The shipped workload files that the client runs: the `workloads` of the manifest, or else those that a built-in client surely can.
+    pub(crate) fn offered_workload_files(&self) -> Vec<&str> {
+        match (&self.workloads, self.builtin_client(), &self.offers) {
+            (Some(named), ..) => named.iter().map(String::as_str).collect(),
+            (None, Some(Builtin::Etcd(_)), None) => vec!["watch", "lease"],
+            (None, Some(Builtin::Http(http)), None) => http.workload_files(),
+            (None, ..) => Vec::new(),
         }
     }
 

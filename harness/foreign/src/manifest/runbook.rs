@@ -145,6 +145,14 @@ impl Manifest {
         }
     }
 
+    /// Lets the nodes begin with the new version, by exchanging the two. No upgrade follows.
+    pub(crate) fn skip_old_version(&mut self) {
+        for new in &mut self.upgraded_services {
+            let old = self.services.iter_mut().find(|old| old.name == new.name);
+            std::mem::swap(old.expect("each new service replaces an old one"), new);
+        }
+    }
+
     /// The first of these keys that is not allowed, and a sentence that says why.
     pub(super) fn first_invalid_procedure(&self) -> Option<(&'static str, String)> {
         if let Some(error) = self.actions.values().find_map(|entry| self.place(entry).err()) {

@@ -15,6 +15,7 @@ use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
 
 use super::assertions::Assertions;
+use super::sanitizer::SanitizerReport;
 use super::wakeup::{Woken, Written};
 use crate::event::{Event, EventLog, REPORTS_MAX, machine_ns};
 use crate::manifest::{Primary, Service};
@@ -94,6 +95,7 @@ struct Cursor {
 struct Reader<'a> {
     service: &'a Service,
     alarms: usize,
+    sanitizer: SanitizerReport,
     reports: usize,
 }
 
@@ -256,7 +258,7 @@ impl Stream {
 
 impl<'a> Reader<'a> {
     const fn new(service: &'a Service) -> Self {
-        Self { service, alarms: 0, reports: 0 }
+        Self { service, alarms: 0, sanitizer: SanitizerReport::new(), reports: 0 }
     }
 
     /// The events of complete `lines` that were printed at once, with their values.
@@ -289,10 +291,13 @@ impl<'a> Reader<'a> {
             let seen = self.service.must_log.iter().filter(|pattern| line.matches(pattern));
             events.extend(seen.map(|pattern| Event::Logged(pattern.0.to_string())));
             let is_kept = index < SAID_LINES_MAX || lines.len() - index <= SAID_LINES_MAX;
-            if self.service.alarms.iter().any(|alarm| line.matches(alarm)) {
+            let is_alarm = self.service.alarms.iter().any(|alarm| line.matches(alarm));
+            let alarm =
+                if is_alarm { Some(line.visible().to_owned()) } else { self.sanitizer.read(line.visible()) };
+            if let Some(alarm) = alarm {
                 if self.alarms < alarms_max {
                     self.alarms += 1;
-                    events.push(Event::Alarm(line.visible().chars().take(ALARM_CHARS_MAX).collect()));
+                    events.push(Event::Alarm(alarm.chars().take(ALARM_CHARS_MAX).collect()));
                 }
             } else if is_kept && !line.visible().trim().is_empty() {
                 events.push(Event::Said(shortened(line.visible())));

@@ -149,7 +149,9 @@ impl Selection {
                 }
                 Some(_) | None => BTreeMap::new(),
             };
-            Goals { recorded_cases, ..file.goals(registry).map_err(CliError::arguments)? }
+            let mut goals = Goals { recorded_cases, ..file.goals(registry).map_err(CliError::arguments)? };
+            file.fit_to_machine(&mut goals, registry)?;
+            goals
         };
         goals.budget = self.budget.or(goals.budget);
         goals.fail_fast = self.fail_fast.or(goals.fail_fast);

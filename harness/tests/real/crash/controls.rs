@@ -8,22 +8,22 @@ use crate::suite::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("crash_has_no_verdict_if_the_check_cannot_fail", || with_fuse(blind_checks)),
-    Test::short("crash_has_no_verdict_on_data_outside_of_its_directory", || with_fuse(data_outside)),
-    Test::short("crash_warns_of_a_part_of_the_data_outside_of_its_directory", || with_fuse(half_outside)),
+    Test::long("crash_has_no_verdict_on_data_outside_of_its_directory", || with_fuse(data_outside)),
+    Test::long("crash_warns_of_a_part_of_the_data_outside_of_its_directory", || with_fuse(half_outside)),
     Test::short("crash_has_no_verdict_if_nearly_all_crash_points_are_skipped", || {
         with_fuse(nearly_all_skipped)
     }),
-    Test::short("crash_has_no_verdict_if_each_of_several_processes_buffers", || {
+    Test::long("crash_has_no_verdict_if_each_of_several_processes_buffers", || {
         with_fuse(buffering_processes)
     }),
-    Test::short("crash_describes_one_state_in_its_headline_sentences_and_trace", || with_fuse(one_state)),
+    Test::long("crash_describes_one_state_in_its_headline_sentences_and_trace", || with_fuse(one_state)),
     Test::long("crash_counts_equal_lines_or_warns_that_it_cannot", || with_fuse(equal_lines)),
     Test::long("crash_tells_a_stale_value_from_the_next_one", || with_fuse(alternating_values)),
     Test::short("crash_finds_a_key_without_its_value", || with_fuse(empty_value)),
     Test::long("crash_tells_one_commit_from_buffered_output", || with_fuse(one_commit)),
     Test::long("crash_keeps_what_was_there_before_a_silent_workload", || with_fuse(silent_workloads)),
     Test::long("crash_reports_a_loss_without_any_crash", || with_fuse(loss_at_exit)),
-    Test::short("crash_begins_by_losing_everything_after_the_last_line", || with_fuse(first_state)),
+    Test::long("crash_begins_by_losing_everything_after_the_last_line", || with_fuse(first_state)),
     Test::long("crash_finds_other_failures_although_the_check_hangs", || with_fuse(hang_and_loss)),
     Test::long("crash_loses_a_large_write_in_groups", || with_fuse(large_write)),
 ];

@@ -9,11 +9,11 @@ use crate::suite::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
     Test::short("crash_leads_with_the_lost_operation_and_marks_it", || with_fuse(lost_operation)),
-    Test::short("crash_tries_ext4_before_it_says_that_ext4_is_safe", || with_fuse(ext4_claims)),
-    Test::short("crash_writes_a_script_that_fails_until_the_check_passes", || with_fuse(repeat_script)),
-    Test::short("crash_quotes_the_error_of_the_check", || with_fuse(error_message)),
-    Test::short("crash_keeps_links_and_times_of_the_initial_directory", || with_fuse(initial)),
-    Test::short("crash_shows_the_check_a_temporary_directory_that_has_mounts", || with_fuse(mount_in_tmp)),
+    Test::long("crash_tries_ext4_before_it_says_that_ext4_is_safe", || with_fuse(ext4_claims)),
+    Test::long("crash_writes_a_script_that_fails_until_the_check_passes", || with_fuse(repeat_script)),
+    Test::long("crash_quotes_the_error_of_the_check", || with_fuse(error_message)),
+    Test::long("crash_keeps_links_and_times_of_the_initial_directory", || with_fuse(initial)),
+    Test::long("crash_shows_the_check_a_temporary_directory_that_has_mounts", || with_fuse(mount_in_tmp)),
 ];
 
 fn lost_operation(workdir: &Workdir) {

@@ -121,6 +121,9 @@ pub(crate) struct Shared {
     pub(crate) variable_under_test: Option<&'static str>,
     pub(crate) cpus_of_go: u8,
     pub(crate) loads_jvm_agent: bool,
+    pub(crate) has_complete_procfs: bool,
+    /// By how much reads of the clock are slower once a thread has made many without a stop.
+    pub(crate) late_read_delay_ns: u64,
 }
 
 pub(crate) struct Host {

@@ -95,6 +95,8 @@ impl Simulation {
                 variable_under_test: None,
                 cpus_of_go: 1,
                 loads_jvm_agent: false,
+                has_complete_procfs: false,
+                late_read_delay_ns: 0,
             },
             watched_senders: BTreeSet::new(),
             interrupted: Arc::clone(&config.interrupted),

@@ -32,6 +32,7 @@ pub(crate) const PAGE_ADDRESS: u64 = IMAGE_ADDRESS + PAGE_BYTES as u64;
 pub(crate) const MONOTONIC: usize = 0;
 pub(crate) const TIME_OF_DAY_OFFSET: usize = 1;
 pub(crate) const READS_LEFT: usize = 2;
+pub(crate) const LATE_READ_DELAY: usize = 3;
 const SCRATCH: usize = 8;
 const SCRATCH_WORDS: usize = 64;
 pub(crate) const FIRST_FREE_WORD: usize = SCRATCH + SCRATCH_WORDS;
@@ -48,6 +49,10 @@ pub(crate) const SCRIPT_ADDRESS: u64 = SYSCALL_ADDRESS + SYSCALL_INSTRUCTION.len
 /// How long a read of the clock takes.
 pub(crate) const READ_NS: u64 = 50;
 const READS_BETWEEN_CALLS: u64 = 100;
+
+/// Once only so many reads are left before a system call, a thread is probably timing a computation, which takes no virtual time.
+pub(crate) const LATE_READS: u64 = 76;
+pub(crate) const LATE_READ_DELAY_NS: u64 = 2_000;
 
 const SONAME: &str = "linux-vdso.so.1";
 
@@ -108,11 +113,12 @@ impl Vdso {
     }
 
     /// Sets the clocks before a thread runs.
-    pub(crate) fn publish(&mut self, monotonic: Duration, time_of_day: Duration) {
+    pub(crate) fn publish(&mut self, monotonic: Duration, time_of_day: Duration, late_read_delay_ns: u64) {
         self.published_ns = nanos(monotonic);
         let words = self.page.words();
         words[MONOTONIC].store(self.published_ns, Relaxed);
         words[TIME_OF_DAY_OFFSET].store(nanos(time_of_day).wrapping_sub(self.published_ns), Relaxed);
+        words[LATE_READ_DELAY].store(late_read_delay_ns, Relaxed);
         words[READS_LEFT].store(READS_BETWEEN_CALLS, Relaxed);
     }
 
@@ -120,7 +126,7 @@ impl Vdso {
     pub(crate) fn advance(&self) -> Duration {
         let advance = self.page.words()[MONOTONIC].load(Relaxed).saturating_sub(self.published_ns);
         // A program can write anything to the page.
-        Duration::from_nanos(advance.min(READS_BETWEEN_CALLS * READ_NS))
+        Duration::from_nanos(advance.min(READS_BETWEEN_CALLS * READ_NS + LATE_READS * LATE_READ_DELAY_NS))
     }
 
     /// The first word at [`SCRATCH_ADDRESS`].

@@ -48,6 +48,7 @@ pub(crate) struct Simulator {
 pub(crate) struct StartSettings {
     test: Test,
     disks: Disks,
+    skips_old_version: bool,
 }
 
 /// A simulation that has ended.
@@ -62,7 +63,7 @@ pub(crate) struct Simulated {
 }
 
 impl StartSettings {
-    pub(crate) fn of(Case { test, schedule }: &Case) -> Self {
+    pub(crate) fn of(case @ Case { test, schedule }: &Case) -> Self {
         let usual = Test::new(test.system.clone(), test.workload, test.world);
         // Only a disk reports what happens to files, and stamps them with the time of their node.
         let needs_disks = !test.nemesis.is_empty()
@@ -70,6 +71,7 @@ impl StartSettings {
             || schedule.needs_disks()
             || schedule.needs_clocks();
         Self {
+            skips_old_version: case.skips_old_version(),
             test: Test {
                 seed: test.start_seed(),
                 // Where the system came from is nothing that a program may see.
@@ -98,7 +100,7 @@ impl Simulated {
 impl Simulator {
     /// Creates the hosts of `case`, on which nothing runs yet.
     pub(crate) fn new(case: &Case, progress: SimulationProgress) -> io::Result<Self> {
-        let StartSettings { test, disks } = StartSettings::of(case);
+        let StartSettings { test, disks, .. } = StartSettings::of(case);
         let line = progress.clone();
         let config = TracedConfig {
             cluster_config: test.cluster_config(),
@@ -115,6 +117,10 @@ impl Simulator {
         }
         if GeneratorVersion::STALLS <= test.generator {
             world.simulation().load_jvm_agent();
+        }
+        if GeneratorVersion::AWAITS_OUTCOMES <= test.generator {
+            world.simulation().complete_procfs();
+            world.simulation().slow_down_timing_loops();
         }
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));

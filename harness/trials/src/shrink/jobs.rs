@@ -11,7 +11,7 @@ use record::aggregate::symptoms::Symptoms;
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store, layout};
 
-use crate::search::Search;
+use crate::search::RunnerCache;
 use crate::{Case, Registry, RunOptions, StoredRun, executor};
 
 /// The longest wait for a run, after which the caller can start another one or give up.
@@ -19,7 +19,7 @@ const WAIT_MAX: Duration = Duration::from_millis(20);
 
 thread_local! {
     /// A simulation belongs to the thread that traces it, whereas [`Jobs`] can move to another.
-    static RUNNER: RefCell<Search> = RefCell::default();
+    static RUNNER: RefCell<RunnerCache> = RefCell::default();
 }
 
 /// The runs of processes that are in progress. They are cancelled and removed when this is dropped.

@@ -47,7 +47,7 @@ fn mixed(number: u64) -> u64 {
 impl Failure {
     /// Whether programs exit because of it, or must be restarted to drop their in-memory state.
     pub fn ends_programs(self) -> bool {
-        !matches!(self, Self::SlowSync { .. } | Self::StalledSync)
+        self.fault().effects().restarts_node()
     }
 
     /// How much longer a sync takes, once it is not stalled.

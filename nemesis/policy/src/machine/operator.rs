@@ -56,8 +56,10 @@ struct OpenTask {
     fault: Option<FaultId>,
     /// The members without a fault at its beginning. `None` until the operator has seen them.
     sound: Option<BTreeSet<NodeId>>,
-    /// Whether a fault has hit one of those before its first failure. A wrong command fails without that.
+    /// Whether a fault has hit one of the `sound` members during the task.
     was_interrupted: bool,
+    /// Whether the node was killed during the task's first attempt.
+    was_killed: bool,
     failure: Option<String>,
 }
 
@@ -121,6 +123,11 @@ impl Operator {
                 self.changes.insert(id, action.clone());
                 self.awaited.insert(id, action.clone());
                 self.to_wipe.extend(wiped_node(action));
+            }
+            Action::Kill(ref nodes) | Action::Stop(ref nodes) | Action::LosePower { ref nodes, .. } => {
+                for open in self.tasks.values_mut().filter(|open| open.failure.is_none()) {
+                    open.was_killed |= nodes.contains(&open.node);
+                }
             }
             _ => {}
         }
@@ -220,14 +227,19 @@ impl Operator {
     }
 
     fn unfinished(&self) -> Option<UnfinishedTask> {
-        let Some(OpenTask { node, task, failure, was_interrupted, .. }) = self.tasks.values().next() else {
+        let Some(OpenTask { node, task, failure, was_interrupted, was_killed, .. }) =
+            self.tasks.values().next()
+        else {
             let node = self.step.map(Step::node).or_else(|| Some(self.next_change()?.0))?;
             let failure = Some("the other members were not ready".to_owned());
             return Some(UnfinishedTask { node, task: Task::Leave, failure, blames_system: false });
         };
         let blames_system = match task {
             Task::Run(_) | Task::Undo(_) => false,
-            Task::Join | Task::Leave => *was_interrupted || self.proven.contains(task),
+            // A command that has failed each time may be mistyped, unless a kill has cut its first attempt short.
+            Task::Join | Task::Leave => {
+                self.proven.contains(task) || *was_killed || (*was_interrupted && failure.is_none())
+            }
             Task::Restart => true,
         };
         Some(UnfinishedTask { node: *node, task: *task, failure: failure.clone(), blames_system })
@@ -392,8 +404,18 @@ impl Operator {
     fn order(&mut self, node: NodeId, task: Task, fault: Option<FaultId>) {
         self.last_id.0 += 1;
         let id = self.last_id;
-        self.tasks
-            .insert(id, OpenTask { node, task, fault, sound: None, was_interrupted: false, failure: None });
+        self.tasks.insert(
+            id,
+            OpenTask {
+                node,
+                task,
+                fault,
+                sound: None,
+                was_interrupted: false,
+                was_killed: false,
+                failure: None,
+            },
+        );
         self.instructions.push(Instruction::Send(node, Order::Perform { id, task }));
     }
 }

@@ -440,13 +440,14 @@ fn window(time_limit: Duration) -> Range<Duration> {
 
 /// The nodes that are started again when `action` is undone.
 fn restarted_after(action: Action) -> Option<BTreeSet<NodeId>> {
+    let restarts = action.effects().restarts_node();
     match action {
         Action::Kill(nodes)
         | Action::Stop(nodes)
         | Action::Install { nodes, .. }
-        | Action::LosePower { nodes, .. } => Some(nodes),
-        Action::FailDisk { nodes, failure } => failure.ends_programs().then_some(nodes),
-        Action::Limit { nodes, limit } => limit.needs_new_start().then_some(nodes),
+        | Action::LosePower { nodes, .. }
+        | Action::FailDisk { nodes, .. }
+        | Action::Limit { nodes, .. } => restarts.then_some(nodes),
         Action::Cut(_)
         | Action::Pause(_)
         | Action::Freeze { .. }

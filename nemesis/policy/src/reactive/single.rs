@@ -7,7 +7,7 @@ use replication_core::NodeId;
 
 use super::operations;
 use super::script::{Injected, Script};
-use crate::fault::{DiskFault, Fault, FaultFamily, Shape};
+use crate::fault::{Answers, DataLoss, Fault, FaultFamily, Shape};
 use crate::profile::{LAG, Nemesis};
 use crate::schedule::DrawError;
 use crate::shuffle_bag::ShuffleBag;
@@ -202,7 +202,7 @@ fn in_other_role(script: &Script, fault: Fault, target: &Target) -> Option<Targe
 fn by_role(script: &Script, fault: Fault, target: Target) -> Target {
     let is_random =
         matches!(target, Target::One | Target::Minority | Target::Majority | Target::MinorityThird);
-    if fault == Fault::Disk(DiskFault::BitRot) {
+    if fault.effects().loss == DataLoss::Permanent {
         // Its nodes must stay the same, whatever their roles are.
         return target;
     }
@@ -218,13 +218,13 @@ fn by_role(script: &Script, fault: Fault, target: Target) -> Target {
 /// Waits until the system has replaced a primary that the fault has removed, or has had the time to notice another fault.
 pub(super) async fn await_reaction(script: &Script, fault: Fault, injected: &Injected) {
     let nodes = Vec::from_iter(injected.nodes.iter().copied());
-    let removes_nodes = matches!(fault.family(), FaultFamily::Pause | FaultFamily::Kill | FaultFamily::Power)
+    let removes_nodes = (fault.effects().stops_node() && !fault.family().is_of_operator())
         || matches!(fault, Fault::Partition(Shape::One | Shape::Primaries));
     let hits_primary = script.primary().is_some_and(|primary| nodes.contains(&primary));
     let leaves_quorum = nodes.len() <= script.config().roster.spares;
     let has_new_primary = if removes_nodes && hits_primary && leaves_quorum && script.can_fail_over() {
         script.failover(&nodes).await.is_some()
-    } else if nodes == [script.config().roster.clients] || fault == Fault::Disk(DiskFault::StalledSync) {
+    } else if nodes == [script.config().roster.clients] || fault.effects().answers == Answers::WithoutSync {
         // Leases of clients last longer than a failover.
         script.sleep(script.scaled(script.config().detector, 4.0..=8.0)).await;
         false

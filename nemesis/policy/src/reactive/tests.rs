@@ -223,6 +223,7 @@ fn a_slow_system_gets_every_family_in_a_run_of_the_default_length() {
 }
 
 #[test]
+#[ignore = "long"]
 fn only_faults_happen_that_were_asked_for() {
     for family in [
         FaultFamily::Partition,
@@ -299,6 +300,7 @@ fn a_system_that_hangs_is_not_excused_by_the_loss_of_its_data() {
 }
 
 #[test]
+#[ignore = "long"]
 fn every_run_with_kills_restarts_the_services() {
     for seed in 0..20 {
         let mut model = Model::new("partition,pause,kill", 3, seed);

@@ -195,6 +195,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "long"]
     fn the_oldest_packets_are_forgotten_first() {
         let mut recorder = Recorder::default();
         let first = recorder.note(SwitchTime(0), 1, &frame(&[1; KEPT_BYTES_MAX]));

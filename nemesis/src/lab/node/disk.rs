@@ -57,9 +57,11 @@ pub(crate) struct NodeDisk {
 }
 
 impl NodeDisk {
-    /// Mounts the disk over these directories.
+    /// Mounts the disk over these directories: a node's data, and the parent of its private directories.
     pub(crate) fn mount(directories: &[PathBuf]) -> io::Result<Self> {
-        Ok(Self { disk: Disk::mount(directories, BYTES_MAX)?, failures: Vec::new(), earlier: None })
+        let disk = Disk::mount(directories, BYTES_MAX)?;
+        disk.show_second_directory_as_root();
+        Ok(Self { disk, failures: Vec::new(), earlier: None })
     }
 
     /// One of the directories that it covers.

@@ -13,6 +13,7 @@ use crate::aggregate::failure::Failure;
 use crate::aggregate::signature::Signature;
 use crate::aggregate::symptoms::Symptoms;
 use crate::aggregate::tally::{Tally, counts_in_branch};
+use crate::fault::evidence::effective_nemeses;
 use crate::results::{Cause, Property, Results, Undecided, VerdictKind};
 
 /// The result of a run.
@@ -23,6 +24,9 @@ pub struct Outcome {
     pub operations: u64,
     /// Number of faults that were injected.
     pub faults: u64,
+    /// The nemeses whose faults have touched the system.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub effective_nemeses: BTreeSet<String>,
     /// Number of further runs that branched from it.
     #[serde(default)]
     pub branches: u64,
@@ -112,6 +116,7 @@ impl Outcome {
             verdict: results.verdict,
             operations: results.ops.invoked,
             faults: results.injected().count() as u64,
+            effective_nemeses: effective_nemeses(results),
             branches: 0,
             branch_outcomes: Vec::new(),
             branch_kinds: Vec::new(),
@@ -156,6 +161,7 @@ impl Outcome {
             verdict,
             operations: 0,
             faults: 0,
+            effective_nemeses: BTreeSet::new(),
             branches: 0,
             branch_outcomes: Vec::new(),
             branch_kinds: Vec::new(),

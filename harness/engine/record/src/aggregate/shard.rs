@@ -37,6 +37,9 @@ pub struct Shard {
     /// Whether `fail-fast` has ended its runs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_cut_short: bool,
+    /// Whether its searches have given up waiting for their first simulated run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_simulation_stuck: bool,
     /// What it is a shard of. Earlier versions did not write that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
@@ -74,6 +77,9 @@ pub struct Counts {
     pub invalid: u64,
     pub operations: u64,
     pub faults: u64,
+    /// By the name of the nemesis. `None` before the first run, and in the files of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub injections: Option<BTreeMap<String, Injections>>,
     /// Further runs that branched from these.
     #[serde(default)]
     pub branches: u64,
@@ -98,6 +104,14 @@ pub struct Counts {
     /// For each of those, the number of runs that have exercised it, by themselves or in a branch.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reached: BTreeMap<String, u64>,
+}
+
+/// The runs in which the faults of a nemesis have touched the system.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Injections {
+    pub runs: u64,
+    /// How many of those runs were valid or invalid.
+    pub with_verdict: u64,
 }
 
 /// What became of the branches that were not valid.
@@ -177,6 +191,7 @@ impl Shard {
         self.seconds = self.seconds.max(other.seconds);
         self.finished &= other.finished;
         self.is_cut_short |= other.is_cut_short;
+        self.is_simulation_stuck |= other.is_simulation_stuck;
         self.unreached.extend(other.unreached);
     }
 }
@@ -195,6 +210,9 @@ impl Counts {
         }
         self.operations += outcome.operations;
         self.faults += outcome.faults;
+        let one =
+            Injections { runs: 1, with_verdict: u64::from(outcome.worst_verdict() != VerdictKind::Unknown) };
+        self.add_injections(outcome.effective_nemeses.iter().map(|name| (name, &one)));
         self.endings.merge(outcome.tally());
         self.not_started += u64::from(outcome.has_not_started());
         self.branches += outcome.branches;
@@ -215,6 +233,15 @@ impl Counts {
     /// Whether further runs would be a waste of time, because several have failed before their first operation and none got further.
     pub const fn never_starts(&self) -> bool {
         Self::FAILED_STARTS_MAX <= self.runs && self.not_started == self.runs
+    }
+
+    fn add_injections<'a>(&mut self, injections: impl Iterator<Item = (&'a String, &'a Injections)>) {
+        let all = self.injections.get_or_insert_default();
+        for (name, more) in injections {
+            let sum = all.entry(name.clone()).or_default();
+            sum.runs += more.runs;
+            sum.with_verdict += more.with_verdict;
+        }
     }
 
     fn add_exercised(&mut self, exercised: &BTreeSet<String>) {
@@ -245,6 +272,9 @@ impl Counts {
         self.invalid += other.invalid;
         self.operations += other.operations;
         self.faults += other.faults;
+        if let Some(injections) = &other.injections {
+            self.add_injections(injections.iter());
+        }
         self.endings.merge(other.endings);
         self.not_started += other.not_started;
         self.branches += other.branches;

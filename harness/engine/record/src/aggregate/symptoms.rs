@@ -121,12 +121,19 @@ fn details(results: &Results) -> Vec<AnomalyDetail> {
 fn of_exit(exit: &NodeExit) -> AnomalyDetail {
     let status =
         if exit.status.starts_with("exit status") { exit.status.clone() } else { wording(&exit.status) };
-    let mut described = AnomalyDetail::of(&exit.anomaly(), status);
+    let mut described = AnomalyDetail::of(&exit.anomaly(), exit_detail(status, exit.message.as_deref()));
     if let Some(message) = &exit.message {
-        described.detail += &format!("{BEFORE_MESSAGE}{}", wording(message));
         described.sentence += &format!("; it ended with \"{}\"", plain(message));
     }
     described
+}
+
+/// What tells an exit with this `status` and `message` from other exits.
+pub fn exit_detail(status: String, message: Option<&str>) -> String {
+    match message {
+        Some(message) => format!("{status}{BEFORE_MESSAGE}{}", wording(message)),
+        None => status,
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Who was primary while the operations that prove a finding took place.
 
 use record::Moment;
-use record::fault::Family;
+use record::fault::FaultRecord;
 use record::story::EvidenceSource;
 
 use super::findings::Found;
@@ -47,8 +47,7 @@ pub(super) fn describe(run: &Run, Found { finding, loss, .. }: &Found) -> Option
 /// The times between `from` and `to` in which the node of `log` considered itself primary and was alive.
 fn terms<'a>(run: &Run, log: &'a NodeLog, from: Moment, to: Moment) -> Vec<LeaderTerm<'a>> {
     let term = |from| LeaderTerm { node: &log.name, from, until: String::new() };
-    let is_up =
-        [Family::Kill, Family::Power].into_iter().all(|family| since(run, &log.name, family, from).is_none());
+    let is_up = since(run, &log.name, FaultRecord::is_kill, from).is_none();
     let mut past = Vec::new();
     let mut current = (is_up && log.leads(from)).then(|| term(None));
     for (at, change) in changes(run, log).into_iter().filter(|(at, _)| from < *at && *at <= to) {

@@ -51,11 +51,7 @@ fn last_events(log: &NodeLog, at: Moment) -> Vec<String> {
 
 /// The nodes that considered themselves primary or leader at `at`, and could answer.
 pub(crate) fn primaries(run: &Run, at: Moment) -> Vec<&str> {
-    let is_up = |node: &&str| {
-        [Family::Kill, Family::Power, Family::Pause]
-            .into_iter()
-            .all(|family| since(run, node, family, at).is_none())
-    };
+    let is_up = |node: &&str| since(run, node, |fault| fault.effects().stops_node(), at).is_none();
     run.logs.iter().filter(|log| log.leads(at)).map(|log| log.name.as_str()).filter(is_up).collect()
 }
 
@@ -69,7 +65,7 @@ pub(crate) fn active(run: &Run, at: Moment) -> impl Iterator<Item = String> {
 }
 
 fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
-    let on = |family: Family| since(run, &log.name, family, at);
+    let on = |family: Family| since(run, &log.name, |fault| fault.is_of(family), at);
     if let Some(since) = on(Family::Kill) {
         return format!("down since it was killed at {since}");
     }
@@ -96,8 +92,13 @@ fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
 }
 
 /// Since when faults of this family have hit `node` without a break, if one does at `at`.
-pub(super) fn since(run: &Run, node: &str, family: Family, at: Moment) -> Option<Moment> {
-    let hits = |fault: &&FaultRecord| fault.is_of(family) && fault.hits(node);
+pub(super) fn since(
+    run: &Run,
+    node: &str,
+    counts: impl Fn(&FaultRecord) -> bool,
+    at: Moment,
+) -> Option<Moment> {
+    let hits = |fault: &&FaultRecord| counts(fault) && fault.hits(node);
     let on_at = |moment: Moment| {
         let faults = run.results.applied_faults().filter(hits);
         faults.filter(|fault| fault.is_on(moment)).map(FaultRecord::begin).min()

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use record::Moment;
-use record::fault::{Family, FaultRecord};
+use record::fault::{Answers, Effects, FaultRecord};
 use record::story::EvidenceSource;
 
 use super::findings::Found;
@@ -42,13 +42,11 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
 
 /// Whether `fault` can destroy data or depose a primary, and does more than slow a node down.
 pub(super) fn is_disruptive(fault: &FaultRecord) -> bool {
-    destroys_data(fault)
-        || fault.action_name().is_some()
-        || matches!(fault.family(), Some(Family::Partition | Family::Pause | Family::Membership))
+    fault.effects() != Effects::NONE || fault.action_name().is_some()
 }
 
 fn destroys_data(fault: &FaultRecord) -> bool {
-    fault.is_kill() || fault.is_of(Family::Disk)
+    fault.effects().restarts_node()
 }
 
 /// The faults in effect at any time of the test command that has failed, the latest first. It may report a problem long after it met it.
@@ -120,7 +118,7 @@ fn at_its_nodes<'a>(
     }
     involved.extend(nodes::active(run, at));
     let touches = |fault: &&FaultRecord| {
-        let is_of_processes = destroys_data(fault) || fault.is_of(Family::Pause);
+        let is_of_processes = matches!(fault.effects().answers, Answers::No | Answers::WithoutSync);
         !is_of_processes || fault.nodes.iter().any(|node| involved.contains(node.as_str()))
     };
     let touching: Vec<&FaultRecord> = earlier.iter().copied().filter(touches).collect();

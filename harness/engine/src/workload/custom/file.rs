@@ -290,6 +290,12 @@ impl File {
         })
     }
 
+    /// Whether it has the rule `lease`.
+    #[must_use]
+    pub fn has_leases(&self) -> bool {
+        self.lease_rule().is_some()
+    }
+
     pub(super) fn lease_rule(&self) -> Option<&LeaseRule> {
         self.rules.iter().find_map(|rule| {
             let Rule::Lease(rule) = rule else { return None };

@@ -201,6 +201,11 @@ impl Generator for CustomGenerator {
         }
     }
 
+    fn session_check(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
+        let Source::Watches(load) = &self.source else { return None };
+        Some(Box::new(load.polls_of_open_watches(recovery)?))
+    }
+
     fn final_generator(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
         match &self.source {
             Source::Templates | Source::Program(_) => None,

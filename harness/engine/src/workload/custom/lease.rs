@@ -2,16 +2,19 @@
 //!
 //! Any client renews any lease, so the renewals continue through other nodes while one does not answer.
 
+mod final_expiry;
+
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use histories::{Completion, Invocation, Outcome, Process};
+use histories::{Invocation, Outcome};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
+use self::final_expiry::FinalExpiry;
 use super::kafka::Sizes;
-use crate::generator::{Generator, Next, Op};
+use crate::generator::{GeneratorVersion, Op};
 
 /// A lease is renewed for a number of TTLs between these.
 const LIFETIME_TTLS_MIN: f64 = 2.0;
@@ -20,8 +23,12 @@ const LIFETIME_TTLS_MAX: f64 = 8.0;
 /// The most abandoned leases whose keys are still read. A system may never let them expire.
 const ABANDONED_MAX: usize = 8;
 
-/// The pause between two reads of a key after the load.
-const FINAL_READ_INTERVAL: Duration = Duration::from_millis(250);
+/// One lease of so many is never renewed, so that leases also expire during a short run.
+const UNRENEWED_ONE_IN: usize = 3;
+
+/// The share of the reads that ask for the key of any recent lease, which may have expired and must not return.
+const REREAD_PROBABILITY: f64 = 0.3;
+const RECENT_LEASES: usize = 16;
 
 #[derive(Debug)]
 pub(super) struct LeaseLoad {
@@ -35,6 +42,9 @@ pub(super) struct LeaseLoad {
     /// The keys of the other leases, the oldest first.
     abandoned: VecDeque<Value>,
     has_seen_expiry: bool,
+    /// The keys of all acknowledged grants, the oldest first.
+    granted: Vec<Value>,
+    version: GeneratorVersion,
 }
 
 #[derive(Debug)]
@@ -43,16 +53,6 @@ struct Lease {
     id: Value,
     /// When it is abandoned. It is drawn at the first renewal.
     until: Option<Duration>,
-}
-
-/// Reads the key of a lease that nobody renews until it is gone, which shows that leases expire at all.
-#[derive(Debug)]
-pub(super) struct FinalExpiry {
-    /// `None` once it is gone.
-    key: Option<Value>,
-    timeout: Duration,
-    begin: Option<Duration>,
-    due: Duration,
 }
 
 impl LeaseLoad {
@@ -65,6 +65,8 @@ impl LeaseLoad {
             renewed: VecDeque::new(),
             abandoned: VecDeque::new(),
             has_seen_expiry: false,
+            granted: Vec::new(),
+            version: sizes.version,
         }
     }
 
@@ -79,6 +81,10 @@ impl LeaseLoad {
             return Op::custom("grant", json!({"key": format!("lease/{}", self.grants), "ttl": ttl}));
         }
         if rng.random_bool(0.5) {
+            if self.version.awaits_outcomes() && rng.random_bool(REREAD_PROBABILITY) {
+                let first = self.granted.len().saturating_sub(RECENT_LEASES);
+                return exists(&self.granted[rng.random_range(first..self.granted.len())]);
+            }
             let index = rng.random_range(0..self.renewed.len() + self.abandoned.len());
             return exists(self.keys().nth(index).expect("the index is in range"));
         }
@@ -98,7 +104,12 @@ impl LeaseLoad {
         }
         match (name, outcome) {
             ("grant", Outcome::Ok(id)) => {
-                self.renewed.push_back(Lease { key: key.clone(), id: id.clone(), until: None });
+                if self.version.awaits_outcomes() && self.granted.len().is_multiple_of(UNRENEWED_ONE_IN) {
+                    self.abandon(key.clone());
+                } else {
+                    self.renewed.push_back(Lease { key: key.clone(), id: id.clone(), until: None });
+                }
+                self.granted.push(key.clone());
             }
             ("renew", Outcome::Ok(Value::Bool(false))) => {
                 if let Some(index) = self.renewed.iter().position(|lease| lease.key == *key) {
@@ -116,14 +127,19 @@ impl LeaseLoad {
         }
     }
 
-    /// `None` if a lease has expired already, or none was granted. A change of primary may restart a TTL, so it waits for two.
+    /// A change of primary may restart a TTL, so the leases get two TTLs to expire. `None` if there is nothing to wait for.
     pub(super) fn final_expiry(&self, recovery: Duration) -> Option<FinalExpiry> {
+        let timeout = 2 * self.ttl + recovery;
+        if self.version.awaits_outcomes() {
+            // The expired keys come first, because a key that has returned would soon expire again.
+            let mut keys = self.granted.clone();
+            keys.sort_by_key(|key| self.keys().any(|live| live == key));
+            return Some(FinalExpiry::of_all(keys, timeout));
+        }
         if self.has_seen_expiry {
             return None;
         }
-        let key = self.keys().next()?.clone();
-        let timeout = 2 * self.ttl + recovery;
-        Some(FinalExpiry { key: Some(key), timeout, begin: None, due: Duration::ZERO })
+        Some(FinalExpiry::of_one(self.keys().next()?.clone(), timeout))
     }
 
     /// The keys that may still exist, beginning with the one that was abandoned first.
@@ -135,27 +151,6 @@ impl LeaseLoad {
         self.abandoned.push_back(key);
         if ABANDONED_MAX < self.abandoned.len() {
             self.abandoned.pop_front();
-        }
-    }
-}
-
-impl Generator for FinalExpiry {
-    fn next(&mut self, now: Duration, _: Process) -> Next {
-        let deadline = *self.begin.get_or_insert(now) + self.timeout;
-        match &self.key {
-            None => Next::Done,
-            Some(_) if deadline < now => Next::Done,
-            Some(_) if now < self.due => Next::Rest(self.due),
-            Some(key) => {
-                self.due = now + FINAL_READ_INTERVAL;
-                Next::Op(exists(key))
-            }
-        }
-    }
-
-    fn learn(&mut self, _: &Invocation, completion: &Completion) {
-        if matches!(completion.outcome, Outcome::Ok(Value::Bool(false))) {
-            self.key = None;
         }
     }
 }

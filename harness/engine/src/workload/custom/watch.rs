@@ -102,6 +102,13 @@ impl WatchLoad {
         FinalPolls::new(&self.watchers, self.sizes.clients, recovery)
     }
 
+    pub(super) fn polls_of_open_watches(&self, recovery: Duration) -> Option<FinalPolls> {
+        self.sizes
+            .version
+            .awaits_outcomes()
+            .then(|| FinalPolls::of_open_watches(&self.watchers, self.sizes.clients, recovery))
+    }
+
     /// Creates, replaces or deletes a key. The more keys there are, the likelier is a delete.
     fn write(&mut self, rng: &mut ChaCha12Rng) -> Op {
         self.writes += 1;

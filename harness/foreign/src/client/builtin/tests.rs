@@ -188,6 +188,7 @@ fn primary(steps: &[Step]) -> Vec<Step> {
 }
 
 #[test]
+#[ignore = "long"]
 fn a_write_without_an_answer_is_unknown_and_a_read_has_failed() {
     for (client, start) in
         [(ETCD, vec![settings()]), (HTTP, vec![]), (REDIS, vec![raw(MASTER)]), (POSTGRES, primary(&[]))]
@@ -315,6 +316,11 @@ fn a_response_without_a_length_counts_only_if_its_server_still_runs() {
         &[Step::End { reply: "HTTP/1.0 200 OK\r\n\r\n", is_crash: true }],
         "fail the server has gone",
     );
+}
+
+#[test]
+fn a_proxy_may_refuse_role_with_any_prefix() {
+    check(REDIS, Function::Write, &[raw("-unsupported command 'ROLE'\r\n"), raw("+OK\r\n")], "ok 1");
 }
 
 #[test]

@@ -78,6 +78,14 @@ impl HttpSettings {
         objects.into_iter().any(|object| self.operation(object, f.name()).is_some())
     }
 
+    /// The shipped workload files for all of whose operations it has a request.
+    pub(super) fn workload_files(&self) -> Vec<&'static str> {
+        let files =
+            [("watch", &["put", "delete", "watch", "poll"][..]), ("lease", &["grant", "renew", "exists"])];
+        let has_all = |operations: &[&str]| operations.iter().all(|name| self.operations.contains_key(*name));
+        files.into_iter().filter(|(_, operations)| has_all(operations)).map(|(name, _)| name).collect()
+    }
+
     pub(super) fn first_error(&self) -> Option<&'static str> {
         if self.operations.is_empty() {
             Some("the protocol http needs requests, such as operations.read = { path = \"/{key}\" }")

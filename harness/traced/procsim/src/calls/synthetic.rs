@@ -1,7 +1,7 @@
 //! The files of `/proc` and `/sys`. Most show counters of the real machine, so programs get synthetic ones, or none.
 
 use std::fmt::Write;
-use std::io;
+use std::{fs, io};
 
 use super::machine::{FREE_MEMORY_BYTES, MEMORY_BYTES};
 use crate::clock::{ClockKind, MONOTONIC_AT_START, UNIX_TIME_AT_START};
@@ -40,7 +40,7 @@ impl Step<'_> {
     /// `path` is absolute.
     pub(super) fn contents_of(&mut self, path: &str) -> io::Result<Contents> {
         let parts: Vec<&str> = path.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
-        Ok(match parts[..] {
+        let contents = match parts[..] {
             // The kernel resolves these, and the file that it opens is looked at again.
             _ if parts.contains(&"..") => Contents::Real,
             ["proc", _, "net", name] if parts[1] != "sys" => self.network_file(name),
@@ -57,7 +57,41 @@ impl Step<'_> {
             ["proc", ref rest @ ..] => self.machine_file(rest),
             ["sys", ref rest @ ..] => sysfs_file(rest),
             _ => Contents::Real,
+        };
+        Ok(match (contents, &parts[..]) {
+            (Contents::Missing, ["proc", rest @ ..]) if self.shared.has_complete_procfs => {
+                self.placeholder(rest)
+            }
+            (contents, _) => contents,
         })
+    }
+
+    /// `access`, `stat` and directories show the kernel's files, so a file at this `path` below `/proc` must open if the kernel has it.
+    fn placeholder(&self, path: &[&str]) -> Contents {
+        let is_process = |name: &str| {
+            matches!(name, "self" | "thread-self")
+                || name.parse().is_ok_and(|id| self.host.processes.contains_key(&ProcessId(id)))
+        };
+        let (directory, rest) = match path {
+            [process, "task", _, rest @ ..] | [process, rest @ ..] if is_process(process) => {
+                ("/proc/self", rest)
+            }
+            [process, ..] if process.parse::<u32>().is_ok() => return Contents::Missing,
+            _ => ("/proc", path),
+        };
+        match rest {
+            ["cgroup"] => "0::/\n".into(),
+            ["cpuset"] => "/\n".into(),
+            ["oom_adj" | "oom_score" | "oom_score_adj"] => "0\n".into(),
+            // These would show the descriptors and the memory of the tracer.
+            ["fdinfo" | "map_files", ..] => Contents::Missing,
+            _ if fs::symlink_metadata(format!("{directory}/{}", rest.join("/")))
+                .is_ok_and(|found| found.is_file()) =>
+            {
+                "".into()
+            }
+            _ => Contents::Missing,
+        }
     }
 
     fn machine_file(&mut self, path: &[&str]) -> Contents {

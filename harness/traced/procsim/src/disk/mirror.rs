@@ -97,7 +97,7 @@ impl Mirror {
             let name = index.to_string();
             let dir_entry = DirEntry { directory: ROOT, name: name.as_ref() };
             mirror.add(dir_entry, path, Time(0))?;
-            let shown_as = if index == 0 { PathBuf::new() } else { path.clone() };
+            let shown_as = if index == 0 { PathBuf::new() } else { PathBuf::from("/") };
             mirror.volume.show_as(mirror.volume.find(dir_entry)?, shown_as);
         }
         mirror.volume.sync_all();

@@ -348,7 +348,11 @@ impl Step<'_> {
     /// Prepares the shared page before the thread runs.
     fn publish(&mut self, buffered_calls: usize) {
         let clock = self.own_clock();
-        self.host.vdso.publish(clock.monotonic(self.host.now), clock.time_of_day(self.host.now));
+        self.host.vdso.publish(
+            clock.monotonic(self.host.now),
+            clock.time_of_day(self.host.now),
+            self.shared.late_read_delay_ns,
+        );
         self.allow_buffered_calls(buffered_calls);
     }
 

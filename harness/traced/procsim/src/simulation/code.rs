@@ -17,6 +17,16 @@ impl Simulation {
         self.shared.cpus_of_go = 2;
     }
 
+    /// Every file that `stat` finds in `/proc` can be opened. A file without synthetic contents is empty.
+    pub const fn complete_procfs(&mut self) {
+        self.shared.has_complete_procfs = true;
+    }
+
+    /// A program that doubles a loop until the loop takes a microsecond comes to an end. .NET does that at its start.
+    pub const fn slow_down_timing_loops(&mut self) {
+        self.shared.late_read_delay_ns = crate::vdso::LATE_READ_DELAY_NS;
+    }
+
     /// JVMs under test that start from now on load an agent, so that their threads can be stalled.
     pub const fn load_jvm_agent(&mut self) {
         self.shared.loads_jvm_agent = true;

@@ -31,6 +31,9 @@ const BATCH_BYTES: u64 = 256 << 10;
 /// So many entries of `pagemap` are read at once.
 const ENTRIES_MAX: u64 = 512;
 
+/// Reading `pagemap` for a larger mapping takes longer than a new start of the program.
+const SCANNED_BYTES_MAX: u64 = 1 << 40;
+
 // The bits in the highest byte of an entry of `pagemap`.
 const PRESENT: u8 = 0x80;
 const SWAPPED: u8 = 0x40;
@@ -244,6 +247,9 @@ impl Memory {
                 .is_none_or(|start| !text[start + field.len()..].trim_start().starts_with('0'))
         };
         let has_own_pages = sharing == libc::MAP_PRIVATE && (is_used("\nAnonymous:") || is_used("\nSwap:"));
+        if has_own_pages && SCANNED_BYTES_MAX < mapping.addresses.end - mapping.addresses.start {
+            return refuse("a mapping of terabytes, such as the shadow memory of a sanitizer");
+        }
         let mut region = Region {
             own: if has_own_pages { own_pages(pagemap, &mapping.addresses)? } else { Vec::new() },
             mapping,

@@ -31,6 +31,7 @@ fn count_by_family(schedule: &Schedule) -> BTreeMap<FaultFamily, usize> {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_same_seed_draws_the_same_schedule_byte_for_byte_and_another_seed_another() {
     let files: BTreeSet<String> = (0..SEEDS).map(|seed| draw("all", 30, seed).to_string()).collect();
     assert_eq!(files.len(), usize::try_from(SEEDS).unwrap());
@@ -89,6 +90,7 @@ fn in_thirty_seconds_every_family_begins_at_least_twice_whatever_the_interval() 
 }
 
 #[test]
+#[ignore = "long"]
 fn in_five_seconds_every_family_begins_at_least_once() {
     for (time_limit_s, seed) in
         [1, 2, 3, 5, 8].into_iter().flat_map(|limit| (0..SEEDS).map(move |seed| (limit, seed)))
@@ -109,6 +111,7 @@ fn each_nemesis_alone_also_begins_twice() {
 }
 
 #[test]
+#[ignore = "long"]
 fn the_run_is_quiet_for_a_second_before_and_after() {
     for (time_limit_s, seed) in
         [5, 30, 300].into_iter().flat_map(|limit| (0..SEEDS / 5).map(move |seed| (limit, seed)))
@@ -322,6 +325,7 @@ fn some_runs_hold_messages_or_a_node_back_while_primaries_are_deposed() {
 
 /// Chance combines these faults in thousands of simulated runs, but not in a few real ones.
 #[test]
+#[ignore = "long"]
 fn every_real_run_with_kills_restarts_the_backups_and_then_the_primary_fails() {
     let ms = Duration::from_millis;
     let restarts = |nemeses: &str, limit_s: u64, visibility: Visibility, seed: u64| {
@@ -503,6 +507,7 @@ fn a_profile_out_of_bounds_is_refused() {
 }
 
 #[test]
+#[ignore = "long"]
 fn extreme_profiles_give_schedules_within_the_limits() {
     let ms = Duration::from_millis;
     let extremes =

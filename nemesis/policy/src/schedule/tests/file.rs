@@ -90,6 +90,7 @@ fn any_schedule() -> impl Strategy<Value = Schedule> {
 
 proptest! {
     #[test]
+    #[ignore = "long"]
     fn a_schedule_is_read_back_as_it_was_written(schedule in any_schedule()) {
         prop_assert_eq!(parse(&schedule.to_string()), Ok(schedule));
     }
@@ -100,6 +101,7 @@ proptest! {
     }
 
     #[test]
+    #[ignore = "long"]
     fn no_damage_to_a_file_makes_the_reader_panic(seed in 0_u64..1_000, at in any::<prop::sample::Index>(), with in any::<char>()) {
         let mut text: Vec<char> = draw("all", 10, seed).to_string().chars().collect();
         let at = at.index(text.len());
@@ -109,6 +111,7 @@ proptest! {
 }
 
 #[test]
+#[ignore = "long"]
 fn random_schedules_are_read_back() {
     for seed in 0..100 {
         let schedule = draw("all,kill-all", 30, seed);

@@ -1,4 +1,5 @@
-//! The rule `lease`: the key of a lease exists for a TTL after each acknowledged grant or renewal.
+//! The rule `lease`: the key of a lease exists for a TTL after each acknowledged grant or renewal, expires after the last one, and
+//! never returns.
 //!
 //! The TTL counts from the call of the renewal, and a key is known to be gone only at the end of the read that missed it. So a slow or
 //! paused client can hide an early expiry, but cannot cause one. An operation with an unknown outcome promises nothing. A refused renewal
@@ -28,8 +29,8 @@ struct Lease<'a> {
     grant: OkOperation<'a>,
     /// The acknowledged renewal that was called last.
     renewal: Option<OkOperation<'a>>,
-    /// The latest call of a read that found the key.
-    seen_at: Option<Time>,
+    /// The read that found the key and was called last.
+    hit: Option<OkOperation<'a>>,
     /// The read after the grant that missed the key and ended first.
     miss: Option<OkOperation<'a>>,
 }
@@ -37,7 +38,7 @@ struct Lease<'a> {
 impl<'a> Leases<'a> {
     pub(super) fn of(history: &'a History, ttl: Duration) -> Self {
         let key = |operation: &OkOperation<'_>| shown(&operation.argument()["key"]);
-        let granted = |grant| (key(&grant), Lease { grant, renewal: None, seen_at: None, miss: None });
+        let granted = |grant| (key(&grant), Lease { grant, renewal: None, hit: None, miss: None });
         let mut leases: BTreeMap<_, _> = answered(history, "grant").into_iter().map(granted).collect();
         let mut findings = Findings::default();
         let mut answer = |operation: &OkOperation<'_>| {
@@ -55,7 +56,7 @@ impl<'a> Leases<'a> {
         for read in answered(history, "exists") {
             if let (Some(exists), Some(lease)) = (answer(&read), leases.get_mut(&key(&read))) {
                 if exists {
-                    lease.seen_at = Some(read.operation.call);
+                    lease.hit = Some(read);
                 } else if lease.grant.operation.precedes(&read.operation)
                     && lease.miss.is_none_or(|miss| read.completed < miss.completed)
                 {
@@ -86,13 +87,31 @@ impl<'a> Leases<'a> {
                 findings.violation(broken_by(&[&promise, &miss], sentence));
             }
         }
+        for (key, Lease { grant, renewal, hit, miss }) in &leases {
+            let Some(hit) = hit else { continue };
+            if let Some(miss) = miss
+                && miss.operation.precedes(&hit.operation)
+            {
+                let sentence = format!(
+                    "an expired key returned: {miss} found that {key} was gone, but later {hit} found it"
+                );
+                findings.violation(broken_by(&[miss, hit], sentence));
+            } else if hit.argument()["overdue"] == true {
+                let promise = renewal.as_ref().unwrap_or(grant);
+                let sentence = format!(
+                    "a lease of {} s never expired: after {promise} and the end of all faults, {hit} still found {key}",
+                    ttl.as_secs()
+                );
+                findings.violation(broken_by(&[promise, hit], sentence));
+            }
+        }
         findings
     }
 
     pub(super) fn gaps(&self) -> Vec<Gap> {
         let has_outlived_ttl = |lease: &Lease<'_>| {
             lease.renewal.is_some()
-                && lease.seen_at.is_some_and(|seen_at| self.ttl < between(lease.grant.completed, seen_at))
+                && lease.hit.is_some_and(|hit| self.ttl < between(lease.grant.completed, hit.operation.call))
         };
         let mut gaps = Vec::new();
         if !self.leases.values().any(has_outlived_ttl) {
@@ -197,5 +216,28 @@ mod tests {
     fn an_answer_of_another_type_is_not_guessed() {
         let read = row([3_100, 3_110], "exists", "a", Outcome::Ok(json!(0)));
         check(&[read], "unknown: the rule `lease` cannot read a value");
+    }
+
+    #[test]
+    fn an_expired_key_does_not_return() {
+        let miss = answer([4_000, 4_010], "exists", false);
+        check(&[miss.clone(), answer([4_020, 4_030], "exists", true)], "invalid: an expired key returned");
+        check(&[miss, answer([4_005, 4_030], "exists", true)], "valid");
+    }
+
+    #[test]
+    fn an_overdue_key_is_gone() {
+        let read = |exists| {
+            (
+                [20_000, 20_010],
+                1,
+                Function::Txn,
+                "exists",
+                json!({"key": "a", "overdue": true}),
+                Outcome::Ok(exists),
+            )
+        };
+        check(&[read(json!(true))], "invalid: a lease of 2 s never expired");
+        check(&[read(json!(false))], "valid");
     }
 }

@@ -1,5 +1,5 @@
 //! After the last fault, every client writes a key, resumes its watch, and polls until it has got that change. The first client begins
-//! at the first revision instead.
+//! at the first revision instead. Before the final reads replace the watches, every client does the same with the watch that it has open.
 //!
 //! While nothing arrives, a client keeps writing. Those writes prove to the checker that the node works, and that only the watch does not.
 
@@ -50,6 +50,18 @@ enum Event {
 }
 
 impl FinalPolls {
+    pub(super) fn of_open_watches(
+        watchers: &BTreeMap<u64, Watcher>,
+        clients: u64,
+        recovery: Duration,
+    ) -> Self {
+        let readers = watchers
+            .iter()
+            .map(|(&client, &watcher)| (client, Reader { watcher, ..Reader::default() }))
+            .collect();
+        Self { clients, recovery, readers, last_failed: None, has_finished_reader: false }
+    }
+
     pub(super) fn new(watchers: &BTreeMap<u64, Watcher>, clients: u64, recovery: Duration) -> Self {
         let mut readers = BTreeMap::new();
         for (&client, &watcher) in watchers.range(1..) {

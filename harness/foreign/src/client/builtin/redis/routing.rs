@@ -173,8 +173,13 @@ impl Router {
                 ))),
                 _ => Ok(None),
             },
-            // A proxy may not know the command, and a user may not be allowed to use it.
-            Reply::Error(error) if ["ERR", "NOPERM"].contains(&code(error)) => Ok(None),
+            // A proxy may not know the command, and a user may not be allowed to use it. A proxy's errors have no fixed prefix.
+            Reply::Error(error)
+                if !DENIED.contains(&code(error)) && !NOT_EXECUTED.contains(&code(error))
+                    || code(error) == "NOPERM" =>
+            {
+                Ok(None)
+            }
             Reply::Error(error) => Err(failure(error, server)),
             Reply::Null | Reply::Integer(_) | Reply::Text(_) => Err(Failure::unexpected(&reply)),
         }
@@ -290,7 +295,7 @@ fn code(error: &str) -> &str {
 fn failure(error: &str, server: Server) -> Failure {
     if DENIED.contains(&code(error)) {
         denial(error, server)
-    } else if error.starts_with("ERR unknown command") {
+    } else if error.trim_start_matches("ERR ").to_lowercase().starts_with("unknown command") {
         Failure::Rejected(format!("{server} says: {}", excerpt(error)))
     } else {
         Failure::Unavailable(format!("Redis says: {}", excerpt(error)))

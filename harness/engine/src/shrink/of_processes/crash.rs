@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use nemesis_policy::Fault;
 use nemesis_policy::disk::Call;
 use nemesis_policy::trigger::Spot;
 use nemesis_policy::{Episode, Trigger};
 use record::fault::FaultRecord;
 use replication_core::NodeId;
 
-use super::subsets::restarts;
 use crate::Case;
 use crate::shrink::evidence::Evidence;
 
@@ -25,11 +25,11 @@ pub(super) struct Injected<'a> {
 /// A kill or a power loss.
 pub(super) struct Crash<'a> {
     pub(super) fault: Injected<'a>,
-    /// Of its nodes, the one that it has most likely damaged.
+    /// The node that the crash has most likely damaged.
     pub(super) node: NodeId,
-    /// The operation on a file that it has waited for or interrupted, on any node.
+    /// The operation on a file that the crash has waited for or interrupted, on any node.
     pub(super) operation: Option<Trigger>,
-    /// Whether the report names it, or a fault that began with it.
+    /// Whether the report names the crash, or a fault that began at the same time.
     pub(super) is_suspect: bool,
 }
 
@@ -58,18 +58,23 @@ impl<'a> Injected<'a> {
 }
 
 impl<'a> Crash<'a> {
-    /// The last of the suspects, or else of all. One that has struck at an operation or lost data is preferred.
+    /// The last crash that the report suspects, or else the last crash of the run. A crash that has interrupted a file operation or lost
+    /// data is preferred.
     pub(super) fn of(case: &'a Case, evidence: Evidence<'a>) -> Option<Self> {
         let ids = evidence.suspects();
         let suspects =
             Vec::from_iter(Injected::all(case, evidence).filter(|it| ids.contains(&it.episode.id)));
         let is_suspect =
             |fault: Injected<'_>| suspects.iter().any(|suspect| suspect.begin() == fault.begin());
-        let crashes = Injected::all(case, evidence).filter(|fault| restarts(fault.episode));
+        let crashes = Injected::all(case, evidence).filter(|fault| is_crash(fault.episode.fault));
         let fault = crashes.min_by_key(|fault| (!is_suspect(*fault), damaged_node(*fault).is_none()))?;
         let node = damaged_node(fault).or_else(|| fault.record.nodes.first().copied())?;
         Some(Self { fault, node, operation: operation(fault), is_suspect: is_suspect(fault) })
     }
+}
+
+const fn is_crash(fault: Fault) -> bool {
+    fault.effects().is_down() && !fault.family().is_of_operator()
 }
 
 /// The node of `crash` that was changing a file, or has lost data.

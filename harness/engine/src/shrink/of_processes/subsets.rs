@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;
 use std::time::Duration;
 
-use nemesis_policy::{Episode, Fault, FaultFamily, FaultId};
+use nemesis_policy::{Episode, Fault, FaultId};
 
 use super::pauses::gaps;
 use crate::Case;
@@ -21,7 +21,7 @@ const SIMULATED_GAP_MAX: Duration = Duration::from_millis(45);
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Subset {
     Only(BTreeSet<FaultId>),
-    /// Faults that one case needs are likely to be needed in a smaller one, too. So it is the same subset there.
+    /// All faults but these. Naming the removed faults lets the shrinker recognise a removal that it has tried on a larger case.
     Without(BTreeSet<FaultId>),
 }
 
@@ -64,7 +64,7 @@ impl Subsets {
             });
             subsets
         };
-        // The first of each list may be large. For the others, halving is as good.
+        // Only the first subset of a list may keep more than half of the faults. Further large subsets are no better than halving.
         let likely = |sets: Vec<BTreeSet<FaultId>>| {
             let is_likely =
                 |(index, set): &(usize, BTreeSet<_>)| *index == 0 || set.len() <= all.len().div_ceil(2);
@@ -122,8 +122,8 @@ fn with_earlier_restarts(
     [0].into_iter().chain(LOOK_BACK).map(with_related).collect()
 }
 
-pub(super) fn restarts(episode: &Episode) -> bool {
-    matches!(episode.fault.family(), FaultFamily::Kill | FaultFamily::Power)
+fn restarts(episode: &Episode) -> bool {
+    episode.fault.effects().restarts_node()
 }
 
 fn of_kinds(episodes: &[Episode]) -> Vec<Subset> {

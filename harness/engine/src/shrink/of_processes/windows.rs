@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nemesis_policy::trigger::Spot;
-use nemesis_policy::{Episode, Event, Fault, FaultFamily, FaultId, Shape, Target, Trigger, Triggers};
+use nemesis_policy::{Episode, Event, Fault, FaultId, Shape, Target, Trigger, Triggers};
 
 use super::crash::{Crash, Injected};
 use super::pauses::{BRIEF, early_time, recovery, whole_ms};
@@ -291,7 +291,7 @@ fn length(fault: Injected<'_>) -> Duration {
 }
 
 fn takes_nodes_away(episode: &Episode) -> bool {
-    matches!(episode.fault.family(), FaultFamily::Kill | FaultFamily::Power | FaultFamily::Pause)
+    (episode.fault.effects().stops_node() && !episode.fault.family().is_of_operator())
         || matches!(episode.fault, Fault::Partition(Shape::One | Shape::Majority))
 }
 

@@ -1,0 +1,71 @@
+//! The nemeses of a cell.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use nemesis_policy::{FaultFamily, Nemesis, Selection};
+
+/// The nemeses of a cell, in the order in which a run gets them.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FaultSet(Vec<Member>);
+
+/// A nemesis of the catalogue, in a form that is cheap to compare.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Member {
+    pub(crate) family: FaultFamily,
+    pub(crate) name: &'static str,
+}
+
+impl FaultSet {
+    /// The set that a plan has stored as `text`. Older plans have `all` for a built-in system, which does not say what that system gets.
+    pub(crate) fn stored(text: &str) -> Self {
+        let named = text.split(',').filter(|name| name.trim() != Selection::ALL);
+        Self::from(&Vec::from_iter(named).join(",").parse().unwrap_or_default())
+    }
+
+    pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = Member> + Clone {
+        self.0.iter().copied()
+    }
+
+    pub(crate) fn names(&self) -> BTreeSet<String> {
+        self.members().map(|member| member.name.to_owned()).collect()
+    }
+
+    pub(crate) fn contains(&self, member: impl Into<Member>) -> bool {
+        self.0.contains(&member.into())
+    }
+
+    pub(crate) fn is_only(&self, member: impl Into<Member>) -> bool {
+        self.0 == [member.into()]
+    }
+
+    pub(crate) fn is_subset(&self, other: &Self) -> bool {
+        self.members().all(|member| other.contains(member))
+    }
+}
+
+impl<M: Into<Member>> FromIterator<M> for FaultSet {
+    fn from_iter<T: IntoIterator<Item = M>>(members: T) -> Self {
+        Self(members.into_iter().map(Into::into).collect())
+    }
+}
+
+impl From<&Selection> for FaultSet {
+    fn from(selection: &Selection) -> Self {
+        selection.nemeses().iter().map(|&&Nemesis { family, name, .. }| Member { family, name }).collect()
+    }
+}
+
+impl From<FaultFamily> for Member {
+    fn from(family: FaultFamily) -> Self {
+        Self { family, name: family.name() }
+    }
+}
+
+impl fmt::Display for FaultSet {
+    /// As `--nemesis` takes it.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let names = Vec::from_iter(self.members().map(|member| member.name));
+        if names.is_empty() { f.write_str(Selection::NONE) } else { f.write_str(&names.join(",")) }
+    }
+}
