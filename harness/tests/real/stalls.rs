@@ -230,7 +230,9 @@ fn goroutines() {
     ]);
 
     let test = workdir.read("store/latest/test.toml");
-    workdir.write("store/latest/test.toml", test.replace("generator = 6", "generator = 4"));
+    let current =
+        test.lines().find(|line| line.starts_with("generator = ")).expect("the version is recorded");
+    workdir.write("store/latest/test.toml", test.replace(current, "generator = 4"));
     workdir.call("replay latest");
     assert!(workdir.read("store/latest/n1/stderr.log").contains("1 CPUs"));
 }
