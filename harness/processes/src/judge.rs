@@ -5,6 +5,7 @@ mod outside_volumes;
 
 use std::cell::OnceCell;
 use std::ops::RangeInclusive;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::{io, mem};
@@ -26,6 +27,7 @@ use record::results::{Property, Results};
 use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
 use record::{Message, NodeOutput};
+use replication_core::NodeId;
 
 use self::outside_volumes::OutsideVolumes;
 use crate::cluster::DiskState;
@@ -44,6 +46,8 @@ pub struct Ended<'a> {
     pub shortages: Vec<Shortage>,
     pub disk_states: Vec<DiskState>,
     pub totals: Option<MessageTotals>,
+    /// Where the writable layer of a node's image is, if the node has an image.
+    pub layer_of: &'a dyn Fn(NodeId) -> PathBuf,
 }
 
 struct Artifacts<'a> {
@@ -72,12 +76,13 @@ pub fn judge(
     }
     let record = RunRecord::read(fs_err::read(directory.journal())?)?;
     let traces = NodeOutput::read(directory.path())?;
+    let outside_volumes = OutsideVolumes::of(&observations.faults, ended.layer_of);
     let mut artifacts = Artifacts {
         test: &case.test,
         ended,
         traces,
         faults: &observations.faults,
-        outside_volumes: OutsideVolumes::of(&observations.faults, directory),
+        outside_volumes,
         log_checker: OnceCell::new(),
     };
     let mut analyzed = finish(&case, observations.clone(), record, &mut artifacts, interrupted);

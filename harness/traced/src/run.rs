@@ -250,6 +250,7 @@ fn judge(
         shortages: world.shortages(),
         disk_states: world.disk_states(),
         totals: system.message_totals(&roster, directory.path()),
+        layer_of: &|node| world.layer(node),
     };
     judge::judge(case, directory, &simulated.observations, ended, &interrupt::shared_flag()?)
 }

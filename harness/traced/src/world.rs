@@ -184,6 +184,11 @@ impl TracedWorld {
         export::data(&self.cluster.simulation, &self.cluster.hosts, run, interrupted)
     }
 
+    /// The writable layer of the image of `node`.
+    pub fn layer(&self, node: NodeId) -> PathBuf {
+        self.cluster.hosts.layer(&self.cluster.simulation, node)
+    }
+
     /// The disks as nodes found them after power losses, as far as memory allows.
     pub fn disk_states(&self) -> Vec<DiskState> {
         self.cluster.disk_states.all()

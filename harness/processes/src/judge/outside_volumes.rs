@@ -8,11 +8,10 @@ use std::path::{Path, PathBuf};
 use engine::interpreter::LAST_KEY;
 use nemesis::safe_open;
 use record::fault::{DataLoss, FaultRecord};
-use record::store::RunDirectory;
 use replication_core::NodeId;
 
-/// The changed files of a node's image, relative to the node's directory.
-const LAYER: &str = "layer/upper";
+/// The changed files of a node's image, relative to its writable layer.
+const CHANGED_FILES: &str = "upper";
 
 /// Directories with these names, and files with these extensions, are not for data.
 const OTHER_DIRECTORIES: [&str; 6] = ["log", "logs", "run", "etc", "__pycache__", ".cache"];
@@ -37,13 +36,13 @@ struct WrittenFile {
 }
 
 impl OutsideVolumes {
-    pub(super) fn of(faults: &[FaultRecord], run: &RunDirectory) -> Self {
+    pub(super) fn of(faults: &[FaultRecord], layer_of: &dyn Fn(NodeId) -> PathBuf) -> Self {
         let losses = faults
             .iter()
             .filter(|fault| fault.skipped.is_none() && fault.effects().loss != DataLoss::Nothing);
         let mut found = Self::default();
         for node in BTreeSet::from_iter(losses.flat_map(|fault| &fault.nodes)) {
-            found.add(*node, &run.node(*node).join(LAYER));
+            found.add(*node, &layer_of(*node).join(CHANGED_FILES));
         }
         found
     }

@@ -208,6 +208,12 @@ impl Hosts {
         simulation.storage(id).join(self.name(id).as_str())
     }
 
+    /// The writable layer of the image of `node`, as the harness sees it.
+    pub(super) fn layer(&self, simulation: &Simulation, node: NodeId) -> PathBuf {
+        let layer = Path::new(LAYER).strip_prefix(STORAGE).expect("the layer lies in the storage");
+        simulation.storage(self.id(node)).join(layer)
+    }
+
     /// Gives `node` the image of `version` for its next start. Returns whether the versions have different ones.
     pub(super) fn select_image(&mut self, node: NodeId, version: Version) -> bool {
         let index = usize::from(self.id(node).0);

@@ -85,7 +85,8 @@ impl Engine {
         let ended = machine_time();
         let network = world.close();
         let teardown = since(ended);
-        let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals };
+        let layer_of = &|node| directory.node(node).join("layer");
+        let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals, layer_of };
         let mut analyzed = judge::judge(case, directory, &observations, ended, &interrupted)?;
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);

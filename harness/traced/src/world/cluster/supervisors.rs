@@ -1,13 +1,11 @@
 //! How the operator reaches the nodes of a simulated cluster.
 
 use std::io;
-use std::path::Path;
 
 use contract::system::HOSTS_FILE;
 use nemesis::machine::Supervisors;
 use nemesis::runbook::{Member, Order, TaskReport, Version};
 use processes::cluster::operations::{append_order, renew_layer, rewrite_hosts};
-use procsim::{LAYER, STORAGE};
 use replication_core::NodeId;
 
 use super::TracedCluster;
@@ -33,8 +31,7 @@ impl Supervisors for TracedCluster {
         if !self.hosts.has_image(self.hosts.id(node)) {
             return Ok(());
         }
-        let layer = Path::new(LAYER).strip_prefix(STORAGE).expect("it lies in the storage");
-        renew_layer(&self.simulation.storage(self.hosts.id(node)).join(layer))
+        renew_layer(&self.hosts.layer(&self.simulation, node))
     }
 
     fn set_names(&mut self, members: &[Member]) -> io::Result<()> {
