@@ -52,7 +52,7 @@ impl OutsideVolumes {
         let shown =
             |file: &WrittenFile| Path::new("/").join(file.path.strip_prefix(layer).unwrap_or(&file.path));
         if let Some(path) = with_last_write(&files).map(shown) {
-            self.data.push(format!("{node} stores data in {path:?}, where no power loss reaches it; put that directory on a volume"));
+            self.data.push(format!("node {node} stores data in {path:?}, where no power loss reaches it; put that directory on a volume"));
         } else if let Some(path) = files.last().map(shown) {
             self.warnings
                 .push(format!("{node} wrote {path:?} outside its volumes, where no power loss reaches it"));
