@@ -236,9 +236,10 @@ impl Operator {
         };
         let blames_system = match task {
             Task::Run(_) | Task::Undo(_) => false,
-            // A command that has failed each time may be mistyped, unless a kill has cut its first attempt short.
+            // A command that has failed each time may be mistyped, unless a kill has left a node half joined.
+            Task::Join if *was_killed => true,
             Task::Join | Task::Leave => {
-                self.proven.contains(task) || *was_killed || (*was_interrupted && failure.is_none())
+                self.proven.contains(task) || ((*was_killed || *was_interrupted) && failure.is_none())
             }
             Task::Restart => true,
         };
