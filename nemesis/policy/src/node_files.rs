@@ -32,6 +32,9 @@ pub struct Root {
 impl Root {
     /// The `upperdir` and the `workdir` of overlayfs, which lie in [`Self::layer`].
     pub const LAYER_DIRECTORIES: [&str; 2] = ["upper", "work"];
+
+    /// The directory in a node's home that has its layer.
+    pub const LAYER: &str = "layer";
 }
 
 /// What happens when a program in a [`Root`] asks for its ids, or changes them.

@@ -26,7 +26,7 @@ const HOSTS: &str = "/etc/hosts";
 
 // Names in the node's home.
 const HOSTNAME: &str = "hostname";
-const LAYER: &str = "layer";
+const LAYER: &str = Root::LAYER;
 
 /// The places of one node's volumes.
 struct Volumes<'a> {

@@ -6,12 +6,13 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use engine::interpreter::LAST_KEY;
+use nemesis::node_files::Root;
 use nemesis::safe_open;
 use record::fault::{DataLoss, FaultRecord};
 use replication_core::NodeId;
 
 /// The changed files of a node's image, relative to its writable layer.
-const CHANGED_FILES: &str = "upper";
+const CHANGED_FILES: &str = Root::LAYER_DIRECTORIES[0];
 
 /// Directories with these names, and files with these extensions, are not for data.
 const OTHER_DIRECTORIES: [&str; 6] = ["log", "logs", "run", "etc", "__pycache__", ".cache"];

@@ -10,6 +10,7 @@ use contract::World;
 use engine::commands::TestCommands;
 use engine::runner::{Aborted, execute_with_commands};
 use histories::journal::Journal;
+use nemesis::node_files::Root;
 use processes::judge::{self, Ended};
 use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
@@ -85,7 +86,7 @@ impl Engine {
         let ended = machine_time();
         let network = world.close();
         let teardown = since(ended);
-        let layer_of = &|node| directory.node(node).join("layer");
+        let layer_of = &|node| directory.node(node).join(Root::LAYER);
         let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals, layer_of };
         let mut analyzed = judge::judge(case, directory, &observations, ended, &interrupted)?;
         let durations = &mut analyzed.results.durations_ms;
