@@ -54,7 +54,7 @@ const RESTRICTED: &[(&str, &str)] = &[
     ("calls", ""),
     ("clocks", "nemesis_policy"),
     ("disks", "nemesis_policy"),
-    ("procsim", ""),
+    ("procsim", "nemesis_policy"),
     ("nemesis", "nemesis_policy replication_core"),
     ("replication", "replication_core"),
     ("systems", ""),

@@ -42,6 +42,9 @@ const SERVER: &str = "nodes = 1\ndurable = false\nready = { tcp = '{ip}:8000' }\
     client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
     operations.append = { method = 'POST', path = '/{key}/{value|text}' } }\n";
 
+/// The tests share it, so that the standard library is compiled once.
+const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
+
 const RUN: &str = "run --world sim --system kv.toml --workload append --seed 1";
 
 /// Nothing here says what kind of bug to look for.
@@ -66,11 +69,7 @@ fn in_go_with(flags: &[&str], cgo_enabled: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.write("race.go", include_str!("race.go"));
     let mut go = workdir.command("go");
-    go.arg("build")
-        .args(flags)
-        .arg("race.go")
-        .env("CGO_ENABLED", cgo_enabled)
-        .env("GOCACHE", workdir.path("cache"));
+    go.arg("build").args(flags).arg("race.go").env("CGO_ENABLED", cgo_enabled).env("GOCACHE", GO_CACHE);
     let Ok(status) = go.status() else {
         skipped::stop("go", "it is not installed");
     };
@@ -123,6 +122,16 @@ fn shrinks(workdir: &Workdir, function: &str, source: &str) {
     assert_eq!(["[[fault]]", "fault = \"stall.race+0x"].map(|text| schedule.matches(text).count()), [1, 1]);
     workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
     assert!(workdir.read("store/latest/report.html").contains(&format!("was stalled in {function}")));
+
+    let stall = |seed| {
+        format!(
+            "{{ from = '{seed}00ms', until = '{seed}99ms', fault = 'stall.{}@{function}' }}",
+            &source[..4]
+        )
+    };
+    workdir.write("faults.toml", format!("fault = [{}]", Vec::from_iter((1..9).map(stall)).join(", ")));
+    workdir.call(&format!("{RUN} --schedule faults.toml --time-limit 1s"));
+    assert!(workdir.read("store/latest/results.json").contains(&format!("\"resolved\": \"{function} (")));
 }
 
 fn in_image() {
@@ -211,12 +220,7 @@ fn goroutines() {
         "package main\nimport \"runtime\"\nfunc main() { println(runtime.NumCPU(), \"CPUs\") }",
     );
     let mut go = workdir.command("go");
-    assert!(
-        go.args(["build", "cpus.go"])
-            .env("GOCACHE", workdir.path("cache"))
-            .status()
-            .is_ok_and(|it| it.success())
-    );
+    assert!(go.args(["build", "cpus.go"]).env("GOCACHE", GO_CACHE).status().is_ok_and(|it| it.success()));
     workdir.write("kv.toml", format!("run = './cpus && exec ./race'\n{SERVER}"));
     let run = "run --world sim --system kv.toml --workload append --time-limit 1s";
     for (seed, cpus) in [(32, "1 CPUs"), (1, "2 CPUs")] {

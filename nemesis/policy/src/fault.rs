@@ -39,7 +39,7 @@ pub use membership::Reconfiguration;
 pub use packet::PacketFault;
 pub use partition::Shape;
 pub use resource::ResourceFault;
-pub use stall::{STALL_PREFIX, Site, StalledThread};
+pub use stall::{FunctionName, Location, STALL_PREFIX, Site, StalledThread, UNNAMED_FUNCTION};
 pub use upgrade::Rollout;
 
 /// What comes before the name of an action in `--nemesis` and in schedules.

@@ -20,6 +20,9 @@ use crate::{Origin, Site, go, printable, sites};
 /// A file is read in parts of this size.
 const CHUNK_BYTES: u64 = 1 << 20;
 
+/// In a larger program, inlined copies are looked for only if a function has no symbol, because that takes seconds.
+const SMALL_CODE_BYTES_MAX: u64 = 1 << 18;
+
 /// A program or a shared library.
 #[derive(Debug)]
 pub struct Binary {
@@ -31,6 +34,7 @@ pub struct Binary {
     functions: OnceCell<Vec<Function>>,
     /// By the start of their function.
     sites: RefCell<BTreeMap<u64, Rc<[Site]>>>,
+    sites_by_name: RefCell<BTreeMap<String, Rc<[u64]>>>,
 }
 
 /// A function as machine code.
@@ -65,6 +69,7 @@ impl Binary {
             dwarf: OnceCell::new(),
             functions: OnceCell::new(),
             sites: RefCell::default(),
+            sites_by_name: RefCell::default(),
         })
     }
 
@@ -126,6 +131,32 @@ impl Binary {
         let code = &function.code;
         let find = || sites::find(&self.read(code.clone()).unwrap_or_default(), code.start).into();
         Rc::clone(self.sites.borrow_mut().entry(code.start).or_insert_with(find))
+    }
+
+    /// The addresses of the sites in the functions of the source code whose name `is_wanted`, also where they were inlined.
+    /// The result is cached under `key`.
+    pub fn sites_in(&self, key: &str, is_wanted: impl Fn(&str) -> bool) -> Rc<[u64]> {
+        let mut cache = self.sites_by_name.borrow_mut();
+        Rc::clone(cache.entry(key.to_owned()).or_insert_with(|| self.find_sites_in(is_wanted).into()))
+    }
+
+    fn find_sites_in(&self, is_wanted: impl Fn(&str) -> bool) -> Vec<u64> {
+        let addresses =
+            |function: &Function| Vec::from_iter(self.sites(function).iter().map(|site| site.address));
+        let is_named =
+            |function: &&Function| self.symbol(function.code.start).is_some_and(|(name, _)| is_wanted(&name));
+        let (named, mut others): (Vec<_>, Vec<_>) = self.functions().iter().partition(is_named);
+        others.retain(|function| function.origin == Origin::Own);
+        let mut sites = Vec::from_iter(named.into_iter().flat_map(addresses));
+        if sites.is_empty()
+            || others.iter().map(|function| function.size()).sum::<u64>() <= SMALL_CODE_BYTES_MAX
+        {
+            let is_inlined = |address: &u64| {
+                self.source(*address).iter().any(|frame| frame.function.as_deref().is_some_and(&is_wanted))
+            };
+            sites.extend(others.into_iter().flat_map(addresses).filter(is_inlined));
+        }
+        sites
     }
 
     /// The name of the function at `address`, and how far before it that begins.

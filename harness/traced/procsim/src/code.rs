@@ -15,6 +15,7 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use binaries::Binary;
+use nemesis_policy::fault::FunctionName;
 use nix::unistd::Pid;
 
 use self::files::{Binaries, Language};
@@ -146,6 +147,12 @@ impl Loaded {
     /// The position of the function that begins at the `linked` address.
     fn entered_at(&self, linked: u64) -> Option<usize> {
         self.binary.function_at(linked).filter(|index| self.binary.functions()[*index].code.start == linked)
+    }
+
+    fn sites_in(&self, function: FunctionName) -> Vec<Site> {
+        let addresses =
+            self.binary.sites_in(function.as_str(), |name| FunctionName::of(name) == Some(function));
+        addresses.iter().map(|&address| Site { file: self.name.to_string(), address }).collect()
     }
 
     fn is_site(&self, linked: u64) -> bool {

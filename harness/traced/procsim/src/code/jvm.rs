@@ -69,9 +69,9 @@ impl Step<'_> {
             jvm.last_sample = Some(self.host.now);
             jvm.queue.extend((0..SAMPLED_METHODS).filter_map(|_| jvm.classes.draw_method(stalls.rng())));
         }
-        for (id, site) in stalls.given_sites() {
+        for (id, class) in stalls.given_files() {
             if jvm.known_requests.insert(id) {
-                jvm.queue.extend(jvm.classes.methods_for(site));
+                jvm.queue.extend(jvm.classes.methods_of(class));
             }
         }
         if let Some(agent) = jvm.agent_thread
@@ -108,7 +108,7 @@ impl Step<'_> {
             return Ok(Outcome::Return(0));
         };
         let stalls = &mut self.host.stalls;
-        if stalls.given_sites().any(|(_, site)| site.file == class.short_name) {
+        if stalls.given_files().any(|(_, file)| file == class.short_name) {
             jvm.queue.extend(&class.methods);
         } else if stalls.is_searching() && stalls.rng().random_ratio(1, NEW_CLASS_ONE_IN) {
             jvm.queue.push_back(class.methods[stalls.rng().random_range(0..class.methods.len())]);
@@ -119,6 +119,7 @@ impl Step<'_> {
     fn choose_locations(&mut self, jvm: &Jvm, method: u64, room: u64) -> Handled {
         let method = jvm.classes.read_method(&self.thread.tracee, method)?;
         let stalls = &mut self.host.stalls;
+        stalls.choose_sites(|_, function| method.sites_if_called(function));
         let is_given = |offset: &u16| stalls.given_sites().any(|(_, site)| *site == method.site(*offset));
         let mut offsets = Vec::from_iter(method.sites.iter().map(|(offset, _)| *offset).filter(is_given));
         if stalls.is_searching() {

@@ -12,6 +12,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use binaries::{Binary, Function, Origin, SiteKind};
+use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
@@ -61,6 +62,15 @@ pub struct Site {
     pub address: u64,
 }
 
+/// A request for a stall in a function that no process has loaded yet.
+#[derive(Debug)]
+struct FunctionRequest {
+    file: String,
+    function: FunctionName,
+    /// Chooses among the function's sites.
+    seed: u64,
+}
+
 /// A stall that has begun.
 #[derive(Debug, Clone)]
 pub struct StalledThread {
@@ -86,6 +96,7 @@ pub(crate) struct Stalls {
     preempt_one_in: Option<NonZeroU32>,
     /// Those that wait for a thread at a site, or at any.
     waiting: BTreeMap<StallId, Option<Site>>,
+    in_function: BTreeMap<StallId, FunctionRequest>,
     begun: BTreeMap<StallId, StalledThread>,
     round: Round,
     /// How many breakpoints threads meet in a round in which they have work.
@@ -111,7 +122,7 @@ impl StalledThread {
             Place::In(binary) => binary.own_source(self.site.address),
             Place::Known(place) => return place.clone(),
         };
-        let function = source.function.unwrap_or_else(|| "a function without a name".to_owned());
+        let function = source.function.unwrap_or_else(|| UNNAMED_FUNCTION.to_owned());
         match source.line {
             Some(line) => {
                 let start = line.file.rmatch_indices('/').nth(1).map_or(0, |(index, _)| index + 1);
@@ -134,6 +145,7 @@ impl Stalls {
             rng,
             preempt_one_in,
             waiting: BTreeMap::new(),
+            in_function: BTreeMap::new(),
             begun: BTreeMap::new(),
             round: Round { number: 0, ends: Time(0), calls: 0, hits: 0 },
             usual_hits: FIRST_USUAL_HITS,
@@ -151,6 +163,28 @@ impl Stalls {
         self.waiting.insert(id, site);
         self.round.ends = Time(0);
         self.rounds_without_hit = 0;
+    }
+
+    pub(crate) fn request_in(&mut self, id: StallId, file: &str, function: FunctionName, seed: u64) {
+        self.in_function.insert(id, FunctionRequest { file: file.to_owned(), function, seed });
+        self.round.ends = Time(0);
+    }
+
+    /// Gives each request for a function one of the sites that `sites_in` finds for its file and its function.
+    pub(super) fn choose_sites(&mut self, sites_in: impl Fn(&str, FunctionName) -> Vec<Site>) {
+        self.in_function.retain(|id, FunctionRequest { file, function, seed }| {
+            let sites = sites_in(file, *function);
+            if let Some(index) = (*seed as usize).checked_rem(sites.len()) {
+                self.waiting.insert(*id, Some(sites[index].clone()));
+            }
+            sites.is_empty()
+        });
+    }
+
+    /// The file or class of each request for a site or a function.
+    pub(super) fn given_files(&self) -> impl Iterator<Item = (StallId, &str)> {
+        let of_functions = self.in_function.iter().map(|(id, request)| (*id, request.file.as_str()));
+        self.given_sites().map(|(id, site)| (id, site.file.as_str())).chain(of_functions)
     }
 
     pub(crate) fn begun(&self, id: StallId) -> Option<&StalledThread> {
@@ -278,6 +312,7 @@ impl Host {
     /// Ends a stall, whether or not it has begun.
     pub(crate) fn end_stall(&mut self, id: StallId) {
         self.stalls.waiting.remove(&id);
+        self.stalls.in_function.remove(&id);
         self.stalls.begun.remove(&id);
         for thread in self.threads.values_mut().filter(|thread| thread.stall == Some(id)) {
             thread.stall = None;
@@ -289,7 +324,7 @@ impl Host {
 impl Step<'_> {
     /// Gives the thread's process the breakpoints of this round, unless it has them.
     pub(crate) fn set_breakpoints(&mut self) -> Result<(), StepError> {
-        if self.host.stalls.waiting.is_empty() && !self.host.stalls.is_searching() {
+        if self.host.stalls.given_files().next().is_none() && !self.host.stalls.is_searching() {
             return Ok(());
         }
         let round = self.host.stalls.round_at(self.host.now);
@@ -304,6 +339,10 @@ impl Step<'_> {
         let stalls = &mut self.host.stalls;
         let mut addresses =
             if stalls.is_searching() && !code.is_empty() { stalls.sample(&code) } else { Vec::new() };
+        stalls.choose_sites(|file, function| {
+            let files = code.iter().filter(|loaded| *loaded.name == *file || loaded.is_program);
+            files.flat_map(|loaded| loaded.sites_in(function)).collect()
+        });
         for (_, Site { file, address }) in stalls.given_sites() {
             let files = code.iter().filter(|loaded| *loaded.name == *file && loaded.is_site(*address));
             addresses.extend(files.map(|loaded| address.wrapping_add(loaded.bias)));

@@ -4,6 +4,8 @@ use std::io;
 use std::path::PathBuf;
 
 use super::Simulation;
+use nemesis_policy::fault::FunctionName;
+
 use crate::{HostId, Site, StallId, StalledThread};
 
 impl Simulation {
@@ -60,6 +62,18 @@ impl Simulation {
     /// [`Event::Stalled`](crate::Event::Stalled). The other threads go on. The request outlasts a restart of the host.
     pub fn request_stall(&mut self, host: HostId, id: StallId, site: Option<Site>, seed: u64) {
         self.host_at_present(host).stalls.request(id, site, seed);
+    }
+
+    /// The same for a site that `seed` chooses in a `function` of the program, or of the library or class `file`.
+    pub fn request_stall_in(
+        &mut self,
+        host: HostId,
+        id: StallId,
+        file: &str,
+        function: FunctionName,
+        seed: u64,
+    ) {
+        self.host_at_present(host).stalls.request_in(id, file, function, seed);
     }
 
     /// The thread that a request has stalled, if it has. It may have been killed since.

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use nemesis::fault::Location;
 use nemesis::machine::Threads;
 use nemesis::{FaultId, Site, StalledThread};
 use procsim::StallId;
@@ -15,8 +16,18 @@ impl Threads for TracedCluster {
     }
 
     fn request_stall(&mut self, id: FaultId, node: NodeId, site: Option<Site>, seed: u64) {
-        let site = site.map(|site| procsim::Site { file: site.file().to_owned(), address: site.address });
-        self.simulation.request_stall(self.hosts.id(node), StallId(id.0), site, seed);
+        let host = self.hosts.id(node);
+        let id = StallId(id.0);
+        let Some(site) = site else { return self.simulation.request_stall(host, id, None, seed) };
+        match site.location {
+            Location::Address(address) => {
+                let site = procsim::Site { file: site.file().to_owned(), address };
+                self.simulation.request_stall(host, id, Some(site), seed);
+            }
+            Location::Function(function) => {
+                self.simulation.request_stall_in(host, id, site.file(), function, seed)
+            }
+        }
     }
 
     fn has_stalled(&self, id: FaultId, node: NodeId) -> bool {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use binaries::{SiteKind, bytecode, printable};
+use nemesis_policy::fault::FunctionName;
 use nix::errno::Errno;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -105,9 +106,9 @@ impl Classes {
         self.all.is_empty()
     }
 
-    /// The methods that may have `site`.
-    pub(super) fn methods_for<'a>(&'a self, site: &'a Site) -> impl Iterator<Item = &'a MethodId> {
-        self.all.iter().filter(|class| class.short_name == site.file).flat_map(|class| &class.methods)
+    /// The methods of the classes with this `short_name`.
+    pub(super) fn methods_of<'a>(&'a self, short_name: &'a str) -> impl Iterator<Item = &'a MethodId> {
+        self.all.iter().filter(move |class| class.short_name == short_name).flat_map(|class| &class.methods)
     }
 
     pub(super) fn draw_method(&self, rng: &mut ChaCha8Rng) -> Option<MethodId> {
@@ -138,6 +139,14 @@ impl Method<'_> {
     /// The instruction at `offset`. Its address is the same in every JVM that has this class.
     pub(super) fn site(&self, offset: u16) -> Site {
         Site { file: self.class.short_name.clone(), address: u64::from(self.hash) << 16 | u64::from(offset) }
+    }
+
+    /// All of its sites if it is this `function`, and otherwise none.
+    pub(super) fn sites_if_called(&self, function: FunctionName) -> Vec<Site> {
+        if FunctionName::of(&format!("{}.{}", self.class.name, self.name)) != Some(function) {
+            return Vec::new();
+        }
+        self.sites.iter().map(|(offset, _)| self.site(*offset)).collect()
     }
 
     /// As in a stack trace: `kv.Store.add (Store.java:12)`.
