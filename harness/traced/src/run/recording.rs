@@ -135,7 +135,7 @@ pub(crate) fn compare(earlier: &RunDirectory, trace: &Trace, journal: &[u8]) -> 
         format!("the log {log}")
     } else if recorded.hash != hash(trace) {
         "its last packets".to_owned()
-    } else if fs_err::read(earlier.journal())? != journal {
+    } else if files::optional(fs_err::read(earlier.journal()))?.is_some_and(|recorded| recorded != journal) {
         "its journal, although its system calls were the same".to_owned()
     } else {
         return Ok(Repetition::Exact { calls: recorded.calls });

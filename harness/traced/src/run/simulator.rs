@@ -19,6 +19,7 @@ use processes::cluster::Disks;
 use processes::interrupt;
 use processes::runner::EarlyStop;
 use record::store::RunDirectory;
+use record::store::files::optional;
 use record::text::duration::nanos;
 use serde_json::Value;
 
@@ -153,8 +154,10 @@ impl Simulator {
     /// Compares each system call with that of the run in `earlier`.
     pub(crate) fn compare_with(&mut self, earlier: &RunDirectory) -> io::Result<()> {
         // A branch would share the offset of an open file.
-        let checksums = fs_err::read(earlier.call_checksums())?;
-        self.world.simulation().compare_checksums(Box::new(Cursor::new(checksums)));
+        // Without the file, only the hash of all calls is compared.
+        if let Some(checksums) = optional(fs_err::read(earlier.call_checksums()))? {
+            self.world.simulation().compare_checksums(Box::new(Cursor::new(checksums)));
+        }
         Ok(())
     }
 
