@@ -60,6 +60,14 @@ runs:
     - name: Allow network namespaces
       shell: bash
       run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0 || true
+    # A cache never changes, so each job writes a new one, and reads the latest.
+    - name: Restore the findings of earlier jobs
+      id: findings
+      uses: actions/cache/restore@v4
+      with:
+        path: store/findings.json
+        key: tribunal-findings-${{ github.job }}-${{ inputs.artifact }}-${{ strategy.job-index }}-${{ github.run_id }}-${{ github.run_attempt }}
+        restore-keys: tribunal-findings-${{ github.job }}-${{ inputs.artifact }}-${{ strategy.job-index }}-
     - name: Campaign
       shell: bash
       env:
@@ -67,6 +75,12 @@ runs:
         BASE: ${{ inputs.base }}
       # Options are words, so the variable is not quoted.
       run: tribunal campaign $CAMPAIGN --junit junit.xml ${BASE:+--base "$BASE"}
+    - name: Save the findings
+      if: always() && steps.findings.outcome == 'success' && hashFiles('store/findings.json') != ''
+      uses: actions/cache/save@v4
+      with:
+        path: store/findings.json
+        key: ${{ steps.findings.outputs.cache-primary-key }}
     - name: Keep failing runs
       if: always()
       uses: actions/upload-artifact@v4
@@ -80,4 +94,5 @@ runs:
           store/campaigns/2*
           !store/campaigns/**/latest
           !store/campaigns/**/shrunk
+          store/findings.json
           junit.xml

@@ -5,6 +5,7 @@ pub mod campaign;
 pub mod crash;
 pub mod detect;
 pub mod error;
+mod findings;
 pub mod history;
 #[cfg(feature = "builtin")]
 mod instances;
@@ -53,6 +54,12 @@ enum Command {
     Campaign(Box<campaign::CampaignArgs>),
     /// Tests a storage engine at every point at which the power can fail, without a server or a manifest
     Crash(Box<CrashArgs>),
+    /// Lists the bugs that were found, or shows one of them
+    Findings(findings::list::FindingsArgs),
+    /// Writes a finding as a small file to commit, which later campaigns retest
+    Keep(findings::keep::KeepArgs),
+    /// Says whether a finding is fixed in this checkout, and how sure that is
+    Retest(findings::retest::RetestArgs),
     /// Replays a recorded run
     Replay(stored::replay::ReplayArgs),
     /// Finds the smallest case that fails in the same way as a recorded run
@@ -129,6 +136,9 @@ impl Cli {
             Command::Campaign(args) => args.execute(registry),
             Command::Search(args) => args.execute(registry),
             Command::Crash(args) => args.execute(),
+            Command::Findings(args) => args.execute(),
+            Command::Keep(args) => args.execute(registry),
+            Command::Retest(args) => args.execute(registry),
             Command::Replay(args) => args.execute(registry),
             Command::Shrink(args) => args.execute(registry),
             Command::Explain(args) => args.execute(registry),

@@ -6,11 +6,24 @@ use std::path::Path;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::shard::{Group, Symptoms};
 use record::aggregate::symptoms;
+use record::finding::{Finding, Rate, RetestVerdict, Retested};
 use record::results::Results;
 
 use crate::excuse::unexcused;
 use crate::plan::{Cell, Goals};
 use crate::summary::Compared;
+
+/// A base that fails less often than this, compared with a finding, has only another bug with that symptom.
+const SHARE_OF_RATE_MIN: f64 = 0.5;
+
+const ATTEMPTS_MIN: u64 = 10;
+
+/// A base has the bug of a finding if so many of so many attempts fail there.
+#[derive(Debug, Clone, Copy)]
+pub struct Threshold {
+    pub failures: u64,
+    pub attempts: u64,
+}
 
 /// The other builds of the systems of a campaign.
 pub trait Base {
@@ -20,6 +33,18 @@ pub trait Base {
     /// Repeats the run of `cell` with this `seed` on the base of the cell's system. `record` is the run's directory, if it was kept.
     /// `None` if there are no results.
     fn repeat(&self, cell: &Cell, seed: u64, record: Option<&Path>) -> Option<Results>;
+
+    /// Retests `finding` on the base of the system of `cell`. `None` if that base cannot be retested.
+    fn retest(&self, cell: &Cell, finding: &Finding) -> Option<Retested> {
+        let _ = (cell, finding);
+        None
+    }
+
+    /// The same for one `symptom` of the run in the directory `record`.
+    fn retest_run(&self, cell: &Cell, record: &Path, symptom: &Identity) -> Option<Retested> {
+        let _ = (cell, record, symptom);
+        None
+    }
 }
 
 /// How the runs of a failure ended on the base.
@@ -31,23 +56,39 @@ pub(crate) struct Comparison {
 }
 
 impl Comparison {
-    /// Repeats a run of `groups` for each set of anomalies that is not yet excused, and stops at the first that remains so.
-    pub(crate) fn of(groups: &[Group], goals: &Goals, base: &dyn Base) -> Self {
+    /// Compares the runs of one bucket. Its `finding` is retested, and a run is repeated for each further set of anomalies. What the base
+    /// shows excuses nothing in another bucket, which may have another cause.
+    pub(crate) fn of(group: &Group, finding: Option<&Finding>, goals: &Goals, base: &dyn Base) -> Self {
         let mut comparison = Self::default();
         let mut excuses = goals.known_failures();
-        for group in groups {
-            for symptoms in group.symptom_sets() {
-                let cell = &goals.cells[symptoms.run.cell];
-                comparison.repeat(group, &symptoms, cell, base, &mut excuses);
-                if !comparison.new.is_empty() {
-                    return comparison;
-                }
+        if let Some(finding) = finding
+            && let Some(retested) = base.retest(&goals.cells[group.first().cell], finding)
+        {
+            comparison.count(&retested);
+            if retested.verdict != RetestVerdict::StillFails
+                || retested.now.failed < Threshold::of(finding.rate).failures
+            {
+                comparison.new.insert(finding.symptom.clone());
+                return comparison;
+            }
+            excuses.identities.insert(finding.symptom.clone());
+        }
+        for symptoms in group.symptom_sets() {
+            comparison.repeat(group, &symptoms, &goals.cells[symptoms.run.cell], base, &mut excuses);
+            if !comparison.new.is_empty() {
+                break;
             }
         }
         comparison
     }
 
-    /// Repeats the run that showed `symptoms` until all of them are excused. What the base shows is added to the `excuses`.
+    fn count(&mut self, Retested { now, .. }: &Retested) {
+        self.repetitions.runs += now.attempts.max(1);
+        self.repetitions.failed += now.failed;
+    }
+
+    /// Retests the run that showed `symptoms` until all of them are excused, or repeats its seed if it was not kept. What the base shows
+    /// is added to the `excuses`.
     fn repeat(
         &mut self,
         group: &Group,
@@ -63,6 +104,17 @@ impl Comparison {
             shows.insert(signature.clone().into());
         }
         self.new = unexcused(signature, &shows, excuses);
+        while let Some((symptom, record)) = self.new.first().cloned().zip(symptoms.record.as_ref())
+            && let Some(retested) = base.retest_run(cell, record, &symptom)
+        {
+            self.count(&retested);
+            if retested.verdict != RetestVerdict::StillFails {
+                self.new = [symptom].into();
+                return;
+            }
+            excuses.identities.insert(symptom);
+            self.new = unexcused(signature, &shows, excuses);
+        }
         for _ in 0..base.repetitions(cell) {
             if self.new.is_empty() {
                 return;
@@ -77,5 +129,14 @@ impl Comparison {
             excuses.identities.extend(shown);
             self.new = unexcused(signature, &shows, excuses);
         }
+    }
+}
+
+impl Threshold {
+    /// For a finding that fails at this `rate`. The base gets the same variations, and may fail somewhat less often.
+    pub fn of(rate: Rate) -> Self {
+        let attempts = if rate.failed == 0 { ATTEMPTS_MIN } else { ATTEMPTS_MIN.max(rate.attempts) };
+        let expected = rate.share() * attempts as f64;
+        Self { attempts, failures: ((expected * SHARE_OF_RATE_MIN) as u64).max(1) }
     }
 }

@@ -1,4 +1,4 @@
-//! Finds out which signatures have one cause.
+//! Finds out which signatures have one cause, if no run of them was diagnosed: after an interruption, or in the shards of earlier versions.
 //!
 //! A flaw shows clearly in most runs and only in part in others, so its runs can have several signatures. If every run with one signature
 //! also shows the anomaly of another, both count as one failure.
@@ -10,12 +10,9 @@
 //! smallest faults of one cause the other, too.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
-use std::path::PathBuf;
 
-use record::aggregate::shard::{Group, Shard, Symptoms};
+use record::aggregate::shard::Group;
 use record::aggregate::signature::Signature;
-use record::results::Cause;
 
 /// Puts `groups` with one cause together, the one with the most runs first. Those that were reproduced with another one's faults come last.
 pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<Vec<&'a Group>> {
@@ -31,30 +28,8 @@ pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<V
     causes
 }
 
-/// The smallest runs of the other failures of `shard` whose faults may cause that of `group`. Its `run` must have had their nemeses.
-pub(crate) fn possible_causes(group: &Group, run: &Symptoms, shard: &Shard) -> BTreeMap<Signature, PathBuf> {
-    if !is_wrong_answer(group) {
-        return BTreeMap::new();
-    }
-    let smallest_run = |other: &Group| {
-        let shrunk = other.shrunk.as_ref().filter(|shrunk| shrunk.same_faults_as.is_none())?;
-        let needed = shrunk.nemeses.as_ref()?;
-        let signature = &other.failure.signature;
-        // Needing no fault is no evidence of a common cause.
-        let fits = !needed.is_empty() && needed.is_subset(&run.nemeses);
-        (fits && signature.system() == group.failure.signature.system())
-            .then(|| (signature.clone(), shrunk.record.clone()))
-    };
-    shard.failures.values().filter(|other| is_wrong_answer(other)).filter_map(smallest_run).collect()
-}
-
 fn same_faults_as(group: &Group) -> Option<&Signature> {
     group.shrunk.as_ref()?.same_faults_as.as_ref()
-}
-
-/// Alarms, assertions and rules have details, which tell more about their cause than their faults do.
-fn is_wrong_answer(group: &Group) -> bool {
-    group.failure.cause == Cause::Violation && group.identities().iter().all(|it| it.detail.is_none())
 }
 
 fn have_one_cause(one: &Group, other: &Group) -> bool {
@@ -70,6 +45,9 @@ mod tests {
     use record::aggregate::outcome::{FailureInfo, Outcome};
     use record::aggregate::shard::Shrunk;
     use record::results::VerdictKind;
+
+    use record::aggregate::shard::Shard;
+    use record::results::Cause;
 
     use super::*;
 
@@ -138,18 +116,6 @@ mod tests {
             decided: None,
             same_faults_as,
         });
-    }
-
-    #[test]
-    fn a_failure_is_tried_only_with_faults_that_its_run_had() {
-        let causes = |needed| {
-            let shard = with_shrunk_loss(needed);
-            let group = &shard.failures[&signature("stale-read")];
-            Vec::from_iter(possible_causes(group, &group.symptom_sets()[0], &shard).into_keys())
-        };
-        assert_eq!(causes(&["kill"]), [signature("lost-append")]);
-        assert_eq!(causes(&["kill", "power"]), []);
-        assert_eq!(causes(&[]), []);
     }
 
     #[test]

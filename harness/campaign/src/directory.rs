@@ -9,12 +9,14 @@ use std::time::Duration;
 use fs_err::File;
 use jiff::Timestamp;
 use record::aggregate::shard::Shard;
+use record::finding::Ledger;
 use record::store::RunDirectory;
 use record::store::files;
 use rustix::io::Errno;
 use trials::config::test::SystemUnderTest;
+use trials::finding::Subject;
 use trials::workload::custom::CustomWorkload;
-use trials::{Case, Registry, Settings, SystemName, is_manifest};
+use trials::{Registry, Settings, SystemName, is_manifest};
 
 use crate::lease::Lease;
 use crate::plan::{Cell, Plan};
@@ -24,6 +26,8 @@ use crate::regressions;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CampaignDirectory {
     path: PathBuf,
+    /// Where its findings are remembered.
+    pub(crate) ledger: Option<Ledger>,
 }
 
 /// While it exists, no other process can work on the shard.
@@ -43,15 +47,25 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 
 impl CampaignDirectory {
     pub fn at(path: impl Into<PathBuf>) -> Self {
-        Self { path: path.into() }
+        Self { path: path.into(), ledger: None }
+    }
+
+    /// The same directory, whose findings are remembered in `ledger`.
+    pub fn with_ledger(self, ledger: Ledger) -> Self {
+        Self { ledger: Some(ledger), ..self }
     }
 
     /// A new directory in `parent`.
     pub fn create_in(parent: &Path, now: Timestamp) -> io::Result<Self> {
         let name = now.strftime("%Y%m%dT%H%M%S%.3fZ").to_string();
         fs_err::create_dir_all(parent)?;
-        fs_err::create_dir(parent.join(&name))?;
-        Ok(Self::at(parent.join(name)))
+        match fs_err::create_dir(parent.join(&name)) {
+            // Another campaign has begun in the same millisecond.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                Self::create_in(parent, now + Duration::from_millis(1))
+            }
+            created => created.map(|()| Self::at(parent.join(name))),
+        }
     }
 
     /// Points the link `latest` beside this directory to it.
@@ -78,25 +92,34 @@ impl CampaignDirectory {
         RunDirectory::open(self.path.join("regressions").join(name))
     }
 
-    /// Copies the recorded cases in the directory `from`. Returns their names. A case of one of `systems` is for that system as it is now.
+    /// Copies the regressions in the directory `from`, and returns them by name. A regression of one of `systems` tests that system, and
+    /// any other tests the system in this checkout.
     pub fn copy_regressions(
         &self,
         from: &Path,
         systems: &[SystemUnderTest],
         registry: &Registry,
-    ) -> io::Result<Vec<String>> {
-        let names = Vec::from_iter(regressions::list(from)?.into_keys());
-        for name in &names {
-            let copy = self.regression(name);
-            fs_err::create_dir_all(copy.path())?;
-            let mut case = Case::load(&RunDirectory::open(from.join(name)), registry)?;
-            if let Some(system) = systems.iter().find(|system| system.name() == case.test.system.name()) {
-                case.test.take_system(system.clone());
-            }
-            case.test.system.check_installed().map_err(io::Error::other)?;
-            case.write(&copy)?;
+    ) -> io::Result<BTreeMap<String, Subject>> {
+        let build_of = |name: &str| systems.iter().find(|system| system.name() == name).cloned();
+        let mut subjects = BTreeMap::new();
+        for name in regressions::list(from)?.into_keys() {
+            let subject = Subject::at(&from.join(&name), build_of, registry)?;
+            subject.save(&self.regression(&name), registry)?;
+            subjects.insert(name, subject);
         }
-        Ok(names)
+        Ok(subjects)
+    }
+
+    /// The manifest from which each copy of [`Self::copy_systems`] was made.
+    pub(crate) fn origins(&self, plan: &Plan) -> io::Result<BTreeMap<PathBuf, PathBuf>> {
+        let copies = fs_err::canonicalize(&self.path)?.join(SYSTEMS);
+        Ok(plan
+            .goals
+            .builds
+            .keys()
+            .enumerate()
+            .map(|(number, origin)| (copies.join(number.to_string()), origin.into()))
+            .collect())
     }
 
     /// Copies the manifests and programs of `systems`, and tests the copies. So other machines need nothing from outside the directory.
@@ -194,9 +217,23 @@ impl CampaignDirectory {
         lock.ok_or_else(|| io::Error::other(format!("another process is working on {}", shard.display())))
     }
 
+    /// Whether another process of this machine is working on a shard.
+    pub fn is_in_use(&self, number: u64) -> bool {
+        File::open(self.of_shard(number).join("lock"))
+            .is_ok_and(|lock| matches!(lock.file().try_lock(), Err(TryLockError::WouldBlock)))
+    }
+
     fn of_shard(&self, number: u64) -> PathBuf {
         self.path.join(format!("shard-{number}"))
     }
+}
+
+/// Whether this value of `--workload` is a file that was copied to the directory of a campaign.
+pub(crate) fn is_copy_of_workload(workload: &str) -> bool {
+    Path::new(workload)
+        .ancestors()
+        .nth(2)
+        .is_some_and(|copies| copies.ends_with(SYSTEMS) && copies.with_file_name("plan.json").is_file())
 }
 
 /// Gives `settings` the absolute paths of the files that were copied to the campaign in `directory`.

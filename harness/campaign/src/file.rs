@@ -191,9 +191,13 @@ impl CampaignFile {
         for (number, known) in self.known.iter().enumerate() {
             known.check(&goals.cells).map_err(|error| self.refuse_in("known", number, error))?;
             // Otherwise a known failure would end a run before a new one shows.
-            let cells = goals.cells.iter_mut().filter(|cell| cell.system == known.signature.system());
+            let cells = goals
+                .cells
+                .iter_mut()
+                .filter(|cell| known.signature.as_ref().is_some_and(|it| cell.system == it.system()));
             cells.for_each(Cell::run_to_the_end);
         }
+        goals.completes_diagnoses = goals.excuses_findings();
         Ok(goals)
     }
 

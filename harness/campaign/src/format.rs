@@ -4,7 +4,7 @@ mod junit;
 pub(crate) mod page;
 
 use record::store::layout::UNREACHED;
-use record::text::quoting::{annotation, code, markdown, plain};
+use record::text::quoting::{annotation, code, code_block, markdown, plain};
 use report::terminal::banner;
 
 use crate::summary::{Failure, Summary};
@@ -25,7 +25,7 @@ pub enum Format {
 
 impl Format {
     pub fn of(self, summary: &Summary) -> String {
-        let error = |failure: &Failure| annotation(&failure.signature.to_string(), &failure.reason);
+        let error = |failure: &Failure| annotation(&failure.name(), &failure.reason);
         match self {
             Self::Terminal => for_terminals(summary),
             Self::Markdown => in_markdown(summary),
@@ -40,6 +40,7 @@ fn for_terminals(summary: &Summary) -> String {
     let mut text = format!("{}\n", head.trim_end());
     for failure in summary.notable_failures() {
         text += &format!("\n{}\n  {}\n", plain(&failure.headline()), plain(&failure.reason));
+        text.extend(failure.proof().iter().map(|line| format!("    {}\n", plain(line))));
         text.extend(failure.facts().iter().map(|(name, fact)| format!("  {name:<10}{}\n", plain(fact))));
     }
     for check in summary.notable_checks() {
@@ -64,6 +65,7 @@ fn in_markdown(summary: &Summary) -> String {
     }
     for failure in summary.notable_failures() {
         text += &format!("### {}\n\n{}\n\n", markdown(&failure.headline()), markdown(&failure.reason));
+        text += &code_block(failure.proof());
         text.extend(failure.facts().iter().map(|(name, fact)| format!("* {name}: {}\n", code(fact))));
         text.push('\n');
     }

@@ -23,7 +23,7 @@ pub fn add(parent: &Path, directory: &CampaignDirectory, summary: &Summary) -> i
         runs: total.runs(),
         cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
         seconds: total.seconds,
-        failures: failures.iter().map(|failure| (failure.signature.to_string(), failure.runs)).collect(),
+        failures: failures.iter().map(|failure| (failure.name(), failure.runs)).collect(),
         canaries: (flaws.all, flaws.caught),
         runs_until_found: stats.iter().filter_map(|flaw| flaw.found.median()).sum(),
     };

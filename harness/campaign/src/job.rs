@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use record::aggregate::identity::IdentitySet;
+use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
-use record::aggregate::signature::Signature;
+use record::finding::{self, Diagnosis, Retested};
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
@@ -15,11 +15,14 @@ use trials::config::test_file::TestFile;
 use trials::search::ExploreOptions;
 
 use crate::canary::Canary;
+use crate::findings::OpenFinding;
 
 /// What all jobs of a worker have in common. It is the first line of its input.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Setup {
     pub cells: Vec<Settings>,
+    /// For each directory with a copy of a system, the original manifest.
+    pub origins: BTreeMap<PathBuf, PathBuf>,
     /// The failures that do not count.
     pub known: IdentitySet,
     /// Directory in which runs are kept.
@@ -36,22 +39,34 @@ pub(crate) enum Job {
     Run { cell: usize, seed: u64, options: SeedOptions },
     /// Repeats a simulated run with the nodes' event logs, and keeps it. Its history must have this digest, if that is known.
     Keep { cell: usize, seed: u64, digest: Option<u64> },
-    /// Finds the smallest case that fails in the same way as a run, and keeps it.
-    Shrink(ShrinkOptions),
-    /// Runs the recorded case in a directory, and keeps the run if it is not valid.
-    Replay { case: PathBuf },
+    /// Turns a failing run into a finding, and keeps its smallest run.
+    Diagnose(DiagnoseOptions),
+    /// Says whether a failure is gone, and keeps a run if it is not.
+    Retest { target: RetestTarget, excused: BTreeSet<Identity>, within: Duration },
     /// Runs a system with a flaw until that is found.
     Find(Canary),
 }
 
-/// Which run is to be shrunk, and for how long.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct ShrinkOptions {
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) enum RetestTarget {
+    /// The directory to which a regression was copied.
+    Regression(PathBuf),
+    Open(Box<OpenFinding>),
+}
+
+/// Which run is to be diagnosed, and for how long.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct DiagnoseOptions {
     pub run: PathBuf,
+    pub symptom: Identity,
+    /// The value of `--workload`, unless that names a copy.
+    pub workload: Option<String>,
+    pub seeks_second_cause: bool,
+    pub cpus: usize,
     /// Those that a search has chosen for the run.
     pub nemeses: BTreeSet<String>,
-    /// The smallest runs of other failures, whose faults may cause this one, too.
-    pub others: BTreeMap<Signature, PathBuf>,
+    /// The other findings of the system.
+    pub others: Vec<finding::Finding>,
     pub within_s: f64,
     /// A smallest case that is deterministic is then explained for at most this time.
     pub explain_s: f64,
@@ -78,11 +93,22 @@ pub(crate) enum Answer {
     RanAndKept(Box<Outcome>, PathBuf),
     /// The run is in this directory.
     Kept(PathBuf),
-    Shrunk(Shrunk),
+    Diagnosed(Box<Diagnosed>),
+    /// With the outcome of the failing run, or one that stands for all attempts.
+    Retested(Box<Retested>, Box<Outcome>),
     /// How the search for a flaw ended.
     Searched(Finding),
     /// It could not be done.
     Failed(String),
+}
+
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub(crate) struct Diagnosed {
+    pub diagnosis: Diagnosis,
+    /// `None` if there was no time to shrink the run.
+    pub shrunk: Option<Shrunk>,
+    /// A run with the same symptom that lacks what the finding needs.
+    pub second_cause: Option<Outcome>,
 }
 
 /// A real run that shows nothing is repeated with the next seed, at most twice.
@@ -96,19 +122,22 @@ impl Job {
                 RUNS_OF_A_JOB * setup.cells[*cell].time_limit.unwrap_or_default()
             }
             // When the time is over, the current attempt still ends.
-            Self::Shrink(ShrinkOptions { run, within_s, explain_s, .. }) => {
+            Self::Diagnose(DiagnoseOptions { run, within_s, explain_s, .. }) => {
                 Duration::try_from_secs_f64(within_s + explain_s)
                     .unwrap_or(Duration::MAX)
                     .saturating_add(recorded_load(run))
             }
-            Self::Replay { case } => recorded_load(case),
+            Self::Retest { target: RetestTarget::Regression(case), within, .. } => {
+                *within + recorded_load(case)
+            }
+            Self::Retest { within, .. } => *within,
             Self::Find(_) => Duration::ZERO,
         }
     }
 }
 
 impl Answer {
-    /// The result of a run or a replay, or why there is none.
+    /// The result of a run, or why there is none.
     pub(crate) fn outcome(self) -> Result<Outcome, String> {
         match self {
             Self::Ran(outcome) | Self::RanAndKept(outcome, _) => Ok(*outcome),
@@ -136,6 +165,7 @@ mod tests {
         let settings = Settings { time_limit: Some(Duration::from_mins(40)), ..Settings::default() };
         let setup = Setup {
             cells: vec![settings],
+            origins: BTreeMap::new(),
             known: IdentitySet::default(),
             store: PathBuf::new(),
             coverage: None,
@@ -148,7 +178,11 @@ mod tests {
         let schedule = test.parse_schedule("none", "").expect("it has no faults");
         Case { test, schedule }.write(&RunDirectory::open(directory.path())).expect("it can be written");
         let run = directory.path().to_owned();
-        let shrink = Job::Shrink(ShrinkOptions { run, within_s: 600.0, ..ShrinkOptions::default() });
-        assert_eq!(shrink.planned(&setup), Duration::from_mins(50));
+        let retest = Job::Retest {
+            target: RetestTarget::Regression(run),
+            excused: BTreeSet::new(),
+            within: Duration::from_mins(10),
+        };
+        assert_eq!(retest.planned(&setup), Duration::from_mins(50));
     }
 }

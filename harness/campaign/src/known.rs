@@ -18,8 +18,12 @@ use crate::plan::Cell;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Known {
-    #[serde(deserialize_with = "read_signature")]
-    pub signature: Signature,
+    /// Covers every finding with this symptom. An entry has either this or `finding`.
+    #[serde(default, deserialize_with = "read_signature", skip_serializing_if = "Option::is_none")]
+    pub signature: Option<Signature>,
+    /// The name of the only finding that the entry covers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub finding: Option<String>,
     /// Which alarm, exit, assertion, test command, invariant or rule, as a summary gives it. Without it, the entry covers all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
@@ -38,13 +42,14 @@ impl Known {
 
     /// Adds the failures that it covers to `known`. An alarm may be given with its numbers and punctuation.
     pub(crate) fn add_to(&self, known: &mut IdentitySet) {
-        let identity = |detail| Identity { signature: self.signature.clone(), detail: Some(detail) };
+        let Some(signature) = &self.signature else { return };
+        let identity = |detail| Identity { signature: signature.clone(), detail: Some(detail) };
         match &self.detail {
-            Some(detail) if self.signature.failure() == AnomalyKind::Alarm.name() => {
+            Some(detail) if signature.failure() == AnomalyKind::Alarm.name() => {
                 known.identities.insert(identity(wording(detail)))
             }
             Some(detail) => known.identities.insert(identity(detail.clone())),
-            None => known.signatures.insert(self.signature.clone()),
+            None => known.signatures.insert(signature.clone()),
         };
     }
 
@@ -57,19 +62,29 @@ impl Known {
 
     /// Checks that the signature names at most one of the systems of `cells`. Manifests in different directories can have the same name.
     pub(crate) fn check(&self, cells: &[Cell]) -> Result<(), SettingsError> {
-        let named = cells.iter().filter(|cell| cell.system == self.signature.system());
+        let signature = match (&self.signature, &self.finding, &self.detail) {
+            (Some(signature), None, _) => signature,
+            (None, Some(_), None) => return Ok(()),
+            _ => {
+                return Err(SettingsError::new(
+                    "finding",
+                    &"an entry of `known` needs either `finding`, or `signature` and perhaps `detail`",
+                ));
+            }
+        };
+        let named = cells.iter().filter(|cell| cell.system == signature.system());
         let systems: BTreeSet<String> = named.map(|cell| cell.settings.system.to_string()).collect();
         if systems.len() <= 1 {
             return Ok(());
         }
         let systems = Vec::from_iter(systems).join(" and ");
-        let reason = format!("{} would excuse {systems}; give the manifests different names", self.signature);
+        let reason = format!("{signature} would excuse {systems}; give the manifests different names");
         Err(SettingsError::new("signature", &reason))
     }
 }
 
-fn read_signature<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Signature, D::Error> {
-    Signature::deserialize(deserializer).map(Signature::renamed)
+fn read_signature<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signature>, D::Error> {
+    Signature::deserialize(deserializer).map(Signature::renamed).map(Some)
 }
 
 fn read_date<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Date, D::Error> {
@@ -91,7 +106,7 @@ mod tests {
         let check = |written: &str, current: &str| {
             let known: Known = toml::from_str(&format!("signature = \"{written}\"\nuntil = \"2099-01-31\""))
                 .expect("it is whole");
-            assert_eq!(known.signature.to_string(), current);
+            assert_eq!(known.signature.unwrap().to_string(), current);
         };
         check("vr/stale-answer", "vr/stale-read");
         check("rsm/two-holders", "rsm/mutual-exclusion");

@@ -8,6 +8,7 @@
 //! search is a campaign whose cells are generated, and get their time by what they have shown.
 
 pub mod base;
+mod buckets;
 pub mod canary;
 mod cause;
 mod compat;
@@ -15,6 +16,7 @@ pub mod directory;
 pub mod event;
 mod excuse;
 pub mod file;
+pub mod findings;
 mod flaw_stats;
 pub mod format;
 pub mod history;

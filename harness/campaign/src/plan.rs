@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
@@ -14,6 +15,7 @@ use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
 
 use crate::canary::Canary;
+use crate::findings::EarlierFindings;
 use crate::known::Known;
 use crate::search::fault_set::FaultSet;
 use crate::search::seeds;
@@ -47,6 +49,9 @@ pub struct Goals {
     /// See [`Goals::stop_at_new_violations`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stops_at_new_violations: bool,
+    /// Whether the diagnoses go on after the budget. An excuse must not cover a run whose cause is not known.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub completes_diagnoses: bool,
 }
 
 /// Runs that differ in their seed only.
@@ -113,6 +118,8 @@ pub struct Plan {
     pub goals: Goals,
     /// Names of the recorded cases that must not fail again.
     pub regressions: Vec<String>,
+    #[serde(default)]
+    pub findings: EarlierFindings,
     pub first_seed: u64,
     /// Number of parts that can be worked on separately.
     pub shards: u64,
@@ -159,6 +166,11 @@ impl Goals {
         failures
     }
 
+    /// Whether an entry of `known` names a finding. Only a diagnosis tells whether a run shows that finding.
+    pub(crate) fn excuses_findings(&self) -> bool {
+        self.current_known().any(|known| known.finding.is_some())
+    }
+
     pub(crate) fn has_search(&self) -> bool {
         self.cells.iter().any(|cell| cell.is_of_search)
     }
@@ -189,6 +201,17 @@ impl Plan {
         let commits = self.commits.iter().map(|(system, commit)| format!("{commit} of {system}"));
         let commits: Vec<String> = commits.collect();
         if commits.is_empty() { self.program.commit.clone() } else { commits.join(", ") }
+    }
+
+    /// The commit of `system`, if it has one. That of a built-in system is this program's.
+    pub(crate) fn commit_of(&self, system: &str) -> Option<String> {
+        let is_built_in = Registry::standard().systems().iter().any(|it| it.name() == system);
+        self.commits.get(system).cloned().or_else(|| is_built_in.then(|| self.program.commit.clone()))
+    }
+
+    /// When it was made. Its id begins with that time.
+    pub(crate) fn began(&self) -> Timestamp {
+        self.id.as_ref().and_then(|id| id.rsplit_once('-')?.0.parse().ok()).unwrap_or_default()
     }
 
     /// The seed of the run with this `index` in a cell of a shard. No two runs of a cell have the same seed.
@@ -336,7 +359,16 @@ mod tests {
         let program = Program { commit: "c".to_owned(), digest: "d".to_owned() };
         let regressions = Vec::new();
         let commits = BTreeMap::new();
-        Plan { id: None, goals, regressions, first_seed: u64::MAX - 100, shards, program, commits }
+        Plan {
+            findings: EarlierFindings::default(),
+            id: None,
+            goals,
+            regressions,
+            first_seed: u64::MAX - 100,
+            shards,
+            program,
+            commits,
+        }
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! The directory of recorded cases that must not fail again.
+//! The directory of findings and recorded runs that must not fail again.
 
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
@@ -21,6 +21,8 @@ pub fn list(directory: &Path) -> io::Result<BTreeMap<String, String>> {
         let case = RunDirectory::open(entry.path());
         if case.test().is_file() {
             cases.insert(name, digest(&case)?);
+        } else if is_finding(case.path()) {
+            cases.insert(name, format!("{:016x}", XxHash64::oneshot(0, &fs_err::read(case.path())?)));
         } else if !is_note(&name, case.path()) {
             let why = if case.path().exists() {
                 "it has no test.toml"
@@ -31,6 +33,11 @@ pub fn list(directory: &Path) -> io::Result<BTreeMap<String, String>> {
         }
     }
     Ok(cases)
+}
+
+fn is_finding(path: &Path) -> bool {
+    let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
+    path.is_file() && !is_hidden && path.extension().is_some_and(|extension| extension == "toml")
 }
 
 fn is_note(name: &str, path: &Path) -> bool {

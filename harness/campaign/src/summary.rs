@@ -1,34 +1,34 @@
-//! The result of a campaign: the verdict, every signature, and how to run it again. Screens and reports show this and nothing else.
+//! The result of a campaign: the verdict, every finding, and how to run it again. Screens and reports show this and nothing else.
 //!
-//! Final reports come from the merged summary, not from progress events, because no process sees the events of other machines. The run with
-//! the lowest seed represents each signature, so shards can be merged in any order.
+//! Final reports come from the merged summary, not from progress events, because no process sees the events of other machines. The best
+//! diagnosis represents each finding, so shards can be merged in any order.
 
-mod other_nemeses;
+mod failure;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use record::aggregate::identity::Identity;
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{Counts, Group, Shard, Shrunk, Symptoms};
-use record::aggregate::signature::Signature;
+use record::aggregate::shard::{Bucket, Counts, Group, Shard, Symptoms};
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID};
+use record::finding::{Entry, Finding, Ledger, RetestVerdict, Retested};
 use record::results::{Cause, VerdictKind};
 use record::text::pace::pace;
-use record::text::quoting::{path, shell};
+use record::text::quoting::shell;
 use serde::Serialize;
 
-use self::other_nemeses::OtherNemeses;
-use crate::base::{Base, Comparison};
-use crate::cause::by_cause;
+pub use self::failure::{Detail, Failure, NamedFinding};
+use crate::base::Base;
 use crate::directory::CampaignDirectory;
 use crate::excuse::unexcused;
+use crate::findings;
 use crate::flaw_stats::FlawStats;
 use crate::plan::Plan;
 use crate::search::Search;
-use crate::table::{Table, distinct};
+use crate::table::Table;
 
 /// The most details of a failure that are printed.
 const DETAILS_MAX: usize = 10;
@@ -46,6 +46,8 @@ pub struct Summary {
     pub failures: Vec<Failure>,
     pub regressions: Vec<Check>,
     pub canaries: Vec<Check>,
+    /// The findings of earlier searches that have not failed again.
+    pub retests: Vec<Check>,
     /// Numbers of the shards that are not finished.
     pub unfinished: Vec<u64>,
     /// Each part of the plan that was not carried out.
@@ -63,57 +65,6 @@ pub struct Summary {
     /// Why each unfinished shard is so.
     #[serde(skip)]
     shard_problems: BTreeMap<u64, String>,
-}
-
-/// A failure and its runs.
-#[derive(Debug, Clone, Serialize)]
-pub struct Failure {
-    /// The signature of most runs.
-    pub signature: Signature,
-    /// The signatures of other runs with the same cause.
-    pub also: Vec<Signature>,
-    /// Each different alarm, exit, assertion, test command, invariant and rule that its runs show.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub details: Vec<Detail>,
-    pub status: Status,
-    /// How it ended with what the campaign is compared with.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub base: Option<Compared>,
-    /// The anomalies that make it new although it was compared with a base.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub not_on_base: BTreeSet<Signature>,
-    pub runs: u64,
-    /// The cells it was found in.
-    pub cells: Vec<String>,
-    pub seed: u64,
-    pub reason: String,
-    pub record: Option<PathBuf>,
-    pub shrunk: Option<Shrunk>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    also_with: Vec<OtherNemeses>,
-    /// Set if it has shown only with a number of nodes that the search has chosen.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    only_with: Option<String>,
-    /// The command that runs the first of them again.
-    pub command: String,
-    /// The runs of each signature.
-    #[serde(skip)]
-    pub groups: Vec<Group>,
-    /// The same as `not_on_base`, with their details.
-    #[serde(skip)]
-    new_beside_base: BTreeSet<Identity>,
-}
-
-/// A failure with a detail, and the first run that shows it.
-#[derive(Debug, Clone, Serialize)]
-pub struct Detail {
-    #[serde(flatten)]
-    pub identity: Identity,
-    pub seed: u64,
-    pub reason: String,
-    pub record: Option<PathBuf>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub shrunk: Option<Shrunk>,
 }
 
 /// Repetitions of a failing run with another build.
@@ -173,15 +124,32 @@ impl Summary {
             problems.insert(number, problem);
         }
         total.finished = problems.is_empty();
-        Ok(Self::new(plan, total, problems))
+        // The verdict counts, also if the store cannot be written.
+        let (entries, error) = match findings::register(&plan, &total, directory.ledger.as_ref()) {
+            Ok(entries) => (entries, None),
+            Err(error) => (findings::register(&plan, &total, None)?, Some(error)),
+        };
+        let mut summary = Self::with_entries(plan, total, &entries, problems);
+        summary.warnings.extend(error.map(|error| format!("the findings were not stored: {error}")));
+        for finding in summary.failures.iter_mut().flat_map(|failure| &mut failure.finding) {
+            finding.store_option = directory.ledger.as_ref().map(Ledger::store_option).unwrap_or_default();
+        }
+        Ok(summary)
     }
 
+    #[cfg(test)]
     pub(crate) fn new(plan: Plan, total: Shard, shard_problems: BTreeMap<u64, String>) -> Self {
-        // A known failure must not hide a new one, so it is never put together with others.
-        let (new, rest): (Vec<&Group>, Vec<&Group>) =
-            total.failures.values().partition(|group| Status::of(group, &plan) == Status::New);
-        let causes = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
-        let mut failures: Vec<Failure> = causes.map(|cause| Failure::of(&cause, &plan)).collect();
+        Self::with_entries(plan, total, &[], shard_problems)
+    }
+
+    /// `entries` has the entry of each bucket in the ledger.
+    fn with_entries(
+        plan: Plan,
+        total: Shard,
+        entries: &[Option<Entry>],
+        shard_problems: BTreeMap<u64, String>,
+    ) -> Self {
+        let mut failures = Failure::all_of(&total, entries, &plan);
         // A wrong answer is worse than none.
         failures.sort_by_key(|it| (it.status != Status::New, it.groups[0].failure.cause != Cause::Violation));
         let searches = Search::all(&plan, &total);
@@ -192,6 +160,13 @@ impl Summary {
         let mut warnings = broad_excuses(&plan, &total);
         warnings.extend(searches.iter().flat_map(|search| search.omissions(&plan, &total)));
         warnings.extend(failures.iter().filter_map(|failure| failure.advice_to_shrink(&plan)));
+        let has_failed =
+            |name: &String| failures.iter().flat_map(|it| &it.finding).any(|it| it.name == *name);
+        let open =
+            plan.findings.open.iter().map(|open| &open.finding).filter(|finding| !has_failed(&finding.name));
+        let retests = open
+            .filter_map(|it| Check::of_open_finding(it, total.retested_findings.get(&it.name)?, &plan))
+            .collect();
         let flaws = FlawStats::all(&plan, &total.canaries);
         let mut summary = Self {
             verdict: VerdictKind::Unknown,
@@ -199,7 +174,12 @@ impl Summary {
             reasons: Vec::new(),
             warnings,
             failures,
-            regressions: total.regressions.iter().map(Check::of_regression).collect(),
+            regressions: total
+                .regressions
+                .iter()
+                .map(|(name, outcome)| Check::of_regression(name, outcome, total.retested_cases.get(name)))
+                .collect(),
+            retests,
             canaries: flaws.iter().map(Check::of_flaw).collect(),
             unfinished: shard_problems.keys().copied().collect(),
             unfulfilled: Vec::new(),
@@ -218,17 +198,7 @@ impl Summary {
     /// Marks new failures as old if the `base` of their system shows all of their anomalies, too.
     pub fn compare_with(&mut self, base: &dyn Base) {
         for failure in self.failures.iter_mut().filter(|failure| failure.status == Status::New) {
-            let Comparison { repetitions, new } = Comparison::of(&failure.groups, &self.plan.goals, base);
-            if repetitions.runs == 0 {
-                continue;
-            }
-            failure.base = Some(repetitions);
-            if new.is_empty() {
-                failure.status = Status::Old;
-            }
-            failure.not_on_base = new.iter().map(|identity| identity.signature.clone()).collect();
-            failure.new_beside_base = new;
-            failure.point_to_what_is_new(&self.plan);
+            failure.compare_with(base, &self.plan);
         }
         self.judge();
     }
@@ -295,200 +265,13 @@ impl Summary {
     /// All regressions, the canaries that were missed, and what was not carried out.
     pub(crate) fn notable_checks(&self) -> impl Iterator<Item = &Check> {
         let missed = self.canaries.iter().filter(|check| check.exit_code != VALID);
-        self.regressions.iter().chain(missed).chain(&self.unfulfilled)
+        self.regressions.iter().chain(&self.retests).chain(missed).chain(&self.unfulfilled)
     }
 
     /// The runs, and the flaws of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
         let cells = (!self.plan.goals.cells.is_empty()).then(|| Table::of_runs(&self.plan, &self.total));
         cells.into_iter().chain(Table::of_flaws(&self.flaws)).collect()
-    }
-}
-
-impl Failure {
-    /// The failure with these `groups` of runs, at least one. The first group represents it.
-    fn of(groups: &[&Group], plan: &Plan) -> Self {
-        let group = groups[0];
-        let first = group.first();
-        let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
-        Self {
-            signature: group.failure.signature.clone(),
-            also: groups[1..].iter().map(|group| group.failure.signature.clone()).collect(),
-            details: Detail::all_of(groups),
-            new_beside_base: BTreeSet::new(),
-            status: Status::of(group, plan),
-            base: None,
-            not_on_base: BTreeSet::new(),
-            runs: groups.iter().map(|group| group.count()).sum(),
-            cells: distinct(cells.into_iter().map(|cell| plan.goals.cells[cell].name())),
-            seed: first.seed,
-            reason: group.failure.reason.clone(),
-            record: group.failure.record.clone(),
-            shrunk: group.first_shrunk().cloned(),
-            also_with: groups.iter().flat_map(|group| OtherNemeses::all_of(group)).collect(),
-            only_with: None,
-            command: command(plan, &group.symptom_sets()[0]),
-            groups: groups.iter().copied().cloned().collect(),
-        }
-    }
-
-    /// The run to look at, which is the smallest one. `None` if none was kept.
-    pub fn run(&self) -> Option<&Path> {
-        self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
-    }
-
-    /// A search shrinks its findings, unless its budget is too short.
-    fn advice_to_shrink(&self, plan: &Plan) -> Option<String> {
-        let record = self.record.as_ref()?;
-        let is_of_search = plan.goals.cells[self.groups[0].first().cell].is_of_search;
-        (is_of_search && self.status == Status::New && self.shrunk.is_none())
-            .then(|| format!("{} was not shrunk; use: tribunal shrink {}", self.signature, shell(record)))
-    }
-
-    /// If its first run shows only what the base shows too, lets another one represent it.
-    fn point_to_what_is_new(&mut self, plan: &Plan) {
-        let runs = self.groups.iter().flat_map(Group::symptom_sets);
-        for (index, symptoms) in runs.enumerate() {
-            let is_new = |identity| self.new_beside_base.contains(identity);
-            let Some(position) = symptoms.failures.iter().position(|symptom| is_new(&symptom.identity))
-            else {
-                continue;
-            };
-            if let Some(symptom) = symptoms.failures.iter().nth(position)
-                && (index, position) != (0, 0)
-            {
-                self.reason.clone_from(&symptom.sentence);
-                self.seed = symptoms.run.seed;
-                self.command = command(plan, &symptoms);
-                self.record.clone_from(&symptoms.record);
-                self.shrunk = None;
-            }
-            return;
-        }
-    }
-
-    /// The signature, what it means, and where it was found.
-    pub(crate) fn headline(&self) -> String {
-        let cells = match &self.cells[..] {
-            [cell] => cell.clone(),
-            [cell, rest @ ..] => format!("{cell}, and {}", counted(rest.len() as u64, "other cell")),
-            [] => String::new(),
-        };
-        format!("{} ({}): {} of {cells}", self.signature, self.status, counted(self.runs, "run"))
-    }
-
-    /// Where to look, and what to type.
-    pub(crate) fn facts(&self) -> Vec<(&'static str, String)> {
-        let mut facts = Vec::from_iter(self.other_signatures().into_iter().map(|fact| ("also as", fact)));
-        for Detail { identity, seed, record, shrunk, .. } in self.details.iter().take(DETAILS_MAX) {
-            let record = shrunk.as_ref().map(|shrunk| &shrunk.record).or(record.as_ref());
-            let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
-            let needs = shrunk.as_ref().and_then(|shrunk| shrunk.needs.as_ref());
-            let needs = needs.map_or_else(String::new, |needs| format!(", needs {needs}"));
-            let is_shown_below = self.details.len() == 1 || (shrunk.is_some() && *shrunk == self.shrunk);
-            let place = if is_shown_below { String::new() } else { format!("{needs}, in {run}") };
-            facts.push(("detail", format!("{}{place}", identity.failure())));
-        }
-        if DETAILS_MAX < self.details.len() {
-            facts.push(("detail", format!("{} more are in summary.json", self.details.len() - DETAILS_MAX)));
-        }
-        let ever = self.groups.iter().flat_map(|group| &group.ever);
-        let others: BTreeSet<&str> = ever
-            .filter(|other| **other != self.signature && !self.also.contains(other))
-            .map(Signature::failure)
-            .collect();
-        // Nobody looks at the runs of a failure that does not count.
-        if matches!(self.status, Status::Old | Status::Known { .. }) && !others.is_empty() {
-            facts.push(("shows too", Vec::from_iter(others).join(", ")));
-        }
-        if let Some(Compared { runs, failed }) = self.base {
-            let mut fact = format!("{failed} of {} failed on the base", counted(runs, "run"));
-            if 0 < failed && !self.not_on_base.is_empty() {
-                let kinds: Vec<String> = self.new_beside_base.iter().map(Identity::failure).collect();
-                fact += &format!(", but none with {}", kinds.join(", "));
-            }
-            facts.push(("base", fact));
-        }
-        if matches!(self.status, Status::Old | Status::Known { .. })
-            && let Some(undecided) =
-                self.groups.iter().find_map(|group| group.failure.otherwise_unknown.as_ref())
-        {
-            facts.push(("unknown", format!("apart from this failure: {}", undecided.reason)));
-        }
-        if let Some(sizes) = &self.only_with {
-            facts.push((
-                "only with",
-                format!("{sizes}, which the search chose; if the system is not meant for that, use --nodes"),
-            ));
-        }
-        if let Some(shrunk) = &self.shrunk {
-            facts.extend(shrunk.needs.clone().map(|needs| ("needs", needs)));
-            facts.push(("smallest", shrunk.size.clone()));
-            facts.extend(shrunk.decided.clone().map(|decided| ("decided", decided)));
-        }
-        for OtherNemeses { nemeses, detail, record } in self.also_with.iter().take(DETAILS_MAX) {
-            let nemeses = Vec::from_iter(nemeses.iter().map(String::as_str)).join(",");
-            let detail = match detail {
-                Some(detail) if 1 < self.details.len() => format!(" ({detail})"),
-                Some(_) | None => String::new(),
-            };
-            facts.push(("also with", format!("{nemeses}{detail}, in {}", path(record))));
-        }
-        if let Some(record) = self.run() {
-            facts.push(("report", path(&record.join("report.html"))));
-            facts.push(("replay", format!("tribunal replay {}", shell(record))));
-        }
-        facts.push(("run again", self.command.clone()));
-        facts
-    }
-
-    /// Those that its runs show together, in one line, and then a line for each that its faults cause in a run of its own.
-    fn other_signatures(&self) -> Vec<String> {
-        let mut together = Vec::new();
-        let mut apart = Vec::new();
-        for Group { failure, shrunk, .. } in &self.groups[1..] {
-            match shrunk {
-                Some(Shrunk { same_faults_as: Some(_), record, .. }) => {
-                    apart.push(format!("{}, with the same faults, in {}", failure.signature, path(record)));
-                }
-                Some(_) | None => together.push(failure.signature.to_string()),
-            }
-        }
-        (!together.is_empty()).then(|| together.join(", ")).into_iter().chain(apart).collect()
-    }
-}
-
-impl Detail {
-    fn all_of(groups: &[&Group]) -> Vec<Self> {
-        let mut details: Vec<Self> = Vec::new();
-        let shrunk = |Identity { signature, detail }: &Identity| {
-            let group = groups.iter().find(|group| group.failure.signature == *signature)?;
-            group.shrunk_details.get(detail.as_ref()?).cloned()
-        };
-        for symptoms in groups.iter().flat_map(|group| group.symptom_sets()) {
-            for symptom in symptoms.failures.iter().filter(|symptom| symptom.identity.detail.is_some()) {
-                if details.iter().all(|known| known.identity != symptom.identity) {
-                    details.push(Self {
-                        identity: symptom.identity.clone(),
-                        seed: symptoms.run.seed,
-                        reason: symptom.sentence.clone(),
-                        record: symptoms.record.clone(),
-                        shrunk: shrunk(&symptom.identity),
-                    });
-                }
-            }
-        }
-        details
-    }
-}
-
-/// The command that makes a run again. Only a series has branches, and it chooses other ones than a search.
-fn command(plan: &Plan, Symptoms { run, is_of_branch, record, .. }: &Symptoms) -> String {
-    let cell = &plan.goals.cells[run.cell];
-    match (is_of_branch, record) {
-        (false, _) => cell.command(run.seed),
-        (true, Some(record)) if cell.is_of_search => format!("tribunal replay {}", shell(record)),
-        (true, _) => cell.command(run.seed) + " --runs 2",
     }
 }
 
@@ -501,11 +284,12 @@ fn broad_excuses(plan: &Plan, total: &Shard) -> Vec<String> {
         let covered = shown.iter().filter(|identity| known.covers(identity));
         let details =
             Vec::from_iter(covered.filter_map(|identity| Some(format!("{:?}", identity.detail.as_ref()?))));
-        if 1 < details.len() {
+        if 1 < details.len()
+            && let Some(signature) = &known.signature
+        {
             warnings.push(format!(
-                "the known signature {} covers {} different failures: {}; give each entry a `detail`",
-                known.signature,
-                details.len(),
+                "the known signature {signature} covers {} different failures: {}; give each entry a `detail`",
+                                details.len(),
                 details[..details.len().min(DETAILS_MAX)].join(", ")
             ));
         }
@@ -514,6 +298,28 @@ fn broad_excuses(plan: &Plan, total: &Shard) -> Vec<String> {
 }
 
 impl Status {
+    fn of_bucket(Bucket { group, diagnosis, .. }: &Bucket, plan: &Plan) -> Self {
+        let entry = diagnosis.as_ref().and_then(|diagnosis| {
+            let excused = plan.findings.excuse_for(&diagnosis.finding)?;
+            // The runs may also show an alarm or an exit that the known finding does not have.
+            let mut shown = group.symptom_sets().into_iter().flat_map(|symptoms| symptoms.identities());
+            let others = plan.goals.known_failures();
+            let is_all = shown.all(|it| {
+                it.detail.is_none()
+                    || excused.symptom == it
+                    || excused.other_symptoms.contains(&it)
+                    || others.contains(&it)
+            });
+            plan.goals.current_known().find(|known| {
+                is_all && known.finding.as_deref().and_then(|it| it.rsplit('/').next()) == Some(&excused.name)
+            })
+        });
+        entry.map_or_else(
+            || Self::of(group, plan),
+            |known| Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
+        )
+    }
+
     fn of(group: &Group, plan: &Plan) -> Self {
         let signature = &group.failure.signature;
         // The workers have applied the same rule, but an excuse may have expired since.
@@ -546,13 +352,36 @@ impl std::fmt::Display for Status {
 }
 
 impl Check {
-    fn of_regression((name, outcome): (&String, &Outcome)) -> Self {
-        let failure = outcome.failure.as_ref();
-        let result = failure.map_or_else(
-            || "valid".to_owned(),
-            |failure| format!("{}: {}", failure.signature, failure.reason),
-        );
-        Self { name: name.clone(), exit_code: outcome.exit_code(), result }
+    fn of_regression(name: &str, outcome: &Outcome, retested: Option<&Retested>) -> Self {
+        let result = match (&outcome.failure, retested) {
+            (None, Some(retested)) => format!("valid; it {retested}"),
+            (None, None) => "valid".to_owned(),
+            (Some(failure), Some(Retested { run: None, .. })) => format!("unknown: {}", failure.reason),
+            (Some(failure), Some(Retested { run: Some(run), .. })) => {
+                format!("{}: {}; tribunal replay {}", failure.signature, failure.reason, shell(run))
+            }
+            (Some(failure), None) => format!("{}: {}", failure.signature, failure.reason),
+        };
+        Self { name: name.to_owned(), exit_code: outcome.exit_code(), result }
+    }
+
+    /// `None` if the finding is among the failures, or may fail.
+    fn of_open_finding(finding: &Finding, retested: &Retested, plan: &Plan) -> Option<Self> {
+        let name = &finding.name;
+        let is_known = plan.findings.excuse_for(finding).is_some()
+            || plan.goals.known_failures().contains(&finding.symptom);
+        let (exit_code, result) = match retested.verdict {
+            RetestVerdict::Fixed | RetestVerdict::Passed => (VALID, format!("fixed; it {retested}")),
+            RetestVerdict::OtherFailure if !is_known => {
+                (UNKNOWN, "its case now fails in another way".to_owned())
+            }
+            RetestVerdict::Unknown if !is_known => (
+                UNKNOWN,
+                format!("not known to be fixed: {}", retested.reason.as_deref().unwrap_or_default()),
+            ),
+            RetestVerdict::StillFails | RetestVerdict::OtherFailure | RetestVerdict::Unknown => return None,
+        };
+        Some(Self { name: format!("{}/{name}", finding.system()), exit_code, result })
     }
 
     fn of_flaw(stats: &FlawStats) -> Self {

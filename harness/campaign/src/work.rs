@@ -1,5 +1,5 @@
-//! Works on a shard: first the recorded cases and the canaries, then the cells, and finally the failing runs are stored and shrunk. A
-//! search does that as soon as it finds them.
+//! Works on a shard: first the regressions, the canaries and the open findings, then the cells, and finally the failing runs are stored
+//! and diagnosed. A search does that as soon as it finds them.
 //!
 //! Results are written every few seconds, in the order of the runs. So a shard can be continued after its process was killed.
 
@@ -7,14 +7,16 @@ mod capacity;
 mod cells;
 mod checks;
 mod failures;
+mod open_findings;
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use processes::host::machine_time;
-use record::aggregate::shard::Shard;
+use record::aggregate::shard::{Group, Shard};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
 use trials::config::test::WorldKind::{self, Real, Sim};
@@ -23,6 +25,7 @@ use trials::runner::interrupt;
 use self::cells::Cells;
 use self::checks::Checks;
 use self::failures::{Failures, LastFailures};
+use self::open_findings::OpenFindings;
 use crate::directory::{CampaignDirectory, Lock};
 use crate::event::{Event, Reporter};
 use crate::job::Setup;
@@ -52,7 +55,7 @@ struct Work<'a> {
     number: u64,
     lock: Lock,
     shard: Shard,
-    /// Directories of runs that are deleted once the shard's file no longer names them.
+    /// Directories of runs that are deleted unless the shard's file still names them.
     unneeded: Vec<PathBuf>,
     failures: Failures,
     /// The time of the machine's clock at which nothing would have been done yet.
@@ -107,14 +110,21 @@ impl Work<'_> {
         let entered =
             (self.plan.goals.has_search() && has_all_runs).then(UnreachedCode::directory).transpose()?;
         let coverage = entered.as_ref().map(|directory| directory.path().to_owned());
-        let setup = &Setup { cells, known, store: self.directory.runs(self.number), coverage };
+        let setup = &Setup {
+            cells,
+            origins: self.directory.origins(self.plan)?,
+            known,
+            store: self.directory.runs(self.number),
+            coverage,
+        };
         let is_serial = workers == 1 && self.plan.goals.has_search();
         let real = self.plan.goals.real_runs.unwrap_or(if is_serial {
             1
         } else {
             workers * REAL_RUNS_PER_PROCESSOR
         });
-        let is_done = pool::run(workers, setup, interrupted, &mut Checks::new(self))? == End::Done
+        let is_done = self.run_checks(workers, setup, interrupted)? == End::Done
+            && pool::run(workers, setup, interrupted, &mut OpenFindings::new(workers, self))? == End::Done
             && self.run_cells(Sim, workers, setup, interrupted)? == End::Done
             && self.run_cells(Real, real, setup, interrupted)? == End::Done
             && pool::run(workers, setup, interrupted, &mut LastFailures::new(workers, self))? == End::Done;
@@ -138,6 +148,16 @@ impl Work<'_> {
         unreached.write(self.directory.path())
     }
 
+    /// The rates of the regressions decide how long they take, so the budget of the cells begins after them.
+    fn run_checks(&mut self, workers: usize, setup: &Setup, interrupted: &AtomicBool) -> io::Result<End> {
+        let began = machine_time();
+        let end = pool::run(workers, setup, interrupted, &mut Checks::new(self))?;
+        if !self.plan.regressions.is_empty() && !self.plan.goals.cells.is_empty() {
+            self.began += machine_time().saturating_sub(began);
+        }
+        Ok(end)
+    }
+
     fn run_cells(
         &mut self,
         world: WorldKind,
@@ -158,6 +178,10 @@ impl Work<'_> {
         machine_time().saturating_sub(self.began)
     }
 
+    fn time_left(&self) -> Duration {
+        self.plan.goals.budget.map_or(Duration::MAX, |budget| budget.saturating_sub(self.spent()))
+    }
+
     /// The time that runs may take until this `share` of the budget is spent.
     fn limit(&self, share: f64) -> Duration {
         let Some(budget) = self.plan.goals.budget else { return Duration::MAX };
@@ -169,10 +193,10 @@ impl Work<'_> {
         budget.mul_f64(share * (1.0 - kept))
     }
 
-    /// How long a search may shrink a failure from now on. `None` if not even a few runs would fit.
-    fn time_to_shrink(&self) -> Option<Duration> {
+    /// How long a search may diagnose a failure from now on. `None` if not even a few runs would fit.
+    fn time_to_diagnose(&self) -> Option<Duration> {
         let budget = self.plan.goals.budget?;
-        let time = (self.limit(1.0).saturating_sub(self.spent()) / 2).min(budget / 4);
+        let time = (self.limit(1.0).saturating_sub(self.spent()) * 3 / 4).min(budget / 3);
         let cells = self.shard.cells.iter();
         let trials: u64 = cells.clone().map(|counts| counts.runs + counts.branches).sum();
         let trial_s = cells.map(|counts| counts.cpu_s).sum::<f64>() / trials.max(1) as f64;
@@ -188,7 +212,10 @@ impl Work<'_> {
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
         self.directory.write_shard(self.plan, self.number, &self.shard)?;
-        for directory in self.unneeded.extract_if(.., |run| !self.failures.is_shrinking(run)) {
+        let groups =
+            self.shard.buckets.iter().map(|bucket| &bucket.group).chain(self.shard.failures.values());
+        let needed = BTreeSet::from_iter(groups.flat_map(Group::records));
+        for directory in self.unneeded.drain(..).filter(|run| !needed.contains(run)) {
             remove_run(&RunDirectory::open(directory));
         }
         self.written = machine_time();

@@ -1,7 +1,7 @@
 //! `tribunal worker`: does the jobs that come in on standard input, one line each, until there are no more.
 
 mod cells;
-mod reducer;
+mod findings;
 
 use std::io;
 use std::time::Duration;
@@ -14,8 +14,8 @@ use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::Finding;
 use record::results::VerdictKind;
+use record::store::Store;
 use record::store::tidy::remove_run;
-use record::store::{RunDirectory, Store};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::time::{ClockId, clock_gettime};
 use trials::config::template::CaseTemplate;
@@ -23,15 +23,15 @@ use trials::flaw_search::{FlawSearch, templates};
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::SimRunOptions;
 use trials::search::{ExploreOptions, RunnerCache};
-use trials::shrink::exact_schedule;
-use trials::{Case, Registry, RunOptions};
+
+use trials::{Case, Registry};
 
 use self::cells::Cells;
-use self::reducer::Reducer;
+
 use crate::canary::Canary;
 use crate::excuse;
 use crate::job::{Answer, Job, SeedOptions, Setup};
-use crate::seed::{self, REDRAWN_MAX, SeedRun, outcome_of, valid_run};
+use crate::seed::{self, REDRAWN_MAX, SeedRun, valid_run};
 
 /// How long clients send operations in the runs of a canary.
 const FLAW_TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -53,8 +53,8 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         return Ok(());
     }
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
-    let Setup { cells, known, store, coverage } = serde_json::from_str(&setup?)?;
-    let cells = Cells::new(cells, registry);
+    let Setup { cells, origins, known, store, coverage } = serde_json::from_str(&setup?)?;
+    let cells = Cells::new(cells, origins, registry);
     let mut worker = Worker {
         registry,
         cells,
@@ -81,7 +81,7 @@ impl Worker<'_> {
     fn answer(&mut self, job: &Job) -> io::Result<Answer> {
         let keeps_snapshot = match job {
             Job::Run { cell, .. } => self.cells.get(*cell)?.template.test.execution().has_processes(),
-            Job::Keep { .. } | Job::Shrink(_) | Job::Replay { .. } | Job::Find(_) => false,
+            Job::Keep { .. } | Job::Diagnose(_) | Job::Retest { .. } | Job::Find(_) => false,
         };
         if !keeps_snapshot {
             self.runners.release();
@@ -93,19 +93,8 @@ impl Worker<'_> {
                 let cell = self.cells.get(*cell)?;
                 self.keep(&cell.template, *seed, *digest)?
             }
-            Job::Shrink(options) => {
-                let reducer = Reducer { registry: self.registry, known: &self.known, store: &self.store };
-                Answer::Shrunk(reducer.reduce(options)?)
-            }
-            Job::Replay { case } => {
-                let directory = RunDirectory::open(case);
-                let mut case = Case::load(&directory, self.registry)?;
-                case.schedule = exact_schedule(&case, &directory)?;
-                let explored = trials::run(&case, &self.store, RunOptions::SILENT)?.into();
-                let outcome = outcome_of(&explored)?;
-                valid_run(explored).iter().for_each(|run| _ = remove_run(run));
-                Answer::Ran(Box::new(outcome))
-            }
+            Job::Diagnose(options) => self.diagnose(options)?,
+            Job::Retest { target, excused, within } => self.retest(target, excused, *within)?,
             Job::Find(expected) => Answer::Searched(find(expected, self.registry)?),
         };
         if let Answer::Ran(outcome) | Answer::RanAndKept(outcome, _) = &mut answer {
@@ -132,7 +121,13 @@ impl Worker<'_> {
         explore.known.identities.extend(options.explore.known.identities.iter().cloned());
         let redrawn_max = if options.may_be_vacuous { 0 } else { REDRAWN_MAX };
         let execute = |case: &Case| self.runners.run(case, &self.store, cell.options, &explore);
-        let SeedRun { explored, outcome, .. } = seed::run(&cell.template, seed, redrawn_max, execute)?;
+        let SeedRun { case, explored, mut outcome } = seed::run(&cell.template, seed, redrawn_max, execute)?;
+        for failure in outcome.failures_mut() {
+            if let Some(faults) = failure.record.as_ref().and_then(|run| findings::faults_of(run, &case.test))
+            {
+                failure.faults = faults;
+            }
+        }
         if let Some(run) = valid_run(explored) {
             if options.is_kept && outcome.worst_verdict() == VerdictKind::Valid {
                 return Ok(Answer::RanAndKept(outcome.into(), run.path().to_owned()));

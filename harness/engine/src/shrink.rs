@@ -21,20 +21,17 @@ use record::results::Results;
 
 use self::evidence::Evidence;
 use self::of_processes::Proposals;
-use self::reduction::{smaller_than, with_faults, with_test};
+use self::reduction::smaller_than;
 use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
-use crate::config::test::Test;
 
+pub use of_processes::crash::file_operation;
 pub use record::shrink::End;
+pub use reduction::{with_each_fault, with_faults, with_test};
 pub use single_attempt::SingleAttempt;
 
 /// The last faults of a long simulated run are tried by themselves with so many seeds.
 const LAST_FAULTS_SEEDS: u64 = 60;
-
-/// The faults of another failure are tried with so many seeds, unless there are more than this. Many faults would cause any failure.
-const OTHER_FAULTS_SEEDS: u64 = 8;
-const OTHER_FAULTS_MAX: usize = 8;
 
 /// Runs cases to see whether they fail.
 pub trait Reproducer {
@@ -117,22 +114,6 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         Ok(Shrunk { case, results, tried: self.tried, end })
     }
 
-    /// Tries `case` with the faults of `other`, which is the smallest case of another failure of the same system. Returns `None` if those
-    /// do not cause this failure, are too many, or do not fit its nodes.
-    pub fn with_faults_of(mut self, case: &Case, other: &Case) -> io::Result<Option<Shrunk>> {
-        let is_small =
-            other.schedule.episodes().len() <= OTHER_FAULTS_MAX && other.schedule.branches().is_empty();
-        let fits = case.test.nodes == other.test.nodes && case.test.execution() == other.test.execution();
-        if !is_small || !fits {
-            return Ok(None);
-        }
-        let test = Test { time_limit: other.test.time_limit, seed: other.test.seed, ..case.test.clone() };
-        let case = self.stopping_at_failure(&Case { test, schedule: other.schedule.clone() });
-        let failing =
-            self.first_failing((0..OTHER_FAULTS_SEEDS).map(|number| of_processes::reseeded(&case, number)))?;
-        Ok(failing.map(|(case, results)| Shrunk { case, results, tried: self.tried, end: End::OutOfTries }))
-    }
-
     /// Any change can alter the rest of a simulated run, and an attempt takes milliseconds. So every step is tried.
     fn simulated(
         &mut self,
@@ -195,6 +176,11 @@ impl<'a, C: Reproducer> Shrinker<'a, C> {
         self.tried += 1;
         self.reproducer.reproduce(case, &self.failure)
     }
+}
+
+/// `case` without what came after the `failure` in its run with these `results`, and without the faults that were skipped.
+pub fn trimmed(case: &Case, results: &Results, failure: &Failure) -> Case {
+    Evidence { results, failure }.trim(&as_run(case, results))
 }
 
 /// `case` with only the faults that have begun in the run with these `results`.

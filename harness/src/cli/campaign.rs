@@ -17,6 +17,7 @@ use campaign::{CampaignDirectory, Plan, history, work};
 use clap::{Args, Subcommand};
 use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
+use record::finding::Ledger;
 use record::store::Store;
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
@@ -76,6 +77,9 @@ enum Step {
     Merge {
         /// Directory of the campaign
         directory: PathBuf,
+        /// Store whose findings the campaign adds to
+        #[arg(long, default_value = "store", help_heading = "Output")]
+        store: PathBuf,
         #[command(flatten)]
         results: ResultArgs,
     },
@@ -92,6 +96,9 @@ enum Step {
 struct PlanArgs {
     #[command(flatten)]
     what: Selection,
+    /// Store whose findings the campaign begins with
+    #[arg(long, default_value = "store", help_heading = "Output")]
+    store: PathBuf,
     /// Number of parts
     #[arg(long, help_heading = "Shards")]
     shards: Count<SHARDS_MAX>,
@@ -145,8 +152,8 @@ impl CampaignArgs {
             None => self.whole(registry),
             Some(Step::Plan(args)) => args.execute(registry),
             Some(Step::Work(args)) => args.execute(registry),
-            Some(Step::Merge { directory, results }) => {
-                let directory = CampaignDirectory::at(directory);
+            Some(Step::Merge { directory, store, results }) => {
+                let directory = CampaignDirectory::at(directory).with_ledger(Ledger::of(&store));
                 Ok(results.check_planned(&directory, registry)?.conclude(&directory)?.exit_code)
             }
             #[cfg(feature = "schedulers")]
@@ -161,12 +168,16 @@ impl CampaignArgs {
         // The JUnit file may be meant to go into the store.
         fs_err::create_dir_all(&self.store)?;
         let output = self.results.check(&goals, registry)?;
-        if !output.has_base() {
+        goals.completes_diagnoses |= output.has_base();
+        if !goals.completes_diagnoses {
             goals.stop_at_new_violations();
         } else if goals.never_fail_fast() {
-            terminal::print("fail-fast is off, because the base may excuse the first failures\n")?;
+            terminal::print(
+                "fail-fast is off, because the base or a known finding may excuse the first failures\n",
+            )?;
         }
         let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(goals, registry), Ok)?;
+        let directory = directory.with_ledger(Ledger::of(&self.store));
         let is_finished = self.how.work(&directory, &plan, 0)?;
         let summary = output.conclude(&directory)?;
         // The other commands look for `latest` in the directory above the default one.
@@ -178,6 +189,8 @@ impl CampaignArgs {
         }
         if is_finished {
             history::add(&self.store, &directory, &summary)?;
+        } else {
+            terminal::print("The same command continues where this one was interrupted.\n")?;
         }
         Ok(summary.exit_code)
     }
@@ -187,7 +200,7 @@ impl CampaignArgs {
         // Errors in the arguments leave no directory behind.
         let plan = self
             .what
-            .plan(goals, &directory, Machines::This, registry)
+            .plan(goals, &directory, Machines::This, &Ledger::of(&self.store), registry)
             .inspect_err(|_| drop(fs_err::remove_dir_all(directory.path())))?;
         directory.make_latest()?;
         Ok((directory, plan))
@@ -202,7 +215,7 @@ impl CampaignArgs {
         let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == *goals
             && plan.program == Program::this()?
             && self.what.seed.is_none_or(|seed| seed == plan.first_seed);
-        if !is_same || shard.finished {
+        if !is_same || shard.finished || directory.is_in_use(0) {
             return Ok(None);
         }
         let path = path(directory.path());
@@ -225,11 +238,17 @@ impl PlanArgs {
         fs_err::create_dir_all(&self.directory)?;
         let directory = CampaignDirectory::at(&self.directory);
         let goals = self.what.goals(registry)?;
-        let plan =
-            self.what.plan(goals, &directory, Machines::Others { shards: self.shards.get() }, registry)?;
+        let plan = self.what.plan(
+            goals,
+            &directory,
+            Machines::Others { shards: self.shards.get() },
+            &Ledger::of(&self.store),
+            registry,
+        )?;
         let path = shell(&self.directory);
+        let store = Ledger::of(&self.store).store_option();
         terminal::print(&format!(
-            "cells     {}, in {} shards\n  next      tribunal campaign work {path} --shard 0\n  at last   tribunal campaign merge {path}\n",
+            "cells     {}, in {} shards\n  next      tribunal campaign work {path} --shard 0\n  at last   tribunal campaign merge {path}{store}\n",
             plan.goals.cells.len(),
             plan.shards
         ))?;

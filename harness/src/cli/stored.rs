@@ -23,7 +23,7 @@ use trials::config::as_processes::SUFFIX;
     not(all(target_os = "linux", target_arch = "x86_64")),
     expect(unused_variables, reason = "only simulated processes record them")
 )]
-fn restore_environment(directory: &RunDirectory) -> io::Result<()> {
+pub(super) fn restore_environment(directory: &RunDirectory) -> io::Result<()> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     environment::restore_with(directory, report::terminal::print)?;
     Ok(())

@@ -7,6 +7,7 @@ mod documents;
 mod error_types;
 mod external_histories;
 mod files;
+mod findings;
 mod formats;
 mod home;
 mod hostile_plans;

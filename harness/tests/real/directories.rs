@@ -122,7 +122,7 @@ fn known() {
     workdir
         .call("campaign ci.toml --seed 1")
         .exits(1)
-        .says(&["1 new signature", "in addition to a known failure: "]);
+        .says(&["1 finding", "in addition to a known failure: "]);
 }
 
 fn base_of_another_system() {
@@ -139,7 +139,7 @@ fn base_of_another_system() {
     workdir
         .call("campaign ci.toml --base base/one.toml")
         .exits(1)
-        .says(&["one/alarm (old)", "two/alarm (new)"]);
+        .says(&["(old): 1 run of one ", "(new): 1 run of two "]);
 
     // A case needs neither results nor a copy of its system.
     let summary = workdir.json("store/campaigns/latest/summary.json");

@@ -139,6 +139,7 @@ workload = 'register'
 nemesis = 'pause'
 time-limit = '2s'
 rate = 20
+concurrency = 2
 runs = 1
 ";
 
@@ -153,7 +154,7 @@ fn base() {
         .exits(2)
         .says(&["(old)", "a write that was read back"]);
     let merged = workdir.call("campaign merge store/campaigns/latest --base kv.toml");
-    merged.exits(1).says(&["0 of 3 runs failed on the base"]);
+    merged.exits(1).says(&["0 of 10 runs failed on the base"]);
 }
 
 /// A system in programs of its own.

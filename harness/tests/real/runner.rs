@@ -9,9 +9,9 @@ use super::needs;
 use super::turns::Kind;
 use super::{
     basics, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
-    coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, flaws, foreign, foreign_logs,
-    images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft, operator,
-    ordinary_servers, reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls,
+    coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, findings, flaws, foreign,
+    foreign_logs, images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft,
+    operator, ordinary_servers, reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls,
     test_commands, traced, watches,
 };
 
@@ -44,6 +44,7 @@ const WAITING: &[&[Test]] = &[
     foreign::TESTS,
     runs::TESTS,
     cases::TESTS,
+    findings::REAL,
     machines::TESTS,
     faulty_systems::TESTS,
     maelstrom::TESTS,
@@ -70,6 +71,7 @@ const COMPUTING: &[&[Test]] = &[
     branches::TESTS,
     series::TESTS,
     search::TESTS,
+    findings::TESTS,
     stalls::TESTS,
     combinations::TESTS,
     causality::TESTS,

@@ -29,7 +29,7 @@ fn finds_a_bug() {
     workdir
         .call("campaign search.toml --budget 1h --seed 1 --jobs 1")
         .exits(1)
-        .says(&["planted power", "run again"]);
+        .says(&["planted power", "tribunal retest "]);
     let page = workdir.read(&format!("{RESULTS}/report.html"));
     let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
     assert!(workdir.path(&format!("{RESULTS}/{link}")).is_file(), "{link}");
@@ -42,8 +42,10 @@ fn stops_early() {
     let workdir = Workdir::new();
     workdir.write("server.py", include_str!("compacting_late.py"));
     workdir.write("kv.toml", LISTS.replace("exec ", "rm -f {data}/log; exec "));
-    let search = "search --system kv.toml --nemesis kill --rate 10 --time-limit 10s --seed 1 --jobs 1";
-    workdir.call(&format!("{search} --fail-fast --budget 1h")).exits(1);
+    let cell = "search = true, system = 'kv.toml', nemesis = 'kill', rate = 10, time-limit = '10s'";
+    workdir.write("search.toml", format!("fail-fast = 1\nshrink = '1ms'\ncells = [{{ {cell} }}]"));
+    let search = "campaign search.toml --seed 1 --jobs 1";
+    workdir.call(&format!("{search} --budget 1h")).exits(1);
     assert!(workdir.read(&format!("{RESULTS}/shard-0/shard.json")).contains("has stopped the run"));
     let plans_to_stop = || workdir.read(&format!("{RESULTS}/plan.json")).contains("stops_at_new_violations");
     assert!(plans_to_stop());
@@ -66,7 +68,7 @@ fn two_workloads() {
     workdir
         .call("campaign search.toml --budget 1h --seed 1 --jobs 1")
         .exits(1)
-        .says(&["also as   kv/lost-element, with the same faults, in "]);
+        .says(&["also as   kv/lost-element"]);
     let summary = workdir.json(&format!("{RESULTS}/summary.json"));
     let failures = summary["failures"].as_array().expect("it lists the failures");
     let new = Vec::from_iter(failures.iter().filter(|it| it["status"] == "new").map(|it| &it["signature"]));

@@ -27,6 +27,7 @@ mod directories;
 mod fail_fast;
 mod failover;
 mod faulty_systems;
+mod findings;
 mod flaws;
 mod foreign;
 mod foreign_logs;

@@ -8,6 +8,7 @@ mod builtin;
 mod compat;
 pub mod config;
 pub mod explain;
+pub mod finding;
 pub mod flaw_search;
 pub mod runner;
 pub mod search;

@@ -17,6 +17,7 @@ use trials::Settings;
 
 use super::apply;
 use crate::base::Base;
+use crate::findings::EarlierFindings;
 use crate::known::Known;
 use crate::plan::{Cell, Goals, Plan, Program};
 use crate::summary::Summary;
@@ -58,7 +59,8 @@ impl Campaign {
         let cell =
             |system: &str| Cell::new(system.to_owned(), "kv".to_owned(), 1.0, None, Settings::default());
         let known = |signature: &Signature| Known {
-            signature: signature.clone(),
+            signature: Some(signature.clone()),
+            finding: None,
             detail: None,
             issue: None,
             until: jiff::civil::Date::MAX,
@@ -70,6 +72,7 @@ impl Campaign {
                 ..Goals::default()
             },
             regressions: Vec::new(),
+            findings: EarlierFindings::default(),
             id: None,
             first_seed: 0,
             shards: 1,

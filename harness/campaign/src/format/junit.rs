@@ -1,4 +1,4 @@
-//! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, search, signature, recorded case and canary, none
+//! A campaign as JUnit's XML, which every CI service reads: one test case for each cell, search, finding, recorded case and canary, none
 //! for a seed. A test case fails only if it makes the campaign fail.
 
 use std::time::Duration;
@@ -29,7 +29,9 @@ pub(super) fn junit(summary: &Summary) -> String {
     let mut failures = TestSuite::new("signatures");
     failures.add_test_cases(summary.failures.iter().map(of_failure));
     let mut checks = TestSuite::new("checks");
-    checks.add_test_cases(summary.regressions.iter().chain(&summary.canaries).map(of_check));
+    checks.add_test_cases(
+        summary.regressions.iter().chain(&summary.retests).chain(&summary.canaries).map(of_check),
+    );
     let is_cell = |check: &Check| parts.iter().any(|part| part.name(&summary.plan) == check.name);
     checks.add_test_cases(summary.unfulfilled.iter().filter(|check| !is_cell(check)).map(of_check));
     let mut report = Report::new("tribunal");
@@ -52,7 +54,8 @@ fn with_usual_attributes(mut suite: TestSuite) -> TestSuite {
 fn of_failure(failure: &Failure) -> TestCase {
     let headline = xml(&failure.headline());
     let facts = failure.facts().into_iter().map(|(name, fact)| format!("\n{name}: {fact}"));
-    let how = failure.reason.clone() + &facts.collect::<String>();
+    let how = failure.reason.clone()
+        + &facts.chain(failure.proof().iter().map(|line| format!("\n{line}"))).collect::<String>();
     let status = match failure.status {
         Status::New => with(NonSuccessKind::Failure, &headline, &how),
         Status::Harness => with(NonSuccessKind::Error, &headline, &how),
@@ -62,7 +65,7 @@ fn of_failure(failure: &Failure) -> TestCase {
             status
         }
     };
-    TestCase::new(xml(&failure.signature.to_string()), status)
+    TestCase::new(xml(&failure.name()), status)
 }
 
 fn of_check(check: &Check) -> TestCase {

@@ -30,6 +30,8 @@ pub(crate) struct Page {
 pub(crate) struct Finding {
     pub(crate) headline: String,
     pub(crate) reason: String,
+    /// The lines of the drawing of its operations.
+    pub(crate) proof: Vec<String>,
     pub(crate) facts: Vec<(&'static str, String)>,
     /// The run whose page the fact `report` stands for.
     pub(crate) run: Option<PathBuf>,
@@ -42,6 +44,7 @@ pub fn page(summary: &Summary, directory: &Path) -> String {
         headline: failure.headline(),
         reason: failure.reason.clone(),
         facts: failure.facts(),
+        proof: failure.proof().to_vec(),
         run: failure.run().map(Path::to_owned),
     };
     let page = Page {
@@ -97,13 +100,19 @@ impl Finding {
         let row = |(name, fact): &(&str, String)| {
             let value = match (*name, &self.run) {
                 ("report", Some(run)) => link(run),
-                ("replay" | "run again", _) => format!("<code>{}</code>", html(fact)),
+                ("replay" | "retest" | "run again", _) => format!("<code>{}</code>", html(fact)),
                 _ => html(fact),
             };
             format!("<tr><th>{name}<td>{value}\n")
         };
         let rows: String = self.facts.iter().map(row).collect();
-        format!("<h2>{}</h2>\n<p>{}\n<table>\n{rows}</table>\n", html(&self.headline), html(&self.reason))
+        let lines: String = self.proof.iter().map(|line| html(line) + "\n").collect();
+        let proof = if lines.is_empty() { lines } else { format!("<pre class=\"proof\">{lines}</pre>\n") };
+        format!(
+            "<h2>{}</h2>\n<p>{}\n{proof}<table>\n{rows}</table>\n",
+            html(&self.headline),
+            html(&self.reason)
+        )
     }
 }
 

@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use record::aggregate::shard::{Group, Shard};
+use record::finding::{Finding, Need};
 
 use super::cells::USUAL_NODES;
 use super::fault_set::FaultSet;
@@ -20,6 +21,9 @@ const RUNS_PER_START: u64 = 3;
 
 /// In the second half of its budget, a search gives each untested subject up to so many runs.
 const RUNS_PER_UNTESTED_SUBJECT: u64 = 6;
+
+/// The weight of a set falls by this factor if it has all that a finding of an earlier search needs.
+const OPEN_FINDING_FACTOR: f64 = 0.25;
 
 /// A search that is in progress.
 pub(crate) struct Progress<'a> {
@@ -194,7 +198,14 @@ fn weights_left<'a>(
         let subsets = failing.iter().filter(|(other, _)| other.is_subset(set));
         // A subset that tests too little says nothing about the whole.
         let of_subsets = subsets.map(|(_, usage)| Usage { failed: usage.invalid, ..*usage }.weight_left());
-        of_subsets.fold(own.weight_left(), f64::min)
+        let has_needs = |finding: &&Finding| {
+            let mut families = finding.needs.iter().filter_map(Need::family);
+            shard.retested_findings.contains_key(&finding.name) && families.all(|family| set.contains(family))
+        };
+        let mut findings =
+            shard.buckets.iter().filter_map(|bucket| Some(&bucket.diagnosis.as_ref()?.finding));
+        let of_open_finding = findings.find(has_needs).map(|_| OPEN_FINDING_FACTOR);
+        of_subsets.chain(of_open_finding).fold(own.weight_left(), f64::min)
     };
     fault_sets.iter().map(|(set, own)| (*set, weight_left(set, own))).collect()
 }

@@ -14,6 +14,7 @@ use trials::config::test::{SAME_START_STEP, SEEDS_PER_START};
 use super::*;
 use crate::Summary;
 use crate::file::CampaignFile;
+use crate::findings::EarlierFindings;
 use crate::plan::Program;
 
 /// The plan of a search of a system with these `keys` in its manifest, and these `options` in its cell.
@@ -25,7 +26,16 @@ fn plan(keys: &str, options: &str) -> Plan {
     let goals = CampaignFile::read(&file).unwrap().goals(&Registry::standard()).unwrap();
     let program = Program { commit: String::new(), digest: String::new() };
     let commits = BTreeMap::new();
-    Plan { id: None, goals, regressions: Vec::new(), first_seed: 1, shards: 1, program, commits }
+    Plan {
+        id: None,
+        goals,
+        regressions: Vec::new(),
+        findings: EarlierFindings::default(),
+        first_seed: 1,
+        shards: 1,
+        program,
+        commits,
+    }
 }
 
 /// A system whose runs are only counted.
@@ -407,22 +417,6 @@ fn shrink(shard: &mut Shard, needed: &str) {
         same_faults_as: None,
     };
     shard.failures.values_mut().next().expect("a run has failed").shrunk = Some(shrunk);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_failure_keeps_a_run_for_each_set_of_faults_that_is_enough_for_it() {
-    let plan = plan("", "");
-    let also_with = |shard: &Shard| {
-        let facts = Summary::new(plan.clone(), shard.clone(), BTreeMap::new()).failures[0].facts();
-        Vec::from_iter(facts.into_iter().filter(|(name, _)| *name == "also with").map(|(_, fact)| fact))
-    };
-    let mut shard = failed_with(&plan, &["kill,pause,power", "kill,pause", "power", "kill"]);
-    assert_eq!(shard, failed_with(&plan, &["kill", "power", "kill,pause", "kill,pause,power"]));
-    assert_eq!(also_with(&shard), ["kill, in kill"]);
-    shrink(&mut shard, "kill");
-    assert_eq!(also_with(&shard), ["power, in power"]);
-    assert!(also_with(&failed_with(&plan, &["kill", "kill,pause"])).is_empty());
 }
 
 #[test]

@@ -56,6 +56,7 @@ pub(super) fn run(
     let setup = Setup {
         cells: vec![series.settings.clone()],
         known: IdentitySet::default(),
+        origins: BTreeMap::new(),
         store: series.store.root().to_owned(),
         coverage: coverage.as_ref().map(|directory| directory.path().to_owned()),
     };

@@ -24,7 +24,15 @@ impl Summary {
             aborted: u64::from(self.has_stopped_for_nothing()),
             ..Tally::default()
         };
-        let checks = [(regressions, self.plan.regressions.len()), (canaries, self.plan.goals.canaries.len())];
+        let fixed = Tally {
+            runs: self.retests.iter().filter(|check| check.exit_code != UNKNOWN).count() as u64,
+            ..Tally::default()
+        };
+        let checks = [
+            (regressions, self.plan.regressions.len()),
+            (fixed, self.retests.len()),
+            (canaries, self.plan.goals.canaries.len()),
+        ];
         let checks = checks.into_iter().filter(|(_, planned)| 0 < *planned);
         let checks = checks.map(|(tally, planned)| tally.conclusion(planned as u64, Thresholds::SERIES));
         let tests = Conclusion::of_all(cells.chain(checks));
@@ -170,7 +178,12 @@ Conclusion::NothingTested => Some("it was never run".to_owned()),
         let missing_checks =
             planned_checks.saturating_sub(self.total.regressions.len() + self.total.canaries.len());
         let findings = [
-            (with(&Status::New), "new signature", "new signatures"),
+            (with(&Status::New), "finding", "findings"),
+            (
+                count(&self.retests, UNKNOWN),
+                "open finding without a verdict",
+                "open findings without a verdict",
+            ),
             (cases(INVALID), "regression", "regressions"),
             (count(&self.canaries, HARNESS_FAILURE), "missed canary", "missed canaries"),
             (with(&Status::Harness), "failure of the harness", "failures of the harness"),

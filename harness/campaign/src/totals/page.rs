@@ -91,6 +91,7 @@ fn finding(failure: &str, runs: &[&NotValid]) -> Finding {
         facts.extend([("report", String::new()), ("replay", format!("tribunal replay {}", shell(record)))]);
     }
     Finding {
+        proof: Vec::new(),
         headline: format!("In {}, {failure}", counted(runs.len() as u64, "run")),
         reason: first.reason.clone(),
         facts,

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
-use record::aggregate::shard::{Counts, FailingRun, Shard};
+use record::aggregate::shard::{Counts, FailingRun, Group, Shard};
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
@@ -16,7 +17,8 @@ use trials::search::{EarlyStop, ExploreOptions, SearchMemory};
 
 use super::Work;
 use super::capacity::Capacity;
-use super::failures::Task;
+use super::failures::{Allowance, Task};
+use crate::buckets;
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
 use crate::plan::{Cell, Goals};
@@ -123,15 +125,23 @@ impl<'a, 'b> Cells<'a, 'b> {
         longest
     }
 
-    /// A search shrinks its failures while it goes on.
+    /// A search diagnoses its failures while it goes on.
     fn next_failure(&mut self) -> Option<(Task, Job)> {
         let goals = &self.work.plan.goals;
         if !goals.has_search() {
             return None;
         }
-        let may_shrink = self.work.failures.may_shrink(self.runs_max, self.work.spent(), goals.budget?);
-        let time = if may_shrink { self.work.time_to_shrink() } else { None };
-        self.work.failures.next(goals, &self.work.shard, time)
+        // After its last run, the search has all CPUs for the diagnoses.
+        if goals.fail_fast.is_some_and(|enough| enough <= self.work.new_failures()) {
+            return None;
+        }
+        let novelty = self.work.failures.novelty_needed(self.runs_max, self.work.spent(), goals.budget?);
+        let allowance = novelty.zip(self.work.time_to_diagnose()).map(|(novelty, time)| Allowance {
+            novelty,
+            time,
+            cpus: 1,
+        });
+        self.work.failures.next(self.work.plan, &self.work.shard, allowance)
     }
 
     fn next_run(&mut self) -> Option<(Run, Job)> {
@@ -157,7 +167,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let Work { plan, shard, .. } = &*self.work;
         let cell = &plan.goals.cells[run.cell];
         let explore = ExploreOptions {
-            known: shard.failures_before(run, &cell.faults.names()),
+            known: shard.failures_before(run),
             search: cell.is_of_search.then(|| self.memory_for(cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
             branching_time: branching_time(&plan.goals, cell),
@@ -248,7 +258,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         outcome.failures_mut().for_each(|failure| failure.nemeses = plan.goals.cells[cell].faults.names());
         runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
         while let Some(outcome) = runs.take() {
-            unneeded.extend(shard.add(cell, outcome));
+            unneeded.extend(add(shard, cell, outcome));
         }
         self.under_way -= 1;
         // A search that has left the simulation takes its share of the time along.
@@ -261,7 +271,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     pub(super) fn count_waiting(mut self) {
         for (cell, queue) in &mut self.queues {
             for outcome in queue.runs.take_waiting().into_values() {
-                self.work.unneeded.extend(self.work.shard.add(*cell, outcome));
+                self.work.unneeded.extend(add(&mut self.work.shard, *cell, outcome));
             }
         }
     }
@@ -284,7 +294,7 @@ impl Scheduler for Cells<'_, '_> {
     fn done(&mut self, purpose: Purpose, answer: Answer) -> io::Result<()> {
         match purpose {
             Purpose::Run(run) => self.count(run, answer),
-            Purpose::Failure(task) => self.work.failures.done(&task, answer, &mut self.work.shard)?,
+            Purpose::Failure(task) => self.work.finish_task(task, answer)?,
         }
         Ok(())
     }
@@ -306,6 +316,17 @@ impl Scheduler for Cells<'_, '_> {
         }
         self.work.tick()
     }
+}
+
+/// Counts the next run of a `cell`. Returns the directories that may not be needed any more.
+fn add(shard: &mut Shard, cell: usize, outcome: Outcome) -> Vec<PathBuf> {
+    let found = FailingRun { cell, seed: outcome.seed };
+    for failure in
+        outcome.runs().filter(|run| run.verdict == VerdictKind::Invalid).filter_map(|run| run.failure.clone())
+    {
+        buckets::add(&mut shard.buckets, Group::of(found, VerdictKind::Invalid, failure));
+    }
+    shard.add(cell, outcome)
 }
 
 /// The share of the budget after which the runs of `world` end. Simulated runs come first, and real runs have the rest.
@@ -333,7 +354,7 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
         return EarlyStop::Never;
     }
     let shown = shard.failures.values().filter(|group| group.is_invalid()).flat_map(|group| &group.ever);
-    let known = goals.current_known().map(|known| &known.signature);
+    let known = goals.current_known().flat_map(|known| &known.signature);
     EarlyStop::AtViolationBeyond(shown.chain(known).cloned().collect())
 }
 
@@ -396,7 +417,10 @@ mod tests {
         let of = |goals: &Goals| early_stop(goals, &Shard::default(), &goals.cells[0]);
         assert_eq!(of(&goals), EarlyStop::Never);
         goals.stop_at_new_violations();
-        assert_eq!(of(&goals), EarlyStop::AtViolationBeyond([goals.known[0].signature.clone()].into()));
+        assert_eq!(
+            of(&goals),
+            EarlyStop::AtViolationBeyond([goals.known[0].signature.clone().unwrap()].into())
+        );
     }
 
     #[test]

@@ -5,9 +5,10 @@ use std::io;
 
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shard};
+use trials::finding::RETEST_TIME;
 
 use super::Work;
-use crate::job::{Answer, Job};
+use crate::job::{Answer, Job, RetestTarget};
 use crate::pool::Scheduler;
 
 /// The recorded cases and canaries of a shard that were not run yet.
@@ -27,7 +28,11 @@ impl<'a, 'b> Checks<'a, 'b> {
         let shard = &work.shard;
         let regressions = plan.regressions.iter().map(|name| {
             let case = work.directory.regression(name).path().to_owned();
-            (Check::Regression(name.clone()), Job::Replay { case })
+            let excused = plan.findings.excused.iter().map(|finding| finding.symptom.clone()).collect();
+            (
+                Check::Regression(name.clone()),
+                Job::Retest { target: RetestTarget::Regression(case), excused, within: RETEST_TIME },
+            )
         });
         let canaries = plan.goals.canaries.iter().enumerate();
         let canaries =
@@ -50,8 +55,12 @@ impl Scheduler for Checks<'_, '_> {
     }
 
     fn done(&mut self, check: Check, answer: Answer) -> io::Result<()> {
-        let Shard { regressions, canaries, .. } = &mut self.work.shard;
+        let Shard { regressions, retested_cases, canaries, .. } = &mut self.work.shard;
         match (check, answer) {
+            (Check::Regression(name), Answer::Retested(retested, outcome)) => {
+                retested_cases.insert(name.clone(), *retested);
+                regressions.insert(name, *outcome);
+            }
             (Check::Regression(name), answer) => {
                 let outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(&name, 0, reason));
                 regressions.insert(name, outcome);

@@ -1,216 +1,318 @@
-//! The first run of each new failure is repeated with the nodes' event logs, kept, and shrunk.
+//! The first run of each bucket is repeated with the nodes' event logs, kept, and diagnosed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{FailingRun, Group, Shard};
-use record::aggregate::signature::Signature;
+use record::aggregate::shard::{Bucket, FailingRun, Group, Shard};
+use record::finding::is_wrong_answer;
 use record::results::{Cause, Results};
 use record::store::RunDirectory;
-use trials::config::test::WorldKind;
 
 use super::Work;
-use crate::cause::possible_causes;
-use crate::job::{Answer, Job, ShrinkOptions};
-use crate::plan::Goals;
+use crate::directory::is_copy_of_workload;
+use crate::job::{Answer, DiagnoseOptions, Diagnosed, Job};
+use crate::plan::Plan;
 use crate::pool::Scheduler;
+use crate::{buckets, findings};
 
-/// How long a simulated case may be shrunk, unless the campaign says otherwise. It is shorter if the budget ends before.
-const SHRINK_SIMULATED: Duration = Duration::from_mins(1);
+/// How long a simulated case may be diagnosed, unless the campaign says otherwise. It is shorter if the budget ends before.
+const TIME_SIMULATED: Duration = Duration::from_mins(1);
 
 /// The same for a real case. Each attempt takes as long as its load.
-const SHRINK_REAL: Duration = Duration::from_mins(10);
+const TIME_REAL: Duration = Duration::from_mins(10);
 
 /// The same in a search, and the share of that time for which it then explains the smallest case.
-const SHRINK_IN_SEARCH: Duration = Duration::from_mins(2);
-const EXPLAIN_SHARE: f64 = 0.3;
+const TIME_IN_SEARCH: Duration = Duration::from_mins(2);
+const EXPLAIN_SHARE: f64 = 0.15;
 
 /// While a search goes on, failures get this share of its time, so that the first ones do not delay the discovery of others.
 const SHARE_IN_SEARCH: f64 = 0.2;
 
-/// After this share of its budget, they get all that they need.
-const LAST_PART_FROM: f64 = 0.6;
+/// After this share of its budget, new symptoms and faults get all the time that they need, and other buckets a larger share.
+const LAST_PART_FROM: f64 = 0.5;
+const SHARE_IN_LAST_PART: f64 = 0.35;
+
+/// After so many diagnoses of a symptom, another one is unlikely to find a further bug.
+const DIAGNOSES_PER_SYMPTOM: usize = 4;
 
 /// What this process has done about failures. Nothing is tried twice.
 #[derive(Debug, Default)]
 pub(super) struct Failures {
-    kept: BTreeSet<Signature>,
-    /// Each failure by its signature and its detail.
-    shrunk: BTreeSet<(Signature, Option<String>)>,
+    tried: BTreeSet<Step>,
     in_progress: Vec<Task>,
     /// What the tasks that have ended took together.
     took: Duration,
 }
 
-/// A failure that a worker keeps or shrinks.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Step {
+    Keep(FailingRun),
+    Diagnose { bucket: u64 },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Task {
-    signature: Signature,
-    /// Those that its run shows.
-    details: Vec<String>,
-    /// `None` if it is yet to be kept.
-    run: Option<PathBuf>,
+    step: Step,
     /// By the machine's clock.
     began: Duration,
+}
+
+/// What the diagnosis of a bucket may add to the earlier ones, the most first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Novelty {
+    Symptom,
+    /// No run with its symptom and its strongest class of faults has been diagnosed.
+    Faults,
+    /// Only its moments or its milder faults differ.
+    Details,
+    /// Many buckets of its symptom have been diagnosed.
+    Unlikely,
+}
+
+/// What a diagnosis may use now.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Allowance {
+    /// A bucket with less novelty has to wait.
+    pub(super) novelty: Novelty,
+    pub(super) time: Duration,
+    pub(super) cpus: usize,
 }
 
 /// The last part of the work: the failures that are left.
 pub(super) struct LastFailures<'a, 'b> {
     /// The share of the remaining budget that each failure has.
     share: Duration,
+    workers: usize,
     work: &'a mut Work<'b>,
 }
 
 impl Failures {
-    /// The next thing to do about a failure of `shard`, wrong answers first. Shrinking takes at most `time`, and is left out without any.
+    /// The next thing to do about a failure of `shard`, wrong answers first. Without an `allowance`, runs are only kept.
     pub(super) fn next(
         &mut self,
-        goals: &Goals,
+        plan: &Plan,
         shard: &Shard,
-        time: Option<Duration>,
+        allowance: Option<Allowance>,
     ) -> Option<(Task, Job)> {
-        let mut groups = Vec::from_iter(shard.failures.values().filter(|group| !group.failure.is_known));
-        groups.sort_by_key(|group| group.failure.cause != Cause::Violation);
-        let (task, job) = groups
-            .into_iter()
-            .find_map(|group| self.keep(group).or_else(|| self.shrink(group, goals, shard, time?)))?;
-        self.in_progress.push(task.clone());
+        let (step, job) =
+            self.next_run_to_keep(shard).or_else(|| self.next_diagnosis(plan, shard, allowance?))?;
+        let task = Task { step, began: machine_time() };
+        self.tried.insert(step);
+        self.in_progress.push(task);
         Some((task, job))
     }
 
-    pub(super) fn done(&mut self, task: &Task, answer: Answer, shard: &mut Shard) -> io::Result<()> {
-        self.in_progress.retain(|other| other != task);
-        self.took += machine_time().saturating_sub(task.began);
-        let group = shard.failures.get_mut(&task.signature).expect("it was found there");
-        match answer {
-            Answer::Kept(record) => {
-                // The cause is known now that the nodes' event logs were recorded.
-                let results = Results::read(&RunDirectory::open(&record).results())?;
-                let failure = Outcome::of(&results, None).failure;
-                if results.seed != group.first().seed {
-                    // Another run has taken its place meanwhile.
-                    self.kept.remove(&task.signature);
-                    record::store::tidy::remove_run(&RunDirectory::open(&record));
-                    return Ok(());
-                }
-                if let Some(failure) = failure.filter(|failure| failure.signature == task.signature) {
-                    group.failure.reason = failure.reason;
-                }
-                group.failure.record = Some(record);
-                self.kept.remove(&task.signature);
-            }
-            Answer::Shrunk(shrunk) => {
-                group
-                    .shrunk_details
-                    .extend(task.details.iter().map(|detail| (detail.clone(), shrunk.clone())));
-                group.shrunk.get_or_insert(shrunk);
-            }
-            // The verdict stands; there is a command to repeat the run.
-            Answer::Failed(reason) => group.failure.reason += &format!(" ({reason})"),
-            answer => unreachable!("a worker kept or shrank a run, and answered {answer:?}"),
-        }
-        Ok(())
-    }
-
-    /// Whether a search with so many `workers` may shrink another failure, after it has `spent` that much of its `budget`.
-    pub(super) fn may_shrink(&self, workers: usize, spent: Duration, budget: Duration) -> bool {
+    /// The least novelty for which a search with so many `workers` begins a diagnosis, when it has `spent` that much of its `budget`.
+    pub(super) fn novelty_needed(
+        &self,
+        workers: usize,
+        spent: Duration,
+        budget: Duration,
+    ) -> Option<Novelty> {
+        let is_last_part = budget.mul_f64(LAST_PART_FROM) <= spent;
+        let share = if is_last_part { SHARE_IN_LAST_PART } else { SHARE_IN_SEARCH };
         let has_share = self.in_progress.len() < workers.div_ceil(2)
-            && self.took <= spent.mul_f64(SHARE_IN_SEARCH * workers as f64);
-        has_share || budget.mul_f64(LAST_PART_FROM) <= spent
-    }
-
-    pub(super) fn is_shrinking(&self, run: &Path) -> bool {
-        self.in_progress.iter().any(|task| task.run.as_deref() == Some(run))
+            && self.took <= spent.mul_f64(share * workers as f64);
+        if has_share { Some(Novelty::Unlikely) } else { is_last_part.then_some(Novelty::Faults) }
     }
 
     /// Forgets the tasks whose workers were ended.
     pub(super) fn abandon(&mut self) {
         for task in self.in_progress.drain(..) {
-            self.kept.remove(&task.signature);
+            self.tried.remove(&task.step);
         }
+    }
+
+    fn is_diagnosing(&self, bucket: &Bucket) -> bool {
+        self.in_progress.iter().any(|task| task.step == Step::Diagnose { bucket: bucket.id })
     }
 
     /// Only the runs of built-in systems have a digest. They were not recorded.
-    fn keep(&mut self, group: &Group) -> Option<(Task, Job)> {
-        let signature = &group.failure.signature;
-        if group.failure.record.is_some() || group.failure.digest.is_none() || self.kept.contains(signature) {
-            return None;
-        }
-        self.kept.insert(signature.clone());
-        let FailingRun { cell, seed } = group.first();
-        let task =
-            Task { signature: signature.clone(), details: Vec::new(), run: None, began: machine_time() };
-        Some((task, Job::Keep { cell, seed, digest: group.failure.digest }))
+    fn next_run_to_keep(&self, shard: &Shard) -> Option<(Step, Job)> {
+        let mut groups = shard.buckets.iter().map(|bucket| &bucket.group).chain(shard.failures.values());
+        let is_open = |group: &&Group| {
+            group.failure.record.is_none()
+                && group.failure.digest.is_some()
+                && !self.tried.contains(&Step::Keep(group.first()))
+        };
+        let group = groups.find(is_open)?;
+        let run @ FailingRun { cell, seed } = group.first();
+        Some((Step::Keep(run), Job::Keep { cell, seed, digest: group.failure.digest }))
     }
 
-    /// A search shrinks a run of each detail, and any other campaign only the first run.
-    fn shrink(&mut self, group: &Group, goals: &Goals, shard: &Shard, time: Duration) -> Option<(Task, Job)> {
-        if !group.is_invalid() {
-            return None;
-        }
-        let signature = &group.failure.signature;
-        let cell = &goals.cells[group.first().cell];
-        let runs = group.symptom_sets().into_iter().take(if cell.is_of_search { usize::MAX } else { 1 });
-        for symptoms in runs {
-            let Some(run) = symptoms.record.clone() else { continue };
-            let own = symptoms.identities().into_iter().filter(|identity| identity.signature == *signature);
-            let details = Vec::from_iter(own.filter_map(|identity| identity.detail));
-            let is_open = |detail: &String| {
-                !group.shrunk_details.contains_key(detail)
-                    && !self.shrunk.contains(&(signature.clone(), Some(detail.clone())))
-            };
-            let is_first = group.shrunk.is_none() && !self.shrunk.contains(&(signature.clone(), None));
-            if is_first || (cell.is_of_search && details.iter().any(is_open)) {
-                let all = details.iter().cloned().map(Some).chain([None]);
-                self.shrunk.extend(all.map(|detail| (signature.clone(), detail)));
-                let is_quick = cell.settings.world == WorldKind::Sim && group.failure.digest.is_some();
-                let usual = match (is_quick, cell.is_of_search) {
-                    (true, _) => SHRINK_SIMULATED,
-                    (false, true) => SHRINK_IN_SEARCH,
-                    (false, false) => SHRINK_REAL,
-                };
-                let within_s = goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
-                let explain_s = if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 };
-                let others =
-                    if is_quick { BTreeMap::new() } else { possible_causes(group, &symptoms, shard) };
-                let nemeses = symptoms.nemeses;
-                let job =
-                    Job::Shrink(ShrinkOptions { run: run.clone(), nemeses, others, within_s, explain_s });
-                let task =
-                    Task { signature: signature.clone(), details, run: Some(run), began: machine_time() };
-                return Some((task, job));
+    fn next_diagnosis(&self, plan: &Plan, shard: &Shard, allowance: Allowance) -> Option<(Step, Job)> {
+        let novelty = |bucket: &Bucket| Novelty::of(bucket, shard);
+        let is_open = |bucket: &&Bucket| {
+            let awaits_relative =
+                shard.buckets.iter().any(|other| self.is_diagnosing(other) && may_be_related(bucket, other));
+            bucket.diagnosis.is_none()
+                && !self.tried.contains(&Step::Diagnose { bucket: bucket.id })
+                && !awaits_relative
+                && novelty(bucket) <= allowance.novelty
+        };
+        let mut open = Vec::from_iter(shard.buckets.iter().filter(is_open));
+        open.sort_by_key(|bucket| {
+            let failure = &bucket.group.failure;
+            (
+                failure.is_known,
+                novelty(bucket),
+                failure.cause != Cause::Violation,
+                failure.faults.classes().len(),
+            )
+        });
+        open.into_iter().find_map(|bucket| {
+            let mut options = diagnose_options(bucket, plan, shard, allowance)?;
+            if novelty(bucket) != Novelty::Symptom {
+                options.explain_s = 0.0;
             }
+            Some((Step::Diagnose { bucket: bucket.id }, Job::Diagnose(options)))
+        })
+    }
+}
+
+impl Novelty {
+    fn of(bucket: &Bucket, shard: &Shard) -> Self {
+        let strongest = |it: &Bucket| it.group.failure.faults.classes().pop_last();
+        let earlier = Vec::from_iter(
+            shard.buckets.iter().filter(|it| it.identity == bucket.identity && it.diagnosis.is_some()),
+        );
+        match earlier.len() {
+            0 => Self::Symptom,
+            _ if earlier.iter().all(|it| strongest(it) != strongest(bucket)) => Self::Faults,
+            1..DIAGNOSES_PER_SYMPTOM => Self::Details,
+            _ => Self::Unlikely,
         }
-        None
+    }
+}
+
+impl Work<'_> {
+    pub(super) fn finish_task(&mut self, task: Task, answer: Answer) -> io::Result<()> {
+        self.failures.in_progress.retain(|other| *other != task);
+        self.failures.took += machine_time().saturating_sub(task.began);
+        match (task.step, answer) {
+            (Step::Keep(run), Answer::Kept(record)) => self.note_kept(run, record),
+            (Step::Diagnose { bucket }, Answer::Diagnosed(diagnosed)) => {
+                self.note_diagnosis(bucket, *diagnosed)
+            }
+            // The verdict stands; there is a command to repeat the run.
+            (step, Answer::Failed(reason)) => {
+                let run = match step {
+                    Step::Keep(run) => run,
+                    Step::Diagnose { bucket } => self.bucket(bucket).group.first(),
+                };
+                self.groups_of(run).for_each(|group| group.failure.reason += &format!(" ({reason})"));
+                Ok(())
+            }
+            (step, answer) => unreachable!("a worker answered {step:?} with {answer:?}"),
+        }
+    }
+
+    /// Counts a failing run that belongs to `cell`, although no seed of that cell gives it.
+    pub(super) fn add_extra_run(&mut self, cell: usize, outcome: Outcome) -> Option<Group> {
+        let group = Group::of(FailingRun { cell, seed: outcome.seed }, outcome.verdict, outcome.failure?);
+        self.shard.add_group(group.failure.signature.clone(), group.clone());
+        Some(group)
+    }
+
+    fn note_kept(&mut self, run: FailingRun, record: PathBuf) -> io::Result<()> {
+        // The cause is known now that the nodes' event logs were recorded.
+        let failure = Outcome::of(&Results::read(&RunDirectory::open(&record).results())?, None).failure;
+        for group in self.groups_of(run) {
+            if let Some(failure) = failure.as_ref().filter(|it| it.signature == group.failure.signature) {
+                group.failure.reason.clone_from(&failure.reason);
+            }
+            group.failure.record = Some(record.clone());
+        }
+        // Another run may have taken its place meanwhile.
+        self.unneeded.push(record);
+        Ok(())
+    }
+
+    fn note_diagnosis(
+        &mut self,
+        id: u64,
+        Diagnosed { diagnosis, shrunk, second_cause }: Diagnosed,
+    ) -> io::Result<()> {
+        let bucket = self.bucket(id);
+        bucket.diagnosis = Some(diagnosis);
+        bucket.group.shrunk.clone_from(&shrunk);
+        bucket.group.shrunk_details.extend(bucket.identity.detail.clone().zip(shrunk));
+        let own = bucket.group.clone();
+        if let Some(all) = self.shard.failures.get_mut(&own.failure.signature) {
+            all.shrunk = all.shrunk.take().or_else(|| own.shrunk.clone());
+            all.shrunk_details.extend(own.shrunk_details.clone());
+        }
+        self.unneeded.extend(buckets::take_explained(&mut self.shard.buckets, id, |it| {
+            self.failures.is_diagnosing(it)
+        }));
+        if let Some(run) = second_cause.and_then(|outcome| self.add_extra_run(own.first().cell, outcome)) {
+            buckets::add(&mut self.shard.buckets, run);
+        }
+        self.write()?;
+        // The summary tries this again, and reports any error.
+        drop(findings::register(self.plan, &self.shard, self.directory.ledger.as_ref()));
+        Ok(())
+    }
+
+    fn bucket(&mut self, id: u64) -> &mut Bucket {
+        self.shard
+            .buckets
+            .iter_mut()
+            .find(|bucket| bucket.id == id)
+            .expect("a bucket stays during its diagnosis")
+    }
+
+    /// The groups that `run` represents.
+    fn groups_of(&mut self, run: FailingRun) -> impl Iterator<Item = &mut Group> {
+        let all = self
+            .shard
+            .buckets
+            .iter_mut()
+            .map(|bucket| &mut bucket.group)
+            .chain(self.shard.failures.values_mut());
+        all.filter(move |group| group.first() == run)
     }
 }
 
 impl<'a, 'b> LastFailures<'a, 'b> {
     pub(super) fn new(workers: usize, work: &'a mut Work<'b>) -> Self {
         let rounds = work.new_failures().div_ceil(workers).max(1) as u32;
-        let budget = work.plan.goals.budget;
-        let share = budget.map_or(Duration::MAX, |budget| budget.saturating_sub(work.spent()) / rounds);
         work.failures.abandon();
-        Self { share, work }
+        if work.plan.goals.completes_diagnoses {
+            for bucket in &mut work.shard.buckets {
+                bucket.diagnosis.take_if(|diagnosis| !diagnosis.finding.is_complete());
+                work.failures.tried.remove(&Step::Diagnose { bucket: bucket.id });
+            }
+        }
+        Self { share: work.time_left() / rounds, workers, work }
     }
 }
 
 impl Scheduler for LastFailures<'_, '_> {
     type Purpose = Task;
 
+    /// A diagnosis without any time still gives the failure a name.
     fn next(&mut self) -> Option<(Task, Job)> {
-        let time =
-            if self.work.plan.goals.has_search() { self.work.time_to_shrink() } else { Some(self.share) };
-        self.work.failures.next(&self.work.plan.goals, &self.work.shard, time)
+        let goals = &self.work.plan.goals;
+        let (novelty, time) = match (goals.completes_diagnoses, goals.has_search()) {
+            (true, _) => (Novelty::Details, Duration::MAX),
+            (false, true) => (Novelty::Symptom, self.work.time_to_diagnose().unwrap_or_default()),
+            (false, false) => (Novelty::Details, self.share.min(self.work.time_left())),
+        };
+        let Work { failures, plan, shard, .. } = &mut *self.work;
+        let cpus = if failures.in_progress.is_empty() { self.workers } else { 1 };
+        let without_time = Allowance { novelty: Novelty::Unlikely, time: Duration::ZERO, cpus };
+        failures
+            .next(plan, shard, Some(Allowance { novelty, time, cpus }))
+            .or_else(|| failures.next(plan, shard, Some(without_time)))
     }
 
     fn done(&mut self, task: Task, answer: Answer) -> io::Result<()> {
-        self.work.failures.done(&task, answer, &mut self.work.shard)?;
-        self.work.write()
+        self.work.finish_task(task, answer)
     }
 
     fn tick(&mut self) -> io::Result<()> {
@@ -218,17 +320,46 @@ impl Scheduler for LastFailures<'_, '_> {
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
+/// Whether the finding of one bucket may account for the other.
+fn may_be_related(one: &Bucket, other: &Bucket) -> bool {
+    let [one, other] = [&one.identity, &other.identity];
+    one == other
+        || (one.signature.system() == other.signature.system()
+            && is_wrong_answer(one)
+            && is_wrong_answer(other))
+}
 
-    #[test]
-    fn shrinking_waits_for_its_share_until_the_last_part_of_a_search() {
-        let may_shrink = |took, spent| {
-            let failures = Failures { took: Duration::from_secs(took), ..Failures::default() };
-            failures.may_shrink(2, Duration::from_secs(spent), Duration::from_mins(10))
-        };
-        assert!(may_shrink(0, 5) && may_shrink(100, 300) && may_shrink(300, 400));
-        assert!(!may_shrink(100, 110) && !may_shrink(200, 350));
-    }
+/// `None` if the run of `bucket` has not been kept yet.
+fn diagnose_options(
+    bucket: &Bucket,
+    plan: &Plan,
+    shard: &Shard,
+    Allowance { time, cpus, .. }: Allowance,
+) -> Option<DiagnoseOptions> {
+    let failure = &bucket.group.failure;
+    let cell = &plan.goals.cells[bucket.group.first().cell];
+    let usual = match (failure.digest, cell.is_of_search) {
+        (Some(_), _) => TIME_SIMULATED,
+        (None, true) => TIME_IN_SEARCH,
+        (None, false) => TIME_REAL,
+    };
+    let within_s = plan.goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
+    let diagnosed = shard.buckets.iter().filter_map(|other| Some(&other.diagnosis.as_ref()?.finding));
+    let known =
+        diagnosed.chain(&plan.findings.excused).chain(plan.findings.open.iter().map(|open| &open.finding));
+    Some(DiagnoseOptions {
+        run: failure.record.clone()?,
+        symptom: bucket.identity.clone(),
+        workload: Some(cell.settings.workload.clone()).filter(|workload| !is_copy_of_workload(workload)),
+        // A search has runs without those faults anyway.
+        seeks_second_cause: !cell.is_of_search,
+        cpus,
+        nemeses: failure.nemeses.clone(),
+        others: known
+            .filter(|it| it.system() == cell.system && it.setting("flaw") == cell.settings.flaw.as_deref())
+            .cloned()
+            .collect(),
+        within_s,
+        explain_s: if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 },
+    })
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::PathBuf;
 use std::rc::Rc;
 
 use trials::config::settings::SettingsError;
@@ -12,6 +13,8 @@ use trials::{Registry, RunOptions, Settings};
 pub(super) struct Cells<'a> {
     registry: &'a Registry,
     settings: Vec<Settings>,
+    /// See [`Setup::origins`](crate::job::Setup).
+    origins: BTreeMap<PathBuf, PathBuf>,
     prepared: BTreeMap<usize, Rc<Cell>>,
     systems: BTreeMap<String, SystemUnderTest>,
 }
@@ -23,8 +26,12 @@ pub(super) struct Cell {
 }
 
 impl<'a> Cells<'a> {
-    pub(super) const fn new(settings: Vec<Settings>, registry: &'a Registry) -> Self {
-        Self { registry, settings, prepared: BTreeMap::new(), systems: BTreeMap::new() }
+    pub(super) const fn new(
+        settings: Vec<Settings>,
+        origins: BTreeMap<PathBuf, PathBuf>,
+        registry: &'a Registry,
+    ) -> Self {
+        Self { registry, settings, origins, prepared: BTreeMap::new(), systems: BTreeMap::new() }
     }
 
     pub(super) fn get(&mut self, index: usize) -> io::Result<Rc<Cell>> {
@@ -43,7 +50,10 @@ impl<'a> Cells<'a> {
             let system = system.map_err(|error| SettingsError::of_system(&settings.system, &error))?;
             self.systems.insert(name.clone(), system);
         }
-        let template = settings.template_of(self.systems[&name].clone())?;
+        let mut template = settings.template_of(self.systems[&name].clone())?;
+        if let Some(origin) = settings.system.manifest().and_then(|copy| self.origins.get(copy.parent()?)) {
+            template.test.origin = Some(origin.clone());
+        }
         Ok(Cell { template, options: RunOptions { pcap: settings.pcap, ..RunOptions::SILENT } })
     }
 }

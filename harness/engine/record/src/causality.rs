@@ -59,6 +59,14 @@ pub struct Excerpt {
     pub during: Vec<String>,
 }
 
+impl Jump {
+    /// `between 1.200 s and 1.250 s`, or `at 1.200 s` if both times read the same.
+    pub fn when(&self) -> String {
+        let [from, until] = [self.before.at, self.after.at].map(|at| at.to_string());
+        if from == until { format!("at {from}") } else { format!("between {from} and {until}") }
+    }
+}
+
 impl Causality {
     /// Without excerpts of logs.
     pub const fn new(failure: String, points: Vec<Point>, jump: Option<Jump>) -> Self {

@@ -6,6 +6,7 @@ mod text;
 use std::sync::LazyLock;
 
 use nemesis_policy::fault::ACTION_PREFIX;
+use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
 use nemesis_policy::{Action, Fault, FaultFamily, Impact, NodeLoss};
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
@@ -180,6 +181,12 @@ impl FaultRecord {
     /// Whether it has held one thread at a place in its code. [`Self::resolved`] names that.
     pub fn is_stall(&self) -> bool {
         self.family == FaultFamily::Stall.name()
+    }
+
+    /// The function in which a stall has held its thread. `None` if the program has no symbols.
+    pub fn stalled_function(&self) -> Option<FunctionName> {
+        let (function, _source_line) = self.resolved.rsplit_once(" (")?;
+        if self.is_stall() && function != UNNAMED_FUNCTION { FunctionName::of(function) } else { None }
     }
 
     /// Whether it is the kill at the end of every run.

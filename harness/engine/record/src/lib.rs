@@ -10,6 +10,7 @@ pub mod crash;
 pub mod crash_test;
 pub mod exit_code;
 pub mod fault;
+pub mod finding;
 pub mod message;
 pub mod moment;
 pub mod results;

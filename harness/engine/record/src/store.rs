@@ -17,6 +17,7 @@ use histories::format::archive_of;
 use jiff::Timestamp;
 use replication_core::NodeId;
 
+use crate::finding::Ledger;
 use crate::results::Results;
 use crate::store::files::point;
 
@@ -28,6 +29,9 @@ pub const SHRUNK: &str = "shrunk";
 
 /// In the directory of that run: a link back.
 pub const ORIGINAL: &str = "original";
+
+/// The directory of a store that has the campaigns.
+pub const CAMPAIGNS: &str = "campaigns";
 
 /// The format of the time with which the name of a run begins.
 pub(crate) const NAME_TIME: &str = "%Y%m%dT%H%M%S%.3fZ";
@@ -112,10 +116,18 @@ impl Store {
         results.crash_test.is_some().then_some((directory, results))
     }
 
-    /// Finds a run by its directory, its name within the store, or `latest`. The directory of a campaign stands for its first new failure.
+    /// Finds a run by its directory, its name within the store or one of its campaigns, the name of its finding, or `latest`. The
+    /// directory of a campaign stands for its first new failure.
     pub fn find(&self, name: &str) -> Option<RunDirectory> {
+        let of_finding = std::iter::once_with(|| Ledger::of(&self.root).read().ok()?.get(name)?.run.clone());
+        let subdirectories = |parent: PathBuf| tidy::directories(&parent).unwrap_or_default();
+        // Each shard has its own `latest`.
+        let campaigns = (!name.ends_with("latest")).then(|| self.root.join(CAMPAIGNS));
+        let shards = campaigns.into_iter().flat_map(subdirectories).flat_map(subdirectories);
         [PathBuf::from(name), self.root.join(name)]
             .into_iter()
+            .chain(of_finding.flatten())
+            .chain(shards.map(|shard| shard.join("runs").join(name)))
             .map(|path| if path.join("plan.json").is_file() { path.join("latest") } else { path })
             .find(|path| path.join("test.toml").is_file())
             .map(|path| RunDirectory { path })

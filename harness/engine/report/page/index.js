@@ -108,12 +108,26 @@
     document.querySelector("#campaigns table").replaceChildren(line("th", ["Time", "Kind", "State", "Runs", "Results"]), ...rows);
   }
 
+  function showFindings(findings) {
+    document.getElementById("findings").hidden = findings.length === 0;
+    const cells = ({ name, folder, state, open, system, needs, headline }) => [
+      folder ? element("a", { href: address(`${folder}/report.html`) }, name) : name,
+      element("span", { class: open ? "invalid" : "valid" }, state),
+      system,
+      needs,
+      headline,
+    ];
+    const rows = findings.toSorted((one, other) => other.open - one.open).map((finding) => line("td", cells(finding)));
+    document.querySelector("#findings table").replaceChildren(line("th", ["Name", "State", "System", "Needs", "What happened"]), ...rows);
+  }
+
   async function refresh() {
     const answer = await fetch("/runs.json", { headers: refresh.version ? { "If-None-Match": refresh.version } : {} });
     if (answer.status === 304) return;
     refresh.version = answer.headers.get("ETag");
     const all = await answer.json();
     runs = all.runs.map((run) => ({ ...run, started: started(run), text: textOf(run) }));
+    showFindings(all.findings);
     showCampaigns(all.campaigns);
     show();
   }

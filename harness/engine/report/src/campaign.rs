@@ -5,14 +5,12 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use record::aggregate::shard::{Counts, Shard};
+use record::store::CAMPAIGNS;
 use record::store::files::{optional, read_json};
 use record::store::layout::{SERIES_COUNTS, SERIES_PAGE};
 use serde::Serialize;
 
 use crate::directory::{is_recent, names};
-
-/// The directory of a store that has the campaigns.
-pub(crate) const CAMPAIGNS: &str = "campaigns";
 
 /// A campaign or a series in the index.
 #[derive(Debug, PartialEq, Eq, Serialize)]

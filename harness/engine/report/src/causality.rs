@@ -17,9 +17,9 @@ const LINE_CHARS_MAX: usize = 200;
 pub fn headline(causality: &Causality) -> String {
     let all = |is_so: fn(&Point) -> bool| causality.points.iter().all(is_so);
     match causality.jump {
-        Some(Jump { before, after }) => {
+        Some(jump @ Jump { after, .. }) => {
             let how = if after.failed == after.trials { "inevitable" } else { "likely" };
-            format!("The failure became {how} between {} and {}", before.at, after.at)
+            format!("The failure became {how} {}", jump.when())
         }
         None if causality.is_unfinished => "The time ran out before the search had found a jump".to_owned(),
         None if causality.points.is_empty() => "No future was run to its end".to_owned(),

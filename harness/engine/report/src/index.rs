@@ -8,12 +8,14 @@ use std::time::SystemTime;
 use std::{fs, io};
 
 use histories::journal::Header;
+use record::finding::{Entry, Ledger};
 use record::results::Results;
+use record::store::CAMPAIGNS;
 use serde::Serialize;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value, json};
 
-use crate::campaign::{CAMPAIGNS, Campaign};
+use crate::campaign::Campaign;
 pub use crate::directory::is_recent;
 use crate::directory::names;
 
@@ -24,6 +26,7 @@ pub struct Index {
     judged: BTreeMap<String, Box<RawValue>>,
     /// The runs and campaigns that the last listing has.
     listed: (Vec<String>, Vec<Campaign>),
+    findings: Vec<Value>,
     listing: Listing,
 }
 
@@ -41,6 +44,7 @@ pub struct Listing {
 struct All<'a> {
     runs: &'a [Box<RawValue>],
     campaigns: &'a [Campaign],
+    findings: &'a [Value],
 }
 
 impl Index {
@@ -57,7 +61,14 @@ impl Index {
         campaigns.sort_by(|one, other| other.name.cmp(&one.name));
         let is_all_judged = directories.iter().all(|directory| self.judged.contains_key(directory));
         let found = (directories, campaigns);
-        if found != self.listed || !is_all_judged || self.listing.text.is_empty() {
+        let findings =
+            Vec::from_iter(Ledger::of(&self.store).read()?.entries().map(|entry| self.row_of_finding(entry)));
+        let earlier_findings = std::mem::replace(&mut self.findings, findings);
+        if found != self.listed
+            || self.findings != earlier_findings
+            || !is_all_judged
+            || self.listing.text.is_empty()
+        {
             self.list(&found.0, &found.1, now)?;
             self.listed = found;
         }
@@ -72,11 +83,20 @@ impl Index {
         // Of the same time, the first directory comes first.
         runs.sort_by_key(|(started, _)| std::cmp::Reverse(*started));
         let runs: Vec<Box<RawValue>> = runs.into_iter().map(|(_, entry)| entry).collect();
-        let text = serde_json::to_vec(&All { runs: &runs, campaigns })?;
+        let text = serde_json::to_vec(&All { runs: &runs, campaigns, findings: &self.findings })?;
         let mut hasher = DefaultHasher::new();
         text.hash(&mut hasher);
         self.listing = Listing { version: format!("{:x}", hasher.finish()), text, runs: runs.len() };
         Ok(())
+    }
+
+    fn row_of_finding(&self, entry: &Entry) -> Value {
+        let finding = &entry.finding;
+        json!({
+            "name": finding.name, "system": finding.system(), "headline": finding.headline, "needs": finding.needs_in_words(),
+            "state": entry.state_in_words(), "open": entry.is_open(),
+            "folder": entry.run.as_ref().and_then(|run| run.strip_prefix(&self.store).ok()),
+        })
     }
 
     /// The directories of all runs, within the store: those of single runs, and those that campaigns keep because they failed.

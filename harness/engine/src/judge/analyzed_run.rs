@@ -2,6 +2,7 @@
 
 use std::io;
 use std::ops::RangeInclusive;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use record::fault::FaultRecord;
 use record::results::Repetition;
 use record::results::latency::Latency;
 use record::results::{Cause, Results, VerdictKind};
+use record::store::Store;
 use record::store::file_list::FileList;
 use record::store::{ORIGINAL, RunDirectory, SHRUNK, files};
 use record::text::quoting::shell;
@@ -226,19 +228,28 @@ impl AnalyzedRun {
                 run.messages.iter().map(|message| serde_json::to_string(message).map(|line| line + "\n"));
             files::write(&directory.messages(), lines.collect::<Result<String, _>>()?)?;
         }
-        write_page(directory, run, &self.results.story.clone().unwrap_or_else(|| run.story()))
+        // The name, not the path: the store may be moved.
+        write_page(
+            directory,
+            &directory.name(),
+            run,
+            &self.results.story.clone().unwrap_or_else(|| run.story()),
+        )
     }
 }
 
-fn write_page(directory: &RunDirectory, run: &Run, story: &Story) -> io::Result<()> {
-    // The name, not the path: the store may be moved.
-    let again = format!("tribunal replay {}", shell(directory.name()));
+/// The command on the page calls the run `name`.
+fn write_page(directory: &RunDirectory, name: &Path, run: &Run, story: &Story) -> io::Result<()> {
+    let again = format!("tribunal replay {}", shell(name));
     files::write(&directory.report(), report::page::page_in(directory.path(), run, story, &again))
 }
 
 /// Writes the page of the run in `directory` anew, because something beside the run has changed.
 pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
     let run = Run::read(directory.path())?;
-    write_page(directory, &run, &run.story())?;
+    let is_in_default_store =
+        directory.name().to_str().is_some_and(|name| Store::at("store").find(name).is_some());
+    let name = if is_in_default_store { directory.name() } else { directory.path().to_owned() };
+    write_page(directory, &name, &run, &run.story())?;
     FileList::update(directory.path(), &["report.html", "causality.json", SHRUNK, ORIGINAL])
 }

@@ -3,7 +3,7 @@
 //! Any change to a simulated run alters all timing after it, so a failure that needs a race shows with only some seeds of the right smaller
 //! case. Each step therefore has a weight, and gets attempts in proportion to it. Real runs are too slow for that: all steps take turns.
 
-mod crash;
+pub(super) mod crash;
 mod pauses;
 pub(super) mod prefixes;
 mod recounts;
@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::iter::{from_fn, successors};
 use std::time::Duration;
 
+use nemesis_policy::Fault;
 use nemesis_policy::{Episode, FaultFamily, FaultId, Target};
 use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
@@ -26,7 +27,7 @@ use self::subsets::{Subset, Subsets};
 use self::weights::Weights;
 use self::windows::{Window, Windows};
 use super::evidence::Evidence;
-use super::reduction::{with_faults, with_test};
+use super::reduction::{with_each_fault, with_faults, with_test};
 use crate::Case;
 use crate::config::test::SAME_START_STEP;
 use crate::generator::Load;
@@ -73,6 +74,8 @@ enum Step {
     OnlyStall(FaultId),
     /// The run itself, up to this fault.
     Before(FaultId),
+    /// Kills instead of power losses.
+    OnlyKills,
     OnlyNode(FaultId, NodeId),
     PausesOf(Duration),
     FaultOf(FaultId, Duration),
@@ -193,7 +196,7 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
 /// The steps that keep all faults.
 fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let episodes = case.schedule.episodes();
-    let mut steps = Vec::new();
+    let mut steps = vec![Step::OnlyKills];
     for Episode { id, fault, .. } in episodes {
         let nodes = evidence.nodes(*id);
         if 1 < nodes.len() && !matches!(fault.family(), FaultFamily::Partition | FaultFamily::Membership) {
@@ -228,6 +231,13 @@ impl Step {
             Self::OnlyNode(id, node) => {
                 with_fault(case, *id, |fault| fault.target = Target::Named(vec![*node]))?
             }
+            Self::OnlyKills => with_each_fault(case, |episode| {
+                Some(if episode.fault == Fault::Power {
+                    Episode { fault: Fault::Kill, ..episode }
+                } else {
+                    episode
+                })
+            })?,
             Self::PausesOf(pause) => pauses::limit(case, *pause)?,
             Self::FaultOf(id, length) => with_fault(case, *id, |fault| fault.until = fault.from + *length)?,
             Self::Clients(clients) => with_test(case, |test| test.concurrency = Count::new(*clients)),

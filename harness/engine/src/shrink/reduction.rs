@@ -159,12 +159,17 @@ fn each_fault(
     indexes.flat_map(|index| steps.iter().map(move |step| (index, step))).filter_map(changed).collect()
 }
 
-pub(super) fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {
+/// `case` with what `change` makes of each fault. `None` if that is no valid schedule.
+pub fn with_each_fault(case: &Case, change: impl FnMut(Episode) -> Option<Episode>) -> Option<Case> {
+    with_faults(case, case.schedule.episodes().iter().cloned().filter_map(change).collect())
+}
+
+pub fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {
     let schedule = Schedule::new(faults, &case.test.roster()).ok()?;
     Some(Case { test: case.test.clone(), schedule })
 }
 
-pub(super) fn with_test(case: &Case, change: impl FnOnce(&mut Test)) -> Case {
+pub fn with_test(case: &Case, change: impl FnOnce(&mut Test)) -> Case {
     let mut case = case.clone();
     change(&mut case.test);
     case

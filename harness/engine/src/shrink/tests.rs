@@ -274,26 +274,6 @@ fn the_events_of_removed_faults_are_not_waited_for() {
 }
 
 #[test]
-fn only_a_few_faults_of_another_failure_are_tried() {
-    let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::external() };
-    let with_kills = |count: u64| {
-        let kills = (1..=count).map(|id| episode(id, Fault::Kill, [id * 500, id * 500 + 100])).collect();
-        Case {
-            schedule: Schedule::new(kills, &test.roster()).expect("kills fit any system"),
-            test: test.clone(),
-        }
-    };
-    let is_caused_by = |count| {
-        let mut system = Sometimes(Needs { needed: [2].into(), tried: Vec::new() });
-        let failure = Failure { cause: Cause::Violation, kinds: [AnomalyKind::Alarm].into() };
-        let shrunk =
-            Shrinker::new(&mut system, failure, 100).with_faults_of(&with_kills(12), &with_kills(count));
-        shrunk.expect("nothing is written").is_some()
-    };
-    assert_eq!([1, 2, 9].map(is_caused_by), [false, true, false]);
-}
-
-#[test]
 fn the_last_faults_of_a_long_simulated_run_are_tried_with_other_seeds() {
     let test = Test { world: WorldKind::Sim, time_limit: LOAD, ..fixtures::test("pb") };
     let kill = |id: u64| episode(id, Fault::Kill, [id * 250, id * 250 + 100]);

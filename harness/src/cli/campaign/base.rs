@@ -4,20 +4,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use campaign::Summary;
-use campaign::base::Base;
+use campaign::base::{Base, Threshold};
 use campaign::plan::{Cell, Goals};
+use record::aggregate::identity::Identity;
 use record::counted;
+use record::finding::{Finding, Retested};
 use record::results::Results;
 use record::store::RunDirectory;
 use report::terminal;
-use trials::config::test::WorldKind;
+use trials::finding::{Request, diagnose};
 use trials::{Registry, Settings, SystemName};
 
 use crate::cli::CliError;
+use crate::cli::findings::resources;
 
-/// How often a run of processes is repeated with another build of its system: it may fail only sometimes.
+/// How often the seed of a run that was not kept is repeated with another build of its system: it may fail only sometimes.
 const REPLAYS: u64 = 3;
 
 /// The base of each system that has one, by the name of the system.
@@ -115,24 +119,16 @@ impl Bases {
 }
 
 impl Repeater<'_> {
-    /// Says how long the comparison takes, because the budget does not cover it.
+    /// Says that the comparison follows, because the budget does not cover it.
     pub(super) fn announce(&self, summary: &Summary) -> io::Result<()> {
-        let cells = &summary.plan.goals.cells;
-        let groups = summary.new_failures().flat_map(|failure| &failure.groups);
-        let examples = groups.flat_map(|group| group.symptom_sets());
-        let runs: u64 = examples.map(|symptoms| self.repetitions(&cells[symptoms.run.cell])).sum();
-        if runs == 0 {
-            return Ok(());
+        match summary
+            .new_failures()
+            .filter(|failure| self.bases.0.contains_key(failure.signature.system()))
+            .count()
+        {
+            0 => Ok(()),
+            count => terminal::print(&format!("retests {} on the base\n", counted(count as u64, "finding"))),
         }
-        let real = cells.iter().zip(&summary.total.cells);
-        let real = real.filter(|(cell, counts)| cell.settings.world == WorldKind::Real && 0 < counts.runs);
-        let longest_s = real.map(|(_, counts)| counts.length_s / counts.runs as f64).fold(0.0, f64::max);
-        terminal::print(&format!(
-            "compares {} with the base: at most {}, {:.0} s\n",
-            counted(summary.new_failures().count() as u64, "signature"),
-            counted(runs, "run"),
-            (runs as f64 * longest_s).max(1.0)
-        ))
     }
 
     fn run(&self, program: &Path, settings: &Settings, seed: u64) -> Option<Results> {
@@ -140,25 +136,6 @@ impl Repeater<'_> {
         command.arg("run").args(settings.arguments()).args(["--seed", &seed.to_string()]);
         let output = command.arg("--store").arg(&self.store).arg("--json").output().ok()?;
         serde_json::from_slice(&output.stdout).ok()
-    }
-
-    /// The results of the run in the directory `record` when it is repeated with `system`.
-    fn replay(&self, record: &Path, system: &SystemName, world: WorldKind) -> Option<Results> {
-        let latest = || std::fs::read_link(self.store.join("latest")).ok();
-        let before = latest();
-        let mut command = Command::new(worlds::host::this_program().ok()?);
-        command.arg("replay").arg(record).args(["--system", &system.to_string()]);
-        // Otherwise a real replay stops at the first alarm or assertion, before the others.
-        let recorded = Results::read(&RunDirectory::open(record).results()).ok()?;
-        if world == WorldKind::Real
-            && !(recorded.anomaly_details().next().is_none() && recorded.exits.is_empty())
-        {
-            command.arg("--no-fail-fast");
-        }
-        command.arg("--store").arg(&self.store).output().ok()?;
-        // A replay that could not start leaves the link at the run before.
-        let run = latest().filter(|run| Some(run) != before.as_ref())?;
-        Results::read(&RunDirectory::open(self.store.join(run)).results()).ok()
     }
 }
 
@@ -171,11 +148,47 @@ impl Base for Repeater<'_> {
         }
     }
 
-    fn repeat(&self, cell: &Cell, seed: u64, record: Option<&Path>) -> Option<Results> {
-        match (self.bases.0.get(&cell.system)?, record) {
-            (Build::Program(program), _) => self.run(program, &cell.settings, seed),
-            (Build::Manifest(system), Some(record)) => self.replay(record, system, cell.settings.world),
-            (Build::Manifest(system), None) => {
+    /// An earlier version of tribunal has no `retest`, and prints no result.
+    fn retest(&self, cell: &Cell, finding: &Finding) -> Option<Retested> {
+        let (program, options) = match self.bases.0.get(&cell.system)? {
+            Build::Program(program) => (program.clone(), Vec::new()),
+            Build::Manifest(system) => {
+                (worlds::host::this_program().ok()?, vec!["--system", system.as_str()])
+            }
+        };
+        let file = self.store.join("finding.toml");
+        fs_err::create_dir_all(&self.store).ok()?;
+        trials::finding::write(&Finding { name: "finding".to_owned(), ..finding.clone() }, &file).ok()?;
+        let mut command = Command::new(program);
+        command
+            .args(["retest", "--bisect", "--json"])
+            .args(options)
+            .arg("--store")
+            .arg(&self.store)
+            .arg(file);
+        let Threshold { failures, attempts } = Threshold::of(finding.rate);
+        command.args(["--failures", &failures.to_string(), "--attempts", &attempts.to_string()]);
+        serde_json::from_slice::<Vec<Retested>>(&command.output().ok()?.stdout).ok()?.pop()
+    }
+
+    fn retest_run(&self, cell: &Cell, record: &Path, symptom: &Identity) -> Option<Retested> {
+        let run = &RunDirectory::open(record);
+        let request = Request {
+            run,
+            symptom,
+            others: &[],
+            workload: Some(&cell.settings.workload),
+            seeks_second_cause: false,
+        };
+        let described =
+            diagnose(request, &resources(&self.store, Duration::ZERO).ok()?, &crate::registry()).ok()?;
+        self.retest(cell, &described.diagnosis.finding)
+    }
+
+    fn repeat(&self, cell: &Cell, seed: u64, _: Option<&Path>) -> Option<Results> {
+        match self.bases.0.get(&cell.system)? {
+            Build::Program(program) => self.run(program, &cell.settings, seed),
+            Build::Manifest(system) => {
                 let settings = Settings { system: system.clone(), ..cell.settings.clone() };
                 self.run(&worlds::host::this_program().ok()?, &settings, seed)
             }

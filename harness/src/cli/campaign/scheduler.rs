@@ -10,6 +10,7 @@ use campaign::{CampaignDirectory, Summary};
 use clap::{Args, ValueEnum};
 use nemesis::programs::is_installed;
 use record::exit_code::VALID;
+use record::finding::Ledger;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
 use report::terminal;
@@ -89,7 +90,7 @@ impl SchedulerArgs {
     pub(super) fn submit(&self, registry: &Registry) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
         self.check(shards)?;
-        let directory = CampaignDirectory::at(&path);
+        let directory = CampaignDirectory::at(&path).with_ledger(Ledger::of("store".as_ref()));
         let output = self.results.check_planned(&directory, registry)?;
         for _ in 0..ROUNDS_MAX {
             let unfinished = Summary::of(&directory)?.unfinished;

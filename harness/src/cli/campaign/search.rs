@@ -54,6 +54,9 @@ pub(in crate::cli) struct SearchArgs {
     /// Flaw to inject into a built-in system, to see it found (see: tribunal list flaws)
     #[arg(long, help_heading = "What to test")]
     flaw: Option<String>,
+    /// Directory of findings and recorded runs that must not fail again
+    #[arg(long, value_name = "DIRECTORY", help_heading = "What to test")]
+    regressions: Option<PathBuf>,
     #[command(flatten)]
     how: WorkOptions,
     /// Directory in which campaigns and searches are kept
@@ -83,7 +86,8 @@ impl SearchArgs {
             options: given.collect(),
             ..default
         };
-        let what = Selection::of_search(entry, self.budget, self.seed, self.fail_fast.then_some(1));
+        let mut what = Selection::of_search(entry, self.budget, self.seed, self.fail_fast.then_some(1));
+        what.regressions = self.regressions;
         CampaignArgs { step: None, what, how: self.how, store: self.store, results: self.results }
             .execute(registry)
     }

@@ -6,13 +6,16 @@ use std::time::Duration;
 
 use campaign::canary::Canary;
 use campaign::file::{CampaignFile, CellEntry, Names};
+use campaign::findings::EarlierFindings;
 use campaign::plan::{Goals, Program};
 use campaign::{CampaignDirectory, Plan, regressions};
 use clap::Args;
 use jiff::Timestamp;
+use record::finding::Ledger;
 use record::text::quantity::Count;
 use report::terminal;
 use trials::config::test::{SystemUnderTest, WorldKind};
+use trials::finding::Subject;
 use trials::{Registry, RunOptions, SystemName};
 
 use crate::cli::{CliError, duration};
@@ -75,6 +78,9 @@ pub(super) struct Selection {
     /// The first random seed [default: random, and written to the plan]
     #[arg(long, help_heading = "Runs")]
     pub(super) seed: Option<u64>,
+    /// Directory of findings and recorded runs that must not fail again
+    #[arg(long, value_name = "DIRECTORY", conflicts_with = "flaws", help_heading = "What to test")]
+    pub(super) regressions: Option<PathBuf>,
     /// What `tribunal search` has been asked for.
     #[arg(skip)]
     search: Option<Box<CellEntry>>,
@@ -132,6 +138,7 @@ impl Selection {
             budget: None,
             real_jobs: None,
             seed: None,
+            regressions: None,
             search: None,
             fail_fast: None,
         }
@@ -164,10 +171,12 @@ impl Selection {
 
     /// The file, or one that says the same as the options.
     fn file(&self) -> Result<CampaignFile, CliError> {
-        match &self.file {
-            Some(path) => CampaignFile::read(path).map_err(CliError::arguments),
-            None => Ok(CampaignFile::of(self.search.as_deref().cloned().unwrap_or_else(|| self.entry()))),
-        }
+        let mut file = match &self.file {
+            Some(path) => CampaignFile::read(path).map_err(CliError::arguments)?,
+            None => CampaignFile::of(self.search.as_deref().cloned().unwrap_or_else(|| self.entry())),
+        };
+        file.regressions = self.regressions.clone().or(file.regressions);
+        Ok(file)
     }
 
     fn canaries(&self, registry: &Registry) -> Result<Vec<Canary>, CliError> {
@@ -203,6 +212,7 @@ impl Selection {
         mut goals: Goals,
         directory: &CampaignDirectory,
         machines: Machines,
+        ledger: &Ledger,
         registry: &Registry,
     ) -> Result<Plan, CliError> {
         let first_seed =
@@ -222,16 +232,18 @@ impl Selection {
         let systems: Vec<SystemUnderTest> = systems.collect::<Result<_, _>>()?;
         let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
         let commits = commits.collect();
-        let regressions = match file.regressions {
-            Some(cases) if is_yet_to_be_made(&cases) => {
-                terminal::print(&format!("{} does not exist yet: no recorded cases\n", cases.display()))?;
-                Vec::new()
-            }
-            Some(cases) => {
-                directory.copy_regressions(&cases, &systems, registry).map_err(CliError::arguments)?
-            }
-            None => Vec::new(),
-        };
+        let subjects = copy_regressions(file.regressions.as_deref(), directory, &systems, registry)?;
+        let committed =
+            subjects.iter().filter_map(|(file, subject)| Some((file.clone(), subject.finding()?.clone())));
+        let findings = ledger
+            .read()
+            .and_then(|catalog| EarlierFindings::of(&goals, committed.collect(), &catalog))
+            .map_err(CliError::arguments)?;
+        let (known, regressions): (Vec<String>, Vec<String>) =
+            subjects.into_keys().partition(|file| findings.excuses_file(file));
+        known.iter().try_for_each(|file| {
+            terminal::print(&format!("{file} is known to fail, so it is no regression yet\n"))
+        })?;
         if goals.cells.is_empty() && goals.canaries.is_empty() && regressions.is_empty() {
             let reason = if self.flaws {
                 "these systems have no flaws"
@@ -248,10 +260,31 @@ impl Selection {
             }
         };
         let id = Some(format!("{}-{}", Timestamp::now(), std::process::id()));
-        let plan = Plan { id, goals, regressions, first_seed, shards, program: Program::this()?, commits };
+        let plan =
+            Plan { id, goals, regressions, findings, first_seed, shards, program: Program::this()?, commits };
         directory.write_plan(&plan)?;
         Ok(plan)
     }
+}
+
+fn copy_regressions(
+    from: Option<&Path>,
+    to: &CampaignDirectory,
+    systems: &[SystemUnderTest],
+    registry: &Registry,
+) -> Result<BTreeMap<String, Subject>, CliError> {
+    let Some(from) = from else { return Ok(BTreeMap::new()) };
+    if is_yet_to_be_made(from) {
+        terminal::print(&format!("{} does not exist yet: no recorded cases\n", from.display()))?;
+        return Ok(BTreeMap::new());
+    }
+    let subjects = to.copy_regressions(from, systems, registry).map_err(CliError::arguments)?;
+    for (name, _) in subjects.iter().filter(|(_, subject)| subject.tests_recorded_copy()) {
+        terminal::print(&format!(
+            "{name} tests its own copy of the system, because this checkout lacks its manifest\n"
+        ))?;
+    }
+    Ok(subjects)
 }
 
 /// The usual directory of recorded cases is made when the first one is kept. If one with another name is missing, that is an error.

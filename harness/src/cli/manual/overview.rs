@@ -8,8 +8,9 @@ use clap::{Command, CommandFactory};
 use crate::cli::Cli;
 
 /// The headings, and the commands under each.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     ("Test", &["search", "run", "campaign", "crash", "maelstrom"]),
+    ("Findings", &["findings", "keep", "retest"]),
     ("Recorded runs", &["inspect", "replay", "shrink", "explain", "pack", "serve", "tidy"]),
     ("Histories", &["check", "verify", "convert"]),
     ("Set up", &["list", "doctor", "init", "try"]),

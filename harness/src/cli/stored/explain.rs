@@ -89,10 +89,7 @@ impl ExplainArgs {
 }
 
 fn show_progress(causality: &Causality, refusal: Option<&str>) {
-    let so_far = causality.jump.map_or_else(
-        || "no clear jump yet".to_owned(),
-        |jump| format!("between {} and {}", jump.before.at, jump.after.at),
-    );
+    let so_far = causality.jump.map_or_else(|| "no clear jump yet".to_owned(), |jump| jump.when());
     let slowly = refusal.map_or_else(String::new, |reason| {
         format!("; without snapshots, because {}", histories::plain(reason))
     });

@@ -1,7 +1,8 @@
 //! `tribunal replay`: replays a recorded run.
 //!
 //! A simulated run gives the same bytes each time, as long as the program is the same. A real run has the same faults and operations but other
-//! timing. So the command reports how many repetitions end in the same way.
+//! timing. So the command reports how many repetitions end in the same way. If the program has changed and the failure does not show, it is
+//! retested.
 
 mod outcomes;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -13,8 +14,10 @@ use std::time::Duration;
 
 use clap::Args;
 use contract::Recording;
+use record::aggregate::identity::IdentitySet;
 use record::counted;
-use record::exit_code::{HARNESS_FAILURE, UNKNOWN, worse};
+use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN, VALID, worse};
+use record::finding::Ledger;
 use record::results::{Cause, Results};
 use record::store::file_list::FileList;
 use record::store::files::optional;
@@ -26,6 +29,7 @@ use report::terminal;
 use trials::config::fail_fast::FailFast;
 use trials::config::settings::SettingsError;
 use trials::config::test::COMMIT;
+use trials::finding::{Moments, Origin, RETEST_TIME, Retest, Subject, current_manifest};
 use trials::runner::interrupt;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
@@ -33,6 +37,8 @@ use trials::{Case, Registry, RunOptions, StoredRun, SystemName};
 
 use self::outcomes::{Outcomes, ending};
 use crate::cli::CliError;
+use crate::cli::findings::retest::{RetestArgs, in_words, with_progress};
+use crate::cli::findings::{entry_of, resources};
 use crate::summary;
 
 /// The most repetitions.
@@ -45,7 +51,7 @@ const AFTER_STOP: Duration = Duration::from_secs(5);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal replay latest --runs 10")]
 pub struct ReplayArgs {
-    /// Directory of the run, its name in the store, or latest
+    /// Directory of the run, its name in the store, the name of a finding, or latest
     run: String,
     /// Number of runs of the case
     #[arg(long, default_value = "1", alias = "times", value_name = "N", help_heading = "Runs")]
@@ -75,9 +81,13 @@ pub struct ReplayArgs {
 impl ReplayArgs {
     /// Replays the run. Returns the worst exit code of the repetitions.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        if self.is_finding_without_run() {
+            return RetestArgs::of_finding(self.run, self.system, self.store).execute(registry);
+        }
         let directory = find(&self.store, &self.run)?;
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
+        let recorded_build = case.test.system.build();
         // Another build may be installed elsewhere.
         if self.system.is_none() {
             super::restore_environment(&directory)?;
@@ -104,25 +114,86 @@ impl ReplayArgs {
             ));
         }
         if self.system.is_none() {
-            self.take_current_system(&mut case, registry)?;
+            self.take_current_system(&directory, &mut case, registry)?;
         }
         case.test.system.check_installed().map_err(CliError::arguments)?;
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         if execution.is_deterministic() {
-            return self.traced(&directory, case);
+            return self.traced(&directory, case, registry);
         }
-        self.real(&directory, case)
+        // `latest` will soon be another run.
+        let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
+        let code = self.real(&directory, case.clone())?;
+        if case.test.system.build() == recorded_build {
+            Ok(code)
+        } else {
+            self.after_change(&directory, case, code, registry)
+        }
     }
 
-    /// Switches to the current version of the system, at the path where it was when the case was recorded. It may have been fixed since.
-    fn take_current_system(&self, case: &mut Case, registry: &Registry) -> Result<(), CliError> {
+    fn is_finding_without_run(&self) -> bool {
+        let is_file = Path::new(&self.run).is_file() && self.run.ends_with(".toml");
+        let is_in_ledger =
+            || Ledger::of(&self.store).read().is_ok_and(|catalog| catalog.get(&self.run).is_some());
+        Store::at(&self.store).find(&self.run).is_none() && (is_file || is_in_ledger())
+    }
+
+    /// The exit code for a changed program whose replay has ended with `code`. If a failure has not shown again, a retest decides.
+    fn after_change(
+        &self,
+        directory: &RunDirectory,
+        case: Case,
+        code: u8,
+        registry: &Registry,
+    ) -> Result<u8, CliError> {
+        let has_failed =
+            Results::read(&directory.results()).is_ok_and(|results| results.exit_code() == INVALID);
+
+        if !has_failed
+            || self.recorded
+            || ![VALID, UNKNOWN].contains(&code)
+            || interrupt::came_during_a_real_run()
+        {
+            return Ok(code);
+        }
+        terminal::print(
+            "The program has changed, so one run says little. Variations of the case follow.\n\n",
+        )?;
+        let catalog = Ledger::of(&self.store).read()?;
+        let subject = &match entry_of(&directory.path().to_string_lossy(), &catalog, &self.store) {
+            Some(entry) => Subject::in_test(&entry.finding, &case.test)?,
+            None => Subject { case, origin: Origin::Run(directory.clone()) },
+        };
+        let resources = &resources(&self.store, RETEST_TIME)?;
+        let retested = with_progress(Retest {
+            subject,
+            run_of_finding: Some(directory),
+            attempts_max: None,
+            failures_max: 1,
+            moments: Moments::Any,
+            excused: &IdentitySet::default(),
+            resources,
+            registry,
+        })?;
+        terminal::print(&in_words(subject.finding().map_or("the case", |finding| &finding.name), &retested))?;
+        Ok(retested.verdict.exit_code())
+    }
+
+    /// Switches to the current version of the system in this checkout. It may have been fixed since.
+    fn take_current_system(
+        &self,
+        directory: &RunDirectory,
+        case: &mut Case,
+        registry: &Registry,
+    ) -> Result<(), CliError> {
         let Some(origin) = case.test.origin.clone() else { return Ok(()) };
         let which = if self.recorded {
             if case.test.system.manifest().as_ref() == Some(&origin) {
                 return Err(CliError::arguments("--recorded: the case has no copy of its system"));
             }
             "the copy that the run has kept".to_owned()
-        } else if origin.is_file() {
+        } else if let Some(origin) = current_manifest(&origin, directory) {
+            case.test.origin = Some(origin.clone());
             case.test.take_system(registry.installed(&origin.as_path().into()).map_err(CliError::arguments)?);
             format!("{} as it is now; --recorded takes the copy that the run has kept", origin.display())
         } else {
@@ -169,6 +240,9 @@ impl ReplayArgs {
             Some(change) => {
                 terminal::print(&format!("  recorded    {change}\n"))?;
                 terminal::print(&endings.to_string())?;
+                if case.test.commit != COMMIT || edited_file(directory).is_none() {
+                    return self.after_change(directory, case.clone(), endings.code, registry);
+                }
             }
         }
         Ok(endings.code)
@@ -210,11 +284,10 @@ fn change(directory: &RunDirectory, case: &Case, registry: &Registry) -> Option<
     if *recorded != COMMIT || !directory.journal().exists() {
         return Some(format!("by commit {recorded}; this is commit {COMMIT}"));
     }
-    let Ok(Some(written)) = FileList::read(directory.path()) else {
+    if !matches!(FileList::read(directory.path()), Ok(Some(_))) {
         return Some("with settings that may have been edited since".to_owned());
-    };
-    let is_edited = |name: &&str| !written.is_unchanged(directory.path(), Path::new(name));
-    if let Some(name) = ["test.toml", "schedule.toml"].into_iter().find(is_edited) {
+    }
+    if let Some(name) = edited_file(directory) {
         return Some(format!("before {name} was edited"));
     }
     // The commit is that of tribunal, and says nothing about the code of a user's protocol.
@@ -222,9 +295,25 @@ fn change(directory: &RunDirectory, case: &Case, registry: &Registry) -> Option<
     registry.is_added(system).then(|| format!("with another version of {system}, or it is not deterministic"))
 }
 
+/// The file of the case in `directory` that the user has changed, as far as that is known.
+fn edited_file(directory: &RunDirectory) -> Option<&'static str> {
+    let written = FileList::read(directory.path()).ok()??;
+    ["test.toml", "schedule.toml"]
+        .into_iter()
+        .find(|name| !written.is_unchanged(directory.path(), Path::new(name)))
+}
+
 /// Finds the run called `name`.
 pub(crate) fn find(store: &Path, name: &str) -> Result<RunDirectory, CliError> {
     Store::at(store).find(name).ok_or_else(|| {
+        let ledger = Ledger::of(store);
+        if ledger.read().is_ok_and(|catalog| catalog.get(name).is_some()) {
+            return CliError::arguments(format!(
+                "the run of {name:?} is gone; to make a new one: tribunal retest {}{}",
+                shell(name),
+                ledger.store_option()
+            ));
+        }
         let crash_test = Store::at(store).find_crash_test(name).and_then(|(_, results)| results.crash_test);
         if let Some(test) = crash_test {
             return CliError::arguments(format!(

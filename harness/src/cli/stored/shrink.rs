@@ -61,7 +61,7 @@ const JOBS_MAX: u64 = 64;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal shrink latest")]
 pub struct ShrinkArgs {
-    /// Directory of the run, its name in the store, or latest
+    /// Directory of the run, its name in the store, the name of a finding, or latest
     run: String,
     /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]

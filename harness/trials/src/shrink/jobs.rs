@@ -46,7 +46,7 @@ impl Jobs {
         Self { symptoms: None, count_max, pool: Pool::EMPTY, cancelled: 0 }
     }
 
-    pub(super) const fn has_room(&self) -> bool {
+    pub(crate) const fn has_room(&self) -> bool {
         self.pool.len() - self.cancelled < self.count_max
     }
 
@@ -55,7 +55,7 @@ impl Jobs {
     }
 
     /// Starts a run of `case` in `store`, from a snapshot if there can be one.
-    pub(super) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
+    pub(crate) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
         let directory = create_beside_others(&case, store)?;
         let mut runner = RUNNER.take();
         let fork = runner.runner_of(&case, RunOptions::SILENT)?.fork_for(&case, &directory)?;
@@ -67,7 +67,7 @@ impl Jobs {
     }
 
     /// Waits for a moment. Returns a run that has ended, if there is one.
-    pub(super) fn poll(&mut self) -> io::Result<Option<(Case, StoredRun)>> {
+    pub(crate) fn poll(&mut self) -> io::Result<Option<(Case, StoredRun)>> {
         let Some(Answered { purpose: job, answer, worker }) = self.pool.wait(WAIT_MAX)? else {
             return Ok(None);
         };
@@ -84,7 +84,7 @@ impl Jobs {
     }
 
     /// Ends the runs whose case is `obsolete`, without waiting for them.
-    pub(super) fn cancel(&mut self, obsolete: impl Fn(&Case) -> bool) {
+    pub(crate) fn cancel(&mut self, obsolete: impl Fn(&Case) -> bool) {
         for (job, worker) in self.pool.jobs().filter(|(job, _)| !job.is_cancelled && obsolete(&job.case)) {
             job.is_cancelled = true;
             self.cancelled += 1;
@@ -93,7 +93,7 @@ impl Jobs {
     }
 
     /// Ends all runs, and waits until they are gone.
-    pub(super) fn cancel_all(&mut self) {
+    pub(crate) fn cancel_all(&mut self) {
         self.cancel(|_| true);
         while !self.pool.is_empty() {
             // If it cannot wait, the workers are killed with the pool.

@@ -14,6 +14,7 @@ use crate::aggregate::signature::Signature;
 use crate::aggregate::symptoms::Symptoms;
 use crate::aggregate::tally::{Tally, counts_in_branch};
 use crate::fault::evidence::effective_nemeses;
+use crate::finding::Needs;
 use crate::results::{Cause, Property, Results, Undecided, VerdictKind};
 
 /// The result of a run.
@@ -91,6 +92,9 @@ pub struct FailureInfo {
     /// The nemeses that a search has chosen for the run.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub nemeses: BTreeSet<String>,
+    /// The faults before the failure.
+    #[serde(default, skip_serializing_if = "Needs::is_empty")]
+    pub faults: Needs,
 }
 
 impl Outcome {
@@ -107,6 +111,7 @@ impl Outcome {
                 failure: failure.to_string(),
                 reason: reason(results),
                 digest: history.map(digest_of),
+                faults: Needs::of_run(results, &[], failure.shown_in(results)),
                 record: None,
                 is_of_branch: false,
                 nemeses: BTreeSet::new(),
@@ -149,6 +154,7 @@ impl Outcome {
             failure: Cause::Harness.to_string(),
             reason,
             digest: None,
+            faults: Needs::default(),
             record: None,
             is_of_branch: false,
             nemeses: BTreeSet::new(),

@@ -11,11 +11,12 @@ use std::path::PathBuf;
 use histories::plain;
 use serde::{Deserialize, Serialize};
 
-use crate::aggregate::identity::IdentitySet;
+use crate::aggregate::identity::{Identity, IdentitySet};
 use crate::aggregate::outcome::Outcome;
 use crate::aggregate::signature::Signature;
 use crate::aggregate::tally::{Tally, counts_in_branch};
 use crate::counted;
+use crate::finding::{Diagnosis, Retested};
 use crate::results::{Gap, VerdictKind};
 
 pub use self::group::{FailingRun, Group, Shrunk, Symptoms};
@@ -30,6 +31,15 @@ pub struct Shard {
     /// How the search for each canary ended, by its index in the plan.
     pub canaries: BTreeMap<usize, Finding>,
     pub failures: BTreeMap<Signature, Group>,
+    /// The invalid runs again, by their cause. The files of earlier versions have none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub buckets: Vec<Bucket>,
+    /// The retests of the recorded cases, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub retested_cases: BTreeMap<String, Retested>,
+    /// The retests of the open findings, by name.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub retested_findings: BTreeMap<String, Retested>,
     /// How long it was worked on.
     pub seconds: f64,
     /// Whether everything was done.
@@ -46,6 +56,17 @@ pub struct Shard {
     /// The code of the servers that no run has entered, in a few lines. Only a search in one shard measures it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<String>,
+}
+
+/// An invalid run, and the later ones that probably have the same cause.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Bucket {
+    /// Unique within its shard.
+    pub id: u64,
+    /// The failure of the first run that the bucket is about.
+    pub identity: Identity,
+    pub group: Group,
+    pub diagnosis: Option<Diagnosis>,
 }
 
 /// Ties a shard to its plan, and so to the build that may work on that.
@@ -148,7 +169,8 @@ impl Shard {
         Vec::from_iter(unneeded)
     }
 
-    fn add_group(&mut self, signature: Signature, group: Group) {
+    /// Adds failing runs without counting them for their cells.
+    pub fn add_group(&mut self, signature: Signature, group: Group) {
         let group = match self.failures.remove(&signature) {
             Some(known) => known.and(group),
             None => group,
@@ -156,12 +178,10 @@ impl Shard {
         self.failures.insert(signature, group);
     }
 
-    /// The failures for which a kept run comes before `run`, and has no other `nemeses`, so that `run` need not be kept for them.
-    pub fn failures_before(&self, run: FailingRun, nemeses: &BTreeSet<String>) -> IdentitySet {
+    /// The failures for which a kept run comes before `run`, so that `run` need not be kept for them.
+    pub fn failures_before(&self, run: FailingRun) -> IdentitySet {
         let invalid = self.failures.values().filter(|group| group.is_invalid());
-        let earlier = invalid
-            .flat_map(Group::symptom_sets)
-            .filter(|it| it.run < run && it.record.is_some() && it.nemeses.is_subset(nemeses));
+        let earlier = invalid.flat_map(Group::symptom_sets).filter(|it| it.run < run && it.record.is_some());
         let own = |symptoms: Symptoms| symptoms.own_identity().cloned();
         IdentitySet { identities: earlier.filter_map(own).collect(), ..IdentitySet::default() }
     }
@@ -185,6 +205,9 @@ impl Shard {
         }
         self.regressions.extend(other.regressions);
         self.canaries.extend(other.canaries);
+        self.buckets.extend(other.buckets);
+        self.retested_cases.extend(other.retested_cases);
+        self.retested_findings.extend(other.retested_findings);
         for (signature, theirs) in other.failures {
             self.add_group(signature, theirs);
         }
@@ -463,8 +486,7 @@ mod tests {
         failure.symptoms = serde_json::from_value(symptom).unwrap();
         let mut shard = Shard::new(2);
         shard.add(1, kept);
-        let count =
-            |cell, seed| shard.failures_before(FailingRun { cell, seed }, &BTreeSet::new()).identities.len();
+        let count = |cell, seed| shard.failures_before(FailingRun { cell, seed }).identities.len();
         assert_eq!([count(1, 8), count(1, 6), count(0, 8)], [1, 0, 0]);
     }
 

@@ -73,6 +73,13 @@ impl Symptoms {
         self.iter().map(|symptom| symptom.identity.clone()).collect()
     }
 
+    /// Whether it has this failure, which an earlier version may have recorded.
+    pub fn has(&self, Identity { signature, detail }: &Identity) -> bool {
+        self.iter().any(|it| {
+            it.identity.signature == *signature && is_same(detail.as_deref(), it.identity.detail.as_deref())
+        })
+    }
+
     /// The first one that is not among the `known` failures.
     pub fn first_beyond(&self, known: &IdentitySet) -> Option<&Symptom> {
         self.iter().find(|symptom| !known.contains(&symptom.identity))

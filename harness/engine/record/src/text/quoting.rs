@@ -70,6 +70,14 @@ pub fn code(text: &str) -> String {
     format!("{fence}{space}{text}{space}{fence}")
 }
 
+/// A block of code in Markdown, and the empty line after it. Nothing if there are no `lines`.
+pub fn code_block(lines: &[String]) -> String {
+    let text: String = lines.iter().map(|line| plain(line) + "\n").collect();
+    let longest = text.split(|char| char != '`').map(str::len).max().unwrap_or(0);
+    let fence = "`".repeat(longest.max(2) + 1);
+    if lines.is_empty() { text } else { format!("{fence}text\n{text}{fence}\n\n") }
+}
+
 /// Text without the characters that XML does not have. Each is shown as its number.
 pub fn xml(text: &str) -> String {
     let is_xml =

@@ -69,7 +69,12 @@ impl<'a> Crash<'a> {
         let crashes = Injected::all(case, evidence).filter(|fault| is_crash(fault.episode.fault));
         let fault = crashes.min_by_key(|fault| (!is_suspect(*fault), damaged_node(*fault).is_none()))?;
         let node = damaged_node(fault).or_else(|| fault.record.nodes.first().copied())?;
-        Some(Self { fault, node, operation: operation(fault), is_suspect: is_suspect(fault) })
+        Some(Self {
+            fault,
+            node,
+            operation: file_operation(fault.episode, fault.record),
+            is_suspect: is_suspect(fault),
+        })
     }
 }
 
@@ -90,13 +95,17 @@ fn damaged_node(crash: Injected<'_>) -> Option<NodeId> {
     awaited.or_else(|| Some(damaged?.node))
 }
 
-fn operation(crash: Injected<'_>) -> Option<Trigger> {
+/// The operation on a file that a crash has waited for or interrupted.
+pub fn file_operation(episode: &Episode, record: &FaultRecord) -> Option<Trigger> {
+    let crash = Injected { episode, record };
     let awaited = awaited_operation(crash)
         .map(|trigger| Trigger { detail: trigger.detail.clone(), ..Trigger::next(trigger.event) });
     let mut in_flight = crash.record.losses.iter().flat_map(|node| &node.loss.in_flight);
     let interrupted =
         |call: &Call| Trigger::before(call.op, if call.path == "." { DATA_DIRECTORY } else { &call.path });
-    awaited.or_else(|| in_flight.next().map(interrupted))
+    // A trigger without a name waits for any file.
+    let named = awaited.clone().filter(|trigger| !trigger.detail.is_empty());
+    named.or_else(|| in_flight.next().map(interrupted)).or(awaited)
 }
 
 fn awaited_operation(crash: Injected<'_>) -> Option<&Trigger> {

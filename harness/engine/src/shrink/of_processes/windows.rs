@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use nemesis_policy::fault::DataLoss;
 use nemesis_policy::trigger::Spot;
 use nemesis_policy::{Episode, Event, Fault, FaultId, Shape, Target, Trigger, Triggers};
 
@@ -111,6 +112,13 @@ impl<'a> Windows<'a> {
             .filter(|fault| takes_nodes_away(fault.episode) && !is_at_node(fault) && is_suspect(fault));
         let meanwhile = meanwhile.take(MEANWHILE_MAX).map(|fault| Some(fault.episode.id)).chain([None]);
         windows.extend(meanwhile.map(|meanwhile| Window::CatchUp { meanwhile }));
+        // Unlike a power loss, a kill does not record which operation it has interrupted.
+        if self.crash.operation.is_none()
+            && self.crash.fault.episode.fault.effects().loss == DataLoss::Nothing
+            && self.crash.is_suspect
+        {
+            windows.push(Window::Load);
+        }
         windows
     }
 
@@ -168,11 +176,19 @@ impl<'a> Windows<'a> {
     }
 
     fn in_load(&self, attempt: u64) -> Option<Case> {
-        let trigger = Trigger { count: by_turns(&COUNTS_IN_LOAD, attempt), ..self.crash.operation.clone()? };
+        let (trigger, from) = match self.crash.operation.clone() {
+            Some(operation) => {
+                (Trigger { count: by_turns(&COUNTS_IN_LOAD, attempt), ..operation }, Duration::ZERO)
+            }
+            None => (
+                Trigger::next(by_turns(&[Event::FileWrite, Event::FileRename, Event::FileSync], attempt)),
+                early_time(attempt),
+            ),
+        };
         let waiting = |fault: Injected<'_>| {
             let is_at_node = fault.episode == self.crash.fault.episode && fault.record.nodes.len() == 1;
             Episode {
-                from: Duration::ZERO,
+                from,
                 until: self.case.test.time_limit,
                 target: if is_at_node { Target::ThatNode } else { fault.episode.target.clone() },
                 seed: fault.episode.seed ^ attempt,

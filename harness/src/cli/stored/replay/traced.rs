@@ -9,6 +9,7 @@ use record::results::{Cause, Repetition, Results};
 use record::store::{RunDirectory, Store};
 use record::text::quoting::path;
 use report::terminal;
+use trials::Registry;
 use trials::config::test::COMMIT;
 use trials::runner::traced::{self, LoggedCalls, Recorded, Replay};
 use trials::{Case, StoredRun};
@@ -22,13 +23,19 @@ use crate::summary;
 const CHANGES_SHOWN_MAX: usize = 5;
 
 impl ReplayArgs {
-    pub(super) fn traced(&self, directory: &RunDirectory, mut case: Case) -> Result<u8, CliError> {
+    pub(super) fn traced(
+        &self,
+        directory: &RunDirectory,
+        mut case: Case,
+        registry: &Registry,
+    ) -> Result<u8, CliError> {
         crate::cli::run::check_for_simulation(self.engine)?;
         trials::check(slice::from_ref(&case), self.engine)?;
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
         let before = Results::read(&directory.results()).ok();
         let recorded = Recorded::read(&directory)?;
+        let drawn = case.clone();
         if let Some(recorded) = &recorded {
             recorded.restore_schedule(&mut case)?;
             terminal::print(&changes(recorded, &case))?;
@@ -38,7 +45,9 @@ impl ReplayArgs {
         let log_calls = self.calls.clone().map(|period| LoggedCalls { began, period });
         let replay = Replay { of: recorded.is_some().then_some(&directory), log_calls };
         let mut outcomes = Outcomes::new(before.as_ref());
+        let has_changed = recorded.as_ref().is_none_or(|recorded| !changes(recorded, &case).is_empty());
         let mut exact = 0;
+        let mut made = 0;
         for number in 1..=self.runs.get() {
             let StoredRun { folder: directory, results } =
                 traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
@@ -48,15 +57,23 @@ impl ReplayArgs {
                 return Ok(outcomes.code.max(UNKNOWN));
             }
             exact += u64::from(matches!(results.repetition, Some(Repetition::Exact { .. })));
-            if number == self.runs.get() {
+
+            made = number;
+            // A changed program would give the same run each time.
+            if number == self.runs.get() || (has_changed && exact == 0) {
                 summary::verdict(&case.test, &results, Some(&directory), None)?;
                 if self.calls.is_some() {
                     terminal::print(&format!("  calls     {}\n", path(&directory.call_log())))?;
                 }
+                break;
             }
         }
-        terminal::print(&format!("  exact       {exact} of {}\n{outcomes}", self.runs))?;
-        Ok(outcomes.code)
+        terminal::print(&format!("  exact       {exact} of {made}\n{outcomes}"))?;
+        if exact == made || !has_changed {
+            Ok(outcomes.code)
+        } else {
+            self.after_change(&directory, drawn, outcomes.code, registry)
+        }
     }
 }
 

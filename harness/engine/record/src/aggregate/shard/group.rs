@@ -103,18 +103,6 @@ impl Symptoms {
         self.failures.iter().next().map(|first| &first.identity)
     }
 
-    /// Whether a search has kept this run, and none of `all` shows the same failure with fewer nemeses, or earlier with the same ones.
-    /// A failure that shows with unrelated nemeses may have several causes, and one of them may be by design.
-    pub fn has_fewest_nemeses(&self, all: &[Self]) -> bool {
-        let is_better = |other: &Self| {
-            other.record.is_some()
-                && other.own_identity() == self.own_identity()
-                && other.nemeses.is_subset(&self.nemeses)
-                && (other.nemeses != self.nemeses || other.run < self.run)
-        };
-        !self.nemeses.is_empty() && self.record.is_some() && !all.iter().any(is_better)
-    }
-
     /// The identities of the failures. The files of earlier versions have only their signatures.
     pub fn identities(&self) -> BTreeSet<Identity> {
         let identities = self.failures.identities();
@@ -127,7 +115,7 @@ impl Symptoms {
 }
 
 impl Group {
-    pub(super) fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
+    pub fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
         let runs = BTreeMap::from([(found.cell, 1)]);
         let seeds = BTreeSet::from([found]);
         let always = failure.shows.clone();
@@ -193,7 +181,7 @@ impl Group {
         }
     }
 
-    pub(super) fn records(&self) -> BTreeSet<PathBuf> {
+    pub fn records(&self) -> BTreeSet<PathBuf> {
         self.symptom_sets().into_iter().filter_map(|symptoms| symptoms.record).collect()
     }
 
@@ -221,6 +209,7 @@ impl Group {
         let severity = |group: &Self| (group.verdict, !group.failure.is_known);
         let rank = |group: &Self| (Reverse(severity(group)), group.first());
         let (mut first, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
+        first.add_counts(&rest);
         if severity(&first) == severity(&rest) {
             first.symptoms = first_of_each([first.symptom_sets(), rest.symptom_sets()].concat());
             first.seeds = first.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
@@ -230,40 +219,53 @@ impl Group {
                 first.shrunk_details.entry(detail).or_insert(shrunk);
             }
         }
-        for (cell, runs) in rest.runs {
-            *first.runs.entry(cell).or_default() += runs;
-        }
-        for (cell, tally) in rest.otherwise_unknown {
-            first.otherwise_unknown.entry(cell).or_default().merge(tally);
-        }
-        first.ever.extend(rest.ever);
         first
+    }
+
+    /// Adds the `later` runs. Its first run goes on representing it.
+    pub fn absorb(&mut self, later: &Self) {
+        for symptoms in later.symptom_sets() {
+            let is_listed = self.symptoms.iter().any(|own| own.identities() == symptoms.identities());
+            if !is_listed {
+                let record = if self.symptoms.len() < RECORDS_MAX { symptoms.record } else { None };
+                self.symptoms.push(Symptoms { record, ..symptoms });
+            }
+        }
+        self.always.retain(|signature| later.always.contains(signature));
+        self.add_counts(later);
+    }
+
+    fn add_counts(&mut self, other: &Self) {
+        for (cell, runs) in &other.runs {
+            *self.runs.entry(*cell).or_default() += runs;
+        }
+        for (cell, tally) in &other.otherwise_unknown {
+            self.otherwise_unknown.entry(*cell).or_default().merge(*tally);
+        }
+        self.ever.extend(other.ever.iter().cloned());
     }
 }
 
 /// Keeps the first run of each set of anomalies, and of each identity in such a set. Only the first runs with other details keep their
-/// directories, and those with the fewest nemeses.
+/// directories.
 fn first_of_each(mut all: Vec<Symptoms>) -> Vec<Symptoms> {
     all.sort_by_key(|symptoms| symptoms.run);
-    let with_fewest_nemeses = all.iter().filter(|symptoms| symptoms.has_fewest_nemeses(&all));
-    let kept = BTreeSet::from_iter(
-        with_fewest_nemeses.filter_map(|symptoms| symptoms.record.clone()).take(RECORDS_MAX),
-    );
+
     let mut seen: BTreeMap<BTreeSet<Signature>, BTreeSet<Identity>> = BTreeMap::new();
     let mut recorded = BTreeSet::new();
     let mut records = 0;
     let mut firsts = Vec::new();
     for mut symptoms in all {
         let identities = symptoms.identities();
-        let is_kept = symptoms.record.as_ref().is_some_and(|record| kept.contains(record));
-        if !is_kept && seen.get(&symptoms.shows).is_some_and(|seen| identities.is_subset(seen)) {
+
+        if seen.get(&symptoms.shows).is_some_and(|seen| identities.is_subset(seen)) {
             continue;
         }
         let has_new_detail = identities.difference(&recorded).any(|identity| identity.detail.is_some());
         if firsts.is_empty() || has_new_detail && symptoms.record.is_some() && records < RECORDS_MAX {
             records += 1;
             recorded.extend(identities.clone());
-        } else if !is_kept {
+        } else {
             symptoms.record = None;
         }
         seen.entry(symptoms.shows.clone()).or_default().extend(identities);

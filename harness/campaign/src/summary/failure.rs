@@ -1,0 +1,395 @@
+//! One entry of a summary: a finding with its runs, or the runs with a signature that is no violation.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use record::aggregate::identity::Identity;
+use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
+use record::aggregate::signature::Signature;
+use record::counted;
+use record::finding::{Diagnosis, Entry, State};
+use record::text::quoting::{path, shell};
+use serde::Serialize;
+
+use super::{Compared, DETAILS_MAX, Status};
+use crate::base::{Base, Comparison};
+use crate::cause::by_cause;
+use crate::plan::Plan;
+use crate::table::distinct;
+
+/// A failure and its runs.
+#[derive(Debug, Clone, Serialize)]
+pub struct Failure {
+    /// `None` if no run was diagnosed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub finding: Option<NamedFinding>,
+    /// The signature of the run that represents it.
+    pub signature: Signature,
+    /// The signatures of other runs with the same cause.
+    pub also: Vec<Signature>,
+    /// Each different alarm, exit, assertion, test command, invariant and rule that its runs show.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<Detail>,
+    pub status: Status,
+    /// How it ended with what the campaign is compared with.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub base: Option<Compared>,
+    /// The anomalies that make it new although it was compared with a base.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub not_on_base: BTreeSet<Signature>,
+    pub runs: u64,
+    /// The cells it was found in.
+    pub cells: Vec<String>,
+    pub seed: u64,
+    pub reason: String,
+    pub record: Option<PathBuf>,
+    pub shrunk: Option<Shrunk>,
+
+    /// Set if it has shown only with a number of nodes that the search has chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) only_with: Option<String>,
+    /// The command that runs the first of them again.
+    pub command: String,
+    /// The runs of each bucket.
+    #[serde(skip)]
+    pub groups: Vec<Group>,
+    /// The diagnosis of each of those groups, or of none.
+    #[serde(skip)]
+    diagnoses: Vec<Diagnosis>,
+    /// The same as `not_on_base`, with their details.
+    #[serde(skip)]
+    new_beside_base: BTreeSet<Identity>,
+}
+
+/// What the ledger says about the finding of a failure.
+#[derive(Debug, Clone, Serialize)]
+pub struct NamedFinding {
+    pub name: String,
+    pub state: State,
+    pub since: String,
+    #[serde(skip)]
+    state_in_words: String,
+    /// The option with which other commands find the ledger.
+    #[serde(skip)]
+    pub(super) store_option: String,
+}
+
+/// A failure with a detail, and the first run that shows it.
+#[derive(Debug, Clone, Serialize)]
+pub struct Detail {
+    #[serde(flatten)]
+    pub identity: Identity,
+    pub seed: u64,
+    pub reason: String,
+    pub record: Option<PathBuf>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shrunk: Option<Shrunk>,
+}
+
+impl Failure {
+    /// The failures of a campaign. `entries` has that of each bucket in the ledger.
+    pub(super) fn all_of(total: &Shard, entries: &[Option<Entry>], plan: &Plan) -> Vec<Self> {
+        // A known failure must not hide a new one, so it is never put together with others.
+        let mut findings: BTreeMap<(&String, bool), (&Entry, Vec<&Bucket>)> = BTreeMap::new();
+        let mut groups = Vec::new();
+        for (bucket, entry) in total.buckets.iter().zip(entries) {
+            let Some(entry) = entry else {
+                groups.push(&bucket.group);
+                continue;
+            };
+            let key = (&entry.finding.name, Status::of_bucket(bucket, plan) == Status::New);
+            findings.entry(key).or_insert((entry, Vec::new())).1.push(bucket);
+        }
+        groups
+            .extend(total.failures.values().filter(|group| !group.is_invalid() || total.buckets.is_empty()));
+        let (new, rest): (Vec<&Group>, Vec<&Group>) =
+            groups.into_iter().partition(|group| Status::of(group, plan) == Status::New);
+        let unnamed = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
+        let named = findings.into_values().map(|(entry, buckets)| Self::of_finding(entry, buckets, plan));
+        named.chain(unnamed.map(|groups| Self::of(&groups, plan))).collect()
+    }
+
+    fn of_finding(entry: &Entry, mut buckets: Vec<&Bucket>, plan: &Plan) -> Self {
+        buckets.sort_by_key(|bucket| {
+            let quality = bucket.diagnosis.as_ref().map(|diagnosis| diagnosis.finding.quality());
+            (bucket.identity != entry.finding.symptom, Reverse(quality), bucket.group.shrunk.is_none())
+        });
+        let diagnoses = Vec::from_iter(buckets.iter().filter_map(|bucket| bucket.diagnosis.clone()));
+        let mut signatures = distinct(buckets.iter().map(|bucket| bucket.identity.signature.clone()));
+        let of_groups = Self::of(&Vec::from_iter(buckets.iter().map(|bucket| &bucket.group)), plan);
+        let shrunk = buckets[0].group.shrunk.clone();
+        let is_of_first_run = shrunk.is_none()
+            && of_groups.groups[0].symptom_sets()[0].own_identity() == Some(&buckets[0].identity);
+        Self {
+            finding: Some(NamedFinding {
+                name: entry.finding.name.clone(),
+                state: entry.state,
+                since: entry.since.clone(),
+                state_in_words: entry.state_in_words(),
+                store_option: String::new(),
+            }),
+            signature: signatures.remove(0),
+            also: signatures,
+            status: Status::of_bucket(buckets[0], plan),
+            reason: if is_of_first_run { &of_groups.reason } else { &diagnoses[0].evidence.reason }.clone(),
+            shrunk,
+            diagnoses,
+            ..of_groups
+        }
+    }
+
+    /// Marks the failure as old if the `base` of its system shows what each of its buckets does.
+    pub(super) fn compare_with(&mut self, base: &dyn Base, plan: &Plan) {
+        let mut all = Compared::default();
+        for index in 0..self.groups.len() {
+            let finding = self.diagnoses.get(index).map(|diagnosis| &diagnosis.finding);
+            let Comparison { repetitions, new } =
+                Comparison::of(&self.groups[index], finding, &plan.goals, base);
+            if repetitions.runs == 0 {
+                return;
+            }
+            if !new.is_empty() {
+                self.base = Some(repetitions);
+                self.not_on_base = new.iter().map(|identity| identity.signature.clone()).collect();
+                self.new_beside_base = new;
+                return self.point_to_what_is_new(index, plan);
+            }
+            all = Compared { runs: all.runs + repetitions.runs, failed: all.failed + repetitions.failed };
+        }
+        self.base = Some(all);
+        self.status = Status::Old;
+    }
+
+    /// The failure with these `groups` of runs, at least one. The first group represents it.
+    fn of(groups: &[&Group], plan: &Plan) -> Self {
+        let group = groups[0];
+        let first = group.first();
+        let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
+        Self {
+            signature: group.failure.signature.clone(),
+            finding: None,
+            diagnoses: Vec::new(),
+            also: distinct(groups.iter().map(|group| group.failure.signature.clone())).split_off(1),
+            details: Detail::all_of(groups),
+            new_beside_base: BTreeSet::new(),
+            status: Status::of(group, plan),
+            base: None,
+            not_on_base: BTreeSet::new(),
+            runs: groups.iter().map(|group| group.count()).sum(),
+            cells: distinct(cells.into_iter().map(|cell| plan.goals.cells[cell].name())),
+            seed: first.seed,
+            reason: group.failure.reason.clone(),
+            record: group.failure.record.clone(),
+            shrunk: group.first_shrunk().cloned(),
+
+            only_with: None,
+            command: command(plan, &group.symptom_sets()[0]),
+            groups: groups.iter().copied().cloned().collect(),
+        }
+    }
+
+    /// The run to look at, which is the smallest one. `None` if none was kept.
+    pub fn run(&self) -> Option<&Path> {
+        self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
+    }
+
+    /// The diagnosis of the run to look at.
+    fn diagnosis(&self) -> Option<&Diagnosis> {
+        self.diagnoses.iter().find(|diagnosis| Some(diagnosis.run.as_path()) == self.run())
+    }
+
+    /// The lines of the drawing of the operations that prove it.
+    pub(crate) fn proof(&self) -> &[String] {
+        match self.diagnosis() {
+            Some(diagnosis) if self.status == Status::New => &diagnosis.evidence.proof,
+            Some(_) | None => &[],
+        }
+    }
+
+    /// `kv/lost-append-3f2a`, or else the signature.
+    pub(crate) fn name(&self) -> String {
+        match &self.finding {
+            Some(finding) => format!("{}/{}", self.signature.system(), finding.name),
+            None => self.signature.to_string(),
+        }
+    }
+
+    /// A search shrinks its findings, unless its budget is too short.
+    pub(super) fn advice_to_shrink(&self, plan: &Plan) -> Option<String> {
+        let record = self.record.as_ref()?;
+        let is_of_search = plan.goals.cells[self.groups[0].first().cell].is_of_search;
+        let is_shrunk = self.shrunk.is_some() || self.diagnosis().is_some_and(|it| it.finding.reduced);
+        (is_of_search && self.status == Status::New && !is_shrunk)
+            .then(|| format!("{} was not shrunk; use: tribunal shrink {}", self.name(), shell(record)))
+    }
+
+    /// If its first run shows only what the base shows too, lets a run of this `group` represent it.
+    fn point_to_what_is_new(&mut self, group: usize, plan: &Plan) {
+        for (index, symptoms) in self.groups[group].symptom_sets().into_iter().enumerate() {
+            let is_new = |identity| self.new_beside_base.contains(identity);
+            let Some(position) = symptoms.failures.iter().position(|symptom| is_new(&symptom.identity))
+            else {
+                continue;
+            };
+            if let Some(symptom) = symptoms.failures.iter().nth(position)
+                && ((group, index) != (0, 0)
+                    || self.diagnosis().map_or(0 < position, |it| it.finding.symptom != symptom.identity))
+            {
+                self.reason.clone_from(&symptom.sentence);
+                self.seed = symptoms.run.seed;
+                self.command = command(plan, &symptoms);
+                self.record.clone_from(&symptoms.record);
+                self.shrunk = None;
+            }
+            return;
+        }
+    }
+
+    /// The name, what it means, and where it was found.
+    pub(crate) fn headline(&self) -> String {
+        let cells = match &self.cells[..] {
+            [cell] => cell.clone(),
+            [cell, rest @ ..] => format!("{cell}, and {}", counted(rest.len() as u64, "other cell")),
+            [] => String::new(),
+        };
+        let status = match (&self.finding, &self.status) {
+            (Some(finding), Status::New) => finding.state_in_words.clone(),
+            (_, status) => status.to_string(),
+        };
+        format!("{} ({status}): {} of {cells}", self.name(), counted(self.runs, "run"))
+    }
+
+    /// Where to look, and what to type.
+    pub(crate) fn facts(&self) -> Vec<(&'static str, String)> {
+        let mut facts = Vec::new();
+        if !self.also.is_empty() {
+            facts.push(("also as", Vec::from_iter(self.also.iter().map(Signature::to_string)).join(", ")));
+        }
+        for Detail { identity, seed, record, shrunk, .. } in self.details.iter().take(DETAILS_MAX) {
+            let record = shrunk.as_ref().map(|shrunk| &shrunk.record).or(record.as_ref());
+            let run = record.map_or_else(|| format!("seed {seed}"), |record| path(record));
+            let needs = shrunk.as_ref().and_then(|shrunk| shrunk.needs.as_ref());
+            let needs = needs.map_or_else(String::new, |needs| format!(", needs {needs}"));
+            let is_shown_below = self.details.len() == 1 || (shrunk.is_some() && *shrunk == self.shrunk);
+            let place = if is_shown_below { String::new() } else { format!("{needs}, in {run}") };
+            facts.push(("detail", format!("{}{place}", identity.failure())));
+        }
+        if DETAILS_MAX < self.details.len() {
+            facts.push(("detail", format!("{} more are in summary.json", self.details.len() - DETAILS_MAX)));
+        }
+        let ever = self.groups.iter().flat_map(|group| &group.ever);
+        let others: BTreeSet<&str> = ever
+            .filter(|other| **other != self.signature && !self.also.contains(other))
+            .map(Signature::failure)
+            .collect();
+        // Nobody looks at the runs of a failure that does not count.
+        if matches!(self.status, Status::Old | Status::Known { .. }) && !others.is_empty() {
+            facts.push(("shows too", Vec::from_iter(others).join(", ")));
+        }
+        if let Some(Compared { runs, failed }) = self.base {
+            let mut fact = format!("{failed} of {} failed on the base", counted(runs, "run"));
+            let is_rarer = self
+                .diagnoses
+                .iter()
+                .any(|it| 0 < it.finding.rate.failed && self.new_beside_base.contains(&it.finding.symptom));
+            if 0 < failed && is_rarer {
+                fact += ", too few for the same bug";
+            } else if 0 < failed && !self.not_on_base.is_empty() {
+                let kinds: Vec<String> = self.new_beside_base.iter().map(Identity::failure).collect();
+                fact += &format!(", but none with {}", kinds.join(", "));
+            }
+            facts.push(("base", fact));
+        }
+        if matches!(self.status, Status::Old | Status::Known { .. })
+            && let Some(undecided) =
+                self.groups.iter().find_map(|group| group.failure.otherwise_unknown.as_ref())
+        {
+            facts.push(("unknown", format!("apart from this failure: {}", undecided.reason)));
+        }
+        if let Some(sizes) = &self.only_with {
+            facts.push((
+                "only with",
+                format!("{sizes}, which the search chose; if the system is not meant for that, use --nodes"),
+            ));
+        }
+        let own = self.diagnosis().map(|it| &it.finding).filter(|it| it.reduced);
+        let is_open = |other: &&Diagnosis| {
+            !other.finding.reduced && own.is_some_and(|own| !own.needs.are_met_by(&other.finding.needs))
+        };
+        if let Some(other) = self.diagnoses.iter().find(is_open) {
+            facts.push((
+                "unsure",
+                format!(
+                    "there was no time to diagnose all of its runs; for one more: tribunal keep {}{}",
+                    shell(&other.run),
+                    self.finding.as_ref().map_or("", |it| &it.store_option)
+                ),
+            ));
+        }
+        facts.extend(self.facts_of_run());
+        facts
+    }
+
+    /// All of these are about one run.
+    fn facts_of_run(&self) -> Vec<(&'static str, String)> {
+        let needs = self
+            .diagnosis()
+            .map(|it| it.finding.needs_in_words())
+            .or_else(|| self.shrunk.as_ref()?.needs.clone());
+        let mut facts = Vec::from_iter(needs.map(|needs| ("needs", needs)));
+        if let Some(Diagnosis { finding, evidence, .. }) = self.diagnosis() {
+            facts.extend(evidence.errors.iter().map(|error| ("printed", error.clone())));
+            facts.extend((0 < finding.rate.attempts).then(|| ("fails in", finding.rate.to_string())));
+        }
+        if let Some(shrunk) = &self.shrunk {
+            facts.push(("smallest", shrunk.size.clone()));
+            facts.extend(shrunk.decided.clone().map(|decided| ("decided", decided)));
+        }
+        if let Some(record) = self.run() {
+            facts.push(("report", path(&record.join("report.html"))));
+            facts.push(("replay", format!("tribunal replay {}", shell(record))));
+        }
+        match &self.finding {
+            Some(NamedFinding { name, store_option, .. }) => {
+                facts.push(("retest", format!("tribunal retest {}{store_option}", shell(name))))
+            }
+            None => facts.push(("run again", self.command.clone())),
+        }
+        facts
+    }
+}
+
+impl Detail {
+    fn all_of(groups: &[&Group]) -> Vec<Self> {
+        let mut details: Vec<Self> = Vec::new();
+        let shrunk = |Identity { signature, detail }: &Identity| {
+            let group = groups.iter().find(|group| group.failure.signature == *signature)?;
+            group.shrunk_details.get(detail.as_ref()?).cloned()
+        };
+        for symptoms in groups.iter().flat_map(|group| group.symptom_sets()) {
+            for symptom in symptoms.failures.iter().filter(|symptom| symptom.identity.detail.is_some()) {
+                if details.iter().all(|known| known.identity != symptom.identity) {
+                    details.push(Self {
+                        identity: symptom.identity.clone(),
+                        seed: symptoms.run.seed,
+                        reason: symptom.sentence.clone(),
+                        record: symptoms.record.clone(),
+                        shrunk: shrunk(&symptom.identity),
+                    });
+                }
+            }
+        }
+        details
+    }
+}
+
+/// The command that makes a run again. No single seed gives a branch.
+fn command(plan: &Plan, Symptoms { run, is_of_branch, record, .. }: &Symptoms) -> String {
+    let cell = &plan.goals.cells[run.cell];
+    match (is_of_branch, record) {
+        (false, _) => cell.command(run.seed),
+        (true, Some(record)) => format!("tribunal replay {}", shell(record)),
+        (true, None) => cell.command(run.seed) + " --runs 2",
+    }
+}

@@ -1,0 +1,67 @@
+//! What a bug report quotes from the run of a finding. It is kept with the finding, because the run may be deleted.
+
+use std::io;
+
+use histories::AnomalyKind;
+use serde::{Deserialize, Serialize};
+
+use crate::aggregate::identity::Identity;
+use crate::aggregate::symptoms::Symptoms;
+use crate::crash::error_line;
+use crate::results::Results;
+use crate::store::RunDirectory;
+use crate::store::node_output::NodeOutput;
+
+const ERRORS_MAX: usize = 3;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Evidence {
+    /// What went wrong, in a sentence.
+    pub reason: String,
+    /// The faults that can have led to the failure.
+    pub faults: Vec<String>,
+    /// The lines of the drawing of the operations that prove the failure.
+    pub proof: Vec<String>,
+    /// What the servers have printed about it.
+    pub errors: Vec<String>,
+    /// The version of the system, if its manifest says how to find that.
+    pub version: Option<String>,
+}
+
+impl Evidence {
+    /// The evidence for the failure `identity` in a `run` with these `results`.
+    pub fn of(identity: &Identity, run: &RunDirectory, results: &Results) -> io::Result<Self> {
+        let symptoms = Symptoms::of(results);
+        let symptom = symptoms.iter().find(|symptom| symptom.identity == *identity);
+        let mut stories = results.story.iter().flat_map(|story| story.with_others());
+        let story = stories
+            .find(|story| story.own_findings().any(|finding| Some(finding.kind) == symptom.map(|it| it.kind)))
+            .or(results.story.as_ref());
+        let reason = match (symptom, story) {
+            (Some(symptom), _) if symptoms.iter().next() != Some(symptom) => symptom.sentence.clone(),
+            (_, Some(story)) => story.summary(),
+            (_, None) => results.reason.clone().unwrap_or_default(),
+        };
+        let of_exits = results
+            .exits
+            .iter()
+            .filter_map(|exit| Some(format!("{}: {}", exit.node, exit.message.as_ref()?)));
+        let alarms = symptoms.iter().filter(|it| it.kind == AnomalyKind::Alarm && Some(*it) != symptom);
+        let mut errors = Vec::from_iter(of_exits.chain(alarms.map(|alarm| alarm.sentence.clone())));
+        if errors.is_empty() {
+            let outputs = NodeOutput::read(run.path())?.stderr;
+            errors.extend(
+                outputs.iter().filter_map(|(node, output)| Some(format!("{node}: {}", error_line(output)?))),
+            );
+        }
+        errors.dedup();
+        errors.truncate(ERRORS_MAX);
+        Ok(Self {
+            reason,
+            faults: story.map(|story| story.faults.clone()).unwrap_or_default(),
+            proof: story.iter().flat_map(|story| &story.drawing).map(|line| line.text.clone()).collect(),
+            errors,
+            version: results.version.clone(),
+        })
+    }
+}

@@ -1,0 +1,108 @@
+//! `tribunal keep`: writes a finding to a file. A run, or a finding for which a search had too little time, is diagnosed first.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use record::aggregate::identity::Identity;
+use record::exit_code::{UNKNOWN, VALID};
+use record::finding::{Entry, Finding, Ledger};
+use record::results::Results;
+use record::store::RunDirectory;
+use record::text::duration;
+use record::text::quoting::{path, plain, shell};
+use report::terminal::print;
+use trials::finding::{self, Request, first_symptom};
+use trials::{Case, Registry, RunOptions};
+
+use super::{REGRESSIONS, observation, resources};
+use crate::cli::CliError;
+use crate::cli::stored::replay::find;
+
+#[derive(Debug, Args)]
+#[command(after_help = "Example: tribunal keep lost-append-3f2a")]
+pub(in crate::cli) struct KeepArgs {
+    /// Name of a finding, or a failing run
+    #[arg(default_value = "latest")]
+    finding: String,
+    /// File to write [default: regressions/NAME.toml]
+    #[arg(short, long, value_name = "FILE")]
+    output: Option<PathBuf>,
+    /// How long a run may be shrunk and measured
+    #[arg(long, value_parser = duration::parse, default_value = "5m")]
+    budget: Duration,
+    /// Directory in which runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+}
+
+impl KeepArgs {
+    pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
+        let finding = match super::entry_of(&self.finding, &catalog, &self.store) {
+            Some(Entry { finding, run: Some(run), .. }) if !finding.is_complete() && run.is_dir() => {
+                self.diagnose(&RunDirectory::open(run), Some(finding), registry)?
+            }
+            Some(entry) => entry.finding.clone(),
+            None => self.diagnose(&find(&self.store, &self.finding)?, None, registry)?,
+        };
+        let file =
+            self.output.unwrap_or_else(|| Path::new(REGRESSIONS).join(format!("{}.toml", finding.name)));
+        if file.exists() && !finding::read(&file).is_ok_and(|existing| finding.has_same_cause(&existing)) {
+            return Err(CliError::arguments(format!(
+                "{} exists, and is not this finding; choose another --output",
+                path(&file)
+            )));
+        }
+        file.parent().map(fs_err::create_dir_all).transpose()?;
+        finding::write(&finding, &file)?;
+        print(&format!(
+            "{}: {}\n  needs     {}\n  fails in  {}\n  written   {}\n  retest    tribunal retest {}\n",
+            plain(&finding.name),
+            plain(&finding.headline),
+            plain(&finding.needs_in_words()),
+            finding.rate,
+            path(&file),
+            shell(&file)
+        ))?;
+        if finding.rate.failed == 0 {
+            print(
+                "No variation has failed, so a retest cannot call this finding fixed. Try a larger --budget.\n",
+            )?;
+            return Ok(UNKNOWN);
+        }
+        Ok(VALID)
+    }
+
+    /// The finding of `run`, which the ledger then has too. It may be `known` there already.
+    fn diagnose(
+        &self,
+        run: &RunDirectory,
+        known: Option<&Finding>,
+        registry: &Registry,
+    ) -> Result<Finding, CliError> {
+        // `latest` will soon be another run.
+        let run = &RunDirectory::open(fs_err::canonicalize(run.path())?);
+        let case = Case::load(run, registry).map_err(CliError::arguments)?;
+        let results = Results::read(&run.results()).map_err(CliError::arguments)?;
+        let symptom: Identity =
+            known.map(|finding| finding.symptom.clone()).or_else(|| first_symptom(&results)).ok_or_else(
+                || CliError::arguments(format!("the run is {}: there is nothing to keep", results.verdict)),
+            )?;
+        crate::cli::stored::restore_environment(run)?;
+        trials::check(std::slice::from_ref(&case), RunOptions::SILENT)?;
+        print(&format!(
+            "shrinks the run and measures how often it fails, for at most {} s (--budget)\n",
+            self.budget.as_secs_f64()
+        ))?;
+        let workload = known.and_then(|finding| finding.setting("workload-file"));
+        let request = Request { run, symptom: &symptom, others: &[], workload, seeks_second_cause: false };
+        let mut diagnosis =
+            finding::diagnose(request, &resources(&self.store, self.budget)?, registry)?.diagnosis;
+        diagnosis.finding.name = known.map(|finding| finding.name.clone()).unwrap_or_default();
+        finding::localize(&mut diagnosis.finding);
+        let name = Ledger::of(&self.store)
+            .update(|catalog| catalog.describe(&diagnosis, &observation(&case.test)).to_owned())?;
+        Ok(Finding { name, ..diagnosis.finding })
+    }
+}

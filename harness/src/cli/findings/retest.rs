@@ -1,0 +1,245 @@
+//! `tribunal retest`: says whether findings are fixed.
+
+use std::io::{self, IsTerminal, Write};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use campaign::regressions;
+use clap::Args;
+use record::aggregate::identity::IdentitySet;
+use record::exit_code::{INVALID, VALID, worse};
+use record::finding::{Catalog, Ledger, Rate, RetestVerdict, Retested};
+use record::results::VerdictKind;
+use record::store::RunDirectory;
+use record::text::duration;
+use record::text::quantity::Count;
+use record::text::quoting::{path, plain, shell};
+use report::terminal::{coloured, print, print_json};
+use serde::Serialize;
+use trials::config::settings::SettingsError;
+use trials::finding::{Moments, RETEST_TIME, Retest, Subject};
+use trials::{Registry, RunOptions, SystemName};
+
+use super::{REGRESSIONS, entry_of, observation, resources};
+use crate::cli::CliError;
+use crate::cli::stored::replay::find;
+
+/// With this exit code, `git bisect run` skips a commit. Any code from 128 on ends it.
+const BISECT_SKIP: u8 = 125;
+const BISECT_ABORT: u8 = 130;
+
+const JOBS_MAX: u64 = 64;
+
+#[derive(Debug, Default, Args)]
+#[command(after_help = "Example: tribunal retest lost-append-3f2a")]
+pub(in crate::cli) struct RetestArgs {
+    /// Names of findings, their files, or failing runs [default: the open findings, and all in regressions/]
+    findings: Vec<String>,
+    /// Manifest of another build [default: the one in this checkout]
+    #[arg(short, long)]
+    system: Option<SystemName>,
+    /// Switch off the flaw of a built-in system
+    #[arg(long)]
+    without_flaw: bool,
+    /// How long each retest may take [default: 10m]
+    #[arg(long, value_parser = duration::parse)]
+    budget: Option<Duration>,
+    /// The most attempts [default: as many as the rate of the failure calls for]
+    #[arg(long, value_name = "N")]
+    attempts: Option<u64>,
+    /// Go on until so many attempts have failed, to compare the rates [default: 1]
+    #[arg(long, value_name = "N")]
+    failures: Option<u64>,
+    /// Number of CPUs to use [default: all]
+    #[arg(short, long, value_name = "N")]
+    jobs: Option<Count<JOBS_MAX>>,
+    /// Exit as `git bisect run` expects: with 0 without the bug, with 1 with it, and otherwise with 125
+    #[arg(long)]
+    bisect: bool,
+    /// Print the results as JSON
+    #[arg(long)]
+    json: bool,
+    /// Directory in which runs are kept
+    #[arg(long, default_value = "store")]
+    store: PathBuf,
+}
+
+#[derive(Serialize)]
+struct Report {
+    name: String,
+    #[serde(flatten)]
+    retested: Retested,
+}
+
+impl RetestArgs {
+    pub(in crate::cli) fn of_finding(name: String, system: Option<SystemName>, store: PathBuf) -> Self {
+        Self { findings: vec![name], system, store, ..Self::default() }
+    }
+
+    pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
+        let names = if self.findings.is_empty() { self.all(&catalog)? } else { self.findings.clone() };
+        for name in names.iter().filter(|name| catalog.get(name).is_none() && !Path::new(name).is_file()) {
+            find(&self.store, name)?;
+        }
+        let reports = self.retest_all(&names, &catalog, registry);
+        if self.json
+            && let Ok(reports) = &reports
+        {
+            print_json(reports)?;
+        }
+        let verdicts =
+            reports.map(|reports| Vec::from_iter(reports.iter().map(|report| report.retested.verdict)));
+        if !self.bisect {
+            return Ok(verdicts?.iter().map(|verdict| verdict.exit_code()).fold(VALID, worse));
+        }
+        Ok(match verdicts {
+            _ if trials::runner::interrupt::shared_flag()?.load(Ordering::Relaxed) => BISECT_ABORT,
+            Ok(verdicts) if verdicts.contains(&RetestVerdict::StillFails) => INVALID,
+            Ok(verdicts) if verdicts.iter().all(|verdict| verdict.exit_code() == VALID) => VALID,
+            Ok(_) => BISECT_SKIP,
+            // An old commit may lack the manifest or the program.
+            Err(error) => {
+                error.report();
+                BISECT_SKIP
+            }
+        })
+    }
+
+    /// The regressions, and the open findings that are not among them.
+    fn all(&self, catalog: &Catalog) -> Result<Vec<String>, CliError> {
+        let directory = Path::new(REGRESSIONS);
+        let kept = if directory.is_dir() {
+            regressions::list(directory).map_err(CliError::arguments)?
+        } else {
+            [].into()
+        };
+        let open = catalog.entries().filter(|entry| entry.is_open()).map(|entry| entry.finding.name.clone());
+        let open = open.filter(|name| !kept.contains_key(&format!("{name}.toml")));
+        let all = Vec::from_iter(open.chain(kept.keys().map(|name| format!("{REGRESSIONS}/{name}"))));
+        if all.is_empty() {
+            return Err(CliError::arguments(format!(
+                "{} has no open finding, and nothing is in {REGRESSIONS}/",
+                path(&self.store)
+            )));
+        }
+        Ok(all)
+    }
+
+    fn retest_all(
+        &self,
+        names: &[String],
+        catalog: &Catalog,
+        registry: &Registry,
+    ) -> Result<Vec<Report>, CliError> {
+        let subjects: Vec<Subject> =
+            names.iter().map(|name| self.subject(name, catalog, registry)).collect::<Result<_, _>>()?;
+        trials::check(
+            &Vec::from_iter(subjects.iter().map(|subject| subject.case.clone())),
+            RunOptions::SILENT,
+        )?;
+        let mut resources = resources(&self.store, self.budget.unwrap_or(RETEST_TIME))?;
+        resources.cpus = self.jobs.map_or(resources.cpus, Count::size);
+
+        let mut reports = Vec::new();
+        for (name, subject) in names.iter().zip(&subjects) {
+            let name = subject.finding().map_or(name, |finding| &finding.name).clone();
+            let run = catalog.get(&name).and_then(|entry| entry.run.as_ref()).map(RunDirectory::open);
+            let others = catalog.entries().filter(|entry| entry.is_open() && entry.finding.name != name);
+            let excused = &IdentitySet {
+                identities: others.map(|entry| entry.finding.symptom.clone()).collect(),
+                ..IdentitySet::default()
+            };
+            let retested = with_progress(Retest {
+                subject,
+                run_of_finding: run.as_ref(),
+                attempts_max: self.attempts,
+                failures_max: self.failures.unwrap_or(1),
+                moments: if self.bisect {
+                    Moments::Same
+                } else {
+                    Moments::beside(subject, &excused.identities)
+                },
+                excused,
+                resources: &resources,
+                registry,
+            })?;
+            // Another build says nothing about the state in this checkout.
+            if let Some(finding) = subject.finding()
+                && !self.bisect
+                && self.system.is_none()
+            {
+                Ledger::of(&self.store).update(|catalog| {
+                    catalog.note_retest(finding, &retested, &observation(&subject.case.test))
+                })?;
+            }
+            if !self.json {
+                print(&in_words(&name, &retested))?;
+            }
+            reports.push(Report { name, retested });
+        }
+        Ok(reports)
+    }
+
+    fn subject(&self, name: &str, catalog: &Catalog, registry: &Registry) -> Result<Subject, CliError> {
+        let installed =
+            |system| registry.installed(system).map_err(|error| SettingsError::of_system(system, &error));
+        let system = self.system.as_ref().map(installed).transpose()?;
+        let subject = match entry_of(name, catalog, &self.store) {
+            Some(entry) => Subject::of_finding(&entry.finding, system, registry),
+            None if Path::new(name).is_file() => Subject::at(Path::new(name), |_| system.clone(), registry),
+            None => Subject::at(find(&self.store, name)?.path(), |_| system.clone(), registry),
+        };
+        let mut subject = subject.map_err(CliError::arguments)?;
+        if subject.tests_recorded_copy() {
+            return Err(CliError::arguments(format!(
+                "this checkout lacks the manifest of {name}; name one with --system"
+            )));
+        }
+        if self.without_flaw {
+            subject
+                .case
+                .test
+                .flaw
+                .take()
+                .ok_or_else(|| CliError::arguments(format!("--without-flaw: {name} has no flaw")))?;
+        }
+        Ok(subject)
+    }
+}
+
+/// Runs `retest`, and counts its attempts on the terminal.
+pub(in crate::cli) fn with_progress(retest: Retest<'_>) -> io::Result<Retested> {
+    let show = |line: &str| {
+        if io::stderr().is_terminal() {
+            // If the terminal is closed, the retest continues without a progress line.
+            drop(write!(io::stderr(), "\r{line:50}\r"));
+        }
+    };
+    show("runs the recorded case");
+    let retested = retest.run(|rate: Rate, needed| show(&format!("{} of {needed} attempts", rate.attempts)));
+    show("");
+    retested
+}
+
+pub(in crate::cli) fn in_words(name: &str, retested: &Retested) -> String {
+    let word = match retested.verdict {
+        RetestVerdict::Fixed => "FIXED",
+        RetestVerdict::Passed => "PASSED",
+        RetestVerdict::StillFails => "NOT FIXED",
+        RetestVerdict::OtherFailure => "ANOTHER FAILURE",
+        RetestVerdict::Unknown => "UNKNOWN",
+    };
+    let mut text = format!(
+        "{}  {} {retested}\n",
+        coloured(VerdictKind::of_exit_code(retested.verdict.exit_code()), word),
+        plain(name)
+    );
+    if retested.verdict == RetestVerdict::Passed {
+        text += "  No build that fails is at hand, so it is not known how often this case failed before.\n";
+    }
+    text.extend(retested.reason.iter().map(|reason| format!("  {}\n", plain(reason))));
+    text.extend(retested.run.iter().map(|run| format!("  replay    tribunal replay {}\n", shell(run))));
+    text
+}

@@ -1,0 +1,23 @@
+//! The experiments behind a [finding](record::finding).
+//!
+//! * [`diagnose`] shrinks a failing run, finds the mildest faults and the moment that the failure needs, and measures how often
+//!   variations of that case fail.
+//! * [`Retest`] runs the same variations on another build, as many as that rate calls for.
+//!
+//! Any change of a program changes all timing after it, so one passing replay says nothing about a fix.
+
+mod checkout;
+mod diagnosis;
+mod experiments;
+mod file;
+mod retest;
+mod subject;
+mod variations;
+
+pub use checkout::current_manifest;
+pub use diagnosis::{Diagnosed, Request, diagnose};
+pub use experiments::Resources;
+pub use file::{localize, read, to_toml, write};
+pub use retest::{RETEST_TIME, Retest, first_symptom};
+pub use subject::{Origin, Subject};
+pub use variations::Moments;
