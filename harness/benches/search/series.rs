@@ -219,7 +219,9 @@ fn watch_search(
     loop {
         let status = search.try_wait()?;
         let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
-        let groups = shard.flatten().into_iter().flat_map(|shard| shard.failures.into_values());
+        let groups = shard.flatten().into_iter().flat_map(|shard| {
+            shard.failures.into_values().chain(shard.buckets.into_iter().map(|bucket| bucket.group))
+        });
         let mut reports = groups.filter(Group::is_invalid).flat_map(|group| reports_of(&group, case));
         if let Some((report, run)) = reports.find(|(report, _)| case.is_shown_by(report)) {
             let after = began.elapsed();

@@ -9,8 +9,9 @@ const KEPT: &str = include_str!("finding.toml");
 
 #[test]
 fn a_kept_finding_fails_until_it_is_fixed_and_its_state_follows() {
-    let home = Home::with(&[("regressions/stale.toml", KEPT)]);
-    home.run("retest").prints(1, &["NOT FIXED  stale failed in "]);
+    let home = Home::with(&[("regressions/read.toml", KEPT)]);
+    home.run("retest stale").prints(1, &["NOT FIXED  stale failed in "]);
+    assert_eq!(items(&home.run("retest --json").json()).count(), 1);
     home.run("findings").prints(0, &["ongoing since"]);
     home.run("inspect stale").prints(0, &["A read returned an old value"]);
     home.run("retest stale --without-flaw --budget 1us").prints(2, &["UNKNOWN", "attempts must pass"]);

@@ -117,6 +117,7 @@ fn recorded_run() {
     second.write("regressions/README.md", "");
     fs::rename(first.latest(), second.path("regressions/loss")).expect("both are temporary directories");
     fs::remove_file(second.path("regressions/loss/calls.bin")).expect("it was written");
+    second.call("retest regressions/loss --budget 1us").exits(2).says(&["attempts must pass"]);
     second.call("replay regressions/loss --runs 10").exits(1).says(&["reproduced  0 of 1 ", "NOT FIXED"]);
     second.write("ci.toml", "regressions = 'regressions'");
     second.call("campaign ci.toml").exits(1).says(&["1 regression"]).omits(&["its own copy"]);

@@ -106,7 +106,7 @@ fn correct_twin() {
 fn shrinking() {
     let workdir = bank(1);
     let cell = "system = 'bank.toml'\nnemesis = 'kill'\nworld = 'sim'\ntime-limit = '2s'\nrate = 50";
-    workdir.write("campaign.toml", format!("[[cells]]\nruns = 4\n{cell}"));
+    workdir.write("campaign.toml", format!("shrink = '1s'\n[[cells]]\nruns = 4\n{cell}"));
     workdir.call("campaign campaign.toml --seed 1").exits(1).says(&["bank/failed-assertion"]);
     workdir.call(&format!("run {BANK} --runs 10 --fail-fast")).exits(1);
     workdir.call("shrink latest").says(&["1 fault"]);

@@ -79,7 +79,18 @@ impl RetestArgs {
 
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
-        let names = if self.findings.is_empty() { self.all(&catalog)? } else { self.findings.clone() };
+        let or_file = |name: &String| {
+            if catalog.get(name).is_some() {
+                name.clone()
+            } else {
+                file_of(name).unwrap_or_else(|| name.clone())
+            }
+        };
+        let names = if self.findings.is_empty() {
+            self.all(&catalog)?
+        } else {
+            self.findings.iter().map(or_file).collect()
+        };
         for name in names.iter().filter(|name| catalog.get(name).is_none() && !Path::new(name).is_file()) {
             find(&self.store, name)?;
         }
@@ -116,7 +127,7 @@ impl RetestArgs {
             [].into()
         };
         let open = catalog.entries().filter(|entry| entry.is_open()).map(|entry| entry.finding.name.clone());
-        let open = open.filter(|name| !kept.contains_key(&format!("{name}.toml")));
+        let open = open.filter(|name| file_of(name).is_none());
         let all = Vec::from_iter(open.chain(kept.keys().map(|name| format!("{REGRESSIONS}/{name}"))));
         if all.is_empty() {
             return Err(CliError::arguments(format!(
@@ -207,6 +218,15 @@ impl RetestArgs {
         }
         Ok(subject)
     }
+}
+
+/// The file among the regressions that has the finding called `name`. A fresh checkout has no store.
+fn file_of(name: &str) -> Option<String> {
+    let mut files = regressions::list(Path::new(REGRESSIONS))
+        .ok()?
+        .into_keys()
+        .map(|file| format!("{REGRESSIONS}/{file}"));
+    files.find(|file| trials::finding::read(Path::new(file)).is_ok_and(|finding| finding.name == name))
 }
 
 /// Runs `retest`, and counts its attempts on the terminal.

@@ -35,6 +35,9 @@ const EARLY_ATTEMPTS: u64 = 6;
 /// The number of attempts if no rate can be measured.
 const ATTEMPTS_WITHOUT_RATE: u64 = 30;
 
+/// If the time runs out, a case that is known to have failed must still pass so many.
+const ATTEMPTS_WITHOUT_RATE_MIN: u64 = 10;
+
 /// The share of the time that a measurement on the recorded build may take.
 const MEASUREMENT_SHARE: f64 = 0.5;
 
@@ -256,9 +259,10 @@ impl Plan {
         let made = sample.rate.attempts;
         let needed = self.attempts_needed();
 
+        let passes_min = if self.symptom.is_some() { ATTEMPTS_WITHOUT_RATE_MIN } else { 1 };
         let reason = match (self.standard, &sample.last_miss) {
             _ if experiments.is_interrupted() => INTERRUPTED.to_owned(),
-            (Standard::OneRun | Standard::NoFailingBuild, _) if 0 < made => {
+            (Standard::OneRun | Standard::NoFailingBuild, _) if passes_min <= made => {
                 return Ok(self.result(RetestVerdict::Passed, sample, None));
             }
             (Standard::Rate(Rate { failed: 1.., .. }), _) if needed <= made => {
