@@ -37,31 +37,31 @@ pub(in crate::cli) struct RetestArgs {
     /// Names of findings, their files, or failing runs [default: the open findings, and all in regressions/]
     findings: Vec<String>,
     /// Manifest of another build [default: the one in this checkout]
-    #[arg(short, long)]
+    #[arg(short, long, help_heading = "System")]
     system: Option<SystemName>,
     /// Switch off the flaw of a built-in system
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     without_flaw: bool,
     /// How long each retest may take [default: 10m]
-    #[arg(long, value_parser = duration::parse)]
+    #[arg(long, value_parser = duration::parse, help_heading = "Runs")]
     budget: Option<Duration>,
     /// The most attempts [default: as many as the rate of the failure calls for]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", help_heading = "Runs")]
     attempts: Option<u64>,
     /// Go on until so many attempts have failed, to compare the rates [default: 1]
-    #[arg(long, value_name = "N")]
+    #[arg(long, value_name = "N", help_heading = "Runs")]
     failures: Option<u64>,
     /// Number of CPUs to use [default: all]
-    #[arg(short, long, value_name = "N")]
+    #[arg(short, long, value_name = "N", help_heading = "Runs")]
     jobs: Option<Count<JOBS_MAX>>,
     /// Exit as `git bisect run` expects: with 0 without the bug, with 1 with it, and otherwise with 125
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     bisect: bool,
     /// Print the results as JSON
-    #[arg(long)]
+    #[arg(long, help_heading = "Output")]
     json: bool,
     /// Directory in which runs are kept
-    #[arg(long, default_value = "store")]
+    #[arg(long, default_value = "store", help_heading = "Output")]
     store: PathBuf,
 }
 
