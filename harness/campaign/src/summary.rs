@@ -200,6 +200,7 @@ impl Summary {
         for failure in self.failures.iter_mut().filter(|failure| failure.status == Status::New) {
             failure.compare_with(base, &self.plan);
         }
+        self.failures.sort_by_key(|failure| failure.status != Status::New);
         self.judge();
     }
 
