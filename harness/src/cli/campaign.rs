@@ -69,7 +69,7 @@ pub struct CampaignArgs {
 #[derive(Debug, Subcommand)]
 enum Step {
     /// Plans a campaign in shards that can be worked on separately
-    Plan(PlanArgs),
+    Plan(Box<PlanArgs>),
     /// Works on one shard. Exits with 0 once it is finished, whatever it found
     Work(WorkArgs),
     /// Merges all shards and gives the verdict

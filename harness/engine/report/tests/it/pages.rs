@@ -55,7 +55,8 @@ const run = (number) => ({
   flaw: null, commit: "c1", verdict: number % 1000 ? "valid" : "invalid", reason: null, ops: { ok: 7 }, story: null, p99_ms: number % 7,
 });
 const campaigns = [{ name: "20260101T000000.000Z", state: "running", runs: 9, valid: 8, unknown: 0, invalid: 1 }];
-const all = { runs: Array.from({ length: 10000 }, (_, number) => run(number)), campaigns };
+const findings = [{ name: "stale", state: "new", open: true, system: "vr", needs: "stall in <b>", headline: "", folder: null }];
+const all = { runs: Array.from({ length: 10000 }, (_, number) => run(number)), campaigns, findings };
 const headers = new Map([["ETag", "1"]]);
 window.fetch = () => Promise.resolve({ status: 200, headers, json: () => Promise.resolve(all) });
 </script>"#;
@@ -68,6 +69,7 @@ search.dispatchEvent(new Event("input"));
 seen.found = text("count");
 seen.commits = text("commits");
 seen.campaigns = text("campaigns");
+seen.findings = text("findings");
 "#;
 
 #[test]
@@ -123,6 +125,7 @@ fn the_index_finds_runs_among_10000() {
         has(&seen["index"], "all", "10000 of 10000 runs, the first 300 are shown")?;
         has(&seen["index"], "found", "10 of 10000 runs")?;
         has(&seen["index"], "commits", "10 invalid")?;
+        has(&seen["index"], "findings", "stall in <b>")?;
         has(&seen["index"], "campaigns", "1 invalid, 8 valid")
     });
 }
