@@ -180,6 +180,8 @@ fn new_failure_in_search() {
     let branches = |cell: &str, index: usize| {
         workdir.write("ci.toml", format!("fail-fast = 1\n{cell}"));
         workdir.call("campaign ci.toml --seed 3 --jobs 1 --budget 1h").exits(1);
+        // Otherwise the search would begin with this finding, and end there.
+        std::fs::remove_file(workdir.path("store/findings.json")).expect("the campaign has a finding");
         workdir.json("store/campaigns/latest/summary.json")["total"]["cells"][index]["branches"].as_u64()
     };
     assert!(Some(1) < branches(&cell, 0));
