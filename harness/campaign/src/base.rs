@@ -30,9 +30,8 @@ pub trait Base {
     /// How often a run of `cell` is repeated before its failure counts as new. 0 if the cell's system has no base.
     fn repetitions(&self, cell: &Cell) -> u64;
 
-    /// Repeats the run of `cell` with this `seed` on the base of the cell's system. `record` is the run's directory, if it was kept.
-    /// `None` if there are no results.
-    fn repeat(&self, cell: &Cell, seed: u64, record: Option<&Path>) -> Option<Results>;
+    /// Repeats the run of `cell` with this `seed` on the base of the cell's system.  `None` if there are no results.
+    fn repeat(&self, cell: &Cell, seed: u64) -> Option<Results>;
 
     /// Retests `finding` on the base of the system of `cell`. `None` if that base cannot be retested.
     fn retest(&self, cell: &Cell, finding: &Finding) -> Option<Retested> {
@@ -119,8 +118,7 @@ impl Comparison {
             if self.new.is_empty() {
                 return;
             }
-            let results =
-                base.repeat(cell, symptoms.run.seed, symptoms.record.as_deref()).unwrap_or_default();
+            let results = base.repeat(cell, symptoms.run.seed).unwrap_or_default();
             // The manifest of the base may have another name.
             let shown =
                 symptoms::Symptoms::of(&Results { system: cell.system.clone(), ..results }).identities();

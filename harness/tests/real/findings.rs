@@ -17,7 +17,10 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_recorded_run_tests_this_checkout_and_fails_after_a_harmless_edit", recorded_run),
 ];
 
-pub(crate) const REAL: &[Test] = &[Test::long("a_finding_of_real_processes_is_retested", real)];
+pub(crate) const REAL: &[Test] = &[
+    Test::long("a_finding_of_real_processes_is_retested", real),
+    Test::long("a_real_replay_that_misses_its_failure_is_retested", missed_by_replay),
+];
 
 /// Compiles the store of the benchmark with these `flags`, in this `directory`.
 fn build(workdir: &Workdir, directory: &str, flags: &str) {
@@ -121,6 +124,8 @@ fn recorded_run() {
     second.call("replay regressions/loss --runs 10").exits(1).says(&["reproduced  0 of 1 ", "NOT FIXED"]);
     second.write("ci.toml", "regressions = 'regressions'");
     second.call("campaign ci.toml").exits(1).says(&["1 regression"]).omits(&["its own copy"]);
+    fs::remove_file(second.path("regressions/loss/results.json")).expect("it was written");
+    second.call("retest regressions/loss --budget 1us").exits(2).says(&["attempts must pass"]);
 }
 
 fn real() {
@@ -138,4 +143,15 @@ fn real() {
     describe("ready");
     workdir.call("retest --attempts 1").exits(2).says(&["attempts must pass"]);
     workdir.call("retest").exits(0).says(&["FIXED"]);
+}
+
+/// The program is outside the directory of the manifest.
+fn missed_by_replay() {
+    let installed = Workdir::new();
+    let workdir = Workdir::new();
+    installed.write("bin/server", "echo ALARM");
+    workdir.write("kv.toml", format!("nodes = 1\nrun = 'sh {0}/server; exec sleep 1000'\nready = 'grep -q . {{log}}'\ntests.ok = 'true'\nalarms = ['ALARM']\nreadable = ['{0}']", installed.path("bin").display()));
+    workdir.run("-s kv.toml --nemesis none -c 1 -r 5 --time-limit 500ms").exits(1);
+    installed.write("bin/server", "echo ready");
+    workdir.call("replay latest").exits(0).says(&["Variations of the case follow", "PASSED"]);
 }

@@ -1,7 +1,6 @@
 //! Whole campaigns of generated runs, from the results of each run to the exit code.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use histories::AnomalyKind::{
     Alarm, Chatter, Departed, FailedAssertion, Hole, LostAppend, StaleAnswer, StaleRead, TwoValues,
@@ -103,7 +102,7 @@ impl Base for Campaign {
         u64::from(self.bases.contains_key(cell.system.as_str()))
     }
 
-    fn repeat(&self, cell: &Cell, seed: u64, _: Option<&Path>) -> Option<Results> {
+    fn repeat(&self, cell: &Cell, seed: u64) -> Option<Results> {
         Some(showing("another-name", &self.bases[cell.system.as_str()][seed as usize]))
     }
 }

@@ -185,6 +185,7 @@ impl FaultRecord {
 
     /// The function in which a stall has held its thread. `None` if the program has no symbols.
     pub fn stalled_function(&self) -> Option<FunctionName> {
+        // Stored runs have the function only in this field, and a stable type gets no new field.
         let (function, _source_line) = self.resolved.rsplit_once(" (")?;
         if self.is_stall() && function != UNNAMED_FUNCTION { FunctionName::of(function) } else { None }
     }

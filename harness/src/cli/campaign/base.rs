@@ -185,7 +185,7 @@ impl Base for Repeater<'_> {
         self.retest(cell, &described.diagnosis.finding)
     }
 
-    fn repeat(&self, cell: &Cell, seed: u64, _: Option<&Path>) -> Option<Results> {
+    fn repeat(&self, cell: &Cell, seed: u64) -> Option<Results> {
         match self.bases.0.get(&cell.system)? {
             Build::Program(program) => self.run(program, &cell.settings, seed),
             Build::Manifest(system) => {

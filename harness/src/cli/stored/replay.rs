@@ -87,7 +87,7 @@ impl ReplayArgs {
         let directory = find(&self.store, &self.run)?;
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
-        let recorded_build = case.test.system.build();
+
         // Another build may be installed elsewhere.
         if self.system.is_none() {
             super::restore_environment(&directory)?;
@@ -124,10 +124,11 @@ impl ReplayArgs {
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
         let code = self.real(&directory, case.clone())?;
-        if case.test.system.build() == recorded_build {
-            Ok(code)
-        } else {
+        // A real run does not record the programs outside the directory of its manifest, so any of them may have changed.
+        if case.test.system.is_external() {
             self.after_change(&directory, case, code, registry)
+        } else {
+            Ok(code)
         }
     }
 
@@ -156,9 +157,14 @@ impl ReplayArgs {
         {
             return Ok(code);
         }
-        terminal::print(
-            "The program has changed, so one run says little. Variations of the case follow.\n\n",
-        )?;
+        let difference = if case.test.execution().is_deterministic() {
+            "The program has changed"
+        } else {
+            "A real run has other timing"
+        };
+        terminal::print(&format!(
+            "{difference}, so one run says little. Variations of the case follow.\n\n"
+        ))?;
         let catalog = Ledger::of(&self.store).read()?;
         let subject = &match entry_of(&directory.path().to_string_lossy(), &catalog, &self.store) {
             Some(entry) => Subject::in_test(&entry.finding, &case.test)?,

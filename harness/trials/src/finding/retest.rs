@@ -35,7 +35,7 @@ const EARLY_ATTEMPTS: u64 = 6;
 /// The number of attempts if no rate can be measured.
 const ATTEMPTS_WITHOUT_RATE: u64 = 30;
 
-/// If the time runs out, a case that is known to have failed must still pass so many.
+/// If the time runs out, so many of them must still have passed.
 const ATTEMPTS_WITHOUT_RATE_MIN: u64 = 10;
 
 /// The share of the time that a measurement on the recorded build may take.
@@ -259,7 +259,10 @@ impl Plan {
         let made = sample.rate.attempts;
         let needed = self.attempts_needed();
 
-        let passes_min = if self.symptom.is_some() { ATTEMPTS_WITHOUT_RATE_MIN } else { 1 };
+        // A case that is not known to have failed, and cannot be varied, is an ordinary test.
+        let is_ordinary_test =
+            self.standard == Standard::OneRun || (self.symptom.is_none() && sample.has_given_up());
+        let passes_min = if is_ordinary_test { 1 } else { ATTEMPTS_WITHOUT_RATE_MIN };
         let reason = match (self.standard, &sample.last_miss) {
             _ if experiments.is_interrupted() => INTERRUPTED.to_owned(),
             (Standard::OneRun | Standard::NoFailingBuild, _) if passes_min <= made => {

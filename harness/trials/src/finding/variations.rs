@@ -247,13 +247,9 @@ pub(super) fn template_of(case: &Case, results: &Results, failure: &Failure) -> 
     portable.unwrap_or(case)
 }
 
-pub(super) const fn is_crash(fault: Fault) -> bool {
-    fault.effects().is_down() && !fault.family().is_of_operator()
-}
-
 fn has_crash(case: &Case) -> bool {
     case.test.execution().has_processes()
-        && case.schedule.episodes().iter().any(|episode| is_crash(episode.fault))
+        && case.schedule.episodes().iter().any(|episode| episode.fault.is_crash())
 }
 
 fn retimed(case: &Case, time: impl Fn(Duration) -> Duration) -> Option<Case> {
@@ -306,7 +302,7 @@ fn with_other_moments(case: &Case, rng: &mut ChaCha8Rng) -> Option<Case> {
         moments.extend([Event::FileWrite, Event::FileSync, Event::FileRename].map(Trigger::next));
     }
     with_each_fault(case, |episode| {
-        if !is_crash(episode.fault) {
+        if !episode.fault.is_crash() {
             return Some(episode);
         }
         let on = Trigger { count: rng.random_range(1..=2), ..moments.choose(rng)?.clone() };

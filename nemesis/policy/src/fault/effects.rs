@@ -52,6 +52,11 @@ pub enum Answers {
 }
 
 impl Fault {
+    /// Whether the fault ends the processes of its nodes, and is not a task of the operator.
+    pub const fn is_crash(self) -> bool {
+        self.effects().is_down() && !self.family().is_of_operator()
+    }
+
     pub const fn effects(self) -> Effects {
         use Answers::{IfReachable, No, WithoutSync, Yes};
         use DataLoss::{Nothing, Permanent, Synced, Unsynced};

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use nemesis_policy::Fault;
 use nemesis_policy::disk::Call;
 use nemesis_policy::trigger::Spot;
 use nemesis_policy::{Episode, Trigger};
@@ -66,7 +65,7 @@ impl<'a> Crash<'a> {
             Vec::from_iter(Injected::all(case, evidence).filter(|it| ids.contains(&it.episode.id)));
         let is_suspect =
             |fault: Injected<'_>| suspects.iter().any(|suspect| suspect.begin() == fault.begin());
-        let crashes = Injected::all(case, evidence).filter(|fault| is_crash(fault.episode.fault));
+        let crashes = Injected::all(case, evidence).filter(|fault| fault.episode.fault.is_crash());
         let fault = crashes.min_by_key(|fault| (!is_suspect(*fault), damaged_node(*fault).is_none()))?;
         let node = damaged_node(fault).or_else(|| fault.record.nodes.first().copied())?;
         Some(Self {
@@ -76,10 +75,6 @@ impl<'a> Crash<'a> {
             is_suspect: is_suspect(fault),
         })
     }
-}
-
-const fn is_crash(fault: Fault) -> bool {
-    fault.effects().is_down() && !fault.family().is_of_operator()
 }
 
 /// The node of `crash` that was changing a file, or has lost data.

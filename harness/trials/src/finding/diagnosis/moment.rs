@@ -13,7 +13,7 @@ use record::finding::{FaultClass, Finding, Rate};
 use super::Investigation;
 use crate::Case;
 use crate::finding::experiments::{Attempt, Sample};
-use crate::finding::variations::{is_crash, template_of};
+use crate::finding::variations::template_of;
 
 /// With more faults than this, a failure is not one of a single window.
 const FAULTS_MAX: usize = 3;
@@ -141,7 +141,8 @@ impl Crash {
         if FAULTS_MAX < episodes.len() || !template.test.execution().has_processes() {
             return None;
         }
-        let episode = episodes.iter().filter(|it| is_crash(it.fault)).max_by_key(|it| it.waits_for_file())?;
+        let episode =
+            episodes.iter().filter(|it| it.fault.is_crash()).max_by_key(|it| it.waits_for_file())?;
         let record = run.results.injected().find(|fault| fault.id == episode.id.0)?;
         let holder = run.results.injected().find(|other| {
             let holds = other.is_stall() || (other.effects().stops_node() && !other.is_kill());
