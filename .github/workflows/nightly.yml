@@ -152,6 +152,15 @@ jobs:
         with:
           name: repeated-tests
           path: target/repeat
+  file-systems:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo apt-get update && sudo apt-get install -y xfsprogs btrfs-progs
+      - run: cargo test --locked -p disks --test it -- --ignored --nocapture real_file_systems
+        env:
+          CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_RUNNER: sudo TRIBUNAL_MAY_SKIP= unshare --mount
   fuzzers:
     runs-on: ubuntu-24.04
     timeout-minutes: 180

@@ -5,6 +5,7 @@ pub mod campaign;
 pub mod crash;
 pub mod detect;
 pub mod error;
+mod file_system;
 mod findings;
 pub mod history;
 #[cfg(feature = "builtin")]

@@ -46,6 +46,7 @@ use std::time::{Duration, Instant};
 
 use ::disks::{Failure, Loss, PowerCut, Volume};
 use clocks::Clock;
+use nemesis_policy::DiskModel;
 use nemesis_policy::Layout;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
@@ -207,6 +208,10 @@ impl Lab {
         self.disks.insert(node, disk);
         self.boot_ids.insert(node, draw_boot_id(&mut self.rng));
         Ok(())
+    }
+
+    pub fn set_disk_model(&self, model: DiskModel) {
+        self.disks.values().for_each(|disk| disk.set_model(model));
     }
 
     /// Everything on all disks counts as synced.

@@ -105,6 +105,7 @@ impl Group {
             isolation: None,
             locks: Locks::Returned,
             maelstrom_schema: None,
+            hung_after: None,
         };
         let clients = self.system.as_processes().unwrap().clients(&self.roster, &self.addresses, config);
         (0..count).map(Process).map(move |process| (process, clients.open(process)))

@@ -97,6 +97,7 @@ async fn answer_questions(system: &dyn System) -> io::Result<()> {
         isolation: None,
         locks: Locks::Returned,
         maelstrom_schema: None,
+        hung_after: None,
     };
     let clients = system.as_processes().expect("it runs as processes").clients(&roster, &addresses, config);
     // Servers tell clients apart by their process, so no two programs may use the same.

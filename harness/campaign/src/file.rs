@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use contract::FlawNote;
 use contract::user_file::describes_system;
+use nemesis_policy::FileSystem;
 use record::text::duration;
 use record::text::quantity::weight;
 use serde::de::Error;
@@ -106,6 +107,7 @@ pub struct CellEntry {
     pub runs: Option<u64>,
     /// Whether the settings that are not given here are chosen by a search.
     pub search: bool,
+    pub file_system: Option<FileSystem>,
     /// Further options of `tribunal run`.
     #[serde(flatten)]
     pub options: Table,
@@ -291,6 +293,7 @@ impl Default for CellEntry {
             weight: 1.0,
             runs: None,
             search: false,
+            file_system: None,
             options,
         }
     }
@@ -324,6 +327,7 @@ impl CellEntry {
         for system in systems {
             cells.extend(if self.search { self.search_of(system)? } else { self.cells_of(system)? });
         }
+        cells.iter_mut().for_each(|cell| cell.adopt_file_system(self.file_system));
         let parts = if self.search { systems.len() } else { cells.len() };
         let weight = self.weight / parts as f64;
         Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight * weight, ..cell }).collect())

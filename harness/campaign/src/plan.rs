@@ -6,6 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use jiff::Timestamp;
+use nemesis_policy::FileSystem;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
@@ -18,6 +19,7 @@ use crate::canary::Canary;
 use crate::findings::EarlierFindings;
 use crate::known::Known;
 use crate::search::fault_set::FaultSet;
+use crate::search::long_runs::LongRun;
 use crate::search::seeds;
 
 /// What a campaign is to do.
@@ -75,6 +77,7 @@ pub struct Cell {
     pub(crate) entry: Option<usize>,
     /// What the machine lacks to run it. Its search then does without it.
     pub(crate) obstacle: Option<String>,
+    pub(crate) long_run: Option<LongRun>,
     /// A copy of `settings.nemesis`.
     #[doc(hidden)]
     pub nemesis: String,
@@ -107,6 +110,8 @@ struct StoredCell {
     entry: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     obstacle: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    long_run: Option<LongRun>,
 }
 
 /// A campaign as it was planned.
@@ -256,6 +261,7 @@ impl Cell {
             faults: FaultSet::default(),
             entry: None,
             obstacle: None,
+            long_run: None,
             nemesis: settings.nemesis.clone(),
             world: settings.world,
             options: settings.arguments(),
@@ -266,6 +272,12 @@ impl Cell {
     /// Turns off `fail-fast` within its runs.
     pub(crate) fn run_to_the_end(&mut self) {
         self.settings.fail_fast = false;
+        self.options = self.settings.arguments();
+    }
+
+    pub(crate) fn adopt_file_system(&mut self, file_system: Option<FileSystem>) {
+        self.settings.adopt_file_system(file_system);
+        self.nemesis.clone_from(&self.settings.nemesis);
         self.options = self.settings.arguments();
     }
 
@@ -292,7 +304,19 @@ impl Cell {
 
 impl From<Cell> for StoredCell {
     fn from(
-        Cell { system, workload, weight, runs, settings, is_of_search, faults, entry, obstacle, .. }: Cell,
+        Cell {
+            system,
+            workload,
+            weight,
+            runs,
+            settings,
+            is_of_search,
+            faults,
+            entry,
+            obstacle,
+            long_run,
+            ..
+        }: Cell,
     ) -> Self {
         Self {
             system,
@@ -307,6 +331,7 @@ impl From<Cell> for StoredCell {
             faults: is_of_search.then(|| faults.to_string()),
             entry,
             obstacle,
+            long_run,
         }
     }
 }
@@ -316,7 +341,18 @@ impl TryFrom<StoredCell> for Cell {
 
     fn try_from(
         StoredCell {
-            system, workload, weight, runs, options, settings, search, faults, entry, obstacle, ..
+            system,
+            workload,
+            weight,
+            runs,
+            options,
+            settings,
+            search,
+            faults,
+            entry,
+            obstacle,
+            long_run,
+            ..
         }: StoredCell,
     ) -> Result<Self, Self::Error> {
         let settings = match settings {
@@ -335,6 +371,7 @@ impl TryFrom<StoredCell> for Cell {
             faults,
             entry,
             obstacle,
+            long_run,
             ..Self::new(system, workload, weight, runs, settings)
         })
     }

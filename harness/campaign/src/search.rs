@@ -6,6 +6,7 @@
 //!    begins with the old version of a system, and every other set runs the new version.
 //! 2. [`machine`] marks the cells that this machine cannot run.
 //! 3. There are more cells than any budget can try, so [`choice`] decides which one runs next, and [`seeds`] gives it a seed.
+//!    [`long_runs`] have a share of their own.
 //! 4. Within a run, `nemesis_policy::reactive` chooses the faults and offers moments for branches. `traced::explore` branches at the
 //!    moments that are rarest in the `SearchMemory`.
 //! 5. If the simulation cannot run the system, [`fallback`] replaces the simulated cells by real ones.
@@ -18,6 +19,7 @@ pub(crate) mod cells;
 pub(crate) mod choice;
 mod fallback;
 pub(crate) mod fault_set;
+pub(crate) mod long_runs;
 pub(crate) mod machine;
 pub(crate) mod seeds;
 mod weights;
@@ -32,6 +34,7 @@ use trials::config::test::WorldKind;
 
 use self::fallback::Fallback;
 use self::fault_set::Member;
+use self::long_runs::LongRun;
 use crate::plan::{Cell, Plan};
 use crate::table::distinct;
 
@@ -201,6 +204,19 @@ impl Search {
             sentences
                 .push(format!("{system} does not start with {starts}; `offers` and --nodes leave those out"));
         }
+        let kinds = |cell: usize| cells[cell].long_run;
+        let tried = BTreeSet::from_iter(
+            self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).filter_map(kinds),
+        );
+        let untried = Vec::from_iter(
+            distinct(self.open_cells().filter_map(kinds))
+                .into_iter()
+                .filter(|kind| !tried.contains(kind))
+                .map(LongRun::in_words),
+        );
+        if !untried.is_empty() && !shard.is_cut_short {
+            sentences.push(format!("the budget left no time for {} of {system}", untried.join(" and ")));
+        }
         if !self.idle.is_empty() {
             let names = Vec::from_iter(self.idle.iter().map(|nemesis| nemesis.name)).join(", ");
             sentences.push(format!("these faults found nothing to affect in {system}: {names}"));
@@ -211,7 +227,8 @@ impl Search {
 
 impl<'a> Subject<'a> {
     fn all_of(cell: &'a Cell) -> impl Iterator<Item = Self> {
-        cell.faults.members().map(Self::Nemesis).chain([Self::Workload(&cell.workload)])
+        let needed = if cell.long_run.is_some() { None } else { Some(cell.faults.members()) };
+        needed.into_iter().flatten().map(Self::Nemesis).chain([Self::Workload(&cell.workload)])
     }
 }
 

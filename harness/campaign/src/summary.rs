@@ -151,7 +151,13 @@ impl Summary {
     ) -> Self {
         let mut failures = Failure::all_of(&total, entries, &plan);
         // A wrong answer is worse than none.
-        failures.sort_by_key(|it| (it.status != Status::New, it.groups[0].failure.cause != Cause::Violation));
+        failures.sort_by_key(|it| {
+            (
+                it.status != Status::New,
+                it.is_in_stock_software(),
+                it.groups[0].failure.cause != Cause::Violation,
+            )
+        });
         let searches = Search::all(&plan, &total);
         for failure in failures.iter_mut().filter(|failure| failure.status == Status::New) {
             let cells = Vec::from_iter(failure.groups.iter().flat_map(|group| group.runs.keys().copied()));

@@ -25,7 +25,7 @@ const SHORT_TIMEOUT_MIN: Duration = Duration::from_millis(250);
 /// The check command, and what it has shown so far. All threads share it.
 #[derive(Debug)]
 pub(crate) struct Checker<'a> {
-    settings: &'a Settings,
+    pub(crate) settings: &'a Settings,
     pub(crate) baseline: &'a Baseline,
     pub(crate) printed: &'a Printed,
     /// A thread holds the lock of a state while it checks it.

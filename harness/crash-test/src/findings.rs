@@ -6,6 +6,7 @@
 use std::time::{Duration, Instant};
 
 use disks::Choice;
+use disks::FileSystem;
 use record::crash_test::FailureKind;
 
 use crate::cause::Cause;
@@ -140,7 +141,7 @@ impl Findings {
 impl Profile {
     pub(crate) fn of(cut: &PowerCut, kind: FailureKind) -> Self {
         let rank = Rank {
-            is_posix_only: !cut.is_possible_on_ext4(),
+            is_posix_only: !cut.is_possible_on(FileSystem::Ext4),
             needs_a_crash: !cut.is_clean_exit(),
             is_before_first_line: cut.point.acknowledged == 0,
             lost: cut.lost().count(),

@@ -6,6 +6,7 @@
 use std::sync::Mutex;
 use std::time::Instant;
 
+use disks::FileSystem;
 use record::crash_test::FailureKind;
 
 use crate::checker::{Checker, Outcome, Timeout, lock};
@@ -34,8 +35,11 @@ impl Investigation<'_, '_> {
         if needs_no_loss {
             return self.attribute(&killed, cut, kind);
         }
-        if !cut.is_possible_on_ext4() {
-            for nearest in cut.nearest_on_ext4() {
+        let tested = self.checker.settings.file_system;
+        if !cut.is_possible_on(FileSystem::Ext4) {
+            for nearest in
+                cut.nearest_on(FileSystem::Ext4).into_iter().filter(|nearest| nearest.is_possible_on(tested))
+            {
                 if let Some(its_kind) = self.failure_near(&nearest, kind)? {
                     self.attribute(&nearest, &nearest, its_kind)?;
                 }
@@ -90,7 +94,9 @@ impl Investigation<'_, '_> {
 
     fn reduce(&mut self, cut: &PowerCut, kind: FailureKind) -> Result<Reduced, Abort> {
         let deadline = Instant::now() + REDUCTION_TIMEOUTS * self.checker.baseline.timeout;
-        reduce(cut.clone(), deadline, |smaller| Ok(self.failure_near(smaller, kind)? == Some(kind)))
+        reduce(cut.clone(), self.checker.settings.file_system, deadline, |smaller| {
+            Ok(self.failure_near(smaller, kind)? == Some(kind))
+        })
     }
 
     fn example(&mut self, Reduced { cut, essential, is_minimal }: Reduced) -> Result<Option<Example>, Abort> {

@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock};
 
 use disks::{
-    Choice, Ext4, Fate, Operation, OperationKind, RecordedCall, Recording, Snapshot, Unsynced, Volume,
+    Choice, Fate, FileSystem, Operation, OperationKind, RecordedCall, Recording, Snapshot, Unsynced, Volume,
 };
 
 /// A moment between two file operations of the workload, or of a recovery.
@@ -108,10 +108,11 @@ impl PowerCut {
             && self.choice == self.unsynced.all_kept()
     }
 
-    /// The most similar power losses that ext4 can produce.
-    pub(crate) fn nearest_on_ext4(&self) -> Vec<Self> {
-        let nearest = self.unsynced.nearest_on_ext4(&self.choice).into_iter().map(|choice| self.with(choice));
-        nearest.filter(Self::is_possible_on_ext4).collect()
+    /// The most similar power losses that `file_system` can produce.
+    pub(crate) fn nearest_on(&self, file_system: FileSystem) -> Vec<Self> {
+        let members = file_system.members().unwrap_or_default().iter();
+        let nearest = members.flat_map(|member| self.unsynced.nearest_on(*member, &self.choice));
+        nearest.map(|choice| self.with(choice)).filter(|cut| cut.is_possible_on(file_system)).collect()
     }
 
     /// The disk after the next boot.
@@ -126,9 +127,11 @@ impl PowerCut {
         })
     }
 
-    /// Whether ext4 can produce this power loss, and the one before it.
-    pub(crate) fn is_possible_on_ext4(&self) -> bool {
-        let earlier = self.point.recovers_from.as_deref();
-        self.unsynced.ext4(&self.choice) == Ext4::Possible && earlier.is_none_or(Self::is_possible_on_ext4)
+    /// Whether `file_system` can produce this power loss, and the one before it.
+    pub(crate) fn is_possible_on(&self, file_system: FileSystem) -> bool {
+        let cuts = || std::iter::successors(Some(self), |cut| cut.point.recovers_from.as_deref());
+        file_system.members().is_none_or(|members| {
+            members.iter().any(|member| cuts().all(|cut| cut.unsynced.is_possible_on(*member, &cut.choice)))
+        })
     }
 }

@@ -1,7 +1,7 @@
 //! Reduces a failing power loss by delta debugging: lets ever smaller groups of its lost operations arrive, as long as it still fails.
 //!
-//! The crash point stays the same. A power loss that ext4 can produce is reduced only to others that it can produce.
-//! Ext4 loses all that follows a lost operation in its journal, so a second reduction finds the operations that matter among those.
+//! The crash point stays the same. A power loss that a file system can produce is reduced only to others that it can produce.
+//! A file system loses all that follows a lost operation in its journal, so a second reduction finds the operations that matter among those.
 
 use std::time::Instant;
 
@@ -24,18 +24,23 @@ pub(crate) struct Reduced {
 /// Reduces `cut`, for which `fails` holds.
 pub(crate) fn reduce(
     cut: PowerCut,
+    tested: FileSystem,
     deadline: Instant,
     mut fails: impl FnMut(&PowerCut) -> Result<bool, Abort>,
 ) -> Result<Reduced, Abort> {
-    if !cut.is_possible_on_ext4() {
+    let preferred: &[FileSystem] = match tested {
+        FileSystem::Posix | FileSystem::Linux => &[FileSystem::Ext4, FileSystem::Linux],
+        FileSystem::Ext4 | FileSystem::Xfs | FileSystem::Btrfs => &[tested],
+    };
+    let Some(&file_system) = preferred.iter().find(|file_system| cut.is_possible_on(**file_system)) else {
         return reduce_within(FileSystem::Posix, cut, deadline, &mut fails);
+    };
+    let reduced = reduce_within(file_system, cut, deadline, &mut fails)?;
+    if reduced.cut.lost().count() < 2 {
+        return Ok(reduced);
     }
-    let on_ext4 = reduce_within(FileSystem::Ext4, cut, deadline, &mut fails)?;
-    if on_ext4.cut.lost().count() < 2 {
-        return Ok(on_ext4);
-    }
-    let further = reduce_within(FileSystem::Posix, on_ext4.cut.clone(), deadline, &mut fails)?;
-    Ok(Reduced { essential: further.cut, ..on_ext4 })
+    let further = reduce_within(FileSystem::Posix, reduced.cut.clone(), deadline, &mut fails)?;
+    Ok(Reduced { essential: further.cut, ..reduced })
 }
 
 fn reduce_within(
@@ -44,7 +49,6 @@ fn reduce_within(
     deadline: Instant,
     fails: &mut impl FnMut(&PowerCut) -> Result<bool, Abort>,
 ) -> Result<Reduced, Abort> {
-    let needs_ext4 = file_system == FileSystem::Ext4;
     let mut group_size = usize::MAX;
     loop {
         let lost: Vec<usize> = cut.lost().map(|(index, _)| index).collect();
@@ -55,7 +59,7 @@ fn reduce_within(
                 return Ok(Reduced { essential: cut.clone(), cut, is_minimal: false });
             }
             let smaller = with_fate(&cut, group, Fate::Kept);
-            if smaller.choice == cut.choice || (needs_ext4 && !smaller.is_possible_on_ext4()) {
+            if smaller.choice == cut.choice || !smaller.is_possible_on(file_system) {
                 continue;
             }
             let still_fails = fails(&smaller)?;
@@ -74,7 +78,7 @@ fn reduce_within(
     let untorn = with_fate(&cut, &lost, Fate::Lost);
     let is_candidate = untorn.choice != cut.choice
         && untorn.lost().count() == lost.len()
-        && (!needs_ext4 || untorn.is_possible_on_ext4());
+        && untorn.is_possible_on(file_system);
     let needs_no_tear = is_candidate && fails(&untorn)?;
     let cut = if needs_no_tear { untorn } else { cut };
     Ok(Reduced { essential: cut.clone(), cut, is_minimal: true })

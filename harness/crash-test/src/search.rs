@@ -9,7 +9,7 @@ use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use record::counted;
-use record::crash_test::{Coverage, FileSystem};
+use record::crash_test::Coverage;
 
 use crate::checker::{Checker, Outcome, Timeout, lock};
 use crate::error::Abort;
@@ -175,12 +175,12 @@ impl<'a> Search<'a> {
         budget.saturating_add(self.checker.cost().timeouts.min(extension_max))
     }
 
-    /// Tests `cut`. If only ext4 is tested and cannot produce it, the nearest power losses that it can produce take its place.
+    /// Tests `cut`. If the tested file system cannot produce it, the nearest power losses that it can produce take its place.
     fn test(&self, sandbox: &mut Sandbox<'_>, cut: &PowerCut) -> Result<Outcome, Abort> {
-        if self.settings.file_system == FileSystem::Posix || cut.is_possible_on_ext4() {
+        if cut.is_possible_on(self.settings.file_system) {
             return self.test_exactly(sandbox, cut);
         }
-        let mut nearest = cut.nearest_on_ext4();
+        let mut nearest = cut.nearest_on(self.settings.file_system);
         if nearest.is_empty() {
             nearest.push(cut.without_loss());
         }

@@ -249,6 +249,11 @@ impl TestCommands {
         self.running.iter().try_for_each(|(id, it)| channel(world).send(it.placed.node, &Order::Kill(*id)))
     }
 
+    /// How many commands have started.
+    pub(crate) const fn started(&self) -> usize {
+        self.started
+    }
+
     pub(crate) fn is_idle(&self) -> bool {
         self.running.is_empty()
     }

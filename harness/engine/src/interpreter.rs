@@ -15,6 +15,7 @@ mod latest_primary;
 mod operator;
 mod primary_watch;
 mod process_pool;
+mod sparse_load;
 mod test_commands;
 mod used_keys;
 
@@ -32,6 +33,7 @@ use record::results::OpCounts;
 use record::text::duration::nanos;
 use serde_json::Value;
 
+use self::sparse_load::SparseLoad;
 use crate::commands::TestCommands;
 use crate::generator::{Generator, Load, Next};
 use crate::interpreter::displaced_clients::DisplacedClients;
@@ -88,6 +90,8 @@ pub struct Interpreter<'run> {
     /// `Some` while the last operations of a custom workload are in progress.
     final_answers: Option<FinalAnswers>,
     events: Option<Events>,
+    sparse: Option<SparseLoad>,
+    sparse_commands: Option<SparseLoad>,
     /// `None` unless the run stops at an anomaly.
     anomalies: Option<&'run mut dyn StopCondition>,
     /// `None` unless the system can have test commands.
@@ -119,6 +123,8 @@ impl<'run> Interpreter<'run> {
             undelivered: Vec::new(),
             final_answers: None,
             events: Events::if_needed(test),
+            sparse: SparseLoad::if_needed(test),
+            sparse_commands: SparseLoad::if_needed(test),
             anomalies: None,
             commands: None,
         }
@@ -177,6 +183,9 @@ impl<'run> Interpreter<'run> {
         }
         self.load(load)?;
         self.observations.load = self.now();
+        if self.sparse.is_some() {
+            self.await_backoff()?;
+        }
         self.await_operator()?;
         self.finish_commands()?;
         let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
@@ -293,6 +302,15 @@ impl<'run> Interpreter<'run> {
 
     fn draw(&mut self, load: &mut dyn Generator) -> io::Result<Draw> {
         let now = self.now();
+        let due = self
+            .sparse
+            .as_mut()
+            .map(|sparse| sparse.due(now, self.faults.active_count()).min(self.test.time_limit));
+        if let Some(due) = due
+            && now < due
+        {
+            return Ok(Draw::Later(due));
+        }
         let Some(process) = self.processes.free(now) else {
             let rested = self.processes.next_rested().unwrap_or(Duration::MAX);
             return Ok(Draw::Later(rested.min(now + TICK)));
@@ -324,6 +342,9 @@ impl<'run> Interpreter<'run> {
             events.0.push(Event::Invoked(invocation.clone()));
         }
         self.tally.invoked += 1;
+        if let Some(sparse) = &mut self.sparse {
+            sparse.note_invocation(self.context.world.now());
+        }
         self.touched.note(&invocation.key);
         self.context.world.invoke(&invocation);
         self.processes.start(self.now(), invocation);
@@ -365,13 +386,13 @@ impl<'run> Interpreter<'run> {
             Outcome::Ok(_) => self.note_success(invocation),
             Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
             Outcome::Fail { error, .. } => {
-                self.faults.not_served();
+                self.note_failure();
                 if is_node_failure(error) {
                     self.note_move(completion.process);
                 }
             }
             Outcome::Info { error } => {
-                self.faults.not_served();
+                self.note_failure();
                 self.note_move(completion.process);
                 self.lock_holders.remove(&completion.process);
                 self.observations.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
@@ -383,6 +404,7 @@ impl<'run> Interpreter<'run> {
 
     fn note_success(&mut self, Invocation { process, f, key, .. }: &Invocation) {
         self.faults.acknowledged(*f, self.now());
+        self.sparse.iter_mut().for_each(SparseLoad::note_success);
         match f {
             Function::Acquire => drop(self.lock_holders.insert(*process)),
             Function::Release => drop(self.lock_holders.remove(process)),
@@ -390,6 +412,11 @@ impl<'run> Interpreter<'run> {
             _ if self.test.execution().has_processes() => self.last_written = Some(key.clone()),
             _ => {}
         }
+    }
+
+    fn note_failure(&mut self) {
+        self.faults.not_served();
+        self.sparse.iter_mut().for_each(SparseLoad::note_failure);
     }
 
     fn note_move(&mut self, process: Process) {

@@ -13,6 +13,7 @@ pub(crate) mod commands;
 mod conflicts;
 mod convergence;
 mod coverage;
+mod hung_clients;
 pub mod malformed;
 mod nemeses;
 pub mod operation_json;
@@ -221,6 +222,7 @@ fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let outages = availability::Outages::of(history);
     availability::measure(facts, &outages, results);
     checks.extend(availability::under_faults(facts, outages, results));
+    checks.extend(hung_clients::check(facts, results));
     match test.system.availability {
         Some(share) => checks.extend(served::share(share, history, observations)),
         None => checks.push(starved_clients::clients(facts)),

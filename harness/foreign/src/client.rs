@@ -14,6 +14,7 @@
 pub mod answer;
 mod builtin;
 mod entry_nodes;
+mod hangs;
 mod pauses;
 mod pool;
 mod program;
@@ -23,8 +24,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use contract::client::HUNG_CLIENT;
 use contract::client::node_of;
 use contract::{Client, Clients, ClientsConfig, Object, Pause};
+use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome, Process};
 use replication::NodeId;
 use serde_json::json;
@@ -196,6 +199,14 @@ impl ExternalClient {
             self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
         }
         self.answered_by = None;
+        let hung = if matches!(self.purpose, Purpose::Load(_)) {
+            self.all.pool.hangs().take_unreported()
+        } else {
+            None
+        };
+        if let Some(process) = hung {
+            return Outcome::Fail { error: format!("{HUNG_CLIENT}{process}"), saw: None };
+        }
         match self.attempt(invocation).await {
             Ok(outcome) => outcome,
             Err(error) => {
@@ -209,15 +220,23 @@ impl ExternalClient {
     /// Sends a request to a program. It is killed if it prints anything but an answer.
     async fn attempt(&mut self, invocation: &Invocation) -> Result<Outcome, String> {
         let mut program = self.ready_program()?;
+        let is_new = !program.has_read;
         let is_read = timeout(READ_TIMEOUT, program.ask(self.question(invocation).as_bytes())).await;
         is_read.unwrap_or_else(|_| Err("the client does not read its standard input".to_owned()))?;
         let Some(line) = self.await_answer(&mut program, waits_in(invocation, self.all.config.object)).await
         else {
-            self.all.pool.await_late_answer(program);
+            // An older program may hang for the same reason as the watched one.
+            if is_new {
+                self.all.pool.hangs().note_failure(self.node);
+            }
+            let may_be_watched =
+                self.all.config.hung_after.is_some() && matches!(self.purpose, Purpose::Load(_));
+            self.all.pool.await_late_answer(program, may_be_watched.then_some(invocation));
             return Err("timeout".to_owned());
         };
         let Reply { outcome, node } = answer::read(&line?, self.asked, invocation, self.all.config.object)
             .map_err(|error| error.to_string())?;
+        self.note_outcome(invocation, &outcome);
         self.answered_by = node.map_or(Some(self.node), |name| self.all.node_called(&name));
         if matches!(&outcome, Outcome::Fail { error, .. } if is_node_failure(error))
             && self.purpose != Purpose::Alone
@@ -234,6 +253,15 @@ impl ExternalClient {
             self.refusals = 0;
         }
         Ok(outcome)
+    }
+
+    fn note_outcome(&self, invocation: &Invocation, outcome: &Outcome) {
+        let ClientsConfig { object, hung_after: Some(recovery), .. } = self.all.config else { return };
+        match outcome {
+            Outcome::Ok(_) => self.all.pool.hangs().note_success(self.node, invocation, object, recovery),
+            Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
+            Outcome::Fail { .. } | Outcome::Info { .. } => self.all.pool.hangs().note_failure(self.node),
+        }
     }
 
     /// One line of a program's standard input.

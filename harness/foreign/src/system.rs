@@ -219,6 +219,10 @@ impl System for ExternalSystem {
         true
     }
 
+    fn has_connections(&self) -> bool {
+        self.package.manifest.protocol != Some(Protocol::Maelstrom)
+    }
+
     fn build(&self) -> Option<String> {
         Some(self.package.digest())
     }

@@ -52,7 +52,7 @@ pub struct CrashArgs {
     /// What the lines mean. set: each is an element; map: `KEY VALUE` sets a key and `KEY` deletes it; register: each replaces the last
     #[arg(long, default_value = "set", value_parser = one_of::<LineModel>(), help_heading = "What must hold")]
     lines: LineModel,
-    /// Test all losses that POSIX allows, or only those of ext4 with its default options
+    /// Test all losses that POSIX allows, only those of ext4, XFS or btrfs, or with linux those of any of the three
     #[arg(long, default_value = "posix", value_parser = one_of::<FileSystem>(), help_heading = "Faults")]
     file_system: FileSystem,
     /// Also lose power at every crash point of the recovery

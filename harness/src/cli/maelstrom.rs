@@ -2,6 +2,7 @@
 
 mod models;
 
+use crate::cli::file_system::FileSystemArg;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -224,6 +225,7 @@ impl MaelstromArgs {
             let run = RunArgs {
                 consistency_source: ConsistencySource::User,
                 upgrade: UpgradeArgs::default(),
+                disks: FileSystemArg::default(),
                 settings: test.settings(&files, consistency)?,
                 runs: test.runs,
                 jobs: None,

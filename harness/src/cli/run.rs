@@ -4,6 +4,7 @@ mod consistency;
 mod simulation_hint;
 mod upgrade;
 
+use crate::cli::file_system::FileSystemArg;
 use std::path::PathBuf;
 
 use campaign::series::Series;
@@ -38,6 +39,8 @@ pub struct RunArgs {
     pub(super) settings: Settings,
     #[command(flatten)]
     pub(super) upgrade: UpgradeArgs,
+    #[command(flatten)]
+    pub(super) disks: FileSystemArg,
     /// Number of runs, each with the next seed
     #[arg(long, default_value = "1", alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Count<RUNS_MAX>,
@@ -68,6 +71,7 @@ impl RunArgs {
         if self.consistency_source == ConsistencySource::System {
             self.settings.adopt_consistency(&system);
         }
+        self.settings.adopt_file_system(self.disks.file_system);
         let template = self.settings.template_of(system)?;
         if self.settings.workload.is_empty() {
             self.settings.workload = template.test.workload_name();

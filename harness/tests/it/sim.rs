@@ -101,6 +101,21 @@ fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
 
 #[test]
 #[ignore = "long"]
+fn broken_connections_tell_whether_a_request_is_executed_once() {
+    let verdict = |name: &str, flaw: Option<&str>, seed: u64| {
+        let test = Test { flaw: flaw.map(str::to_owned), ..test(&system(name), Workload::Append, seed) };
+        judged(&template(test, "connection").case(seed, 0).unwrap()).verdict
+    };
+    for seed in skipped::seeds(0..5) {
+        for name in ["pb", "vr", "paxos", "rsm"] {
+            assert_eq!(verdict(name, None, seed), VerdictKind::Valid, "{name}, seed {seed}");
+        }
+    }
+    assert!((0..20).any(|seed| verdict("paxos", Some("px-duplicate-command"), seed) == VerdictKind::Invalid));
+}
+
+#[test]
+#[ignore = "long"]
 fn an_invocation_is_later_than_the_completions_before_it() {
     let busy = Test {
         rate: Rate::new(10_000.0),

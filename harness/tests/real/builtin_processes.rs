@@ -18,7 +18,8 @@ fn stacks() {
     workdir
         .call("inspect latest --at 0.5s --stacks --node n2")
         .exits(0)
-        .says(&["replication::server::serve"]);
+        // This function is called through a trait object, so no profile inlines it.
+        .says(&["Builtin<S>>::serve"]);
 }
 
 fn flaw() {

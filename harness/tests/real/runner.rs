@@ -8,11 +8,11 @@ use rustix::process::geteuid;
 use super::needs;
 use super::turns::Kind;
 use super::{
-    basics, branches, builtin_clients, builtin_processes, cases, causality, cluster, combinations, compose,
-    coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, findings, flaws, foreign,
-    foreign_logs, images, invariants, kafka, library, machines, maelstrom, maelstrom_protocol, operated_raft,
-    operator, ordinary_servers, reactive, roles, runs, scenario, search, series, shop, stale_reads, stalls,
-    test_commands, traced, watches,
+    applications, basics, branches, builtin_clients, builtin_processes, cases, causality, cluster,
+    combinations, compose, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, findings,
+    flaws, foreign, foreign_logs, images, invariants, kafka, library, machines, maelstrom,
+    maelstrom_protocol, operated_raft, operator, ordinary_servers, reactive, roles, runs, scenario, search,
+    series, shop, stale_reads, stalls, test_commands, traced, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -106,6 +106,7 @@ const COMPUTING: &[&[Test]] = &[
     cluster::TESTS,
     basics::SIMULATED,
     ordinary_servers::SIMULATED,
+    applications::SIMULATED,
 ];
 
 pub(crate) fn run() -> ExitCode {
@@ -117,7 +118,7 @@ pub(crate) fn run() -> ExitCode {
     for test in scenario::ALL {
         trials.push(trial(*test, Kind::Waiting, needs::lab, || scenario::confined(test.name)));
     }
-    for test in basics::TESTS {
+    for test in basics::TESTS.iter().chain(applications::TESTS) {
         trials.push(trial(*test, Kind::Waiting, needs::real_runs, test.run));
     }
     for test in COMPUTING.concat() {

@@ -49,8 +49,8 @@ fn tutorial() {
     let run = "run --system compose.yaml --nemesis all --seed 1 --progress none";
     workdir.call(&format!("{run} {UNTIL_FOUND}")).exits(1).says(&[
         "A test command failed",
-        "web: server",
-        "db: under test",
+        "web: under test",
+        "db: server",
     ]);
     // During a long fault, several retries may be executed.
     let report = workdir.read("store/latest/report.html");

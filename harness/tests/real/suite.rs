@@ -8,6 +8,7 @@
 //! depends on timing, such as a count or the anomaly that is reported, is tested with `--world sim` and a fixed seed.
 #![expect(clippy::disallowed_methods, reason = "tests of real processes wait for them, with a limit")]
 
+mod applications;
 mod basics;
 mod branches;
 mod builtin_clients;

@@ -17,8 +17,6 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
 use crate::Failure;
-use crate::Loss;
-use crate::PowerLoss;
 use crate::attributes::{Attributes, Owner};
 use crate::file_event::{FileEvent, Filter};
 use crate::fuse::FuseAdapter;
@@ -27,6 +25,7 @@ use crate::mount::{bind, detach, serve};
 use crate::page::PAGE_BYTES;
 use crate::state::{FileClock, Shared};
 use crate::volume::{DirEntry, FileId, FlippedByte, NewFile, ROOT, Volume};
+use crate::{DiskModel, Loss, PowerLoss};
 
 /// A hidden file that is used to verify faults.
 const TEST_FILE: &str = "test";
@@ -145,6 +144,10 @@ impl Disk {
     /// Takes the times of files from `now` instead of the machine's clock.
     pub fn set_clock(&self, now: Box<dyn Fn() -> SystemTime + Send>) {
         self.shared.lock().clock = FileClock(now);
+    }
+
+    pub fn set_model(&self, model: DiskModel) {
+        self.shared.lock().volume.model = model;
     }
 
     /// Replaces the set of active failures.

@@ -34,8 +34,8 @@ pub use file_id::FileId;
 pub use forwarder::CallForwarder;
 pub use mounted::Mounted;
 pub use nemesis_policy::disk::{
-    Call, Ext4, Failure, FileLoss, FileOp, Loss, NameChange, NameLoss, PAGE_BYTES, PowerLoss, SECTOR_BYTES,
-    Truncation,
+    Call, DiskModel, Ext4, Failure, FileLoss, FileOp, FileSystem, LinuxFileSystem, Loss, NameChange,
+    NameLoss, PAGE_BYTES, PowerLoss, SECTOR_BYTES, Truncation,
 };
 pub use operation::{Fate, Operation, OperationKind};
 pub use recording::{

@@ -14,6 +14,7 @@ use std::time::SystemTime;
 use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 
+use self::journals::Journals;
 use crate::NameChange;
 use crate::PowerLoss;
 use crate::attributes::{Attributes, Times};
@@ -22,10 +23,12 @@ pub(crate) use crate::file_id::FileId;
 use crate::operation::{Fate, OperationKind};
 use crate::page::PAGE_BYTES;
 use crate::shared_map::SharedMap;
+use crate::{DiskModel, FileSystem};
 
 mod bit_rot;
 mod compare;
 mod directory;
+mod journals;
 mod pending;
 mod sync;
 mod unsynced;
@@ -58,8 +61,8 @@ pub struct Volume {
     /// The paths under which directories appear in descriptions.
     pub(crate) shown_as: BTreeMap<FileId, PathBuf>,
     op_count: u64,
-    /// Ext4 would have committed the metadata of all operations up to this number.
-    journal_committed: u64,
+    journals: Journals,
+    pub model: DiskModel,
     last_id: u64,
     pages_max: u64,
     pages: u64,
@@ -80,6 +83,8 @@ pub(crate) struct File {
     pub(crate) parent: Option<FileId>,
     /// Its last rename, if its data was not synced then and has not been since.
     renamed: Option<Renamed>,
+    /// The last transaction in which btrfs would have copied it to its tree log.
+    logged_in: Option<u64>,
     /// Counts current and durable entries, and pending changes. At zero, the file is removed once it is closed.
     references: u64,
 }
@@ -160,7 +165,8 @@ impl Volume {
             orphans: BTreeSet::new(),
             shown_as: BTreeMap::new(),
             op_count: 0,
-            journal_committed: 0,
+            journals: Journals::default(),
+            model: DiskModel::Of(FileSystem::Posix),
             last_id: ROOT.0,
             pages_max: bytes_max / PAGE_BYTES as u64,
             pages: 0,
@@ -447,13 +453,16 @@ impl Volume {
         self.sync(file, Sync::Data)
     }
 
-    /// Loses everything that is not durable. With a `tear`, a random part of it survives: see [`Unsynced::draw`]. All files are closed
+    /// Loses everything that its model can. With a `tear`, a random part of it survives: see [`Unsynced::draw`]. All files are closed
     /// afterwards.
     pub fn lose_power(&mut self, tear: Option<&mut ChaCha8Rng>) -> PowerLoss {
         let unsynced = self.unsynced();
-        let choice = tear.map_or_else(|| unsynced.all_lost(), |rng| unsynced.draw(rng));
+        let choice =
+            unsynced.within_model(tear.map_or_else(|| unsynced.all_lost(), |rng| unsynced.draw(rng)));
         *self = unsynced.state(&choice);
-        unsynced.describe(&choice)
+        let worst = unsynced.within_model(unsynced.all_lost());
+        let at_risk = worst.fates().iter().filter(|fate| **fate == Fate::Lost).count();
+        PowerLoss { unsynced_operations: at_risk as u64, ..unsynced.describe(&choice) }
     }
 
     /// Durably removes this many bytes from the end of the most recently written non-empty file below the root directory.
@@ -719,6 +728,7 @@ impl File {
             name: OsString::new(),
             parent: None,
             renamed: None,
+            logged_in: None,
             references: 0,
         }
     }

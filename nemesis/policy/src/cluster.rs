@@ -1,9 +1,11 @@
 //! The interface through which the nemesis acts on a world.
 
 use std::io;
+use std::time::Duration;
 
 use replication_core::NodeId;
 
+use crate::DiskModel;
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::damage::Damage;
@@ -103,6 +105,16 @@ pub trait Cluster {
     fn stalled_thread(&mut self, id: FaultId, action: &Action) -> Option<StalledThread> {
         let _ = (id, action);
         None
+    }
+
+    /// The time until each timer of the programs fires. Empty if this world cannot tell.
+    fn timers(&self) -> Vec<Duration> {
+        Vec::new()
+    }
+
+    /// Sets the rules of the disks that hold files. Everything on them must be durable.
+    fn set_disk_model(&mut self, model: DiskModel) {
+        let _ = model;
     }
 
     /// Undoes fault `id`.

@@ -2,11 +2,13 @@
 
 mod failure;
 mod file_op;
+mod file_system;
 mod loss;
 mod power_loss;
 
 pub use failure::Failure;
 pub use file_op::{FileOp, NameChange};
+pub use file_system::{DiskModel, FileSystem, LinuxFileSystem};
 pub use loss::Loss;
 pub use power_loss::{ByteRanges, Call, Ext4, FileLoss, NameLoss, PowerLoss, Truncation};
 

@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::fault::ConnectionFault;
 use crate::link::Link;
 
 /// What happens to which messages.
@@ -39,6 +40,18 @@ pub enum Fate {
     Interrupted { ms: u64 },
     /// Each takes `ms` longer.
     Late { ms: u64 },
+    /// Some of them break their connections.
+    Broken(Breakage),
+}
+
+/// Which messages of a link break their connections, and how.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Breakage {
+    pub how: ConnectionFault,
+    /// The distance from one such message to the next. The first message is one.
+    pub every: u8,
+    /// The number of such messages.
+    pub count: u8,
 }
 
 /// The order in which held messages arrive when the fault is over.
@@ -47,6 +60,14 @@ pub enum Fate {
 pub enum Release {
     InOrder,
     Reversed,
+}
+
+impl Breakage {
+    /// What happens to the connection of a message, if the link has carried so many `earlier` ones during the fault.
+    pub fn at(self, earlier: u64) -> Option<ConnectionFault> {
+        let every = u64::from(self.every);
+        (earlier < every * u64::from(self.count) && earlier.is_multiple_of(every)).then_some(self.how)
+    }
 }
 
 impl Disturbance {
@@ -82,6 +103,10 @@ impl fmt::Display for Fate {
             Self::Corrupted { percent } => write!(f, "{percent} % arrive with a wrong bit"),
             Self::Interrupted { ms } => write!(f, "all are lost every other {ms} ms"),
             Self::Late { ms } => write!(f, "each is {ms} ms late"),
+            Self::Broken(Breakage { count: 1, .. }) => f.write_str("the first breaks its connection"),
+            Self::Broken(Breakage { every, count, .. }) => {
+                write!(f, "one in {every} breaks its connection, {count} times")
+            }
         }
     }
 }

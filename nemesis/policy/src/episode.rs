@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::{Fault, Unsupported};
 use crate::target::Target;
-use crate::trigger::{Trigger, Visibility};
+use crate::trigger::{Event, Trigger, Visibility};
 
 /// The number of a fault in its schedule, counted from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -63,6 +63,11 @@ impl Episode {
             return Err(Unsupported::Trigger);
         }
         self.fault.exists_at(visibility)
+    }
+
+    /// Whether it begins or ends at `event`.
+    pub fn waits_for(&self, event: Event) -> bool {
+        [&self.triggers.on, &self.triggers.off].into_iter().flatten().any(|trigger| trigger.event == event)
     }
 
     /// Whether it begins or ends when something happens to a file.

@@ -18,6 +18,7 @@ use crate::trigger::Visibility;
 use crate::unknown_name::UnknownName;
 
 mod clock;
+mod connection;
 mod disk;
 mod effects;
 mod family;
@@ -32,6 +33,7 @@ mod stall;
 mod upgrade;
 
 pub use clock::ClockFault;
+pub use connection::ConnectionFault;
 pub use disk::DiskFault;
 pub use effects::{Answers, DataLoss, Effects, ProcessEffect};
 pub use family::{Family, FaultFamily};
@@ -78,6 +80,7 @@ pub enum Fault {
     Upgrade(Rollout),
     /// The next thread of one node of the target that reaches this site, or else one that the seed chooses, stays there.
     Stall(Option<Site>),
+    Connection(ConnectionFault),
 }
 
 /// The beginning or the end of a fault.
@@ -128,7 +131,8 @@ impl Fault {
         let machines = [Self::Power].into_iter().chain(disks).chain(clocks).chain(resources);
         let rollouts = Rollout::VARIANTS.iter().copied().map(Self::Upgrade);
         let of_operator = [Self::Action(None)].into_iter().chain(rollouts);
-        let others = machines.chain(of_operator).chain([Self::Stall(None)]);
+        let connections = ConnectionFault::VARIANTS.iter().copied().map(Self::Connection);
+        let others = machines.chain(of_operator).chain([Self::Stall(None)]).chain(connections);
         partitions.chain(processes).chain(packets).chain(changes).chain(others).collect()
     }
 
@@ -152,6 +156,7 @@ impl Fault {
             Self::Action(_) => FaultFamily::Action,
             Self::Upgrade(_) => FaultFamily::Upgrade,
             Self::Stall(_) => FaultFamily::Stall,
+            Self::Connection(_) => FaultFamily::Connection,
         }
     }
 
@@ -176,6 +181,7 @@ impl Fault {
             Self::Resource(fault) => fault.into(),
             Self::Action(_) => "action",
             Self::Stall(_) => "stall",
+            Self::Connection(fault) => fault.into(),
             Self::Upgrade(rollout) => rollout.into(),
         }
     }
@@ -190,6 +196,7 @@ impl Fault {
         let sentence = match self {
             Self::Partition(shape) => shape.get_documentation(),
             Self::Packet(fault) => fault.get_documentation(),
+            Self::Connection(fault) => fault.get_documentation(),
             Self::Membership(reconfiguration) => reconfiguration.get_documentation(),
             Self::Disk(fault) => fault.get_documentation(),
             Self::Clock(fault) => fault.get_documentation(),
@@ -232,6 +239,7 @@ impl Fault {
             Self::Resource(fault) => fault.spec(),
             Self::Action(_) => maintenance::SPEC,
             Self::Stall(_) => stall::SPEC,
+            Self::Connection(_) => ConnectionFault::SPEC,
             Self::Upgrade(rollout) => rollout.spec(),
         }
     }
@@ -249,6 +257,7 @@ impl Fault {
             Self::Stop => process::stop(target, now),
             Self::KillLastCopy | Self::KillAll => process::kill_without_sparing(target, now),
             Self::Packet(fault) => fault.plan(target, now),
+            Self::Connection(fault) => fault.plan(target, now),
             Self::Membership(reconfiguration) => reconfiguration.plan(target, now),
             Self::Power => process::lose_power(target, now),
             Self::Disk(fault) => fault.plan(target, now),
@@ -337,6 +346,7 @@ impl fmt::Display for Fault {
             | FaultFamily::Action
             | FaultFamily::Stall => f.write_str(self.name()),
             family @ (FaultFamily::Partition
+            | FaultFamily::Connection
             | FaultFamily::Packet
             | FaultFamily::Membership
             | FaultFamily::Disk

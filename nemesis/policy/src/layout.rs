@@ -13,6 +13,9 @@ pub struct Layout {
     pub roles: Vec<Role>,
     /// Nodes that run, but that no fault is aimed at. Like the clients, they reach both sides of a partition.
     pub excluded: Vec<NodeId>,
+    /// Nodes that run the software of others, such as a stock database.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stock: Vec<NodeId>,
     /// The hosts that differ from the default.
     pub hosts: BTreeMap<NodeId, Host>,
 }

@@ -47,13 +47,13 @@ pub use clock::Shift;
 pub use cluster::{Cluster, OperatorNews, Verification};
 pub use cluster_state::ClusterState;
 pub use damage::{Damage, NodeLoss};
-pub use disk::{Ext4, Failure, Loss, PowerLoss};
-pub use disturbance::{Disturbance, Fate, Release};
+pub use disk::{DiskModel, Ext4, Failure, FileSystem, LinuxFileSystem, Loss, PowerLoss};
+pub use disturbance::{Breakage, Disturbance, Fate, Release};
 pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};
 pub use fault::{
-    ClockFault, DiskFault, Family, Fault, FaultFamily, PacketFault, Phase, Reconfiguration, ResourceFault,
-    Rollout, Shape, Site, StalledThread,
+    ClockFault, ConnectionFault, DiskFault, Family, Fault, FaultFamily, PacketFault, Phase, Reconfiguration,
+    ResourceFault, Rollout, Shape, Site, StalledThread,
 };
 pub use grudge::Grudge;
 pub use layout::Layout;
@@ -61,8 +61,8 @@ pub use limit::{Limit, Limits};
 pub use link::Link;
 pub use node_state::NodeState;
 pub use profile::{
-    COMMON_NODE, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, Profile, QUICK_RESTARTS, ROUND,
-    SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
+    COMMON_NODE, KILL_CALLERS, KILL_ONE, LATE_VOTES, Nemesis, OUTAGE, PAUSE_CLIENTS, PAUSE_ONE, Profile,
+    QUICK_RESTARTS, ROUND, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 pub use reactive::Reactive;
 pub use renaming::Renaming;

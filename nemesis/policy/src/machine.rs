@@ -17,8 +17,8 @@ use self::operator::Operator;
 use crate::observer::ClusterObserver;
 use crate::runbook::{Member, Order, TaskReport, Version};
 use crate::{
-    Damage, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift, Site,
-    StalledThread,
+    Damage, DiskModel, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift,
+    Site, StalledThread,
 };
 
 pub use active_faults::{ActiveFaults, LinkState};
@@ -136,6 +136,14 @@ pub trait Machine {
     fn take_disk_damage(&mut self) -> Damage {
         Damage::default()
     }
+
+    /// See [`Cluster::timers`](crate::Cluster::timers).
+    fn pending_timers(&self) -> Vec<Duration> {
+        Vec::new()
+    }
+
+    /// See [`Cluster::set_disk_model`](crate::Cluster::set_disk_model).
+    fn configure_disks(&mut self, _model: DiskModel) {}
 
     /// Called after the triggers of [`DesiredState::watch`] have changed.
     fn on_new_triggers(&mut self) {}

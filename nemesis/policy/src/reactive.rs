@@ -1,7 +1,8 @@
 //! The nemesis of real runs: it draws each fault during the run, in reaction to what the system does.
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
-//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`] and [`stalls`] define them.
+//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`], [`stalls`] and
+//! [`callers`] define them. An [`outage`] is the only scenario of its run.
 //! A simulated run also offers moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
@@ -17,6 +18,7 @@ use replication_core::NodeId;
 
 use self::script::Script;
 use self::windows::{Activity, FOCUS_PERIOD, Moment};
+use crate::OUTAGE;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::profile::Selection;
@@ -24,12 +26,14 @@ use crate::roster::Roster;
 use crate::schedule::{DrawError, Interruption, Schedule};
 use crate::trigger::{Occurrence, Trigger};
 
+mod callers;
 mod elections;
 mod failover;
 mod files;
 mod interruptions;
 mod observed;
 mod operations;
+mod outage;
 mod recording;
 mod restarts;
 mod scheduler;
@@ -87,6 +91,8 @@ pub struct Snapshot {
     pub uses_datagrams: bool,
     /// See [`crate::Cluster::nodes_to_stall`].
     pub nodes_to_stall: Vec<NodeId>,
+    /// See [`crate::Cluster::timers`].
+    pub timers: Vec<Duration>,
 }
 
 /// What the nemesis wants done now.
@@ -116,14 +122,12 @@ impl Reactive {
     /// A nemesis before the start of the load.
     pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
         let script = Script::new(config);
-        let scheduler = scheduler::Scheduler::new(script.clone())?;
-        Ok(Self {
-            script,
-            scenarios: Some(Box::pin(scheduler.run())),
-            moment: None,
-            offers: 0,
-            offers_in_new_states: 0,
-        })
+        let scenarios: Pin<Box<dyn Future<Output = ()>>> = if script.config().nemeses.has(OUTAGE) {
+            Box::pin(outage::run(script.clone()))
+        } else {
+            Box::pin(scheduler::Scheduler::new(script.clone())?.run())
+        };
+        Ok(Self { script, scenarios: Some(scenarios), moment: None, offers: 0, offers_in_new_states: 0 })
     }
 
     /// The same nemesis for a run from which branches may leave. Its nodes need disks that report what happens to files.

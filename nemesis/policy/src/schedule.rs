@@ -17,6 +17,7 @@ use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::{Target, list};
 use crate::trigger::{Spot, Visibility};
+use crate::{FileSystem, OUTAGE};
 
 mod branch;
 mod draw;
@@ -35,6 +36,8 @@ pub struct Schedule {
     reactive: Selection,
     /// In the order of their times.
     branches: Vec<Branch>,
+    /// `None` for the default of the case's generator.
+    file_system: Option<FileSystem>,
 }
 
 /// An episode that cannot be part of a schedule, and why.
@@ -85,17 +88,37 @@ impl Schedule {
     /// A schedule whose faults `nemeses` draw during a real run. `None` if one of them has a fixed cadence, and draws before the run.
     pub fn reactive(nemeses: &Selection, roster: &Roster) -> Result<Option<Self>, DrawError> {
         for nemesis in nemeses.nemeses() {
+            if nemesis.name == OUTAGE && 1 < nemeses.nemeses().len() {
+                return Err(DrawError::new(
+                    nemesis,
+                    "it is the only fault of its run, and cannot be combined with others".to_owned(),
+                ));
+            }
             nemesis
                 .attacks_on(roster, Visibility::BlackBox)
                 .map_err(|reason| DrawError::new(nemesis, reason))?;
         }
         let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.cadence == Cadence::Apart);
-        Ok(can_react.then(|| Self { reactive: nemeses.clone(), ..Self::default() }))
+        Ok(can_react.then(|| Self {
+            reactive: Selection::of(nemeses.nemeses().iter().copied()),
+            file_system: nemeses.file_system(),
+            ..Self::default()
+        }))
     }
 
     /// The nemeses that draw its faults during the run, if it is reactive.
     pub fn reactive_nemeses(&self) -> Option<&Selection> {
         Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
+    }
+
+    /// The file system of its power losses, if it names one.
+    pub const fn file_system(&self) -> Option<FileSystem> {
+        self.file_system
+    }
+
+    /// The same on `file_system`, if that is given.
+    pub fn on(self, file_system: Option<FileSystem>) -> Self {
+        Self { file_system: file_system.or(self.file_system), ..self }
     }
 
     /// The same up to `branch`, which replaces the branches that are not earlier.

@@ -52,6 +52,9 @@ pub enum Event {
     Task,
     /// The fault `stall` has stopped a thread of a node. Only for simulated processes.
     Stalled,
+    /// A node is about to get a reply on a connection that it has opened to another node; with the detail [`COMMIT`], the first reply
+    /// after a sync there. Only for simulated processes.
+    Reply,
 }
 
 /// What a world can see of the system, and can hold back.
@@ -121,6 +124,9 @@ pub const RANDOM: &str = "random";
 /// The detail of an acknowledgement of an operation that is not a read.
 pub const WRITE: &str = "write";
 
+/// The detail of a reply that follows a sync.
+pub const COMMIT: &str = "commit";
+
 impl Trigger {
     /// The next acknowledgement of a write.
     pub fn next_write() -> Self {
@@ -183,6 +189,8 @@ impl Trigger {
             Event::FirstMessage => format!("{node} had just sent its first message"),
             Event::Task => format!("{node} had just begun {}", one("task")),
             Event::Stalled => format!("a thread of {node} had just stalled"),
+            Event::Reply if detail == COMMIT => format!("a request of {node} had just been committed"),
+            Event::Reply => format!("a request of {node} had just been answered"),
         }
     }
 
@@ -237,6 +245,7 @@ impl Event {
             | Self::Ready
             | Self::FirstMessage
             | Self::Task
+            | Self::Reply
             | Self::Stalled => Visibility::BlackBox,
             Self::BeforeSend | Self::AfterSend | Self::BeforeWrite | Self::AfterWrite => Visibility::WhiteBox,
         }
@@ -249,7 +258,8 @@ impl Event {
 
     /// Whether only real runs have it.
     pub(crate) const fn is_real(self) -> bool {
-        self.is_of_file() || matches!(self, Self::Ready | Self::FirstMessage | Self::Task | Self::Stalled)
+        self.is_of_file()
+            || matches!(self, Self::Ready | Self::FirstMessage | Self::Task | Self::Reply | Self::Stalled)
     }
 
     pub(crate) const fn has_node(self) -> bool {
@@ -270,6 +280,7 @@ impl Event {
             | Self::FileSync
             | Self::FileRename
             | Self::Task
+            | Self::Reply
             | Self::Stalled => true,
         }
     }
@@ -294,7 +305,11 @@ impl FromStr for Trigger {
             _ => location(detail.trim())?,
         };
         let detail = detail.to_owned();
-        let is_known = event.takes_detail() && (event != Event::Acknowledgement || detail == WRITE);
+        let is_known = match event {
+            Event::Acknowledgement => detail == WRITE,
+            Event::Reply => detail == COMMIT,
+            _ => event.takes_detail(),
+        };
         if !is_known && !detail.is_empty() {
             return Err(TriggerError::UnexpectedDetail { event, detail });
         }

@@ -25,6 +25,7 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
     ("pairs_of_cards_take_the_place_of_tun_devices", machine::pairs_of_cards),
     ("nodes_share_the_network_of_a_machine_without_namespaces", machine::shared_network),
     ("a_cut_stalls_one_direction_until_it_is_mended", faults::cut_and_mend),
+    ("one_connection_breaks_while_the_others_work", faults::broken_connections),
     ("a_connection_begins_when_its_link_is_mended", faults::new_connections),
     ("two_nodes_use_the_same_port", faults::same_port),
     ("a_cut_drops_packets_on_their_way", faults::cut_of_what_is_on_its_way),

@@ -4,8 +4,8 @@ use std::io::{self, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
-use nemesis::Release;
 use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
+use nemesis::{Breakage, ConnectionFault, Release};
 use replication_core::NodeId;
 
 use super::engine::{clients, connect, lab_of, link, ping, server};
@@ -39,6 +39,32 @@ pub(crate) fn cut_and_mend() {
     }
     let counted = lab.counters(link(N1(), clients())).unwrap();
     assert!(counted.dropped > 0 && counted.forwarded > 0, "{counted:?}");
+}
+
+pub(crate) fn broken_connections() {
+    use io::ErrorKind::{ConnectionReset, WouldBlock};
+
+    let (lab, mut bystander) = echo_lab();
+    let replies = link(N1(), clients());
+    for (how, timeout, arrives, error) in [
+        (ConnectionFault::Reset, LIMIT, "", ConnectionReset),
+        (ConnectionFault::PartialReply, LIMIT, "ab", ConnectionReset),
+        (ConnectionFault::Silence, STALL, "", WouldBlock),
+    ] {
+        let mut stream = connect(&lab, N1());
+        let breakage = Some(Breakage { how, every: 1, count: 1 });
+        lab.set_impairment(replies, &Impairment { breakage, ..Impairment::NONE }).unwrap();
+        stream.write_all(b"abcd").unwrap();
+        stream.set_read_timeout(Some(timeout)).unwrap();
+        let mut reply = Vec::new();
+        assert_eq!(stream.read_to_end(&mut reply).unwrap_err().kind(), error, "{how:?}");
+        assert_eq!(reply, arrives.as_bytes(), "{how:?}");
+        // After a timeout, the reply may be yet to come, and the fault would hit a ping instead.
+        if error == ConnectionReset {
+            ping(&mut bystander).unwrap();
+            ping(&mut connect(&lab, N1())).unwrap();
+        }
+    }
 }
 
 pub(crate) fn new_connections() {

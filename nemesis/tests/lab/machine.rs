@@ -60,7 +60,8 @@ pub(crate) fn pairs_of_cards() {
 }
 
 /// What works without namespaces, too.
-const SHARED: [&str; 11] = [
+const SHARED: [&str; 12] = [
+    "one_connection_breaks_while_the_others_work",
     "a_cut_stalls_one_direction_until_it_is_mended",
     "probes_and_counters_show_what_a_link_does",
     "delays_are_as_long_as_requested",

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use nemesis_policy::{FaultFamily, Selection};
+use nemesis_policy::{FaultFamily, KILL_CALLERS, OUTAGE, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::consistency::Consistency;
@@ -13,6 +13,7 @@ use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
 
 use super::fault_set::FaultSet;
+use super::long_runs::LongRun;
 use super::weights::{
     self, ELECTION_FAULTS, FAULTS_OF_LEASES_WEIGHT, Scope, USUAL_WEIGHT, WeightedSet, has_leases,
 };
@@ -47,6 +48,9 @@ const LONG_LOAD: Load = Load { length: 3, rate: 2.0, weight: 3.0 };
 
 /// Races need it.
 const FAST_LOAD: Load = Load { length: 1, rate: 8.0, weight: 1.0 };
+
+/// A run with a bulk load has about so many scenarios.
+const BULK_FAULTS: u32 = 4;
 
 /// What a user has asked of a search.
 pub(crate) struct Request<'a> {
@@ -106,7 +110,8 @@ impl Request<'_> {
     fn cells_in(&self, world: WorldKind) -> Result<Vec<Cell>, SettingsError> {
         let has_processes = Execution::of(world, &**self.system).has_processes();
         let first = Settings { world, ..self.workloads[0].1.clone() };
-        let sizes = if has_processes { self.cluster_sizes(&first)? } else { vec![self.given_size(&first)?] };
+        let sizes =
+            if has_processes { self.cluster_sizes(&first)? } else { vec![self.size_of_protocol(&first)?] };
         let mut cells = Vec::new();
         for (rank, (workload, given)) in self.workloads.iter().enumerate() {
             let given = Settings { world, ..given.clone() };
@@ -132,7 +137,11 @@ impl Request<'_> {
                     sets.iter().flat_map(|set| loads.iter().map(move |load| (set, load)))
                 {
                     // With the word `all`, each seed of a built-in system draws its own settings.
-                    let nemesis = if has_processes { set.faults.to_string() } else { given.nemesis.clone() };
+                    let nemesis = if has_processes || set.faults.is_only(FaultFamily::Connection) {
+                        set.faults.to_string()
+                    } else {
+                        given.nemesis.clone()
+                    };
                     let settings = Settings { nemesis, nodes: size.nodes, ..settings.clone() };
                     let weight = weight * size.weight * set.weight * of_load;
                     let cell = Cell::new(self.system.name().to_owned(), name.clone(), weight, None, settings);
@@ -140,8 +149,75 @@ impl Request<'_> {
                 }
             }
         }
+        if has_processes && world == WorldKind::Sim {
+            self.add_long_runs(&mut cells, &first);
+        }
         let total: f64 = cells.iter().map(|cell| cell.weight).sum();
         Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight / total, ..cell }).collect())
+    }
+
+    /// Adds the long runs of the first workload, whose settings are `given`, after its other cells.
+    fn add_long_runs(&self, cells: &mut Vec<Cell>, given: &Settings) {
+        let outage = weights::named(OUTAGE);
+        let is_named = cells.iter().any(|cell| cell.faults.contains(outage));
+        let first = cells[0].clone();
+        let total: f64 = cells.iter().map(|cell| cell.weight).sum();
+        cells.retain(|cell| !cell.faults.contains(outage));
+
+        let outage_share = if self.has_services() || is_named {
+            weights::OUTAGE_SHARE_OF_APPLICATION
+        } else {
+            weights::OUTAGE_SHARE
+        };
+
+        let is_free = given.nemesis == Selection::ALL
+            && given.time_limit.is_none()
+            && !has_leases(&self.workloads[0].0);
+        let mut kinds = Vec::new();
+        if is_named || is_free {
+            kinds.push((LongRun::Outage, outage, outage_share));
+        }
+        let has_own_rate = given.rate.is_some() || first.settings.rate.is_none();
+        if is_free && !has_own_rate && self.system.has_clients() {
+            kinds.push((LongRun::Bulk, FaultFamily::Power.into(), weights::BULK_SHARE));
+        }
+        let mut long = Vec::new();
+        for (kind, nemesis, share) in kinds {
+            let lengths =
+                given.time_limit.map_or_else(|| kind.lengths().to_vec(), |length| vec![(length, 1.0)]);
+            for (length, part) in lengths {
+                let settings = Settings {
+                    nemesis: nemesis.name.to_owned(),
+                    time_limit: Some(length),
+                    rate: if has_own_rate { given.rate } else { Some(Rate::new(kind.rate())) },
+                    // A node that is down takes no writes.
+                    nemesis_interval: given
+                        .nemesis_interval
+                        .or((kind == LongRun::Bulk).then(|| length / BULK_FAULTS)),
+                    ..given.clone()
+                };
+                let cell = Cell::new(
+                    first.system.clone(),
+                    first.workload.clone(),
+                    total * part * share / (1.0 - share),
+                    None,
+                    settings,
+                );
+                long.push(Cell {
+                    is_of_search: true,
+                    faults: FaultSet::from_iter([nemesis]),
+                    long_run: Some(kind),
+                    ..cell
+                });
+            }
+        }
+        let end = cells.iter().take_while(|cell| cell.workload == first.workload).count();
+        cells.splice(end..end, long);
+    }
+
+    fn has_services(&self) -> bool {
+        let layout = self.system.roster(self.system.claims().servers_default).layout;
+        !layout.roles.is_empty() || !layout.excluded.is_empty()
     }
 
     /// The usual number of nodes comes first. Only a group that needs a majority is sure to be meant for others.
@@ -185,6 +261,15 @@ impl Request<'_> {
             roster.replicas.len() == 1 && roster.services.is_empty() && roster.layout.roles.is_empty();
         let mut sets = weights::fault_sets(&families);
         sets.retain(|set| needs_snapshots || !set.faults.contains(weights::lag()));
+        if self.has_services() {
+            sets.insert(
+                0,
+                WeightedSet {
+                    faults: FaultSet::from_iter([weights::named(KILL_CALLERS)]),
+                    weight: weights::CALLERS_WEIGHT,
+                },
+            );
+        }
         let template = given.template_of(self.system.clone())?;
         if given.nemesis == Selection::ALL && is_alone {
             sets.retain(|set| !needs_network(set));
@@ -210,6 +295,18 @@ impl Request<'_> {
         let mut seen = BTreeSet::new();
         sets.retain(|set| seen.insert(set.faults.names()));
         Ok(sets)
+    }
+
+    /// The `given` settings, and broken connections, which `--nemesis all` leaves out.
+    fn size_of_protocol(&self, given: &Settings) -> Result<ClusterSize, SettingsError> {
+        let mut size = self.given_size(given)?;
+        if given.nemesis == Selection::ALL {
+            size.fault_sets.push(WeightedSet {
+                faults: FaultSet::from_iter([FaultFamily::Connection]),
+                weight: weights::CONNECTIONS_OF_PROTOCOL_WEIGHT,
+            });
+        }
+        Ok(size)
     }
 
     /// Only the `given` settings. Each seed of a simulated protocol draws its own nodes, faults and load within them.

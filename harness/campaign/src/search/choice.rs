@@ -14,6 +14,7 @@ use record::finding::{Finding, Need};
 use super::cells::USUAL_NODES;
 use super::fault_set::FaultSet;
 use super::{Precondition, Search, Start, Subject};
+use super::{long_runs, weights};
 use crate::plan::{Cell, Plan};
 
 /// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
@@ -24,6 +25,9 @@ const RUNS_PER_UNTESTED_SUBJECT: u64 = 6;
 
 /// The weight of a set falls by this factor if it has all that a finding of an earlier search needs.
 const OPEN_FINDING_FACTOR: f64 = 0.25;
+
+/// A system is slow if the budget has room for fewer runs than this.
+const SLOW_RUNS_MAX: f64 = 20.0;
 
 /// A search that is in progress.
 pub(crate) struct Progress<'a> {
@@ -60,6 +64,8 @@ struct Usage {
 struct Rank {
     urgency: Reverse<Urgency>,
     start: Turn,
+    /// In a slow system, the untried nemeses that restart no node come first.
+    is_too_expensive: bool,
     faults: Turn,
     /// The time that the cell's load has had, for each unit of its weight.
     load_due: f64,
@@ -89,7 +95,23 @@ pub(crate) fn next_cell(
     progress: &Progress<'_>,
     eligible: impl Fn(usize) -> bool,
 ) -> Option<usize> {
-    let usages = Vec::from_iter(search.useful_cells(progress.plan).map(|cell| Usage::of(cell, progress)));
+    let (mut long, ordinary): (Vec<usize>, Vec<usize>) = search
+        .useful_cells(progress.plan)
+        .partition(|cell| progress.plan.goals.cells[*cell].long_run.is_some());
+    let usages = Vec::from_iter(ordinary.iter().map(|cell| Usage::of(*cell, progress)));
+    let overdue = overdue_subjects(search, &usages, progress);
+    long.retain(|cell| eligible(*cell) && (overdue.is_empty() || ordinary.is_empty()));
+    long_runs::due(&long, &ordinary, progress)
+        .or_else(|| next_ordinary_cell(search, &usages, &overdue, progress, eligible))
+}
+
+fn next_ordinary_cell(
+    search: &Search,
+    usages: &[Usage],
+    overdue: &BTreeSet<Subject<'_>>,
+    progress: &Progress<'_>,
+    eligible: impl Fn(usize) -> bool,
+) -> Option<usize> {
     let cell_of = |usage: &Usage| &progress.plan.goals.cells[usage.first];
     let start_of = |usage: &Usage| Start::of(cell_of(usage));
     let faults_of = |usage: &Usage| &cell_of(usage).faults;
@@ -97,13 +119,12 @@ pub(crate) fn next_cell(
         let settings = &cell_of(usage).settings;
         (settings.time_limit, settings.rate.map(|rate| rate.get().to_bits()))
     };
-    let starts = sums(&usages, start_of);
-    let fault_sets = sums(&usages, faults_of);
-    let fault_sets_of_starts = sums(&usages, |usage| (start_of(usage), faults_of(usage)));
-    let loads = sums(&usages, load_of);
+    let starts = sums(usages, start_of);
+    let fault_sets = sums(usages, faults_of);
+    let fault_sets_of_starts = sums(usages, |usage| (start_of(usage), faults_of(usage)));
+    let loads = sums(usages, load_of);
     let begun = usages.iter().filter(|usage| 0 < usage.begun);
     let begun = BTreeSet::from_iter(begun.flat_map(|usage| Subject::all_of(cell_of(usage))));
-    let overdue = overdue_subjects(search, &usages, progress);
     let all = usages.iter().copied().reduce(Usage::and)?;
     let usual_cost_s = all.cost_s().unwrap_or(1.0);
     let charge_s = |usage: Usage| usage.charge_s().or(all.charge_s()).unwrap_or(1.0);
@@ -113,6 +134,8 @@ pub(crate) fn next_cell(
     let runs_per_turn = RUNS_PER_START * progress.workers;
     let nodes = |usage: &Usage| start_of(usage).nodes.map_or(USUAL_NODES as f64, |nodes| nodes as f64);
     let weights_left = weights_left(&fault_sets, progress.shard);
+    // The first run shows how slow the system is.
+    let is_slow = all.cost_s().map_or(all.begun == 0, |cost_s| cpu_budget_s < SLOW_RUNS_MAX * cost_s);
     let start_rank = |start: Usage| {
         let cost_s = start.cost_s().unwrap_or_else(|| usual_cost_s * nodes(&start) / nodes(&usages[0]));
         // In a slow system, one turn can take longer than the whole share of a start.
@@ -137,14 +160,16 @@ pub(crate) fn next_cell(
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
         Rank {
-            urgency: Reverse(Urgency::of(cell_of(usage), &overdue, &begun)),
+            urgency: Reverse(Urgency::of(cell_of(usage), overdue, &begun)),
             start: Turn { due: start_rank(start), first: start.first },
+            is_too_expensive: is_slow
+                && (!has_new_nemesis || faults_of(usage).members().any(weights::restarts_nodes)),
             faults: Turn { due: faults_due, first: here.first },
             load_due,
         }
     };
     let precondition_of = |usage: &Usage| search.precondition_of(usage.first, progress.plan);
-    let preconditions = sums(&usages, precondition_of);
+    let preconditions = sums(usages, precondition_of);
     // The system may never start with another number of nodes. Only one worker waits to find that out.
     let awaits_first_run = |usage: &Usage| {
         let Usage { begun, finished, .. } = preconditions[&precondition_of(usage)];

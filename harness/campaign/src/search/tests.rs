@@ -18,7 +18,7 @@ use crate::findings::EarlierFindings;
 use crate::plan::Program;
 
 /// The plan of a search of a system with these `keys` in its manifest, and these `options` in its cell.
-fn plan(keys: &str, options: &str) -> Plan {
+fn plan_with_long_runs(keys: &str, options: &str) -> Plan {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("kv.toml"), format!("run = 'a'\nclient = 'b'\n{keys}")).unwrap();
     let file = directory.path().join("search.toml");
@@ -36,6 +36,13 @@ fn plan(keys: &str, options: &str) -> Plan {
         program,
         commits,
     }
+}
+
+/// The same with only its ordinary cells.
+fn plan(keys: &str, options: &str) -> Plan {
+    let mut plan = plan_with_long_runs(keys, options);
+    plan.goals.cells.retain(|cell| cell.long_run.is_none());
+    plan
 }
 
 /// A system whose runs are only counted.
@@ -146,6 +153,28 @@ fn the_cells_have_what_the_manifest_describes() {
         distinct(&plan, |cell| Precondition::of(cell, &plan.goals.cells[0]).in_words()),
         "1 node 5 nodes `set`"
     );
+}
+
+#[test]
+fn long_runs_begin_when_their_share_pays_for_them() {
+    let plan = plan_with_long_runs("nodes = 1", "workload = 'set'\nworld = 'sim'");
+    let cost_s = &|cell: &Cell| if cell.long_run.is_some() { 5.0 } else { 1.0 };
+    let [short, long] = [3, 150].map(|runs| Model { cost_s, ..Model::PLAIN }.search(&plan, runs));
+    assert_eq!(runs_with(&short, |cell| cell.long_run.is_some()), 0);
+    assert!(short.warnings.concat().contains("no time for long outages"), "{:?}", short.warnings);
+    for kind in [LongRun::Outage, LongRun::Bulk] {
+        let runs = runs_with(&long, |cell| cell.long_run == Some(kind));
+        assert!((1..=3).contains(&runs), "{kind:?}: {runs}");
+    }
+}
+
+#[test]
+fn a_slow_system_begins_without_restarts_and_is_told_which_budget_would_do() {
+    let mut plan = plan("nodes = 1", "workload = 'set'\nworld = 'sim'");
+    plan.goals.budget = Some(Duration::from_mins(3));
+    let summary = Model { cost_s: &|_| 40.0, ..Model::PLAIN }.search(&plan, 3);
+    assert_eq!(runs_with(&summary, |cell| cell.faults.members().any(weights::restarts_nodes)), 0);
+    assert!(summary.unfulfilled[0].result.contains("raise `budget` to about "), "{:?}", summary.unfulfilled);
 }
 
 #[test]

@@ -3,7 +3,8 @@
 //! The matches are exhaustive, and a family that no set names gets a set of its own. So nothing new can be left out by mistake.
 
 use nemesis_policy::FaultFamily::{
-    self, Action, Clock, Disk, Kill, Membership, Packet, Partition, Pause, Power, Resource, Stall, Upgrade,
+    self, Action, Clock, Connection, Disk, Kill, Membership, Packet, Partition, Pause, Power, Resource,
+    Stall, Upgrade,
 };
 use nemesis_policy::Selection;
 use trials::workload::Workload;
@@ -19,6 +20,17 @@ pub(super) const USUAL_WEIGHT: f64 = 1.0;
 
 /// The weight of the faults that break leases, in a workload of leases.
 pub(super) const FAULTS_OF_LEASES_WEIGHT: f64 = 25.0;
+
+/// The weight of `kill-callers`, in a system of several services.
+pub(super) const CALLERS_WEIGHT: f64 = 6.0;
+
+/// The weight of broken connections for a simulated protocol, beside 1 for all other faults.
+pub(super) const CONNECTIONS_OF_PROTOCOL_WEIGHT: f64 = 0.05;
+
+/// The shares of the time for long runs. An application often gives up during an outage of another service, and peers rarely do.
+pub(super) const OUTAGE_SHARE_OF_APPLICATION: f64 = 0.4;
+pub(super) const OUTAGE_SHARE: f64 = 0.1;
+pub(super) const BULK_SHARE: f64 = 0.06;
 
 #[derive(Debug, Clone)]
 pub(super) struct WeightedSet {
@@ -83,6 +95,7 @@ pub(super) fn fault_sets(families: &[FaultFamily]) -> Vec<WeightedSet> {
         WeightedSet { faults: FaultSet::from_iter([lag(), Kill.into(), Power.into()]), weight: 1.0 },
         set(&of_all, 1.0),
         set(&[Disk], 0.5),
+        set(&[Connection], 1.0),
         WeightedSet { faults: FaultSet::from_iter([stalled_sync()]), weight: 0.5 },
     ];
     sets.retain(|set| set.faults.members().all(|member| families.contains(&member.family)));
@@ -106,16 +119,23 @@ pub(super) fn scope(member: Member) -> Scope {
         _ if member == lag() => Scope::Group,
         Kill | Pause | Power | Action | Stall => Scope::Node,
         Partition | Packet => Scope::Network,
-        Membership | Disk | Clock | Resource | Upgrade => Scope::Group,
+        Membership | Disk | Clock | Resource | Upgrade | Connection => Scope::Group,
     }
 }
 
-/// Whether a correct system may give the faults of `family` nothing to affect: it may have no native code, no files, or only one copy of
-/// its data, in memory.
+/// Whether a correct system may give the faults of `family` nothing to affect: it may have no native code, no files, no connections,
+/// or only one copy of its data, in memory.
 pub(super) const fn may_find_no_target(family: FaultFamily) -> bool {
     match family {
-        Stall | Disk | Kill | Power => true,
+        Connection | Stall | Disk | Kill | Power => true,
         Partition | Pause | Packet | Membership | Clock | Resource | Action | Upgrade => false,
+    }
+}
+
+pub(super) const fn restarts_nodes(member: Member) -> bool {
+    match member.family {
+        Kill | Power | Disk | Membership | Upgrade | Resource => true,
+        Partition | Pause | Packet | Clock | Action | Stall | Connection => false,
     }
 }
 
@@ -128,7 +148,7 @@ fn stalled_sync() -> Member {
     named("stalled-sync")
 }
 
-fn named(name: &str) -> Member {
+pub(super) fn named(name: &str) -> Member {
     let selection: Selection = name.parse().expect("the catalogue has it");
     FaultSet::from(&selection).members().next().expect("it is one nemesis")
 }

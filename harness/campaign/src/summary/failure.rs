@@ -246,6 +246,10 @@ impl Failure {
         }
     }
 
+    pub(super) fn is_in_stock_software(&self) -> bool {
+        self.diagnosis().is_some_and(|it| it.evidence.stock_node.is_some())
+    }
+
     /// The name, what it means, and where it was found.
     pub(crate) fn headline(&self) -> String {
         let cells = match &self.cells[..] {
@@ -339,6 +343,7 @@ impl Failure {
             .or_else(|| self.shrunk.as_ref()?.needs.clone());
         let mut facts = Vec::from_iter(needs.map(|needs| ("needs", needs)));
         if let Some(Diagnosis { finding, evidence, .. }) = self.diagnosis() {
+            facts.extend(evidence.scope());
             facts.extend(evidence.errors.iter().map(|error| ("printed", error.clone())));
             facts.extend((0 < finding.rate.attempts).then(|| ("fails in", finding.rate.to_string())));
         }

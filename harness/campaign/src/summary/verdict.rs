@@ -74,6 +74,18 @@ impl Summary {
             .join("; nor ")
     }
 
+    /// The minutes in which a search would test all its subjects, at its pace so far.
+    fn budget_needed(&self, part: &Part) -> Option<u64> {
+        /// The untested subjects are the expensive ones.
+        const MARGIN: f64 = 2.0;
+        let Part::Search(search) = part else { return None };
+        let subjects = search.subjects(&self.plan).len();
+        let tested = subjects - search.untested(&self.plan, &self.total).len();
+        let needed_s =
+            MARGIN * self.plan.goals.budget?.as_secs_f64() * subjects as f64 / tested.max(1) as f64;
+        Some((needed_s / 60.0).ceil() as u64)
+    }
+
     fn tally(&self, part: &Part) -> Tally {
         let mut tally = Tally::default();
         part.cells(&self.plan).into_iter().for_each(|cell| tally.merge(self.tally_of_cell(cell)));
@@ -146,7 +158,7 @@ impl Summary {
             Conclusion::NothingTested if matches!(part, Part::Search(_)) && self.unfinished.is_empty() => Some("no run ended within the budget; raise `budget`, or see with `tribunal run` what takes the time".to_owned()),
 Conclusion::NothingTested => Some("it was never run".to_owned()),
             Conclusion::Incomplete if !untried.is_empty() => Some(format!(
-                "no run with a verdict had {untried}; raise `budget`, or narrow `nemesis` and `workload`"
+                "no run with a verdict had {untried}; raise `budget`{}, or narrow `nemesis` and `workload`", self.budget_needed(part).map_or_else(String::new, |minutes| format!(" to about {minutes}m"))
             )),
             Conclusion::Aborted if part.counts(&self.plan, &self.total).never_starts() => {
                 Some(format!("it was given up after {all} that did not start"))

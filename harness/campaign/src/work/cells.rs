@@ -191,7 +191,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             failures: found.map(|(signature, _)| signature.clone()).collect(),
             branches,
             runs,
-            is_for_branches: Seeds::of(cell, plan) != Seeds::All,
+            is_for_branches: Seeds::of(cell, plan) != Seeds::All && cell.long_run.is_none(),
         }
     }
 

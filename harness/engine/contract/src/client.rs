@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::future::Future;
 use std::pin::Pin;
+use std::time::Duration;
 
 use histories::{Function, Invocation, Outcome, Process};
 use replication_core::NodeId;
@@ -21,6 +22,9 @@ pub const REFUSED: &str = "connection-refused";
 /// The prefix of the error with which a client reports any other reason why its node cannot serve. It turns to another node too.
 pub const NODE_UNAVAILABLE: &str = "node-unavailable: ";
 
+/// The prefix of the error of an operation that was not sent, but reports a hung client program. The process of that program follows.
+pub const HUNG_CLIENT: &str = "hung-client: ";
+
 /// What all clients of a run have in common.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientsConfig {
@@ -34,6 +38,8 @@ pub struct ClientsConfig {
     pub locks: Locks,
     /// The workload of Maelstrom whose schema replies must follow.
     pub maelstrom_schema: Option<&'static str>,
+    /// A client program is hung if other ones have been served for this long since its timeout. `None` if nobody watches for that.
+    pub hung_after: Option<Duration>,
 }
 
 impl ClientsConfig {
@@ -127,6 +133,11 @@ impl Pause {
             Self::EverySecondOf(clients) => process.0 % clients % 2 == 1,
         }
     }
+}
+
+/// The process that `error` reports as hung.
+pub fn hung_process(error: &str) -> Option<Process> {
+    error.strip_prefix(HUNG_CLIENT)?.parse().ok().map(Process)
 }
 
 /// Opens clients. Lives on the thread of the clients.

@@ -172,6 +172,11 @@ pub trait System: fmt::Debug + Send + Sync {
         self.build().is_some()
     }
 
+    /// Whether its programs open their own connections. Those of Maelstrom's protocol only see messages.
+    fn has_connections(&self) -> bool {
+        true
+    }
+
     /// Identifies its programs as they are now, if it is not part of this program. This reads all of its files.
     fn build(&self) -> Option<String> {
         None

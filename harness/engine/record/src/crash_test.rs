@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use nemesis_policy::{Ext4, PowerLoss};
+pub use nemesis_policy::{FileSystem, LinuxFileSystem};
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, VariantNames};
 
@@ -75,20 +76,6 @@ pub enum LineModel {
     Map,
     /// Each line replaces the one before.
     Register,
-}
-
-/// Which losses are tested.
-#[derive(
-    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, Display, EnumString, VariantNames,
-)]
-#[serde(rename_all = "kebab-case")]
-#[strum(serialize_all = "kebab-case")]
-pub enum FileSystem {
-    /// All that the disk model allows.
-    #[default]
-    Posix,
-    /// Only those that ext4 can produce with its default options.
-    Ext4,
 }
 
 /// How much of the plan was tested. A power loss is a crash point with a choice of what reached the disk.

@@ -110,10 +110,14 @@ impl FaultRecord {
         self.family == family.name()
     }
 
-    /// Its family. A stall counts as a pause. `None` for an action, an upgrade, and a family that only a later version knows.
+    /// Its family. A stall counts as a pause, and a broken connection as a packet fault. `None` for an action, an upgrade,
+    /// and a family that only a later version knows.
     pub fn family(&self) -> Option<Family> {
         if self.is_stall() {
             return Some(Family::Pause);
+        }
+        if self.belongs_to(FaultFamily::Connection) {
+            return Some(Family::Packet);
         }
         Family::ALL.iter().copied().find(|family| family.name() == self.family)
     }

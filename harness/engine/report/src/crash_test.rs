@@ -4,7 +4,7 @@ use std::path::Path;
 
 use record::counted;
 use record::crash_test::{
-    Coverage, Crash, CrashTest, Ext4Search, Failure, FileSystem, Mark, Promise, TraceEntry,
+    Coverage, Crash, CrashTest, Ext4Search, Failure, LinuxFileSystem, Mark, Promise, TraceEntry,
 };
 use record::results::{Durations, Results, VerdictKind};
 use record::text::quoting::{path, plain};
@@ -90,9 +90,10 @@ pub fn facts(results: &Results) -> Vec<Fact> {
         if let Some(control) = &test.control {
             add("control", control.clone());
         }
-        let only_ext4 =
-            if test.file_system == FileSystem::Ext4 { ", as far as ext4 can produce them" } else { "" };
-        add("covered", format!("{}{only_ext4}", covered(test.coverage)));
+        let restriction = test.file_system.members().map_or_else(String::new, |members| {
+            format!(", as far as {} can produce them", LinuxFileSystem::listed(members))
+        });
+        add("covered", format!("{}{restriction}", covered(test.coverage)));
         if let Some(coverage) = test.recovery_coverage {
             let text = if coverage.crash_points == 0 {
                 "the check changed no file".to_owned()
@@ -183,8 +184,10 @@ pub(crate) fn loss_sentences(failure: &Failure, crash: &Crash) -> Vec<String> {
         sentences.push(format!("{omitted} more files and names were affected"));
     }
     if crash.essential.is_some() {
-        sentences
-            .push("The failure needs only a part of this loss; ext4 loses the rest along with it".to_owned());
+        sentences.push(
+            "The failure needs only a part of this loss; the file system loses the rest along with it"
+                .to_owned(),
+        );
     }
     sentences.push(ext4_sentence(failure, crash));
     sentences.iter().map(|sentence| format!("{}.", plain(sentence))).collect()
@@ -192,7 +195,7 @@ pub(crate) fn loss_sentences(failure: &Failure, crash: &Crash) -> Vec<String> {
 
 /// Only a search shows that ext4 cannot cause a failure. The rules of ext4 just exclude one power loss.
 fn ext4_sentence(failure: &Failure, crash: &Crash) -> String {
-    let Some(reason) = crash.ext4_rule() else { return crash.loss.ext4.to_string() };
+    let Some(reason) = crash.ext4_rule() else { return crash.loss.where_possible() };
     let result = match failure.ext4 {
         Ext4Search::Found => "Ext4 can cause the same kind of failure in another way, which is also reported",
         Ext4Search::NotFound => {
@@ -200,7 +203,11 @@ fn ext4_sentence(failure: &Failure, crash: &Crash) -> String {
         }
         _ => "Whether ext4 can cause this failure is not known, because the search ended first",
     };
-    format!("POSIX allows this. {result}. Its default options exclude this exact loss: {reason}")
+    let others = match crash.loss.file_systems.as_deref() {
+        None | Some([]) => String::new(),
+        Some(file_systems) => format!(", and {} can do it", LinuxFileSystem::listed(file_systems)),
+    };
+    format!("POSIX allows this{others}. {result}. Its default options exclude this exact loss: {reason}")
 }
 
 /// The last `recent_max` entries of `trace`, and the first ones before them whose loss causes the failure.
@@ -253,7 +260,7 @@ pub(crate) fn failure_facts(failure: &Failure) -> [Fact; 3] {
     };
     let limit = if failure.is_minimal { "" } else { ", and perhaps not the fewest" };
     let has_others = failure.crashes.last().is_some_and(|crash| crash.essential.is_some());
-    let others = if has_others { ", including those that ext4 loses along with the cause" } else { "" };
+    let others = if has_others { ", including those that are lost along with the cause" } else { "" };
     [
         Fact { name: "reduced", text: format!("to {lost}{others}{limit}") },
         Fact { name: "fix", text: failure.advice.clone() },

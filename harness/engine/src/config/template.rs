@@ -54,7 +54,7 @@ impl CaseTemplate {
             None => (test, self.nemeses.clone()),
         };
         let schedule = self.schedule.clone().map_or_else(|| draw_schedule(&test, nemeses), Ok)?;
-        Ok(Case { test, schedule })
+        Ok(Case { test, schedule: schedule.on(self.nemeses.file_system()) })
     }
 
     /// Runs the case of `seed` in a simulation. If nothing succeeded under the faults, the run shows nothing and the seed draws other

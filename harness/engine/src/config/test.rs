@@ -414,7 +414,9 @@ impl Test {
             )));
         }
         let impossible = |episode: &&Episode| {
-            !possible.contains(&episode.fault.family()) || episode.exists_at(execution.visibility()).is_err()
+            !possible.contains(&episode.fault.family())
+                || episode.exists_at(execution.visibility()).is_err()
+                || (episode.waits_for(nemesis_policy::Event::Reply) && !execution.has_snapshots())
         };
         let is_possible =
             execution.has_processes() && schedule.families().iter().all(|it| possible.contains(it));
@@ -460,6 +462,7 @@ impl Test {
                 flaw,
                 locks: self.locks,
                 maelstrom_schema: self.own.as_ref().and_then(|custom| custom.file().maelstrom_schema()),
+                hung_after: self.generator.watches_hung_clients().then_some(self.recovery),
             },
             options: NodeOptions { flaw: self.flaw.clone(), reads: self.reads.clone(), batching: None },
         }

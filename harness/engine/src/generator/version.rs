@@ -1,5 +1,6 @@
 //! The version of the generators. A recorded case names its version, so that it draws the same operations in every later build.
 
+use nemesis_policy::{DiskModel, FileSystem};
 use serde::{Deserialize, Serialize};
 
 /// Which operations a seed draws.
@@ -36,8 +37,11 @@ impl GeneratorVersion {
     /// the new version. Simulated programs can open every file of `/proc`, and can time a loop.
     pub const AWAITS_OUTCOMES: Self = Self(7);
 
+    /// A power loss is one that ext4, XFS or btrfs can produce, and a client program that exceeds its timeout is watched.
+    pub const LINUX_LOSSES: Self = Self(8);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::AWAITS_OUTCOMES;
+    pub const CURRENT: Self = Self::LINUX_LOSSES;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
@@ -66,6 +70,15 @@ impl GeneratorVersion {
 
     pub(crate) fn skips_old_version(self) -> bool {
         Self::AWAITS_OUTCOMES <= self
+    }
+
+    pub(crate) fn watches_hung_clients(self) -> bool {
+        Self::LINUX_LOSSES <= self
+    }
+
+    /// The model of the disks, if the schedule names no file system.
+    pub(crate) fn disk_model(self) -> DiskModel {
+        if Self::LINUX_LOSSES <= self { DiskModel::Of(FileSystem::Linux) } else { DiskModel::Original }
     }
 
     pub(crate) const fn first() -> Self {

@@ -18,8 +18,8 @@ use contract::{Pause, World};
 use histories::{Function, Recorder};
 use nemesis_policy::trigger::WRITE;
 use nemesis_policy::{
-    Action, Agenda, Episode, Event, Fault, FaultFamily, FaultId, Occurrence, Phase, Reactive, Renaming,
-    Schedule, Target, Trigger,
+    Action, Agenda, Episode, Event, Fault, FaultFamily, FaultId, FileSystem, Occurrence, Phase, Reactive,
+    Renaming, Schedule, Target, Trigger,
 };
 use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
 use record::text::duration::nanos;
@@ -53,6 +53,7 @@ pub struct Faults {
     reactive: Option<Reactive>,
     /// What `reactive` has drawn, once the load is over.
     drawn: Option<Schedule>,
+    file_system: Option<FileSystem>,
     branches: Branches,
     /// `None` in runs that do not need to know it.
     primary: Option<LatestPrimary>,
@@ -124,6 +125,7 @@ impl Faults {
             agenda: Agenda::new(schedule),
             reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(test, nemeses)),
             drawn: None,
+            file_system: schedule.file_system(),
             branches: Branches::of(schedule),
             primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
@@ -328,7 +330,7 @@ impl Faults {
 
     /// A schedule that repeats the faults, if they were drawn during the load.
     pub(crate) fn take_drawn(&mut self) -> Option<Schedule> {
-        self.drawn.take()
+        self.drawn.take().map(|drawn| drawn.on(self.file_system))
     }
 
     /// Whether an event has begun a fault.

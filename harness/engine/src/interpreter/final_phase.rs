@@ -63,8 +63,11 @@ impl Interpreter<'_> {
         };
         let is_gone = !healed.unread.is_empty() && self.excuse().is_some();
         let is_changing = self.observations.stuck_task.is_some();
-        let primary_killed =
-            if is_gone || is_changing { PrimaryKill::Spared } else { self.kill_primary(reads, load)? };
+        let primary_killed = if is_gone || is_changing || self.test.has_outage() {
+            PrimaryKill::Spared
+        } else {
+            self.kill_primary(reads, load)?
+        };
         let excuse = self.excuse();
         Ok(FinalPhase {
             written,

@@ -40,17 +40,27 @@ impl Interpreter<'_> {
     pub(super) fn start_commands(&mut self) -> io::Result<()> {
         let now = self.now();
         let Some(commands) = &mut self.commands else { return Ok(()) };
-        if self.test.time_limit <= now {
+        let due = self.sparse_commands.as_mut().map(|sparse| sparse.due(now, self.faults.active_count()));
+        if self.test.time_limit <= now || due.is_some_and(|due| now < due) {
             return Ok(());
         }
         let awaits_fault = self.faults.is_first_to_come() && now < self.test.time_limit / 2;
         let first_fault = if awaits_fault { FirstFault::Awaited } else { FirstFault::NotAwaited };
-        commands.start_due(self.context.world, first_fault)
+        let started_before = commands.started();
+        commands.start_due(self.context.world, first_fault)?;
+        if let Some(sparse) = &mut self.sparse_commands
+            && started_before < commands.started()
+        {
+            sparse.note_invocation(now);
+        }
+        Ok(())
     }
 
     /// When the commands need attention again.
     pub(super) fn commands_due(&self) -> Option<Duration> {
-        self.commands.as_ref().is_some_and(TestCommands::has_template).then(|| self.now() + POLL_INTERVAL)
+        let commands = self.commands.as_ref()?;
+        let is_resting = self.sparse_commands.is_some() && commands.is_idle();
+        (commands.has_template() && !is_resting).then(|| self.now() + POLL_INTERVAL)
     }
 
     /// After the load and its faults: ends the running commands, and runs an `eventually` or a `finally` command.

@@ -22,6 +22,9 @@ struct Minimum {
 /// A slow system is tested by a hundred operations, however many were planned. A handful is enough only if few were planned.
 const MINIMUMS: [Minimum; 2] = [Minimum { share: 0.01, enough: 100.0 }, Minimum { share: 0.1, enough: 10.0 }];
 
+/// The sparse load of an outage has about so many operations, however long it is.
+const SPARSE_OPERATIONS: f64 = 50.0;
+
 /// A node may refuse fewer operations than this because of a fault.
 const REFUSALS_MIN: u64 = 3;
 
@@ -58,6 +61,7 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     // Time in which the workload itself let clients rest is not planned for operations.
     let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
     let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
+    let planned = if test.has_outage() { planned.min(SPARSE_OPERATIONS) } else { planned };
     let load =
         history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
     let answered = load.filter(is_answered).count();

@@ -11,9 +11,11 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use contract::Addresses;
+use histories::Invocation;
 use replication::NodeId;
 
 use super::CLIENT_LOGS;
+use super::hangs::Hangs;
 use super::pauses::Pauses;
 use super::program::Program;
 use crate::template::Template;
@@ -30,6 +32,7 @@ pub(crate) struct Pool {
     directory: PathBuf,
     idle: Mutex<Idle>,
     pauses: Mutex<Pauses>,
+    hangs: Mutex<Hangs>,
 }
 
 #[derive(Debug, Default)]
@@ -40,11 +43,22 @@ struct Idle {
 
 impl Pool {
     pub(crate) fn new(manifest: Manifest, addresses: Addresses, directory: PathBuf) -> Self {
-        Self { manifest, addresses, directory, idle: Mutex::default(), pauses: Mutex::default() }
+        Self {
+            manifest,
+            addresses,
+            directory,
+            idle: Mutex::default(),
+            pauses: Mutex::default(),
+            hangs: Mutex::default(),
+        }
     }
 
     pub(super) fn pauses(&self) -> MutexGuard<'_, Pauses> {
         lock(&self.pauses)
+    }
+
+    pub(super) fn hangs(&self) -> MutexGuard<'_, Hangs> {
+        lock(&self.hangs)
     }
 
     /// Returns a program for `node`: an idle one, or else a new one. In a real run, keeps a spare one ready.
@@ -64,11 +78,20 @@ impl Pool {
         lock(&self.idle).programs.entry(program.node).or_default().push(program);
     }
 
-    /// Takes back a program that exceeded the timeout, as soon as it has given its late answer.
-    pub(super) fn await_late_answer(self: &Arc<Self>, mut program: Program) {
+    /// Takes back a program that exceeded the timeout, as soon as it has given its late answer. With its `invocation`, it may be watched.
+    pub(super) fn await_late_answer(self: &Arc<Self>, mut program: Program, invocation: Option<&Invocation>) {
+        let is_watched = invocation.is_some_and(|invocation| self.hangs().watch(program.node, invocation));
         let pool = Arc::clone(self);
         tokio::task::spawn_local(async move {
-            if let Ok(Ok(_)) = tokio::time::timeout(LATE_ANSWER_MAX, program.answer()).await {
+            let answer = tokio::time::timeout(
+                if is_watched { Duration::MAX } else { LATE_ANSWER_MAX },
+                program.answer(),
+            )
+            .await;
+            if is_watched {
+                pool.hangs().forget(program.node);
+            }
+            if let Ok(Ok(_)) = answer {
                 pool.put(program);
             }
         });

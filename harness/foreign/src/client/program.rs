@@ -43,7 +43,7 @@ pub(super) struct Program {
     /// The beginning of a line that it has not finished.
     line: Vec<u8>,
     /// Whether it has read a request. Until then it may still be loading its libraries.
-    has_read: bool,
+    pub(super) has_read: bool,
     /// How many bytes of the next request it has got already.
     sent_ahead: usize,
     errors: PathBuf,

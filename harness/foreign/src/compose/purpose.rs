@@ -45,6 +45,33 @@ const COORDINATORS: [&str; 11] = [
     "coordinator",
 ];
 
+/// Words in the names of the images of common databases, brokers and proxies, besides the servers with a built-in client.
+const STOCK_IMAGES: &[&str] = &[
+    "mysql",
+    "mariadb",
+    "mssql",
+    "mongo",
+    "mongodb",
+    "cassandra",
+    "clickhouse",
+    "elasticsearch",
+    "opensearch",
+    "memcached",
+    "minio",
+    "rabbitmq",
+    "kafka",
+    "redpanda",
+    "nats",
+    "zookeeper",
+    "nginx",
+    "haproxy",
+    "traefik",
+    "caddy",
+    "envoy",
+    "pgbouncer",
+    "adminer",
+];
+
 const PRIMARIES: [&str; 3] = ["primary", "master", "leader"];
 const BACKUPS: [&str; 5] = ["replica", "slave", "secondary", "standby", "follower"];
 
@@ -78,9 +105,24 @@ pub(super) fn is_server(service: &ServiceDraft, all: &[ServiceDraft], load: Load
     if is_used || has_peers || has_health_check || keeps_state(service) {
         return true;
     }
-    let has_tests = keys.has("tests") || keys.has("templates");
+    let has_tests = |service: &ServiceDraft| service.keys.has("tests") || service.keys.has("templates");
+    let has_other_driver = load == Load::Clients
+        || all.iter().any(|other| has_tests(other) || other.keys.text("lifetime") == Some("test"));
     let uses_others = all.iter().any(|other| other.role() != service.role() && uses(service, other));
-    !has_tests && (load == Load::Clients || !uses_others)
+    !has_tests(service) && (has_other_driver || !uses_others)
+}
+
+/// Whether it runs the software of others.
+pub(super) fn is_stock(service: &ServiceDraft) -> bool {
+    let has_stock_image = image_words(service)
+        .iter()
+        .rfind(|word| *word != "server")
+        .is_some_and(|word| STOCK_IMAGES.contains(&word.as_str()));
+    service
+        .keys
+        .get("stock")
+        .and_then(Value::as_bool)
+        .unwrap_or(has_stock_image || known_servers::of(service).is_some())
 }
 
 /// Whether it is a job or a test suite.

@@ -20,6 +20,8 @@ const SEPARATORS: [char; 3] = ['-', '_', '.'];
 /// How likely a role is the one under test. The first field weighs most.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Rank {
+    /// It is no single stock server behind a service of the team. With a client, its protocol decides instead.
+    is_more_than_dependency: bool,
     is_more_than_coordinator: bool,
     /// Backups have a role of their own if their primary is called so. They refuse writes.
     is_more_than_backup: bool,
@@ -59,10 +61,11 @@ pub(super) fn complete(draft: &mut Draft, extensions: &[Extension]) -> Result<()
     let servers = server_roles(draft);
     let is_main_stated = draft.system.has("main");
     let main = main_role(draft, &servers)?;
+    let has_dependencies = if is_main_stated { false } else { mark_dependencies(draft, &servers, &main) };
     for service in draft.services.iter_mut().filter(|service| service.role() == main) {
-        // In production a restart hides a crash, which a test must report.
-        if service.keys.text("restart").is_some_and(|restart| restart != "never") {
-            service.keys.set("restart", "before-load", &service.origin);
+        // Many applications exit while their database is down, and rely on their restart policy.
+        if !has_dependencies {
+            report_exits(service);
         }
         of_main_role.iter().for_each(|key| service.keys.overlay(key));
     }
@@ -200,6 +203,9 @@ fn rank(service: &ServiceDraft, candidates: &[&ServiceDraft], system: &Keys) -> 
     let coordinates =
         purpose::is_coordinator(service) && clusters.clone().any(|other| !purpose::is_coordinator(other));
     Rank {
+        is_more_than_dependency: system.has("client")
+            || 1 < nodes_of(service.role())
+            || !is_dependency(service, candidates),
         is_more_than_coordinator: is_tested_itself || !coordinates,
         is_more_than_backup: !purpose::is_called_backup(service)
             || !candidates.iter().any(|other| purpose::is_called_primary(other)),
@@ -210,6 +216,46 @@ fn rank(service: &ServiceDraft, candidates: &[&ServiceDraft], system: &Keys) -> 
         is_used_by_no_cluster: !clusters.any(|other| purpose::uses(other, service)),
         is_used_by_server: !system.has("client")
             && candidates.iter().any(|other| other.role() != service.role() && purpose::uses(other, service)),
+    }
+}
+
+/// Whether `service` is stock software that one of the team's own `servers` uses.
+fn is_dependency(service: &ServiceDraft, servers: &[&ServiceDraft]) -> bool {
+    purpose::is_stock(service)
+        && servers.iter().any(|other| !purpose::is_stock(other) && purpose::uses(other, service))
+}
+
+/// Marks the stock servers that the team's own servers use. Without a client, an exit of one is a failure, as it would be under test:
+/// otherwise only the tests would fail, and blame the team. Returns whether there is such a server.
+fn mark_dependencies(draft: &mut Draft, servers: &BTreeSet<String>, main: &str) -> bool {
+    let candidates = Vec::from_iter(
+        draft
+            .services
+            .iter()
+            .filter(|service| servers.contains(service.role()) && !purpose::must_end(service)),
+    );
+    let is_main_stock = candidates.iter().any(|service| service.role() == main && purpose::is_stock(service));
+    if is_main_stock || draft.system.has("client") {
+        return false;
+    }
+    let names = BTreeSet::from_iter(
+        candidates
+            .iter()
+            .filter(|service| is_dependency(service, &candidates))
+            .map(|service| service.name.clone()),
+    );
+    for service in draft.services.iter_mut().filter(|service| names.contains(&service.name)) {
+        service.keys.set_default("stock", true, &service.origin);
+
+        report_exits(service);
+    }
+    !names.is_empty()
+}
+
+/// In production a restart hides a crash, which a test must report.
+fn report_exits(service: &mut ServiceDraft) {
+    if service.keys.text("restart").is_some_and(|restart| restart != "never") {
+        service.keys.set("restart", "before-load", &service.origin);
     }
 }
 

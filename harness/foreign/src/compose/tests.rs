@@ -169,7 +169,7 @@ fn servers_get_faults_and_drivers_do_not() {
            cache: { image: memcached }
            migrate: { image: shop, depends_on: [db] }
            shopper: { image: shop, command: [browse, proxy] }",
-        "db proxy web cache !migrate !shopper",
+        "web proxy db cache !migrate !shopper",
     );
     check_roles(
         "services: { player-1: { image: p, depends_on: [arena] }, player-2: { image: p, depends_on: [arena] }, arena: { image: a } }",
@@ -178,6 +178,21 @@ fn servers_get_faults_and_drivers_do_not() {
     check_roles(
         "services: { db-test: { image: postgres }, db-init: { image: postgres, command: psql } }",
         "db-test !db-init",
+    );
+}
+
+#[test]
+fn a_worker_is_under_test_and_its_database_is_stock() {
+    let compose = "services:
+      db: { image: 'mysql:9', restart: always }
+      worker: { image: shop, depends_on: [db], restart: always }
+      tests: { image: shop, command: pytest, depends_on: [db] }";
+    check_roles(compose, "worker db !tests");
+    let manifest = convert(compose, None).unwrap().manifest;
+    assert_eq!(names(&manifest.roster(1).layout.stock), "db1");
+    assert_eq!(
+        [0, 1].map(|index| format!("{:?}", manifest.services[index].restart)),
+        ["BeforeLoad", "Always"]
     );
 }
 

@@ -161,7 +161,15 @@ mod tests {
 
     fn config(object: Object, maelstrom_schema: Option<&'static str>) -> ClientsConfig {
         let locks = contract::Locks::Returned;
-        ClientsConfig { concurrency: 1, object, flaw: None, isolation: None, locks, maelstrom_schema }
+        ClientsConfig {
+            concurrency: 1,
+            object,
+            flaw: None,
+            isolation: None,
+            locks,
+            maelstrom_schema,
+            hung_after: None,
+        }
     }
 
     #[test]

@@ -120,6 +120,9 @@ impl Manifest {
             };
             let hosts = nodes.iter().zip(1..).map(|(node, number)| (*node, service.host(*node, number)));
             layout.hosts.extend(hosts.filter(|(_, host)| *host != Host::default()));
+            if service.stock {
+                layout.stock.extend(&nodes);
+            }
             if !service.gets_faults() {
                 layout.excluded.extend(nodes);
             } else if !is_main {

@@ -34,6 +34,9 @@ pub struct Service {
     pub(super) spares: Option<usize>,
     /// Whether the nemesis may touch its nodes.
     pub(super) faults: Option<bool>,
+    /// Whether it runs the software of others, whose failures are reported as such.
+    #[serde(default)]
+    pub(super) stock: bool,
     /// How far other services must have come before its nodes start for the first time.
     #[serde(default, deserialize_with = "dependencies")]
     pub after: BTreeMap<String, Stage>,

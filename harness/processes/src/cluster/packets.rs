@@ -30,6 +30,7 @@ fn with(mut all: Impairment, fate: Fate) -> Impairment {
         }
         Fate::Interrupted { ms } => all.flap = least([all.flap, Duration::from_millis(ms)]),
         Fate::Held { release } => all.hold = Some(release),
+        Fate::Broken(breakage) => all.breakage = Some(breakage),
         Fate::Late { ms } => all.delay += Duration::from_millis(ms),
     }
     all

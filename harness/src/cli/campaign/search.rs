@@ -11,6 +11,7 @@ use trials::config::test::WorldKind;
 use super::results::ResultArgs;
 use super::selection::Selection;
 use super::{CampaignArgs, STORE, WorkOptions};
+use crate::cli::file_system::FileSystemArg;
 use crate::cli::{CliError, duration};
 
 /// Which system to search, and for how long.
@@ -59,6 +60,8 @@ pub(in crate::cli) struct SearchArgs {
     regressions: Option<PathBuf>,
     #[command(flatten)]
     how: WorkOptions,
+    #[command(flatten)]
+    disks: FileSystemArg,
     /// Directory in which campaigns and searches are kept
     #[arg(long, default_value = STORE, help_heading = "Output")]
     store: PathBuf,
@@ -83,6 +86,7 @@ impl SearchArgs {
             workload: self.workload.as_deref().map_or(default.workload, Names::parse),
             nemesis: self.nemesis.as_deref().map_or(default.nemesis, Names::parse),
             world: self.world,
+            file_system: self.disks.file_system,
             options: given.collect(),
             ..default
         };

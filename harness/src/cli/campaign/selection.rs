@@ -18,6 +18,7 @@ use trials::config::test::{SystemUnderTest, WorldKind};
 use trials::finding::Subject;
 use trials::{Registry, RunOptions, SystemName};
 
+use crate::cli::file_system::FileSystemArg;
 use crate::cli::{CliError, duration};
 
 /// The budget of a campaign that would never end otherwise.
@@ -33,7 +34,7 @@ const RUNS_MAX: u64 = 1_000_000_000;
 #[derive(Debug, Args)]
 pub(super) struct Selection {
     /// File that says what to run, such as nightly.toml
-    #[arg(conflicts_with_all = ["system", "workload", "nemesis", "world", "time_limit", "runs", "flaws"])]
+    #[arg(conflicts_with_all = ["system", "file_system", "workload", "nemesis", "world", "time_limit", "runs", "flaws"])]
     file: Option<PathBuf>,
     /// Systems to test: names or manifests, separated by commas [default: all built-in systems]
     #[arg(long, alias = "systems", value_name = "NAMES", help_heading = "What to test")]
@@ -81,6 +82,8 @@ pub(super) struct Selection {
     /// Directory of findings and recorded runs that must not fail again
     #[arg(long, value_name = "DIRECTORY", conflicts_with = "flaws", help_heading = "What to test")]
     pub(super) regressions: Option<PathBuf>,
+    #[command(flatten)]
+    disks: FileSystemArg,
     /// What `tribunal search` has been asked for.
     #[arg(skip)]
     search: Option<Box<CellEntry>>,
@@ -139,6 +142,7 @@ impl Selection {
             real_jobs: None,
             seed: None,
             regressions: None,
+            disks: FileSystemArg::default(),
             search: None,
             fail_fast: None,
         }
@@ -201,6 +205,7 @@ impl Selection {
             workload: names(&self.workload, default.workload),
             nemesis: names(&self.nemesis, default.nemesis),
             world: self.world,
+            file_system: self.disks.file_system,
             runs: self.runs.map(Count::get),
             ..default
         }

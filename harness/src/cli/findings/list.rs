@@ -88,6 +88,7 @@ fn table(entries: &[&Entry]) -> String {
 
 fn facts(Entry { finding, evidence, .. }: &Entry) -> Vec<(&'static str, String)> {
     let mut facts = vec![("symptom", finding.symptom.to_string()), ("needs", finding.needs_in_words())];
+    facts.extend(evidence.scope());
     facts.extend(evidence.version.clone().map(|version| ("version", version)));
     facts.extend(finding.setting("system-commit").map(|commit| ("commit", commit.to_owned())));
     facts.extend(finding.setting("flaw").map(|flaw| ("flaw", flaw.to_owned())));

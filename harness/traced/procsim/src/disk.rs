@@ -14,7 +14,7 @@ use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use disks::{Evidence, Failure, FileId, Loss, PowerCut, PowerLoss, Sync, SyncScope, Volume};
+use disks::{DiskModel, Evidence, Failure, FileId, Loss, PowerCut, PowerLoss, Sync, SyncScope, Volume};
 use nix::errno::Errno;
 
 use crate::clock::Clock;
@@ -37,6 +37,8 @@ pub(crate) struct Disk {
     old_state: Option<Volume>,
     /// Whether a program may have changed a name or a length.
     has_activity: bool,
+    /// Whether a file has been synced since the host last sent a reply.
+    pub(crate) has_unreported_sync: bool,
 }
 
 /// Whether a change needs room.
@@ -57,6 +59,7 @@ impl Disk {
             failures: Vec::new(),
             old_state: None,
             has_activity: false,
+            has_unreported_sync: false,
         })
     }
 
@@ -218,6 +221,7 @@ impl Disk {
     /// Ends an `fsync` or `fdatasync`. `open` is what [`Disk::begin_sync`] has returned.
     pub(crate) fn sync(&mut self, inode: Inode, extent: Sync, open: Option<&OpenSync>) -> Result<(), Errno> {
         let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
+        self.has_unreported_sync = true;
         let sync = |volume: &mut Volume| volume.try_sync(&SyncScope::File(file, extent), &self.failures);
         match open {
             Some(open) => self.open_syncs.finish(open, &mut self.mirror.volume, sync),
@@ -228,6 +232,7 @@ impl Disk {
     /// Ends an `msync`, or a write with `O_DSYNC`.
     pub(crate) fn sync_range(&mut self, inode: Inode, range: Range<u64>) -> Result<(), Errno> {
         let Some(file) = self.mirror.id_of(inode) else { return Ok(()) };
+        self.has_unreported_sync = true;
         self.open_syncs.overtake(Some(file));
         self.mirror.volume.try_sync(&SyncScope::Range(file, range), &self.failures)
     }
@@ -237,6 +242,10 @@ impl Disk {
         self.mirror.compare_mapped_files(now)?;
         self.open_syncs.overtake(None);
         Ok(self.mirror.volume.try_sync(&SyncScope::Disk, &self.failures)?)
+    }
+
+    pub(crate) const fn set_model(&mut self, model: DiskModel) {
+        self.mirror.volume.model = model;
     }
 
     pub(crate) fn sync_all(&mut self, now: Time) -> io::Result<()> {

@@ -100,6 +100,8 @@ pub enum Event {
     AboutTo { host: HostId, operation: FileOp, name: String },
     /// A program has sent data to another host, and both are watched.
     Sent { host: HostId },
+    /// A program has sent data on a connection that the watched host `caller` has opened.
+    Replied { caller: HostId, follows_sync: bool },
     /// A stall has begun.
     Stalled { host: HostId, site: Site },
 }

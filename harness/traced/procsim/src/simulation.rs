@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use clocks::Shift;
-use disks::{Evidence, Failure, Filter, Loss, PowerCut, Volume};
+use disks::{DiskModel, Evidence, Failure, Filter, Loss, PowerCut, Volume};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::calls::signals::Recipients;
@@ -61,6 +61,8 @@ pub struct Simulation {
     shared: Shared,
     /// Data between these causes [`Event::Sent`].
     watched_senders: BTreeSet<HostId>,
+    /// Replies to these cause [`Event::Replied`].
+    watched_callers: BTreeSet<HostId>,
     interrupted: Arc<AtomicBool>,
     watchdog: Ticker,
     /// `None` after a fork, until programs run again.
@@ -99,6 +101,7 @@ impl Simulation {
                 late_read_delay_ns: 0,
             },
             watched_senders: BTreeSet::new(),
+            watched_callers: BTreeSet::new(),
             interrupted: Arc::clone(&config.interrupted),
             watchdog: Ticker::new()?,
             pin: Some(pin),
@@ -242,6 +245,10 @@ impl Simulation {
         Ok(())
     }
 
+    pub fn set_disk_model(&mut self, model: DiskModel) {
+        self.hosts.iter_mut().filter_map(|host| host.disk.as_mut()).for_each(|disk| disk.set_model(model));
+    }
+
     /// Makes everything on all disks durable.
     pub fn sync_disks(&mut self) -> io::Result<()> {
         self.hosts
@@ -309,6 +316,16 @@ impl Simulation {
     /// Replaces the hosts that cause [`Event::Sent`] when one of them sends data to another.
     pub fn watch_sends(&mut self, hosts: BTreeSet<HostId>) {
         self.watched_senders = hosts;
+    }
+
+    /// Replaces the hosts that cause [`Event::Replied`] when another host sends them a reply.
+    pub fn watch_replies(&mut self, callers: BTreeSet<HostId>) {
+        self.watched_callers = callers;
+    }
+
+    /// The time until each timer or timeout of a host's programs is due.
+    pub fn timers(&self, host: HostId) -> impl Iterator<Item = Duration> {
+        self.host(host).deadlines().map(|due| due.since(self.now))
     }
 
     /// Stalls the thread of a host that has made the last step, such as the one that has caused an event. The other threads go on.
@@ -398,6 +415,7 @@ impl Simulation {
             } else {
                 host.step(&mut self.shared)?;
                 self.report_send(id);
+                self.report_reply(id);
             }
             self.send_packets(id);
             if !self.shared.events.is_empty() {
@@ -428,7 +446,9 @@ impl Simulation {
     fn check_connections(&mut self, id: HostId) {
         let host = &mut self.hosts[usize::from(id.0)];
         let failures = host.network.failures();
-        host.network.check_connections(host.now, |other| self.network.connects(id, other));
+        host.network.check_connections(host.now, |other, endpoint| {
+            self.network.connects(id, other) && !self.network.is_silent(id, other, endpoint)
+        });
         if failures < host.network.failures() {
             host.scheduler.note_descriptors_changed();
         }
@@ -440,6 +460,19 @@ impl Simulation {
         };
         if self.watched_senders.contains(&id) && self.host(id).network.outbox.iter().any(is_watched) {
             self.shared.events.push(Event::Sent { host: id });
+        }
+    }
+
+    fn report_reply(&mut self, id: HostId) {
+        let host = &mut self.hosts[usize::from(id.0)];
+        let Some(reply) = host.network.outbox.iter().find(|packet| packet.to != id && packet.body.is_reply())
+        else {
+            return;
+        };
+        let follows_sync =
+            host.disk.as_mut().is_some_and(|disk| std::mem::take(&mut disk.has_unreported_sync));
+        if self.watched_callers.contains(&reply.to) {
+            self.shared.events.push(Event::Replied { caller: reply.to, follows_sync });
         }
     }
 

@@ -15,6 +15,7 @@ use engine::runner::size_limit::SizeLimited;
 use engine::runner::{Aborted, execute_with_commands};
 use engine::{Case, Test};
 use histories::journal::{Header, Journal};
+use nemesis::Event;
 use processes::cluster::Disks;
 use processes::interrupt;
 use processes::runner::EarlyStop;
@@ -70,7 +71,8 @@ impl StartSettings {
         let needs_disks = !test.nemesis.is_empty()
             || schedule.reactive_nemeses().is_some()
             || schedule.needs_disks()
-            || schedule.needs_clocks();
+            || schedule.needs_clocks()
+            || schedule.episodes().iter().any(|episode| episode.waits_for(Event::Reply));
         Self {
             skips_old_version: case.skips_old_version(),
             test: Test {

@@ -15,10 +15,12 @@ use contract::system::{EVENT_LOG, SUPERVISOR_ERROR, UNDER_TEST_VARIABLE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
 use contract::world::Traffic;
 use contract::{BrokenProgram, ClusterObserver, ProcessSystem};
+use nemesis::DiskModel;
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::layout::StopScope;
 use nemesis::machine::LinkState;
 use nemesis::machine::{DesiredState, Machine, Supervisors, Threads};
+use nemesis::trigger::COMMIT;
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
 use processes::cluster::{
     DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line, last_line_of_node,
@@ -127,6 +129,13 @@ impl TracedCluster {
             }
             procsim::Event::Sent { host } => {
                 self.desired.watch.report_event(Event::AfterSend, "", self.hosts.name(host));
+            }
+            procsim::Event::Replied { caller, follows_sync } => {
+                self.desired.watch.report_event(
+                    Event::Reply,
+                    if follows_sync { COMMIT } else { "" },
+                    self.hosts.name(caller),
+                );
             }
             procsim::Event::Stalled { host, site } => {
                 self.desired.watch.report_event(Event::Stalled, &site.to_string(), self.hosts.name(host));
@@ -434,6 +443,15 @@ impl Machine for TracedCluster {
         self.disk_states.take_damage()
     }
 
+    fn configure_disks(&mut self, model: DiskModel) {
+        self.simulation.set_disk_model(model);
+    }
+
+    fn pending_timers(&self) -> Vec<Duration> {
+        let hosts = self.hosts.nodes().map(|(id, _)| id).chain([self.hosts.clients()]);
+        hosts.flat_map(|id| self.simulation.timers(id)).collect()
+    }
+
     fn has_repairable_disks(&self) -> bool {
         true
     }
@@ -454,6 +472,8 @@ impl Machine for TracedCluster {
             senders.extend(self.hosts.nodes().map(|(id, _)| id));
         }
         self.simulation.watch_sends(senders);
+        let callers = if self.desired.watch.wants(Event::Reply) { self.roster.members() } else { Vec::new() };
+        self.simulation.watch_replies(callers.into_iter().map(|node| self.hosts.id(node)).collect());
         self.logs.follow_outputs_for(&self.desired.watch);
     }
 }
@@ -481,6 +501,7 @@ const fn conditions(impairment: &Impairment) -> LinkConditions {
         spread,
         corrupt_ppm,
         flap,
+        breakage,
         hold,
     } = impairment;
     let hold = match hold {
@@ -498,5 +519,6 @@ const fn conditions(impairment: &Impairment) -> LinkConditions {
         spread,
         flap,
         hold,
+        breakage,
     }
 }

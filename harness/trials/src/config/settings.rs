@@ -15,6 +15,7 @@ use contract::{Delivery, Locks};
 use jiff::Timestamp;
 use nemesis::profile::SelectionError;
 use nemesis::{FaultFamily, Schedule, Selection};
+use nemesis::{FileSystem, KILL_CALLERS};
 use record::text::duration;
 use record::text::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
@@ -291,12 +292,25 @@ impl Settings {
             ));
         }
         let nemeses = self.nemeses(&system, execution)?;
+        if nemeses.has(KILL_CALLERS) && !execution.has_snapshots() {
+            return Err(SettingsError::new(
+                "nemesis",
+                &format!("nemesis {KILL_CALLERS:?} needs --world sim, and a system with a manifest"),
+            ));
+        }
         let mut test = self.test(system, &workload, &nemeses)?;
         test.check()?;
         let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
         let randomized =
             (!execution.has_processes() && self.draws_settings()).then(|| self.randomized(&workload));
         Ok(CaseTemplate { test, nemeses, free: randomized, schedule })
+    }
+
+    /// Lets its power losses be those of `file_system`, if one is given.
+    pub fn adopt_file_system(&mut self, file_system: Option<FileSystem>) {
+        if let Some(file_system) = file_system {
+            self.nemesis = Selection::on_file_system(&self.nemesis, file_system);
+        }
     }
 
     /// Takes the consistency that `system` promises for the workload, if there is one. For settings whose user has named none.
@@ -405,6 +419,7 @@ impl Settings {
             SelectionError::NotHere(name) => {
                 let lack = match name.parse::<Selection>().map(|named| named.nemeses()[0].family) {
                     Ok(FaultFamily::Action) => "it has no `actions`",
+                    Ok(FaultFamily::Connection) => "its programs open no connections",
                     Ok(FaultFamily::Upgrade) => "it has no `upgrade`",
                     Ok(_) | Err(_) => "its members do not change",
                 };

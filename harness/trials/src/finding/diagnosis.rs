@@ -5,9 +5,11 @@
 //! 3. [`moment`] finds the file operation at which a crash has to strike, if there is one.
 //! 4. The rate of the variations is measured.
 //! 5. [`necessity`] tries each class of faults with milder ones, often enough for that rate.
+//! 6. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
 //!
 //! When the time is up, the finding has what is known by then.
 
+mod file_systems;
 mod moment;
 pub(super) mod necessity;
 
@@ -119,6 +121,7 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
         rewrite_page(folder)?;
     }
     let mut diagnosis = investigation.conclude(request)?;
+    diagnosis.evidence.file_systems = investigation.find_file_systems()?;
     if let Some(other) = relative {
         diagnosis.finding.needs = other.needs.clone();
         diagnosis.finding.other_symptoms.insert(other.symptom.clone());
@@ -198,8 +201,8 @@ impl<'a> Investigation<'a> {
             if test.world != own.world {
                 continue;
             }
-            let Test { nodes, reserve, time_limit, seed, .. } = test;
-            let template = Case { test: Test { nodes, reserve, time_limit, seed, ..own }, schedule };
+            let Test { nodes, reserve, time_limit, seed, nemesis, .. } = test;
+            let template = Case { test: Test { nodes, reserve, time_limit, seed, nemesis, ..own }, schedule };
             let sample = self.experiments.sample(&template, until_failure(OTHER_FAULTS_ATTEMPTS))?;
             if let Some(run) = sample.failing {
                 self.adopt(run);
@@ -290,9 +293,12 @@ impl<'a> Investigation<'a> {
             rate: self.rate,
             test: settings(if is_reliable { &self.template.test } else { &case.test }, request.workload)?,
         };
+        let stock = case.test.roster().layout.stock;
+        let stock_node =
+            results.exits.iter().find(|exit| stock.contains(&exit.node)).map(|exit| exit.node.to_string());
         Ok(Diagnosis {
             finding,
-            evidence: Evidence::of(request.symptom, directory, results)?,
+            evidence: Evidence { stock_node, ..Evidence::of(request.symptom, directory, results)? },
             run: directory.path().to_owned(),
         })
     }

@@ -205,7 +205,7 @@ impl Variations {
     fn with_patience(&self, case: &Case) -> Option<Case> {
         let is_alone = case.schedule.episodes().len() == 1;
         let patient = with_each_fault(case, |mut episode| {
-            if episode.waits_for_file() {
+            if episode.waits_for_file() || episode.waits_for(Event::Reply) {
                 episode.until += self.patience;
             } else if is_alone && episode.fault.family() == FaultFamily::Stall {
                 episode.until += self.patience - Self::PATIENCE_MIN;

@@ -5,6 +5,7 @@ use std::ffi::{OsStr, OsString};
 use std::sync::Arc;
 
 use super::{DirEntry, FileId, Volume};
+use crate::DiskModel;
 use crate::NameChange;
 use crate::operation::{Operation, OperationKind};
 
@@ -58,6 +59,7 @@ impl Volume {
         let change = Change { number: self.op_count, kind, path, files, slots };
         change.concerned().for_each(|file| self.add_reference(file));
         change.slots.iter().for_each(|slot| self.enter(slot.entry(), slot.file));
+        self.journal_change(&change);
         self.pending.push(Arc::new(change));
         if PENDING_MAX < self.pending.len() {
             let oldest = self.pending.remove(0);
@@ -105,6 +107,37 @@ impl Volume {
         }
     }
 
+    /// Turns each move of a file into `directory` into a link and an unlink, if btrfs would persist only the link with that directory.
+    pub(super) fn split_moves_into(&mut self, directory: FileId) {
+        for index in (0..self.pending.len()).rev() {
+            let change = Arc::clone(&self.pending[index]);
+            let (NameChange::Rename { from }, [old, new]) = (&change.kind, &change.slots[..]) else {
+                continue;
+            };
+            let file = change.files[0];
+            let is_move_of_file =
+                new.directory == directory && old.directory != directory && self.directory(file).is_err();
+            if !is_move_of_file
+                || self.journals.is_logged(&change)
+                || self.is_new(file)
+                || change.path.is_none()
+            {
+                continue;
+            }
+            let part = |kind, path, slot: &Slot| {
+                Arc::new(Change {
+                    number: change.number,
+                    kind,
+                    path,
+                    files: vec![file],
+                    slots: vec![slot.clone()],
+                })
+            };
+            self.pending[index] = part(NameChange::Unlink, Some(from.as_str().into()), old);
+            self.pending.insert(index, part(NameChange::Link, change.path.clone(), new));
+        }
+    }
+
     /// The pending changes that are not hidden, as operations.
     pub(super) fn name_operations(&self) -> Vec<Operation> {
         let mut operations = Vec::new();
@@ -141,19 +174,26 @@ impl Volume {
     /// For each pending change, the indices of the earlier ones that must be durable before it. These are:
     ///
     /// * the last change of each of its entries;
-    /// * the last change of a name of each of its files and directories, so that a file never loses its old name before it has a new one;
+    /// * the last change of a name of each of its files, so that a file never loses its old name before it has a new one;
+    /// * the same for its directories, if they are new;
     /// * if it removes a directory, the changes that emptied it;
     /// * if it moves a directory, the last move of any directory, so that none becomes its own ancestor.
     fn dependencies(&self) -> Vec<BTreeSet<usize>> {
         let mut last_of_entry: BTreeMap<FileId, BTreeMap<&OsStr, usize>> = BTreeMap::new();
         let mut last_of_file: BTreeMap<FileId, usize> = BTreeMap::new();
         let mut last_directory_move = None;
+        let mut created = BTreeSet::new();
         let mut dependencies = Vec::new();
         for (index, change) in self.pending.iter().enumerate() {
             let mut required = BTreeSet::new();
             for slot in &change.slots {
                 required.extend(last_of_entry.entry(slot.directory).or_default().insert(&slot.name, index));
-                required.extend(last_of_file.get(&slot.directory));
+                if created.contains(&slot.directory) || self.model == DiskModel::Original {
+                    required.extend(last_of_file.get(&slot.directory));
+                }
+            }
+            if change.kind == NameChange::Create {
+                created.insert(change.files[0]);
             }
             for file in change.concerned() {
                 required.extend(last_of_file.insert(file, index));
@@ -224,11 +264,12 @@ impl Volume {
         change.slots.iter().filter_map(|slot| slot.before).for_each(|file| self.drop_reference(file));
         self.forget(change);
         if change.path.is_some() {
-            self.journal_committed = self.journal_committed.max(change.number);
+            self.journals.commit_up_to(change.number);
         }
     }
 
     fn forget(&mut self, change: &Change) {
+        self.journals.forget(change);
         change.concerned().for_each(|file| self.drop_reference(file));
     }
 }

@@ -5,8 +5,10 @@ use std::ops::Range;
 
 use nix::errno::Errno;
 
+use super::journals::Dirty;
 use super::pending::Change;
 use super::{Body, FileId, Volume};
+use crate::DiskModel;
 use crate::Failure;
 use crate::NameChange;
 
@@ -64,6 +66,12 @@ impl Volume {
             Body::File(contents) => contents.is_unsynced() || file.attributes_synced.is_some(),
             Body::Directory(_) | Body::Link(_) | Body::Special { .. } => true,
         };
+        let dirty = match &file.body {
+            Body::File(_) if is_inode_changed => Dirty::Inode,
+            Body::File(contents) if contents.is_unsynced() => Dirty::Data,
+            Body::File(_) | Body::Directory(_) | Body::Link(_) | Body::Special { .. } => Dirty::Nothing,
+        };
+        self.journal_sync(id, dirty);
         self.sync_contents(id);
         if is_inode_changed || self.is_new(id) {
             self.sync_path(id);
@@ -82,6 +90,7 @@ impl Volume {
         let contents = self.contents_mut(file)?;
         let is_inode_changed = contents.needs_metadata(&range);
         contents.sync_part(range);
+        self.journal_sync(file, if is_inode_changed { Dirty::Inode } else { Dirty::Data });
         if is_inode_changed || self.is_new(file) {
             self.sync_path(file);
         }
@@ -101,7 +110,8 @@ impl Volume {
         for file in self.unsynced_files.clone() {
             self.sync_contents(file);
         }
-        self.journal_committed = self.op_count;
+        self.journals.commit_up_to(self.op_count);
+        self.journals.begin_transaction();
     }
 
     /// Marks the dirty pages of a sync clean without writing them. Returns whether the sync fails: one that finds no dirty page has nothing
@@ -140,20 +150,20 @@ impl Volume {
     }
 
     /// Whether the creation of a file is not durable yet.
-    fn is_new(&self, file: FileId) -> bool {
+    pub(super) fn is_new(&self, file: FileId) -> bool {
         self.pending.iter().any(|change| change.kind == NameChange::Create && change.files.contains(&file))
     }
 
-    /// Makes the names of a file and of the directories above it durable, and its entries if it is a directory. Ext4 and XFS do that when
-    /// they commit their journal for the file.
+    /// Makes the names of a file and of the new directories above it durable, and its entries if it is a directory.
     fn sync_path(&mut self, id: FileId) {
-        let path: BTreeSet<FileId> = self.ancestors(id).collect();
+        let mut path: BTreeSet<FileId> = self.ancestors(id).collect();
+        if self.model != DiskModel::Original {
+            path.retain(|other| *other == id || self.is_new(*other));
+            self.split_moves_into(id);
+        }
         self.settle(|change: &Change| {
             change.files.iter().any(|file| path.contains(file))
                 || change.slots.iter().any(|slot| slot.directory == id)
         });
-        if self.path(id).is_some() {
-            self.journal_committed = self.op_count;
-        }
     }
 }

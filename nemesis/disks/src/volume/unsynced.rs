@@ -12,7 +12,7 @@ use crate::operation::{Fate, Operation, OperationKind};
 
 mod describe;
 mod draw;
-mod ext4;
+mod file_systems;
 
 /// The unsynced operations of a volume at one moment.
 #[derive(Debug, Clone)]
@@ -152,6 +152,7 @@ impl Unsynced {
         }
         volume.revert_names(&names);
         volume.close_all();
+        volume.journals.begin_transaction();
         volume
     }
 

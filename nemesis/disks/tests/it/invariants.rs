@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::time::SystemTime;
 
 use disks::{
-    Attributes, Choice, DirEntry, Ext4, Fate, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode,
-    SECTOR_BYTES, Sync, Unsynced, Volume,
+    Attributes, Choice, DirEntry, Ext4, Fate, FileId, LinuxFileSystem, NewFile, Owner, PAGE_BYTES, ROOT,
+    RenameMode, SECTOR_BYTES, Sync, Unsynced, Volume,
 };
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -252,6 +252,13 @@ impl Machine {
                 }
             }
             self.check(&unsynced, &choice);
+            for file_system in LinuxFileSystem::ALL {
+                assert!(
+                    !unsynced.nearest_on(file_system, &choice).is_empty(),
+                    "{file_system}: {choice:?} of {:#?}",
+                    unsynced.operations()
+                );
+            }
         }
         assert_eq!(self.volume.content_hash(), hash, "the live volume is untouched");
     }

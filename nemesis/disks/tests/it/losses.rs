@@ -5,8 +5,8 @@ use std::ffi::OsStr;
 use std::time::SystemTime;
 
 use disks::{
-    Attributes, Choice, Difference, DifferenceKind, DirEntry, Ext4, Failure, Fate, FileId, NewFile, Owner,
-    PAGE_BYTES, ROOT, RenameMode, Sync, SyncScope, Unsynced, Volume,
+    Attributes, Choice, Difference, DifferenceKind, DirEntry, Ext4, Failure, Fate, FileId, LinuxFileSystem,
+    NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, SyncScope, Unsynced, Volume,
 };
 use nix::errno::Errno;
 use rand::SeedableRng;
@@ -14,7 +14,8 @@ use rand_chacha::ChaCha8Rng;
 
 const NOW: SystemTime = SystemTime::UNIX_EPOCH;
 const PAGE: u64 = PAGE_BYTES as u64;
-const ON_EXT4: &str = "This can happen on ext4 with its default options.";
+const ON_EXT4: &str = "This can happen on ext4 with default options.";
+const ON_ALL: &str = "This can happen on ext4, XFS and btrfs with default options.";
 
 /// A disk with the durable files `f`, of three pages of `o`, and `log`.
 struct Machine {
@@ -148,7 +149,7 @@ fn a_truncation_can_arrive_without_the_new_data_but_not_the_data_without_it() {
         machine.sentences(&[("the truncation of `f` to length 0", Fate::Kept)]),
         [
             "`f` was truncated to 0 bytes, which reached the disk without a sync; it lost bytes 0-4095; it is now empty.",
-            ON_EXT4
+            ON_ALL
         ]
     );
 }
@@ -194,7 +195,10 @@ fn overwritten_pages_arrive_whole_or_torn_or_not_at_all() {
     assert!(machine.outcomes().on_ext4.is_superset(&set(&["f=noo", "f=ono", "f=nno", "f=ooo", "f=~~o"])));
     assert_eq!(
         machine.sentences(&[("the write of bytes 0-4095 of `f`", Fate::Torn { sectors: 0b1111_1001 })]),
-        ["`f` lost bytes 512-1535 and 4096-8191; it has a torn write in bytes 0-4095.", ON_EXT4]
+        [
+            "`f` lost bytes 512-1535 and 4096-8191; it has a torn write in bytes 0-4095.",
+            "This can happen on ext4 and XFS with default options."
+        ]
     );
 }
 
@@ -269,7 +273,7 @@ fn a_file_that_was_renamed_without_a_sync_is_described_with_its_old_name() {
         [
             "The creation of `nodes.tmp` was lost.",
             "The rename of `nodes.tmp` to `nodes.conf` was lost.",
-            ON_EXT4
+            ON_ALL
         ]
     );
     machine.volume.sync(ROOT, Sync::Everything).unwrap();
@@ -277,7 +281,7 @@ fn a_file_that_was_renamed_without_a_sync_is_described_with_its_old_name() {
         machine.sentences(&[]),
         [
             "`nodes.conf` was renamed from `nodes.tmp`, whose 412 bytes were never synced; it is now empty.",
-            ON_EXT4
+            ON_ALL
         ]
     );
 }
@@ -292,7 +296,7 @@ fn changes_out_of_order_are_said_to_be_impossible_on_ext4() {
         [
             "The rename of `f` to `g` was lost.",
             "The removal of `log` reached the disk without a sync.",
-            "POSIX allows this, but ext4 with its default options does not do it: its journal has the rename of `f` to `g` \
+            "POSIX allows this, but ext4, XFS and btrfs do not do it. On ext4, its journal has the rename of `f` to `g` \
              before the removal of `log`."
         ]
     );
@@ -344,7 +348,7 @@ fn a_loss_that_only_posix_allows_has_neighbours_on_ext4() {
         }
         assert_ne!(unsynced.ext4(&choice), Ext4::Possible);
         unsynced
-            .nearest_on_ext4(&choice)
+            .nearest_on(LinuxFileSystem::Ext4, &choice)
             .iter()
             .map(|choice| unsynced.describe(choice).sentences().join(" "))
             .collect()
@@ -358,6 +362,6 @@ fn a_loss_that_only_posix_allows_has_neighbours_on_ext4() {
     let mut reordered = Machine::new();
     reordered.create("a", b"");
     reordered.create("b", b"");
-    let both_lost = format!("The creation of `a` was lost. The creation of `b` was lost. {ON_EXT4}");
+    let both_lost = format!("The creation of `a` was lost. The creation of `b` was lost. {ON_ALL}");
     assert_eq!(nearest(&reordered, &["the creation of `a`"]), ["Nothing was lost.", &both_lost]);
 }

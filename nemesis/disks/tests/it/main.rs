@@ -2,6 +2,7 @@
 #![cfg(target_os = "linux")]
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 
+mod file_systems;
 mod groups;
 mod import;
 mod invariants;

@@ -1,6 +1,7 @@
 //! What a disk has after a power loss, said as simply as possible: the steps that reached it are done again, in their order.
 //!
-//! This is slow, and has no state beside the list of steps. So it has nothing in common with the crate.
+//! This is slow, and has no state beside the list of steps. So it has nothing in common with the crate. It describes
+//! `DiskModel::Original`; `file_systems` tests the two rules in which the other models differ.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
+use super::LinuxFileSystem;
 use crate::disk::{FileOp, NameChange};
 
 /// A sentence lists this many ranges, and counts the others.
@@ -25,6 +26,9 @@ pub struct PowerLoss {
     /// How many operations were not synced, whether or not they reached the disk.
     pub unsynced_operations: u64,
     pub ext4: Ext4,
+    /// The file systems that can lose data in this way. Older runs do not say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub file_systems: Option<Vec<LinuxFileSystem>>,
 }
 
 /// A call on a file.
@@ -118,9 +122,22 @@ impl PowerLoss {
         if self.files.is_empty() && self.names.is_empty() {
             sentences.push("Nothing was lost.".to_owned());
         } else {
-            sentences.push(format!("{}.", self.ext4));
+            sentences.push(format!("{}.", self.where_possible()));
         }
         sentences
+    }
+
+    /// The sentence about file systems, without its full stop.
+    pub fn where_possible(&self) -> String {
+        let Some(file_systems) = &self.file_systems else { return self.ext4.to_string() };
+        match &self.ext4 {
+            Ext4::PosixOnly { reason } if file_systems.is_empty() => {
+                format!("POSIX allows this, but ext4, XFS and btrfs do not do it. On ext4, {reason}")
+            }
+            Ext4::PosixOnly { .. } | Ext4::Possible => {
+                format!("This can happen on {} with default options", LinuxFileSystem::listed(file_systems))
+            }
+        }
     }
 }
 

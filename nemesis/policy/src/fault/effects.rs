@@ -68,7 +68,7 @@ impl Fault {
 
         let (process, loss, answers) = match self {
             Self::Partition(_) => (Runs, Nothing, IfReachable),
-            Self::Packet(_) | Self::Clock(_) | Self::Action(_) => (Runs, Nothing, Yes),
+            Self::Packet(_) | Self::Connection(_) | Self::Clock(_) | Self::Action(_) => (Runs, Nothing, Yes),
             Self::Pause | Self::PauseOne | Self::Freeze => (Paused, Nothing, No),
             // The thread may hold a lock.
             Self::Stall(_) => (ThreadStalled, Nothing, No),

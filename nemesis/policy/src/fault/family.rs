@@ -36,6 +36,8 @@ pub enum FaultFamily {
     Upgrade,
     /// One thread of a simulated process stands still in the middle of its code, while the others go on.
     Stall,
+    /// Single connections break while their hosts run, in every way below.
+    Connection,
 }
 
 /// The families that a protocol in Rust can get. It is part of a stable API, and so cannot grow as [`FaultFamily`] does.
@@ -85,7 +87,7 @@ impl FaultFamily {
             | Self::Action
             | Self::Upgrade
             | Self::Stall => true,
-            Self::Power | Self::Disk | Self::Clock | Self::Resource => false,
+            Self::Power | Self::Disk | Self::Clock | Self::Resource | Self::Connection => false,
         }
     }
 
@@ -121,6 +123,8 @@ impl FaultFamily {
             (Self::Upgrade, Phase::End) => "stop-upgrade",
             (Self::Stall, Phase::Begin) => "start-stall",
             (Self::Stall, Phase::End) => "stop-stall",
+            (Self::Connection, Phase::Begin) => "start-connection",
+            (Self::Connection, Phase::End) => "stop-connection",
         }
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::time::Duration;
 
 use replication_core::NodeId;
 
@@ -11,8 +12,8 @@ use super::operator::{Instruction, Situation};
 use super::{ActiveFaults, Machine, Resources, Supervisors, Threads};
 use crate::observer::Health;
 use crate::{
-    Action, ClusterState, Damage, Failure, FaultId, Link, Loss, NodeState, Occurrence, OperatorNews, Roster,
-    StalledThread, Trigger, Verification,
+    Action, ClusterState, Damage, DiskModel, Failure, FaultId, Link, Loss, NodeState, Occurrence,
+    OperatorNews, Roster, StalledThread, Trigger, Verification,
 };
 
 impl<M: Machine> crate::Cluster for M {
@@ -30,6 +31,14 @@ impl<M: Machine> crate::Cluster for M {
 
     fn verify(&mut self, id: FaultId, action: &Action) -> Verification {
         verify(self, id, action)
+    }
+
+    fn timers(&self) -> Vec<Duration> {
+        self.pending_timers()
+    }
+
+    fn set_disk_model(&mut self, model: DiskModel) {
+        self.configure_disks(model);
     }
 
     fn uses_datagrams(&self) -> bool {

@@ -5,7 +5,7 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 
 use strum::EnumMessage;
 
-use crate::fault::{DiskFault, Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
+use crate::fault::{ConnectionFault, DiskFault, Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
 use crate::roster::Roster;
 use crate::runbook::ActionName;
 use crate::target::Target;
@@ -86,6 +86,12 @@ pub const KILL_ONE: &str = "kill.one";
 /// The nemesis that cuts a backup off until it needs a snapshot.
 pub const LAG: &str = "lag";
 
+/// The nemesis whose runs have one long fault and a sparse load.
+pub const OUTAGE: &str = "outage";
+
+/// The nemesis that kills a node at the reply to its request.
+pub const KILL_CALLERS: &str = "kill-callers";
+
 /// How often [`QUICK_RESTARTS`] kills a node.
 pub(crate) const RESTARTS_PER_INTERVAL: u64 = 5;
 
@@ -103,6 +109,7 @@ pub fn catalogue() -> &'static [Nemesis] {
             FaultFamily::Disk,
             FaultFamily::Clock,
             FaultFamily::Resource,
+            FaultFamily::Connection,
         ];
         let others = others.into_iter().flat_map(of);
         // A fault without targets to draw from exists only in schedule files, and in nemeses below.
@@ -116,7 +123,7 @@ pub fn catalogue() -> &'static [Nemesis] {
             .chain(others)
             .chain(broken_disks())
             .chain(of(FaultFamily::Upgrade).map(Nemesis::of_fault))
-            .chain([lag()])
+            .chain([lag(), outage(), kill_callers()])
             .collect()
     });
     &CATALOGUE
@@ -203,6 +210,9 @@ impl Nemesis {
         if self.name == LAG && visibility == Visibility::WhiteBox {
             return Err("it waits for the writes of clients, which needs a run of processes".to_owned());
         }
+        if [OUTAGE, KILL_CALLERS].contains(&self.name) && visibility == Visibility::WhiteBox {
+            return Err("it needs a run of processes".to_owned());
+        }
         let mut reason = String::new();
         let mut attacks = Vec::new();
         for Attack { fault, targets } in &self.attacks {
@@ -257,6 +267,27 @@ fn splits() -> Nemesis {
 fn lag() -> Nemesis {
     let about = "A backup is cut off until it has missed so many writes that it needs a snapshot.";
     single(LAG, about, Fault::Partition(Shape::One), &[Target::Backups])
+}
+
+fn outage() -> Nemesis {
+    let faults = [
+        Fault::Kill,
+        Fault::Pause,
+        Fault::Partition(Shape::One),
+        Fault::Connection(ConnectionFault::Silence),
+    ];
+    Nemesis {
+        name: OUTAGE,
+        family: FaultFamily::Kill,
+        about: "Nodes are down, paused or cut off once, for up to most of the run, while the load thins out.",
+        attacks: faults.map(|fault| Attack { fault, targets: &[Target::One] }).to_vec(),
+        cadence: Cadence::Apart,
+    }
+}
+
+fn kill_callers() -> Nemesis {
+    let about = "A node is killed just as another node answers its request, most often after a commit.";
+    single(KILL_CALLERS, about, Fault::Kill, &[Target::One])
 }
 
 /// Nemeses whose faults follow each other in a certain order.

@@ -4,12 +4,19 @@ use std::fmt;
 use std::str::FromStr;
 
 use super::catalogue::{Nemesis, catalogue};
+use crate::FileSystem;
 use crate::fault::{ACTION_PREFIX, Family, FaultFamily};
 use crate::unknown_name::UnknownName;
 
 /// The nemeses of a run, each once, in the order in which they were named.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Selection(Vec<&'static Nemesis>);
+pub struct Selection {
+    nemeses: Vec<&'static Nemesis>,
+    file_system: Option<FileSystem>,
+}
+
+/// What comes before the name of a file system, which may stand among the names of the nemeses.
+const FILE_SYSTEM_PREFIX: &str = "file-system.";
 
 /// Why a text cannot be read as a selection.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,8 +42,16 @@ impl Selection {
 
     /// `all` stands for those of its families that are `in_all`.
     fn read(text: &str, families: &[FaultFamily], in_all: &[FaultFamily]) -> Result<Self, SelectionError> {
-        let names: Vec<&str> = text.split(',').map(str::trim).collect();
         let mut selection = Self::default();
+        let mut names = Vec::new();
+        for name in text.split(',').map(str::trim) {
+            match name.strip_prefix(FILE_SYSTEM_PREFIX) {
+                Some(name) => {
+                    selection.file_system = Some(FileSystem::parse(name).map_err(SelectionError::Unknown)?)
+                }
+                None => names.push(name),
+            }
+        }
         match names.as_slice() {
             [Self::NONE] => {}
             names if names.contains(&Self::NONE) => return Err(SelectionError::NoneBesideOthers),
@@ -57,17 +72,32 @@ impl Selection {
     }
 
     pub fn nemeses(&self) -> &[&'static Nemesis] {
-        &self.0
+        &self.nemeses
+    }
+
+    pub fn has(&self, name: &str) -> bool {
+        self.nemeses.iter().any(|nemesis| nemesis.name == name)
+    }
+
+    /// The file system of the power losses, if one was named.
+    pub const fn file_system(&self) -> Option<FileSystem> {
+        self.file_system
+    }
+
+    /// The `text` of a selection whose power losses are those of `file_system`. The settings of a run are a stable type without a field for
+    /// that.
+    pub fn on_file_system(text: &str, file_system: FileSystem) -> String {
+        format!("{text},{FILE_SYSTEM_PREFIX}{file_system}")
     }
 
     /// Their names; none for `none`, and each family for `all`.
     pub fn names(&self) -> Vec<&'static str> {
-        self.0.iter().map(|nemesis| nemesis.name).collect()
+        self.nemeses.iter().map(|nemesis| nemesis.name).collect()
     }
 
     fn add(&mut self, nemesis: &'static Nemesis) {
-        if !self.0.contains(&nemesis) {
-            self.0.push(nemesis);
+        if !self.nemeses.contains(&nemesis) {
+            self.nemeses.push(nemesis);
         }
     }
 
@@ -115,7 +145,7 @@ impl FromStr for Selection {
 impl fmt::Display for Selection {
     /// The names, separated by commas, or `none`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.is_empty() { f.write_str(Self::NONE) } else { f.write_str(&self.names().join(",")) }
+        if self.nemeses.is_empty() { f.write_str(Self::NONE) } else { f.write_str(&self.names().join(",")) }
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use replication_core::NodeId;
 
 use super::Snapshot;
-use crate::trigger::{Event, Occurrence, Trigger, WRITE};
+use crate::trigger::{COMMIT, Event, Occurrence, Trigger, WRITE};
 
 /// The last snapshot, and what follows from all events until then.
 #[derive(Debug, Default)]
@@ -22,6 +22,8 @@ pub(super) struct Observed {
     pub(super) starting: BTreeSet<NodeId>,
     /// How many threads have stalled.
     pub(super) stalls: u64,
+    /// How many of the observed replies have followed a sync.
+    pub(super) commits: u64,
 }
 
 /// How often the events have happened that are always observed.
@@ -61,6 +63,7 @@ impl Observed {
                 self.counts.writes += u64::from(detail == WRITE);
             }
             (Event::Stalled, _) => self.stalls += 1,
+            (Event::Reply, _) => self.commits += u64::from(detail == COMMIT),
             (Event::Ready, Some(node)) => drop(self.starting.remove(node)),
             _ => {}
         }

@@ -18,6 +18,7 @@ use super::observed::Observed;
 use super::recording::{Mark, Recording, StartCondition};
 use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
+use crate::KILL_CALLERS;
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
 use crate::episode::FaultId;
@@ -337,6 +338,9 @@ impl Script {
         }
         if self.allows(FaultFamily::Stall) {
             triggers.push(Trigger::next(Event::Stalled));
+        }
+        if self.config().nemeses.has(KILL_CALLERS) && self.observed().commits == 0 {
+            triggers.push(Trigger::next(Event::Reply));
         }
         if let Wait::For { trigger, .. } = &self.0.control.borrow().wait {
             triggers.push(trigger.clone());

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use replication_core::NodeId;
 
+use super::callers;
 use super::operations;
 use super::script::{Injected, Script};
 use crate::fault::{Answers, DataLoss, Fault, FaultFamily, Shape};
@@ -13,6 +14,7 @@ use crate::schedule::DrawError;
 use crate::shuffle_bag::ShuffleBag;
 use crate::target::{Target, sample};
 use crate::trigger::{Event, Trigger, Visibility};
+use crate::{ConnectionFault, KILL_CALLERS};
 
 /// The longest brief fault.
 const BRIEF_MAX: Duration = Duration::from_secs(1);
@@ -36,7 +38,7 @@ pub(super) enum Length {
 #[derive(Debug)]
 pub(super) struct Attacks {
     pub(super) family: FaultFamily,
-    is_lag: bool,
+    name: &'static str,
     bag: RefCell<ShuffleBag<(Fault, Vec<Target>)>>,
     /// The events of files, without those that were awaited in vain.
     file_events: RefCell<Vec<Event>>,
@@ -53,12 +55,15 @@ impl Attacks {
         };
         let bag = RefCell::new(ShuffleBag::new(attacks));
         let file_events = RefCell::new(file_events);
-        Ok(Self { family: nemesis.family, is_lag: nemesis.name == LAG, bag, file_events })
+        Ok(Self { family: nemesis.family, name: nemesis.name, bag, file_events })
     }
 
     /// One fault. It lasts at least for `length_min`, unless it is a brief pause or crash.
     pub(super) async fn single(&self, script: &Script, length: Length, length_min: Duration) -> Option<()> {
-        if self.is_lag {
+        if self.name == KILL_CALLERS {
+            return callers::kill_at_reply(script).await;
+        }
+        if self.name == LAG {
             return operations::lag(script).await;
         }
         if self.needs_operator(script) {
@@ -73,6 +78,13 @@ impl Attacks {
         let earliest_end = script.now() + length_min;
         match length {
             Length::Brief => script.sleep(self.brief(script)).await,
+            // Only the first messages break their connections, and only a silence lasts.
+            Length::Noticed
+                if self.family == FaultFamily::Connection
+                    && fault != Fault::Connection(ConnectionFault::Silence) =>
+            {
+                script.sleep(self.brief(script)).await
+            }
             Length::Noticed => await_reaction(script, fault, &injected).await,
         }
         if script.now() < earliest_end && !(self.stops_nodes() && length == Length::Brief) {

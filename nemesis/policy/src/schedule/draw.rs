@@ -176,6 +176,7 @@ impl Pace {
                 | FaultFamily::Resource
                 | FaultFamily::Action
                 | FaultFamily::Upgrade
+                | FaultFamily::Connection
                 | FaultFamily::Stall,
                 _,
             ) => (self.tenths(3), self.tenths(10)),

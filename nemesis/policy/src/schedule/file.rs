@@ -11,6 +11,7 @@ use toml::Spanned;
 use self::branches::{RawBranch, WrittenBranch};
 use super::repetition::Repetition;
 use super::{EpisodeError, Problem, Schedule};
+use crate::FileSystem;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Fault;
 use crate::profile::{Selection, SelectionError};
@@ -60,6 +61,8 @@ pub struct ScheduleError {
 struct RawFile {
     format: Option<Spanned<i64>>,
     reactive: Option<Spanned<String>>,
+    #[serde(rename = "file-system")]
+    file_system: Option<FileSystem>,
     #[serde(default)]
     fault: Vec<Spanned<RawEpisode>>,
     #[serde(default)]
@@ -114,15 +117,19 @@ impl Schedule {
         let mut raw: RawFile = toml::from_str(text).map_err(|error| at.syntax(&error))?;
         check_format(raw.format.as_ref(), &at)?;
         let branches = std::mem::take(&mut raw.branch);
-        branches.into_iter().try_fold(Self::without_branches(raw, roster, &at)?, |schedule, raw| {
-            let start = raw.span().start;
-            let wrong = |problem| at.error(Some(start), None, format!("`branch`: {problem}"));
-            let branch = raw.into_inner().parse().map_err(wrong)?;
-            if schedule.branches.last().is_some_and(|last| branch.at <= last.at) {
-                return Err(wrong("it must be later than the one before it".to_owned()));
-            }
-            Ok(schedule.with_branch(branch))
-        })
+        let file_system = raw.file_system;
+        branches.into_iter().try_fold(
+            Self::without_branches(raw, roster, &at)?.on(file_system),
+            |schedule, raw| {
+                let start = raw.span().start;
+                let wrong = |problem| at.error(Some(start), None, format!("`branch`: {problem}"));
+                let branch = raw.into_inner().parse().map_err(wrong)?;
+                if schedule.branches.last().is_some_and(|last| branch.at <= last.at) {
+                    return Err(wrong("it must be later than the one before it".to_owned()));
+                }
+                Ok(schedule.with_branch(branch))
+            },
+        )
     }
 
     fn without_branches(
@@ -161,6 +168,9 @@ impl fmt::Display for Schedule {
         match self.reactive_nemeses() {
             Some(nemeses) => write!(f, "{REACTIVE_HEADER}\nformat = {format}\nreactive = \"{nemeses}\"\n")?,
             None => write!(f, "{HEADER}\nformat = {format}\n")?,
+        }
+        if let Some(file_system) = self.file_system {
+            writeln!(f, "file-system = \"{file_system}\"")?;
         }
         self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))?;
         self.branches.iter().try_for_each(|branch| write!(f, "\n{}", WrittenBranch(branch)))

@@ -7,6 +7,8 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use nemesis_policy::Release;
+use nemesis_policy::{Breakage, ConnectionFault};
+use strum::VariantArray;
 
 use super::address::HostIndex;
 use super::time::SwitchTime;
@@ -34,6 +36,7 @@ pub struct Impairment {
     pub flap: Duration,
     /// No packet arrives until this is `None` again. Then all do, in this order.
     pub hold: Option<Release>,
+    pub breakage: Option<Breakage>,
 }
 
 impl Impairment {
@@ -49,6 +52,7 @@ impl Impairment {
         corrupt_ppm: 0,
         flap: Duration::ZERO,
         hold: None,
+        breakage: None,
     };
 
     /// Whether it treats packets one by one, so that segmentation offload must not pass 64 KiB as a single packet.
@@ -109,6 +113,10 @@ pub(crate) struct LinkState {
     flap_ns: AtomicU64,
     /// An index of [`HOLDS`].
     hold: AtomicU8,
+    /// The fields of a [`Breakage`], a byte each, or 0.
+    breakage: AtomicU32,
+    /// The segments with data since that was set.
+    messages: AtomicU64,
     segments: AtomicU64,
     datagrams: AtomicU64,
     /// The other packets of programs, such as the SYN of a connection.
@@ -153,6 +161,12 @@ impl LinkState {
         self.flap_ns.store(nanoseconds(impairment.flap), Ordering::Relaxed);
         let hold = (0..).zip(HOLDS).find(|(_, hold)| *hold == impairment.hold);
         self.hold.store(hold.map_or(0, |(index, _)| index), Ordering::Relaxed);
+        if self.breakage() != impairment.breakage {
+            let packed =
+                |Breakage { how, every, count }| u32::from_le_bytes([how as u8 + 1, every, count, 0]);
+            self.messages.store(0, Ordering::Relaxed);
+            self.breakage.store(impairment.breakage.map_or(0, packed), Ordering::Release);
+        }
         self.impaired.store(*impairment != Impairment::NONE, Ordering::Release);
     }
 
@@ -169,7 +183,18 @@ impl LinkState {
             corrupt_ppm: self.corrupt_ppm.load(Ordering::Relaxed),
             flap: Duration::from_nanos(self.flap_ns.load(Ordering::Relaxed)),
             hold: HOLDS[usize::from(self.hold.load(Ordering::Relaxed))],
+            breakage: self.breakage(),
         })
+    }
+
+    pub(crate) fn breakage(&self) -> Option<Breakage> {
+        let [how, every, count, _] = self.breakage.load(Ordering::Acquire).to_le_bytes();
+        Some(Breakage { how: ConnectionFault::VARIANTS[usize::from(how.checked_sub(1)?)], every, count })
+    }
+
+    /// Counts a segment with data of an intact connection. Returns how that connection has to break, if it has to.
+    pub(crate) fn count_message(&self) -> Option<ConnectionFault> {
+        self.breakage()?.at(self.messages.fetch_add(1, Ordering::Relaxed))
     }
 
     /// Whether it is neither cut nor holds packets.

@@ -3,9 +3,11 @@
 //! It takes no lock. A packet on a link without rules costs one read, one write, and an entry in the [capture](super::capture). Packets of
 //! one link stay in order unless its impairment reorders them: jitter only makes the queue longer.
 
+mod broken_connections;
 mod delay_queue;
 mod held_packets;
 
+use self::broken_connections::{BrokenConnections, Forged};
 use std::io;
 use std::os::fd::AsFd;
 use std::sync::Arc;
@@ -121,6 +123,7 @@ struct Fabric {
     queues: Box<[LinkQueue]>,
     delay_queue: DelayQueue,
     held_packets: HeldPackets,
+    broken: BrokenConnections,
     recorder: Recorder,
     epoll: Epoll,
     /// Kept open, because closing it would remove it from the epoll instance.
@@ -158,6 +161,7 @@ impl Fabric {
             links,
             delay_queue: DelayQueue::default(),
             held_packets: HeldPackets::default(),
+            broken: BrokenConnections::default(),
             recorder: Recorder::default(),
             epoll,
             _stop: stop,
@@ -213,6 +217,13 @@ impl Fabric {
             Some(_) => link.count_datagram(),
             None if has_tcp_payload(frame) => link.count_segment(),
             None => link.count_control_packet(),
+        }
+        if let Some(Forged { to_sender, to_receiver }) = self.broken.intercept(&self.links, number, frame) {
+            link.count_dropped();
+            // Sending fails only if the host has taken its interface down.
+            to_sender.iter().for_each(|frame| _ = self.nics[from.0].send(frame));
+            to_receiver.iter().for_each(|frame| _ = self.nics[to.0].send(frame));
+            return;
         }
         let fate = queue.decide(link, length, now);
         if let Some(bit) = queue.wrong_bit(link, frame) {

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clocks::Clock;
-use disks::{Disk, Evidence, Failure, FileEvent, FileOp, Filter, Loss, PowerCut, Volume};
+use disks::{Disk, DiskModel, Evidence, Failure, FileEvent, FileOp, Filter, Loss, PowerCut, Volume};
 use nemesis_policy::trigger::{Event, Trigger};
 use replication_core::NodeId;
 
@@ -62,6 +62,10 @@ impl NodeDisk {
         let disk = Disk::mount(directories, BYTES_MAX)?;
         disk.show_second_directory_as_root();
         Ok(Self { disk, failures: Vec::new(), earlier: None })
+    }
+
+    pub(crate) fn set_model(&self, model: DiskModel) {
+        self.disk.set_model(model);
     }
 
     /// One of the directories that it covers.

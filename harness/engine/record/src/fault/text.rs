@@ -1,6 +1,6 @@
 //! A fault in words. This is not in `report` because `tribunal-test` exposes these methods as part of its stable API.
 
-use nemesis_policy::{Effect, Family, Fault, Impact, Reconfiguration, Rollout};
+use nemesis_policy::{ConnectionFault, Effect, Family, Fault, Impact, Reconfiguration, Rollout};
 use replication_core::NodeId;
 
 use super::{CLIENTS, FaultRecord, NoEffect};
@@ -45,6 +45,14 @@ impl FaultRecord {
         let were = were(&self.nodes);
         if let Some(sentence) = self.of_operator() {
             return sentence;
+        }
+        if let Ok(Fault::Connection(how)) = self.fault.parse() {
+            let done = match how {
+                ConnectionFault::Reset => "were reset just before a reply",
+                ConnectionFault::PartialReply => "were reset in the middle of a reply",
+                ConnectionFault::Silence => "went silent just before a reply",
+            };
+            return format!("from {begin} to {end}, some connections of {nodes} {done}");
         }
         match self.family() {
             Some(Family::Kill) if self.is_stop() => {

@@ -3,6 +3,7 @@
 use std::io;
 
 use histories::AnomalyKind;
+use nemesis_policy::LinuxFileSystem;
 use serde::{Deserialize, Serialize};
 
 use crate::aggregate::identity::Identity;
@@ -26,6 +27,12 @@ pub struct Evidence {
     pub errors: Vec<String>,
     /// The version of the system, if its manifest says how to find that.
     pub version: Option<String>,
+    /// For a failure after a loss of unsynced data: the file systems on which it has shown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file_systems: Option<Vec<LinuxFileSystem>>,
+    /// The node with stock software, such as a database, that has exited in this run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stock_node: Option<String>,
 }
 
 impl Evidence {
@@ -62,6 +69,22 @@ impl Evidence {
             proof: story.iter().flat_map(|story| &story.drawing).map(|line| line.text.clone()).collect(),
             errors,
             version: results.version.clone(),
+            file_systems: None,
+            stock_node: None,
         })
+    }
+
+    /// Whose failure it is, and where it can happen. Each fact has a label.
+    pub fn scope(&self) -> Vec<(&'static str, String)> {
+        let mut facts = Vec::from_iter(
+            self.stock_node
+                .iter()
+                .map(|node| ("inside", format!("{node}, which runs stock software and not your code"))),
+        );
+        facts.extend(self.file_systems.as_deref().map(|file_systems| match file_systems {
+            [] => ("shown on", "none of ext4, XFS and btrfs alone, but POSIX allows these losses".to_owned()),
+            some => ("shown on", LinuxFileSystem::listed(some)),
+        }));
+        facts
     }
 }

@@ -35,6 +35,7 @@ pub enum FaultClass {
     /// A node or its messages are late: partitions, pauses, disturbed packets, and slow disks and CPUs.
     Delay,
     Stall,
+    Connection,
     Clock,
     Kill,
     Power,
@@ -173,6 +174,7 @@ impl FaultClass {
                 Self::Delay
             }
             FaultFamily::Stall => Self::Stall,
+            FaultFamily::Connection => Self::Connection,
             FaultFamily::Clock => Self::Clock,
             FaultFamily::Kill => Self::Kill,
             FaultFamily::Power => Self::Power,
@@ -188,7 +190,7 @@ impl FaultClass {
         match self {
             Self::Disk => Some(Self::Power),
             Self::Power | Self::Upgrade => Some(Self::Kill),
-            Self::Kill | Self::Stall | Self::Membership => Some(Self::Delay),
+            Self::Kill | Self::Stall | Self::Membership | Self::Connection => Some(Self::Delay),
             Self::Delay | Self::Clock | Self::Action => None,
         }
     }

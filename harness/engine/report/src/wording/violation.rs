@@ -41,6 +41,8 @@ pub enum Violation<'a> {
     Divergent { key: &'a Key, replicas: [ReplicaValue<'a>; 2] },
     /// One client got no reply while the others did. No fault was active from `quiet_since` on.
     StarvedClient { operation: Operation<'a>, quiet_since: Time, gave_up: Time },
+    /// The program that was asked for `operation` had not answered when that was `noticed`.
+    HungClient { operation: Operation<'a>, noticed: Time },
     /// The system served less than the `share` of all operations that it claims.
     TooFewServed { first: Operation<'a>, error: &'a str, unserved: usize, all: usize, share: f64 },
     /// The reply to `operation` does not fit the request.
@@ -74,6 +76,7 @@ impl Violation<'_> {
             | Self::FinalWrite { .. }
             | Self::FinalReads { .. }
             | Self::StarvedClient { .. }
+            | Self::HungClient { .. }
             | Self::TooFewServed { .. } => AnomalyKind::Unavailable,
             Self::Lagging { .. } | Self::Divergent { .. } => AnomalyKind::DivergentState,
             Self::MalformedReply { .. } => AnomalyKind::MalformedReply,
@@ -83,7 +86,7 @@ impl Violation<'_> {
     const fn key(&self) -> Option<&Key> {
         match self {
             Self::FinalReads { first: key, .. } | Self::Divergent { key, .. } => Some(key),
-            Self::StarvedClient { operation, .. } => operation.key,
+            Self::HungClient { operation, .. } | Self::StarvedClient { operation, .. } => operation.key,
             Self::Outage { .. }
             | Self::NoSuccessor
             | Self::StuckTask { .. }
@@ -97,6 +100,7 @@ impl Violation<'_> {
     const fn operation(&self) -> Option<&Operation<'_>> {
         match self {
             Self::StarvedClient { operation, .. }
+            | Self::HungClient { operation, .. }
             | Self::TooFewServed { first: operation, .. }
             | Self::MalformedReply { operation, .. } => Some(operation),
             Self::Outage { .. }
@@ -162,7 +166,8 @@ impl fmt::Display for Violation<'_> {
             Self::StarvedClient { operation, quiet_since, gave_up } => {
                 f.write_str(&starved_client(operation, *quiet_since, *gave_up))
             }
-            Self::TooFewServed { first, error, unserved, all, share } => write!(
+            Self::HungClient { operation, noticed } => f.write_str(&hung_client(operation, *noticed)),
+Self::TooFewServed { first, error, unserved, all, share } => write!(
                 f,
                 "{unserved} of {all} operations were not served, first that of process {} at {:.3} s ({}); the system claims to serve {} % under any fault",
                 first.process,
@@ -186,6 +191,15 @@ impl fmt::Display for Phase {
             Self::PrimaryKill => "the primary had been killed",
         })
     }
+}
+
+fn hung_client(operation: &Operation<'_>, noticed: Time) -> String {
+    format!(
+        "the program of client {} was still waiting at {:.3} s for the operation that it began at {:.3} s, though a new program had long been served; its library does not recover, or needs a timeout",
+        operation.process,
+        seconds(noticed),
+        seconds(operation.call)
+    )
 }
 
 fn starved_client(operation: &Operation<'_>, quiet_since: Time, gave_up: Time) -> String {

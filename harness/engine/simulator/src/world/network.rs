@@ -17,7 +17,7 @@ use contract::Conditions;
 use contract::log_checker::Traffic;
 use hashbrown::HashMap;
 use histories::Process;
-use nemesis_policy::{Disturbance, Fate, FaultId, Link, Release};
+use nemesis_policy::{ConnectionFault, Disturbance, Fate, FaultId, Link, Release};
 use rustc_hash::FxBuildHasher;
 
 use self::channel::{Channel, Order, Transit};
@@ -45,6 +45,11 @@ pub(super) struct Envelope {
 pub(super) trait Payload: Clone {
     /// Its length in bytes, for slow links.
     fn bytes(&self) -> u64;
+
+    /// What arrives instead if its connection is reset. Only a client notices that.
+    fn reset(self) -> Option<Self> {
+        None
+    }
 }
 
 /// What happens to a message that was sent.
@@ -83,6 +88,8 @@ enum Cut<C> {
 struct ActiveDisturbance<C> {
     disturbance: Disturbance,
     held: Vec<(Envelope, C)>,
+    /// The number of messages on each link, for a fault that breaks connections.
+    messages: BTreeMap<Link, u64>,
 }
 
 /// A message on a slow link.
@@ -127,7 +134,29 @@ impl<C: Payload> Network<C> {
     ) {
         self.count(envelope.kind);
         *self.sent_under_faults.entry(envelope.link).or_default() += 1;
-        self.carry(now, envelope, payload, deliver);
+        let payload = match self.count_message(envelope.link) {
+            None => Some(payload),
+            // A receiver discards an incomplete frame.
+            Some(ConnectionFault::Reset | ConnectionFault::PartialReply) => payload.reset(),
+            Some(ConnectionFault::Silence) => None,
+        };
+        if let Some(payload) = payload {
+            self.carry(now, envelope, payload, deliver);
+        }
+    }
+
+    /// Counts a message on `link`. Returns how its connection breaks, if it does.
+    fn count_message(&mut self, link: Link) -> Option<ConnectionFault> {
+        for ActiveDisturbance { disturbance, messages, .. } in self.disturbances.values_mut().rev() {
+            if let Fate::Broken(breakage) = disturbance.fate
+                && disturbance.links.contains(&link)
+            {
+                let count = messages.entry(link).or_default();
+                *count += 1;
+                return breakage.at(*count - 1);
+            }
+        }
+        None
     }
 
     pub(super) fn sent_under_faults(&self, link: Link) -> u64 {
@@ -228,7 +257,7 @@ impl<C: Payload> Network<C> {
 
     /// Starts `disturbance`.
     pub(super) fn disturb(&mut self, fault: FaultId, disturbance: Disturbance) {
-        let active = ActiveDisturbance { disturbance, held: Vec::new() };
+        let active = ActiveDisturbance { disturbance, held: Vec::new(), messages: BTreeMap::new() };
         self.disturbances.insert(fault, active);
     }
 
@@ -239,7 +268,7 @@ impl<C: Payload> Network<C> {
         fault: FaultId,
         mut deliver: impl FnMut(Delivery<C>),
     ) {
-        let Some(ActiveDisturbance { disturbance, mut held }) = self.disturbances.remove(&fault) else {
+        let Some(ActiveDisturbance { disturbance, mut held, .. }) = self.disturbances.remove(&fault) else {
             return;
         };
         if let Fate::Held { release: Release::Reversed } = disturbance.fate {
@@ -305,6 +334,7 @@ impl<C: Payload> Network<C> {
                 | Fate::Corrupted { .. }
                 | Fate::Interrupted { .. }
                 | Fate::Doubled { .. }
+                | Fate::Broken(_)
                 | Fate::Overtaken { .. } => {}
                 Fate::Slowed { .. } if line.is_full(now) => return Treatment::Lost,
                 Fate::Slowed { bytes_per_second } => {

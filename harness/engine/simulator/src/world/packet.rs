@@ -34,6 +34,13 @@ impl<R: Replica> Payload for Packet<R> {
             Self::Response { response, .. } => response.as_ref().map_or(0, length),
         }
     }
+
+    fn reset(self) -> Option<Self> {
+        match self {
+            Self::Response { from, to, .. } => Some(Self::Response { from, to, response: None }),
+            Self::Message { .. } | Self::Request { .. } => None,
+        }
+    }
 }
 
 /// Its length when sent over TCP. Content that cannot be encoded counts as 0, because a real node would not send it.

@@ -51,7 +51,7 @@ impl Execution {
         if self.has_processes() { Visibility::BlackBox } else { Visibility::WhiteBox }
     }
 
-    /// The families of faults that can be injected into `system`, apart from actions, upgrades and stalls.
+    /// The families of faults that can be injected into `system`, apart from actions, upgrades, stalls and broken connections.
     pub fn families(self, system: &dyn System) -> Vec<Family> {
         let mut families = families(system);
         if self == Self::Traced {
@@ -72,6 +72,9 @@ impl Execution {
         }
         if self == Self::Traced && system.is_external() {
             families.push(FaultFamily::Stall);
+        }
+        if system.has_connections() {
+            families.push(FaultFamily::Connection);
         }
         families
     }

@@ -30,6 +30,12 @@ impl<S: Display> Test<S> {
         self.own.as_ref().is_none_or(|custom| custom.file().has_clients())
     }
 
+    /// Whether its nemesis is `outage`. Its load is then sparse, and no final kill cures what the outage has done.
+    #[must_use]
+    pub fn has_outage(&self) -> bool {
+        self.nemesis.iter().any(|name| name == nemesis_policy::OUTAGE)
+    }
+
     /// The criteria by which its history is judged.
     #[must_use]
     pub fn criteria(&self) -> Criteria {

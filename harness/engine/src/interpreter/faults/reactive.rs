@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use nemesis_policy::reactive::{Command, Focus, LastCopy, ReactiveConfig, Snapshot};
-use nemesis_policy::{Action, FaultFamily, FaultId, Reactive, Selection, Verification};
+use nemesis_policy::{Action, FaultFamily, FaultId, OUTAGE, Reactive, Selection, Verification};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 
@@ -55,7 +55,9 @@ impl Faults {
         let pending = self.active.iter().filter(is_pending).map(|(id, _)| *id).collect();
         let mut nemeses = self.reactive.iter().flat_map(|reactive| reactive.nemeses().nemeses());
         let has_stalls = nemeses.any(|nemesis| nemesis.family == FaultFamily::Stall);
+        let has_outage = self.reactive.as_ref().is_some_and(|reactive| reactive.nemeses().has(OUTAGE));
         Ok(Snapshot {
+            timers: if has_outage { cluster.timers() } else { Vec::new() },
             cluster_state: cluster.cluster_state(),
             pending,
             uses_datagrams: cluster.uses_datagrams(),
@@ -98,7 +100,7 @@ pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
     let nemesis =
         if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
     match Focus::of(test.seed) {
-        Some(focus) if test.execution().has_snapshots() => nemesis.with_focus(focus),
+        Some(focus) if test.execution().has_snapshots() && !nemeses.has(OUTAGE) => nemesis.with_focus(focus),
         Some(_) | None => nemesis,
     }
 }

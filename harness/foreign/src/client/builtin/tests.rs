@@ -96,6 +96,7 @@ fn clients(client: &str, address: SocketAddr, object: Object, timeout: &str) -> 
         isolation: None,
         locks: Locks::Returned,
         maelstrom_schema: None,
+        hung_after: None,
     };
     BuiltinClients::new(&manifest, manifest.builtin_client().unwrap().clone(), servers, config)
 }

@@ -91,6 +91,7 @@ pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
         isolation: None,
         locks: Locks::Returned,
         maelstrom_schema: None,
+        hung_after: None,
     }
 }
 

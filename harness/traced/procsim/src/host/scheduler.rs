@@ -167,6 +167,10 @@ impl Scheduler {
         self.has_runnable() || self.needs_poll
     }
 
+    pub(super) fn deadlines(&self) -> impl Iterator<Item = Time> {
+        self.deadlines.iter().map(|(deadline, _)| *deadline)
+    }
+
     pub(super) fn next_deadline(&self) -> Time {
         self.deadlines.first().map_or(Time::NEVER, |(deadline, _)| *deadline)
     }

@@ -212,6 +212,16 @@ impl Timers {
 }
 
 impl Host {
+    /// When its timers fire, and when the calls of its threads time out.
+    pub(crate) fn deadlines(&self) -> impl Iterator<Item = Time> {
+        self.timers
+            .checks
+            .iter()
+            .map(|(due, _)| *due)
+            .chain(self.scheduler.deadlines())
+            .filter(|due| *due != Time::NEVER)
+    }
+
     pub(super) fn fire_timers(&mut self) -> io::Result<()> {
         while let Some((id, expirations)) = self.timers.take_due(&self.readings()) {
             match self.timers.all[&id].target.clone() {

@@ -3,13 +3,17 @@
 //! TCP's retransmissions are not simulated one by one. A segment that would be lost arrives later, and one that meets a cut link arrives
 //! when the link is healed.
 
+mod broken;
+
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use nemesis_policy::Breakage;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
+use self::broken::Broken;
 use super::packet::{Body, Datagram, Endpoint, Header, Packet};
 use crate::HostId;
 use crate::random::{Purpose, stream};
@@ -52,6 +56,7 @@ pub struct LinkConditions {
     /// The link is down for this long, then up for as long, and so on. Zero for a link that stays up.
     pub flap: Duration,
     pub hold: Option<Hold>,
+    pub breakage: Option<Breakage>,
 }
 
 /// No packet arrives until the hold ends. Then all do, in this order.
@@ -101,6 +106,7 @@ struct Link {
     is_cut: bool,
     conditions: LinkConditions,
     held: Vec<Body>,
+    broken: Broken,
     busy_until: Time,
     /// When the last packet that kept its place in the order arrives.
     last_arrival: Time,
@@ -133,6 +139,7 @@ impl Network {
             is_cut: false,
             conditions: LinkConditions::default(),
             held: Vec::new(),
+            broken: Broken::default(),
             busy_until: Time(0),
             last_arrival: Time(0),
             packets: 0,
@@ -161,7 +168,9 @@ impl Network {
             Body::Datagram(_) => traffic.datagrams += 1,
             _ => traffic.segments += u64::from(!body.payload().is_empty()),
         }
-        self.transmit(now, from, to, body);
+        if let Some(body) = self.unless_broken(now, from, to, body) {
+            self.transmit(now, from, to, body);
+        }
     }
 
     pub(crate) fn next_arrival(&self, host: HostId) -> Time {
@@ -191,6 +200,9 @@ impl Network {
     }
 
     pub(crate) fn set_conditions(&mut self, now: Time, from: HostId, to: HostId, conditions: LinkConditions) {
+        if self.link(from, to).conditions.breakage != conditions.breakage {
+            self.end_breakage(now, from, to);
+        }
         let link = self.link_mut(from, to);
         if link.conditions.hold == Some(Hold::Reversed) && conditions.hold.is_none() {
             link.held.reverse();

@@ -110,6 +110,14 @@ impl Body {
         }
     }
 
+    /// Whether it has data for the end that has opened its connection.
+    pub(crate) const fn is_reply(&self) -> bool {
+        matches!(
+            self,
+            Self::Segment { to: Endpoint { side: Side::Client, .. }, segment: Segment::Data(_), .. }
+        )
+    }
+
     /// Whether it is sent again until it arrives.
     pub(crate) const fn is_tcp(&self) -> bool {
         !matches!(self, Self::KeepAlive { .. } | Self::Datagram(_) | Self::Unreachable { .. })

@@ -183,8 +183,8 @@ impl Stack {
         if self.streams.is_empty() { Time::NEVER } else { self.next_check }
     }
 
-    /// Ends the connections whose timeouts have passed. `connects` tells whether another host has been reachable since the last call.
-    pub(crate) fn check_connections(&mut self, now: Time, connects: impl Fn(HostId) -> bool) {
+    /// Ends the connections whose timeouts have passed. `connects` tells whether an endpoint has reached its peer since the last call.
+    pub(crate) fn check_connections(&mut self, now: Time, connects: impl Fn(HostId, Endpoint) -> bool) {
         self.next_check = now + CHECK_INTERVAL;
         self.repeat_syns(now);
         let mut timed_out = Vec::new();
@@ -193,7 +193,7 @@ impl Stack {
             let State::Stream(stream) = &mut socket.state else {
                 unreachable!("only streams have endpoints")
             };
-            let path = if connects(stream.remote) { Path::Open } else { Path::Blocked };
+            let path = if connects(stream.remote, stream.endpoint) { Path::Open } else { Path::Blocked };
             match stream.check_liveness(now, path, socket.options.timeouts()) {
                 Action::None => {}
                 Action::SendProbe => {

@@ -19,6 +19,7 @@ use contract::system::{EVENT_LOG, HOSTS_FILE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
 use contract::world::Traffic;
 use contract::{Addresses, BrokenProgram, ClusterObserver, NodeConfig, NodeProgram, ProcessSystem};
+use nemesis::DiskModel;
 use nemesis::lab::{
     Capture, CpuWaits, Evidence, FeatureUse, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit,
     NodeFileEvent, NodeState, ProbeResult,
@@ -557,6 +558,10 @@ impl Machine for RealCluster {
 
     fn take_disk_damage(&mut self) -> Damage {
         self.disk_states.take_damage()
+    }
+
+    fn configure_disks(&mut self, model: DiskModel) {
+        self.lab.set_disk_model(model);
     }
 
     fn has_repairable_disks(&self) -> bool {

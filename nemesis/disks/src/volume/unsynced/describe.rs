@@ -49,6 +49,7 @@ impl Unsynced {
             omitted,
             unsynced_operations,
             ext4: self.ext4(choice),
+            file_systems: Some(self.file_systems(choice)),
         }
     }
 

@@ -6,6 +6,7 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use nemesis_policy::ConnectionFault;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{Instant, sleep_until};
@@ -29,18 +30,30 @@ const LOSSES_MAX: u32 = 6;
 /// Bytes that were read, and when they are due at the other end.
 type Chunk = (Instant, Vec<u8>);
 
+/// A fault of the link with this number has broken the connection.
+pub(super) struct Broken {
+    pub(super) link: usize,
+    pub(super) how: ConnectionFault,
+}
+
 /// Forwards bytes over the link of this number until one end is closed.
 pub(super) async fn carry(
     proxies: Rc<Proxies>,
     number: usize,
     from: impl AsyncRead + Unpin,
     to: impl AsyncWrite + Unpin,
-) {
+) -> Result<(), Broken> {
     let link = proxies.plan.links.link(number);
     let pace =
         Pace { chance: PacketRng::of_link(proxies.plan.seed, number), pieces: 0, free_at: Instant::now() };
     let (hold, held) = channel(PIECES_MAX);
-    tokio::join!(read(from, link, pace, hold), write(held, to, link, &proxies));
+    let reading = async {
+        read(from, link, pace, hold).await;
+        Ok(())
+    };
+    tokio::try_join!(reading, write(held, to, link, &proxies))
+        .map(drop)
+        .map_err(|how| Broken { link: number, how })
 }
 
 async fn read(mut from: impl AsyncRead + Unpin, link: &LinkState, mut pace: Pace, hold: Sender<Chunk>) {
@@ -64,20 +77,26 @@ async fn write(
     mut to: impl AsyncWrite + Unpin,
     link: &LinkState,
     proxies: &Proxies,
-) {
+) -> Result<(), ConnectionFault> {
     while let Some((due, bytes)) = held.recv().await {
         if Instant::now() < due {
             sleep_until(due).await;
         }
         pass(link, proxies).await;
+        if let Some(how) = link.count_message() {
+            // The connection ends either way.
+            let _ = to.write_all(&bytes[..how.bytes_delivered(bytes.len())]).await;
+            return Err(how);
+        }
         if to.write_all(&bytes).await.is_err() {
-            return;
+            return Ok(());
         }
         link.count_forwarded();
     }
     pass(link, proxies).await;
     // If this fails, the other end is closed already.
     let _ = to.shutdown().await;
+    Ok(())
 }
 
 /// Waits until packets pass.

@@ -9,7 +9,8 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 use std::time::Duration;
 
-use nix::sys::socket::{Backlog, listen};
+use nemesis_policy::ConnectionFault;
+use nix::sys::socket::{Backlog, listen, setsockopt, sockopt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -139,23 +140,38 @@ impl Proxies {
     }
 
     /// Forwards the bytes between a program and the server that it connected to.
-    async fn join(self: Rc<Self>, way: Route, client: TcpStream) {
+    async fn join(self: Rc<Self>, way: Route, mut client: TcpStream) {
         let waiting = self.waiting.borrow_mut().get_mut(&way).and_then(VecDeque::pop_front);
         let server = match waiting {
             Some(server) => Ok(server),
             None => self.connect(way).await,
         };
         // Otherwise the program finds its connection closed.
-        let Ok(server) = server else { return };
+        let Ok(mut server) = server else { return };
         // Nagle's algorithm would delay bytes without a fault.
         let _ = client.set_nodelay(true).and(server.set_nodelay(true));
-        let (from_client, to_client) = client.into_split();
-        let (from_server, to_server) = server.into_split();
+        let (from_client, to_client) = client.split();
+        let (from_server, to_server) = server.split();
         let (from, to, _) = way;
         let number = |from, to| self.plan.links.number(from, to);
-        tokio::join!(
+        let carried = tokio::try_join!(
             forwarder::carry(Rc::clone(&self), number(from, to), from_client, to_server),
             forwarder::carry(Rc::clone(&self), number(to, from), from_server, to_client),
         );
+        let Err(forwarder::Broken { link, how }) = carried else { return };
+        let [sender, receiver] = if link == number(from, to) { [client, server] } else { [server, client] };
+        reset(sender);
+        if how == ConnectionFault::Silence {
+            self.until(|| self.plan.links.link(link).breakage().is_none()).await;
+            // A program that only waits never learns of it.
+            let _ = receiver.peek(&mut [0]).await;
+        }
+        reset(receiver);
     }
+}
+
+fn reset(connection: TcpStream) {
+    // If this fails, the connection is closed in the orderly way.
+    let _ = setsockopt(&connection, sockopt::Linger, &libc::linger { l_onoff: 1, l_linger: 0 });
+    drop(connection);
 }

@@ -1,0 +1,79 @@
+//! The load of a run with an outage. It has its full rate when something has just changed, and thins out from then on. So an hour has
+//! hardly more operations than a minute, and the system is also idle for long periods.
+
+use std::io;
+use std::time::Duration;
+
+use super::Interpreter;
+use crate::config::test::Test;
+
+/// The time until the next operation is the time since the last change, divided by this.
+const DIVISOR_WHILE_SERVED: u32 = 6;
+
+/// An operation that times out may cost the start of a client program.
+const DIVISOR_WHILE_FAILING: u32 = 2;
+
+/// The longest backoff of TCP, and the default of gRPC.
+const BACKOFF_MAX: Duration = Duration::from_mins(2);
+
+#[derive(Debug)]
+pub(super) struct SparseLoad {
+    gap_min: Duration,
+    active_faults: usize,
+    /// When a fault began or ended last.
+    changed: Duration,
+    /// The first of the operations that have failed since the last success.
+    failing_since: Option<Duration>,
+    last_invoked: Duration,
+}
+
+impl SparseLoad {
+    pub(super) fn if_needed(test: &Test) -> Option<Self> {
+        test.has_outage().then(|| Self {
+            gap_min: Duration::try_from_secs_f64(1.0 / test.rate.get())
+                .unwrap_or(test.time_limit)
+                .min(test.time_limit),
+            active_faults: 0,
+            changed: Duration::ZERO,
+            failing_since: None,
+            last_invoked: Duration::ZERO,
+        })
+    }
+
+    /// When the next operation may begin.
+    pub(super) fn due(&mut self, now: Duration, active_faults: usize) -> Duration {
+        if self.active_faults != active_faults {
+            self.active_faults = active_faults;
+            self.changed = now;
+        }
+        let gap = match self.failing_since {
+            Some(since) => self.last_invoked.saturating_sub(self.changed.max(since)) / DIVISOR_WHILE_FAILING,
+            None => self.last_invoked.saturating_sub(self.changed) / DIVISOR_WHILE_SERVED,
+        };
+        self.last_invoked + gap.max(self.gap_min)
+    }
+
+    pub(super) const fn note_invocation(&mut self, now: Duration) {
+        self.last_invoked = now;
+    }
+
+    pub(super) const fn note_success(&mut self) {
+        self.failing_since = None;
+    }
+
+    pub(super) fn note_failure(&mut self) {
+        self.failing_since.get_or_insert(self.last_invoked);
+    }
+}
+
+impl Interpreter<'_> {
+    /// A correct program that doubles its backoff may need as long to reconnect as the outage has lasted.
+    pub(super) fn await_backoff(&mut self) -> io::Result<()> {
+        let reconnected = self.faults.so_far().iter().map(|fault| {
+            let length = Duration::from_nanos(fault.end_ns.saturating_sub(fault.begin_ns));
+            Duration::from_nanos(fault.end_ns) + length.min(BACKOFF_MAX)
+        });
+        self.sleep(reconnected.max().unwrap_or_default().saturating_sub(self.now()));
+        self.poll_commands()
+    }
+}

@@ -1,0 +1,42 @@
+//! Client programs that have not recovered while others were served.
+//!
+//! A client program needs no timeout of its own, so one that waits on a dead connection gets only a note. So does one in a run with
+//! several faults, any of which may have kept it from recovering.
+
+use contract::client::hung_process;
+use histories::history::Ending;
+use nemesis_policy::FaultFamily;
+use record::results::{Cause, Results};
+use report::wording::Violation;
+
+use super::{Check, Facts};
+use crate::config::test::WorldKind;
+
+pub(super) fn check(
+    Facts { test, history, observations }: Facts<'_>,
+    results: &mut Results,
+) -> Option<Check> {
+    let (process, noticed) = history.operations().iter().find_map(|operation| {
+        let Ending::Fail { error, .. } = operation.ending else { return None };
+        Some((hung_process(error)?, operation.call))
+    })?;
+    let operation = history.operations().iter().rfind(|operation| operation.process == process)?;
+    let violation = Violation::HungClient { operation, noticed };
+    let faults = Vec::from_iter(
+        observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()),
+    );
+    let keeps_connections_usable = match faults[..] {
+        // Real TCP backs off during a partition.
+        [only] if only.belongs_to(FaultFamily::Partition) => test.world == WorldKind::Sim,
+        [only] => only.belongs_to(FaultFamily::Kill) || only.belongs_to(FaultFamily::Pause),
+        _ => false,
+    };
+    if !keeps_connections_usable {
+        results.notes.push(violation.to_string());
+        return None;
+    }
+    Some(Check::found(
+        Cause::Unavailable,
+        [violation.anomaly(Some(std::time::Duration::from_nanos(noticed.0)))],
+    ))
+}

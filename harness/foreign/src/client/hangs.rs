@@ -1,0 +1,72 @@
+//! Notices a client program that does not answer although other programs are served by its node.
+//!
+//! A program that exceeds the timeout is replaced, which would hide a library that never recovers. So the first such program of each node
+//! is kept alive and watched.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use contract::Object;
+use histories::{Function, Invocation, Process};
+use replication::NodeId;
+use tokio::time::Instant;
+
+#[derive(Debug, Default)]
+pub(super) struct Hangs {
+    watched: BTreeMap<NodeId, Watched>,
+    /// The process of a hung program, until that is reported.
+    unreported: Option<Process>,
+    has_found_one: bool,
+}
+
+#[derive(Debug)]
+struct Watched {
+    invocation: Invocation,
+    /// Since when other programs have been served without a failure.
+    others_served_since: Option<Instant>,
+}
+
+impl Hangs {
+    /// Notes that `invocation` has timed out. Returns whether its program is watched.
+    pub(super) fn watch(&mut self, node: NodeId, invocation: &Invocation) -> bool {
+        let may_block = matches!(invocation.f, Function::Acquire | Function::Dequeue);
+        if may_block || self.has_found_one || self.watched.contains_key(&node) {
+            return false;
+        }
+        self.watched.insert(node, Watched { invocation: invocation.clone(), others_served_since: None });
+        true
+    }
+
+    /// The watched program of `node` has answered or ended.
+    pub(super) fn forget(&mut self, node: NodeId) {
+        self.watched.remove(&node);
+    }
+
+    pub(super) fn note_failure(&mut self, node: NodeId) {
+        self.watched.entry(node).and_modify(|watched| watched.others_served_since = None);
+    }
+
+    /// A program is hung once operations like its own have been `served` for the time `recovery`.
+    pub(super) fn note_success(
+        &mut self,
+        node: NodeId,
+        served: &Invocation,
+        object: Object,
+        recovery: Duration,
+    ) {
+        let Some(Watched { invocation, others_served_since }) = self.watched.get_mut(&node) else { return };
+        // The key of a custom operation is its name.
+        if served.f != invocation.f || (object == Object::Own && served.key != invocation.key) {
+            return;
+        }
+        let served_for = others_served_since.get_or_insert_with(Instant::now).elapsed();
+        if recovery <= served_for && !self.has_found_one {
+            self.has_found_one = true;
+            self.unreported = Some(invocation.process);
+        }
+    }
+
+    pub(super) const fn take_unreported(&mut self) -> Option<Process> {
+        self.unreported.take()
+    }
+}

@@ -1,0 +1,80 @@
+//! The rules in which ext4, XFS and btrfs differ.
+
+mod real;
+mod script;
+
+use disks::{DiskModel, FileSystem, LinuxFileSystem, Loss};
+
+use self::script::{files_of, on_volume};
+
+const UNCHANGED: &str = "a=1 d/f=1 log=1";
+
+/// Two files are replaced one after the other, and their directory is never synced.
+const TWO_REPLACEMENTS: &str = "append t 2; fsync t; mv t a; append u 2; fsync u; mv u log";
+
+const BELOW_RENAMED_DIRECTORY: &str = "mv d n; fsync n/s";
+const MOVE: &str = "mv d/f e/f; fsync e";
+
+/// Each script with what it leaves on ext4, XFS and btrfs if only the syncs write anything. [`real`] measures that.
+const CASES: [(&str, [&str; 3]); 12] = [
+    (TWO_REPLACEMENTS, ["a=2 d/f=1 log=1 u=2"; 3]),
+    ("append t 2; fsync t; mv t a; append log 2; fdatasync log", ["a=2 d/f=1 log=12"; 3]),
+    (
+        "append t 2; fsync t; mv t a; overwrite log 2; fdatasync log",
+        ["a=1 d/f=1 log=2 t=2", "a=1 d/f=1 log=2 t=2", "a=2 d/f=1 log=2"],
+    ),
+    (
+        "append t 2; fsync t; mv t a; overwrite a 3; fdatasync a",
+        ["a=1 d/f=1 log=1 t=3", "a=3 d/f=1 log=1", "a=3 d/f=1 log=1"],
+    ),
+    ("rm a; append log 2; fsync log", ["d/f=1 log=12", "d/f=1 log=12", "a=1 d/f=1 log=12"]),
+    ("rm a; fsync log", [UNCHANGED; 3]),
+    ("rm a; fsync e", ["d/f=1 log=1", UNCHANGED, UNCHANGED]),
+    ("rm a; mv log b; fsync b", ["b=1 d/f=1"; 3]),
+    (BELOW_RENAMED_DIRECTORY, ["a=1 log=1 n/f=1", UNCHANGED, UNCHANGED]),
+    ("mv d n; append n/f 2; fsync n/f", ["a=1 log=1 n/f=12", "a=1 log=1 n/f=12", "a=1 d/f=12 log=1"]),
+    (
+        "mv d n; append n/g 2; fsync n/g",
+        ["a=1 log=1 n/f=1 n/g=2", "a=1 log=1 n/f=1 n/g=2", "a=1 d/f=1 d/g=2 log=1"],
+    ),
+    (MOVE, ["a=1 e/f=1 log=1", "a=1 e/f=1 log=1", "a=1 d/f=1 e/f=1 log=1"]),
+];
+
+fn after(script: &str, model: DiskModel, loss: Loss) -> String {
+    let mut volume = on_volume(script).unwrap();
+    volume.model = model;
+    volume.apply_loss(loss);
+    files_of(&volume)
+}
+
+fn worst(script: &str, model: DiskModel) -> String {
+    after(script, model, Loss::Whole)
+}
+
+#[test]
+fn each_file_system_keeps_what_its_syncs_persist() {
+    for (script, expected) in CASES {
+        assert_eq!(
+            LinuxFileSystem::ALL.map(|file_system| worst(script, DiskModel::Of(file_system.into()))),
+            expected,
+            "{script}"
+        );
+    }
+}
+
+#[test]
+fn only_posix_lets_the_second_of_two_synced_replacements_overtake_the_first() {
+    let overtakes = |file_system| {
+        (0..300).any(|seed| {
+            after(TWO_REPLACEMENTS, DiskModel::Of(file_system), Loss::Torn { seed }) == "a=1 d/f=1 log=2 t=2"
+        })
+    };
+    assert_eq!([FileSystem::Posix, FileSystem::Linux].map(overtakes), [true, false]);
+}
+
+#[test]
+fn recorded_cases_keep_their_model() {
+    assert_eq!(worst(BELOW_RENAMED_DIRECTORY, DiskModel::Original), "a=1 log=1 n/f=1");
+    assert_eq!(worst(MOVE, DiskModel::Original), "a=1 e/f=1 log=1");
+    assert_eq!(worst(TWO_REPLACEMENTS, DiskModel::Original), "a=1 d/f=1 log=1 t=2 u=2");
+}

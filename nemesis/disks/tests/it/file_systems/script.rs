@@ -1,0 +1,117 @@
+//! File operations as text, which both a volume and a real directory can perform.
+
+use std::ffi::OsStr;
+use std::fs::{self, File};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+use std::time::SystemTime;
+
+use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, Volume};
+use nix::errno::Errno;
+
+const NOW: SystemTime = SystemTime::UNIX_EPOCH;
+
+/// What is durable before each script.
+pub(super) const SETUP: &str = "mkdir d; mkdir d/s; mkdir e; append a 1; append log 1; append d/f 1";
+
+/// The volume after [`SETUP`] and `script`. `None` if a step is impossible.
+pub(super) fn on_volume(script: &str) -> Option<Volume> {
+    let mut volume = Volume::new(attributes(), 1 << 30);
+    steps(SETUP).try_for_each(|step| perform(&mut volume, &step)).unwrap();
+    volume.sync_all();
+    steps(script).try_for_each(|step| perform(&mut volume, &step)).ok()?;
+    Some(volume)
+}
+
+pub(super) fn in_directory(root: &Path, script: &str) {
+    for step in steps(script) {
+        let path = root.join(step[1]);
+        let write = |options: &mut fs::OpenOptions| options.open(&path)?.write_all_at(&page(step[2]), 0);
+        let result = match step[0] {
+            "append" => write(File::options().create(true).append(true)),
+            "overwrite" => write(File::options().write(true)),
+            "fsync" => File::open(path).and_then(|file| file.sync_all()),
+            "fdatasync" => File::open(path).and_then(|file| file.sync_data()),
+            "mkdir" => fs::create_dir(path),
+            "mv" => fs::rename(path, root.join(step[2])),
+            "rm" => fs::remove_file(path),
+            other => panic!("{other} is no step"),
+        };
+        result.unwrap();
+    }
+}
+
+/// Each file with a character for each of its pages: `a=1 log=12`. A page of zeros is `_`.
+pub(super) fn files_of(volume: &Volume) -> String {
+    let mut files = Vec::new();
+    let mut open = vec![(String::new(), ROOT)];
+    while let Some((path, file)) = open.pop() {
+        match volume.entries(file) {
+            Ok(entries) => open
+                .extend(entries.into_iter().map(|(name, file)| (format!("{path}/{}", name.display()), file))),
+            Err(_) => files.push(describe(&path[1..], &volume.read(file, 0, 1 << 20).unwrap())),
+        }
+    }
+    files.sort();
+    files.join(" ")
+}
+
+/// The same for a real directory.
+pub(super) fn files_in(root: &Path) -> String {
+    let mut files = Vec::new();
+    let mut open = vec![root.to_owned()];
+    while let Some(path) = open.pop() {
+        match fs::read_dir(&path) {
+            Ok(entries) => open.extend(entries.map(|entry| entry.unwrap().path())),
+            Err(_) => files.push(describe(
+                path.strip_prefix(root).unwrap().to_str().unwrap(),
+                &fs::read(&path).unwrap(),
+            )),
+        }
+    }
+    files.sort();
+    files.join(" ")
+}
+
+fn describe(path: &str, bytes: &[u8]) -> String {
+    let pages = String::from_iter(bytes.iter().step_by(PAGE_BYTES).map(|byte| char::from(*byte)));
+    format!("{path}={}", pages.replace('\0', "_"))
+}
+
+fn steps(script: &str) -> impl Iterator<Item = Vec<&str>> {
+    script.split("; ").map(|step| step.split(' ').collect())
+}
+
+fn perform(volume: &mut Volume, step: &[&str]) -> Result<(), Errno> {
+    let target = entry(volume, step[1])?;
+    match step[0] {
+        "append" => {
+            let file = volume.find(target).or_else(|_| volume.make(target, NewFile::File, attributes()))?;
+            volume.write(file, volume.length(file)?, &page(step[2]), NOW)
+        }
+        "overwrite" => volume.write(volume.find(target)?, 0, &page(step[2]), NOW),
+        "fsync" => volume.sync(find(volume, step[1])?, Sync::Everything),
+        "fdatasync" => volume.sync(find(volume, step[1])?, Sync::Data),
+        "mkdir" => volume.make(target, NewFile::Directory, attributes()).map(drop),
+        "mv" => volume.rename(target, entry(volume, step[2])?, RenameMode::Replace),
+        "rm" => volume.unlink(target),
+        other => panic!("{other} is no step"),
+    }
+}
+
+fn find(volume: &Volume, path: &str) -> Result<FileId, Errno> {
+    if path == "." { Ok(ROOT) } else { volume.find(entry(volume, path)?) }
+}
+
+fn entry<'a>(volume: &Volume, path: &'a str) -> Result<DirEntry<'a>, Errno> {
+    let (directory, name) = path.rsplit_once('/').unwrap_or((".", path));
+    Ok(DirEntry { directory: find(volume, directory)?, name: OsStr::new(name) })
+}
+
+fn page(character: &str) -> Vec<u8> {
+    character.repeat(PAGE_BYTES).into_bytes()
+}
+
+fn attributes() -> Attributes {
+    Attributes::new(0o755, Owner { user: 1, group: 1 }, NOW)
+}
