@@ -50,6 +50,8 @@ pub struct TestCommands {
     listed: BTreeMap<NodeId, Vec<Placed>>,
     /// The end of the quiet periods that programs have asked for before the load.
     quiet_until: Duration,
+    /// When an outage was last seen active. No test is expected to retry for as long as an outage lasts.
+    outage_until: Option<Moment>,
     log: CommandLog,
     news: News,
 }
@@ -174,6 +176,11 @@ impl TestCommands {
         self.ready = ready;
     }
 
+    /// The commands that have begun so far are inconclusive if they fail.
+    pub(crate) fn note_outage(&mut self, world: &dyn World) {
+        self.outage_until = Some(now(world));
+    }
+
     /// What has happened since the last call.
     pub(crate) fn take_news(&mut self) -> News {
         std::mem::take(&mut self.news)
@@ -282,6 +289,7 @@ impl TestCommands {
             finished: BTreeSet::new(),
             listed: BTreeMap::new(),
             quiet_until: Duration::ZERO,
+            outage_until: None,
             log: CommandLog::default(),
             news: News::default(),
         }
@@ -386,7 +394,11 @@ impl TestCommands {
             self.running.extract_if(.., |id, it| has_ended(*id, it.placed.node))
         {
             let Placed { command, node } = placed;
-            let run = CommandRun { command, node, begin, end, outcome: outcome.clone() };
+            let outcome = match outcome {
+                CommandEnd::Failed(_) if Some(begin) <= self.outage_until => CommandEnd::Inconclusive,
+                other => other.clone(),
+            };
+            let run = CommandRun { command, node, begin, end, outcome };
             self.news.ended.push(run.clone());
             self.log.runs.push(run);
         }

@@ -72,10 +72,20 @@ def periodic():
         ask("done")
 
 
+def smoke():
+    """A test that retries only once."""
+    try:
+        ask("done")
+    except (OSError, ValueError):
+        time.sleep(2)
+        ask("done")
+
+
 def store():
+    is_locked = "stale-lock" in bugs and os.path.exists("log")
     open("log", "a").close()
     socketserver.ThreadingTCPServer.allow_reuse_address = True
-    socketserver.ThreadingTCPServer(("", 8000), Store).serve_forever()
+    socketserver.ThreadingTCPServer(("", 8000), socketserver.BaseRequestHandler if is_locked else Store).serve_forever()
 
 
-{"store": store, "client": client, "worker": worker, "periodic": periodic}[role]()
+{"store": store, "client": client, "worker": worker, "periodic": periodic, "smoke": smoke}[role]()

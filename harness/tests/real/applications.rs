@@ -11,6 +11,7 @@ pub(crate) const TESTS: &[Test] =
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("simulated_connections_break_in_each_way", || each_breakage("sim", "")),
     Test::short("a_client_program_that_hangs_after_a_long_outage_is_reported", hung_client),
+    Test::long("a_test_command_is_blamed_only_after_an_outage", test_command),
     Test::long("an_outage_is_aimed_at_a_timer", timer),
     Test::short("a_caller_is_killed_between_its_two_commits", caller),
     Test::long("a_power_loss_is_one_of_linux_unless_the_user_asks_for_posix", file_systems),
@@ -63,6 +64,18 @@ fn hung_client() {
     assert!(results["ops"]["ok"].as_u64() < Some(100), "{results:#}");
 }
 
+fn test_command() {
+    let check = |store: &str| {
+        let workdir = application("", "");
+        workdir.write("kv.toml", format!(
+            "main = 'store'\n[services.store]\nrun = 'exec python3 -S application.py store {store}'\nready = {{ tcp = '{{ip}}:8000' }}\n\
+             [services.tests]\nfaults = false\nrun = 'exec sleep 9999'\ntests.smoke = 'exec python3 -S application.py smoke'"));
+        workdir.run("-s kv.toml --world sim --nemesis outage --time-limit 105s --rate 1 --seed 0")
+    };
+    check("").exits(0);
+    check("stale-lock").exits(1).says(&["`smoke` exited with 1"]);
+}
+
 fn timer() {
     let workdir = application("", &(worker("periodic") + "faults = false"));
     let is_aimed = |seed: u64| {
@@ -88,7 +101,7 @@ fn caller() {
 fn file_systems() {
     let workdir = built(&[]);
     // With this seed, the power loss keeps only what it has to.
-    workdir.write("power.toml", "fault = [{ from = '1.5s', until = '1.6s', fault = 'power', seed = 1 }]");
+    workdir.write("power.toml", "fault = [{ from = '1.5s', until = '1.6s', fault = 'power', seed = 5 }]");
     let check = |before: &str, option: &str| {
         let steps = format!("touch old; sleep 1; {before} mv old new; echo >marker; sync marker");
         describe(

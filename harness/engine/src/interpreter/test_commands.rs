@@ -21,6 +21,9 @@ impl Interpreter<'_> {
     pub(super) fn poll_commands(&mut self) -> io::Result<()> {
         let now = self.now();
         let Some(commands) = &mut self.commands else { return Ok(()) };
+        if self.sparse_commands.is_some() && 0 < self.faults.active_count() {
+            commands.note_outage(self.context.world);
+        }
         commands.poll(self.context.world);
         let News { ended, quiet_periods, has_failed_assertion } = commands.take_news();
         for (node, length) in quiet_periods {
