@@ -85,6 +85,8 @@ pub(crate) struct File {
     renamed: Option<Renamed>,
     /// The last transaction in which btrfs would have copied it to its tree log.
     logged_in: Option<u64>,
+    /// The number of the last operation on its contents or attributes.
+    last_change: u64,
     /// Counts current and durable entries, and pending changes. At zero, the file is removed once it is closed.
     references: u64,
 }
@@ -573,7 +575,7 @@ impl Volume {
 
     /// Notes that the contents or attributes of a file are about to change. Returns the number of the operation.
     fn begin_change(&mut self, file: FileId) -> Result<u64, Errno> {
-        self.file(file)?;
+        self.file_mut(file)?.last_change = self.op_count + 1;
         self.unsynced_files.insert(file);
         self.op_count += 1;
         Ok(self.op_count)
@@ -729,6 +731,7 @@ impl File {
             parent: None,
             renamed: None,
             logged_in: None,
+            last_change: 0,
             references: 0,
         }
     }

@@ -29,7 +29,22 @@ pub(super) enum Dirty {
     Nothing,
     /// Pages that exist on the disk already.
     Data,
+    /// The times or other attributes, which the operation with this number has put into the journal.
+    Attributes {
+        changed_by: u64,
+    },
     Inode,
+}
+
+impl Dirty {
+    /// Whether a journal has to commit, if it has `persisted` the operations up to this number.
+    const fn needs_commit(self, persisted: u64) -> bool {
+        match self {
+            Self::Nothing | Self::Data => false,
+            Self::Attributes { changed_by } => persisted < changed_by,
+            Self::Inode => true,
+        }
+    }
 }
 
 impl Journals {
@@ -72,10 +87,11 @@ impl Volume {
             change.files.contains(&id) || change.slots.iter().any(|slot| slot.directory == id)
         };
         let last_own = self.pending.iter().rfind(|change| is_own(change)).map(|change| change.number);
-        if dirty == Dirty::Inode || self.directory(id).is_ok() || self.is_new(id) {
+        if dirty.needs_commit(self.journals.ext4) || self.directory(id).is_ok() || self.is_new(id) {
             self.journals.ext4 = self.op_count;
         }
-        if dirty == Dirty::Inode || last_own.is_some_and(|number| self.journals.xfs < number) {
+        if dirty.needs_commit(self.journals.xfs) || last_own.is_some_and(|number| self.journals.xfs < number)
+        {
             self.journals.xfs = self.op_count;
         }
         if dirty != Dirty::Nothing || last_own.is_some() {
@@ -91,7 +107,7 @@ impl Volume {
             self.pending.iter().filter(|change| change.files.contains(&id)).flat_map(|change| &change.slots);
         let mut old_parents =
             BTreeSet::from_iter(own_slots.filter(|slot| slot.file.is_none()).map(|slot| slot.directory));
-        if self.is_new(id) {
+        if self.is_new(id) || self.directory(id).is_ok() {
             old_parents.clear();
         }
         for change in &self.pending {

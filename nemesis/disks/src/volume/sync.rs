@@ -67,7 +67,8 @@ impl Volume {
             Body::Directory(_) | Body::Link(_) | Body::Special { .. } => true,
         };
         let dirty = match &file.body {
-            Body::File(_) if is_inode_changed => Dirty::Inode,
+            Body::File(contents) if contents.needs_metadata(&WHOLE_FILE) => Dirty::Inode,
+            Body::File(_) if is_inode_changed => Dirty::Attributes { changed_by: file.last_change },
             Body::File(contents) if contents.is_unsynced() => Dirty::Data,
             Body::File(_) | Body::Directory(_) | Body::Link(_) | Body::Special { .. } => Dirty::Nothing,
         };

@@ -16,7 +16,9 @@ const BELOW_RENAMED_DIRECTORY: &str = "mv d n; fsync n/s";
 const MOVE: &str = "mv d/f e/f; fsync e";
 
 /// Each script with what it leaves on ext4, XFS and btrfs if only the syncs write anything. [`real`] measures that.
-const CASES: [(&str, [&str; 3]); 12] = [
+const CASES: [(&str, [&str; 3]); 14] = [
+    ("overwrite log 2; mv a b; fsync .; rm d/f; fsync log", ["b=1 d/f=1 log=2"; 3]),
+    ("rm log; mv d n; fsync n", ["a=1 n/f=1", "a=1 n/f=1", "a=1 log=1 n/f=1"]),
     (TWO_REPLACEMENTS, ["a=2 d/f=1 log=1 u=2"; 3]),
     ("append t 2; fsync t; mv t a; append log 2; fdatasync log", ["a=2 d/f=1 log=12"; 3]),
     (
@@ -41,8 +43,7 @@ const CASES: [(&str, [&str; 3]); 12] = [
 ];
 
 fn after(script: &str, model: DiskModel, loss: Loss) -> String {
-    let mut volume = on_volume(script).unwrap();
-    volume.model = model;
+    let mut volume = on_volume(script, model).unwrap();
     volume.apply_loss(loss);
     files_of(&volume)
 }

@@ -80,7 +80,11 @@ impl Unsynced {
             .filter(|(operation, fate)| is_journaled(file_system, operation) && *fate != Fate::Lost);
         let newest = arrived.map(|(operation, _)| operation.number).max().unwrap_or(0);
         let mut nearest = Vec::new();
-        for journal_end in [newest, 0] {
+        // The length of a file that has replaced another may be that of a later write, and then needs all of the journal.
+        for journal_end in [newest, 0, u64::MAX] {
+            if journal_end == u64::MAX && !nearest.is_empty() {
+                break;
+            }
             let is_durable = |number| number <= journal_end || persisted.contains(&number);
             let ordered = self.with_journal_in_order(file_system, choice, is_durable);
             for page_fate in [Fate::Lost, Fate::Kept] {

@@ -75,7 +75,7 @@ fn random_script(rng: &mut fastrand::Rng) -> String {
             8 => format!("rm {file}"),
             _ => rng.choice(["mv d n", "mkdir n"]).unwrap().to_owned(),
         });
-        if on_volume(&steps.join("; ")).is_none() {
+        if on_volume(&steps.join("; "), DiskModel::Original).is_none() {
             steps.pop();
         }
     }
@@ -84,7 +84,7 @@ fn random_script(rng: &mut fastrand::Rng) -> String {
 
 /// All states without a torn page that the model allows.
 fn possible(script: &str, file_system: LinuxFileSystem) -> BTreeSet<String> {
-    let unsynced = on_volume(script).unwrap().unsynced();
+    let unsynced = on_volume(script, DiskModel::Of(file_system.into())).unwrap().unsynced();
     let mut choices = BTreeSet::from([unsynced.all_lost()]);
     for index in 0..unsynced.operations().len() {
         for mut choice in choices.clone() {

@@ -15,8 +15,9 @@ const NOW: SystemTime = SystemTime::UNIX_EPOCH;
 pub(super) const SETUP: &str = "mkdir d; mkdir d/s; mkdir e; append a 1; append log 1; append d/f 1";
 
 /// The volume after [`SETUP`] and `script`. `None` if a step is impossible.
-pub(super) fn on_volume(script: &str) -> Option<Volume> {
+pub(super) fn on_volume(script: &str, model: disks::DiskModel) -> Option<Volume> {
     let mut volume = Volume::new(attributes(), 1 << 30);
+    volume.model = model;
     steps(SETUP).try_for_each(|step| perform(&mut volume, &step)).unwrap();
     volume.sync_all();
     steps(script).try_for_each(|step| perform(&mut volume, &step)).ok()?;
