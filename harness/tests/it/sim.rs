@@ -104,7 +104,8 @@ fn a_fault_that_stops_all_replicas_is_judged_by_what_succeeds_after_it() {
 fn broken_connections_tell_whether_a_request_is_executed_once() {
     let verdict = |name: &str, flaw: Option<&str>, seed: u64| {
         let test = Test { flaw: flaw.map(str::to_owned), ..test(&system(name), Workload::Append, seed) };
-        judged(&template(test, "connection").case(seed, 0).unwrap()).verdict
+        let template = CaseTemplate { nemeses: "connection".parse().unwrap(), ..template(test, "none") };
+        judged(&template.case(seed, 0).unwrap()).verdict
     };
     for seed in skipped::seeds(0..5) {
         for name in ["pb", "vr", "paxos", "rsm"] {

@@ -30,7 +30,7 @@ pub(crate) const TESTS: &[Test] = &[
             let original = workdir.latest();
             let schedule = workdir.read("store/latest/schedule.toml");
             // Whether a client asks the old leader in time is left to chance, so the verdict may differ.
-            workdir.call("replay latest");
+            workdir.call("replay latest --recorded");
             assert!(workdir.latest() != original && workdir.read("store/latest/schedule.toml") == schedule);
             // The fault is skipped if no leader is elected in time.
             let fault = &results(&workdir.latest())["faults"][0];
