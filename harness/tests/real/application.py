@@ -8,6 +8,7 @@ import sys
 import time
 
 role, *bugs = sys.argv[1:]
+started = time.monotonic()
 
 
 class Store(socketserver.StreamRequestHandler):
@@ -24,6 +25,8 @@ class Store(socketserver.StreamRequestHandler):
                     os.fsync(log.fileno())
             with open("log") as log:
                 values = [entry.split()[1] for entry in log if entry.split()[0] == key]
+            if "late" in bugs and time.monotonic() - started < 60:
+                values = []
             self.wfile.write(json.dumps(values).encode() + b"\n")
 
 

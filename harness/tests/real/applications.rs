@@ -12,6 +12,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::short("simulated_connections_break_in_each_way", || each_breakage("sim", "")),
     Test::short("a_client_program_that_hangs_after_a_long_outage_is_reported", hung_client),
     Test::long("a_test_command_is_blamed_only_after_an_outage", test_command),
+    Test::long("an_eventually_consistent_application_may_take_a_minute", redelivery),
     Test::long("an_outage_is_aimed_at_a_timer", timer),
     Test::short("a_caller_is_killed_between_its_two_commits", caller),
     Test::long("a_power_loss_is_one_of_linux_unless_the_user_asks_for_posix", file_systems),
@@ -74,6 +75,12 @@ fn test_command() {
     };
     check("").exits(0);
     check("stale-lock").exits(1).says(&["`smoke` exited with 1"]);
+}
+
+fn redelivery() {
+    let workdir = application("", &worker("periodic"));
+    workdir.write("kv.toml", workdir.read("kv.toml").replace("py store", "py store late"));
+    run(&workdir, "--world sim --consistency eventual --nemesis none --time-limit 2s --seed 1").exits(0);
 }
 
 fn timer() {

@@ -51,6 +51,11 @@ pub enum StopScope {
 }
 
 impl Layout {
+    /// Whether the system has other nodes than the peers under test, as an application with its database does.
+    pub fn has_several_services(&self) -> bool {
+        !self.roles.is_empty() || !self.excluded.is_empty()
+    }
+
     /// Whether all nodes are alike.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

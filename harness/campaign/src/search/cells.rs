@@ -216,8 +216,7 @@ impl Request<'_> {
     }
 
     fn has_services(&self) -> bool {
-        let layout = self.system.roster(self.system.claims().servers_default).layout;
-        !layout.roles.is_empty() || !layout.excluded.is_empty()
+        self.system.roster(self.system.claims().servers_default).layout.has_several_services()
     }
 
     /// The usual number of nodes comes first. Only a group that needs a majority is sure to be meant for others.

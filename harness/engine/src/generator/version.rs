@@ -72,6 +72,10 @@ impl GeneratorVersion {
         Self::AWAITS_OUTCOMES <= self
     }
 
+    pub(crate) fn awaits_redelivery(self) -> bool {
+        Self::LINUX_LOSSES <= self
+    }
+
     pub(crate) fn watches_hung_clients(self) -> bool {
         Self::LINUX_LOSSES <= self
     }

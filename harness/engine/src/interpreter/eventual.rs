@@ -17,6 +17,9 @@ use crate::workload::Recovered;
 /// The pause before the first repetition. Each further pause is twice as long.
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 
+/// Job queues take about a minute to hand the job of a dead worker to another one. A simulation can afford to wait for that.
+const APPLICATION_TIMEOUT_MIN: Duration = Duration::from_mins(2);
+
 /// The history so far. The interpreter cannot read its journal back.
 #[derive(Debug)]
 pub(super) struct Events(pub(super) Vec<Event>);
@@ -55,22 +58,33 @@ impl Events {
     }
 }
 
+fn convergence_timeout(test: &Test) -> Duration {
+    let is_simulated_application =
+        test.execution().has_snapshots() && test.roster().layout.has_several_services();
+    if is_simulated_application && test.generator.awaits_redelivery() {
+        test.recovery.max(APPLICATION_TIMEOUT_MIN)
+    } else {
+        test.recovery
+    }
+}
+
 impl Interpreter<'_> {
-    /// Does all `reads`. In an eventually consistent system, repeats them while a write is missing, at most for the recovery time.
+    /// Does all `reads`. In an eventually consistent system, repeats them while a write is missing.
     pub(super) fn read_until_consistent(&mut self, reads: &Reads) -> io::Result<FinalReads> {
         let begin = self.now();
+        let timeout = convergence_timeout(self.test);
         let mut pause = FIRST_PAUSE;
         loop {
             let result = self.read_all(reads.clone())?;
             if !result.unread.is_empty() || !self.events.as_ref().is_some_and(Events::lack_writes) {
                 return Ok(result);
             }
-            if !self.should_retry(begin) {
+            if !self.should_retry_within(begin, timeout) {
                 // The reads after the final kill need not wait again.
                 self.events = None;
                 return Ok(result);
             }
-            self.sleep(pause.min(self.test.recovery.saturating_sub(self.since(begin))));
+            self.sleep(pause.min(timeout.saturating_sub(self.since(begin))));
             pause *= 2;
         }
     }

@@ -251,8 +251,11 @@ impl Interpreter<'_> {
     /// Whether a system that has been silent since `begin` gets more time. One that says that it can never answer again gets a share of the
     /// recovery time, because some bugs let it answer with an empty state.
     pub(super) fn should_retry(&mut self, begin: Duration) -> bool {
+        self.should_retry_within(begin, self.test.recovery)
+    }
+
+    pub(super) fn should_retry_within(&mut self, begin: Duration, bound: Duration) -> bool {
         let silence = self.since(begin);
-        let bound = self.test.recovery;
         silence < bound
             && (silence < bound / LOST_DATA_WAIT_DIVISOR || self.excuse().is_none())
             && !self.must_stop()
