@@ -101,6 +101,10 @@ fn caller() {
         run(&workdir, options).exits(0);
         assert!(workdir.read("store/latest/schedule.toml").contains("reply commit"));
         run(&workdir, "--nemesis kill-callers").exits(254).says(&["needs --world sim"]);
+        // The other worker stays up, and no operation fits between a kill and its restart.
+        let manifest = workdir.read("kv.toml").replace("main = 'store'", "main = 'worker'");
+        workdir.write("kv.toml", manifest.replace("alarms = ['ALARM']", "nodes = 2"));
+        run(&workdir, options).exits(0);
     }
 }
 

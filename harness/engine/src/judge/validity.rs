@@ -31,7 +31,12 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
         let load_ns = nanos(observations.load);
         let shown_until = |fault: &FaultRecord| {
             let is_done_by_operator = fault.verified && (fault.is_upgrade() || fault.action_name().is_some());
-            if is_done_by_operator || test.has_outage() || stops_system(fault, &test.system.roster) {
+            let restarts_at_once = fault.is_kill() && !fault.is_final() && fault.begin_ns == fault.end_ns;
+            if is_done_by_operator
+                || restarts_at_once
+                || test.has_outage()
+                || stops_system(fault, &test.system.roster)
+            {
                 fault.end_ns.max(load_ns)
             } else {
                 fault.end_ns
