@@ -178,6 +178,16 @@ fn a_slow_system_begins_without_restarts_and_is_told_which_budget_would_do() {
 }
 
 #[test]
+fn an_action_never_runs_without_the_crashes_that_the_user_has_named() {
+    for crash in ["kill", "power"] {
+        let plan = plan("actions.compact = 'true'", &format!("nemesis = 'action,{crash}'"));
+        let mut sets = plan.goals.cells.iter().map(|cell| &cell.faults);
+        assert!(sets.clone().any(|set| set.contains(FaultFamily::Action)));
+        assert!(!sets.any(|set| set.is_only(FaultFamily::Action)), "{crash}");
+    }
+}
+
+#[test]
 fn options_only_narrow_it() {
     let plan = plan("", "workload = 'set'\nnemesis = 'kill,power'\nnodes = 5\nrate = 7\nworld = 'sim'");
     assert_eq!(distinct(&plan, |cell| cell.settings.nemesis.clone()), "kill kill,power power");
