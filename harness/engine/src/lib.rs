@@ -17,8 +17,6 @@ pub mod future;
 pub mod generator;
 pub mod interpreter;
 pub mod judge;
-#[cfg(test)]
-mod mutations;
 pub mod runner;
 pub mod shrink;
 pub mod workload;

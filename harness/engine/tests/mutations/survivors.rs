@@ -5,7 +5,7 @@ use std::path::Path;
 use super::misbehavior::{Mutation, Scope};
 use super::wire::Protocol;
 
-const REFERENCE: &str = "../../docs/reference/coverage.md";
+const REFERENCE: &str = "../../docs/explanation/blind-spots.md";
 const HEADER: &str = "| workload | operation | lie | why the run stays valid |";
 
 /// The entries of the table that concern one protocol.

@@ -22,16 +22,16 @@ use tempfile::TempDir;
 use super::cluster::FaultyCluster;
 use super::misbehavior::Mutation;
 use super::wire::{Protocol, Spelling};
-use crate::config::test::{SystemUnderTest, WorldKind};
-use crate::interpreter::faults::FaultContext;
-use crate::judge::run_log::RunLog;
-use crate::judge::{Checking, Recorded, analyze};
-use crate::runner::artifacts::NodeArtifacts;
-use crate::runner::execute;
-use crate::runner::progress::NoProgress;
-use crate::workload::Workload;
-use crate::workload::custom::{CustomWorkload, Shipped};
-use crate::{Case, Test};
+use engine::config::test::{SystemUnderTest, WorldKind};
+use engine::interpreter::faults::FaultContext;
+use engine::judge::run_log::RunLog;
+use engine::judge::{Checking, Recorded, analyze};
+use engine::runner::artifacts::NodeArtifacts;
+use engine::runner::execute;
+use engine::runner::progress::NoProgress;
+use engine::workload::Workload;
+use engine::workload::custom::{CustomWorkload, Shipped};
+use engine::{Case, Test};
 
 const CLIENT: &str = "client = 'none'\noffers = ['read', 'write', 'cas', 'append', 'add', 'enqueue', 'dequeue', 'inc', \
                       'acquire', 'release', 'get', 'put', 'txn']";
