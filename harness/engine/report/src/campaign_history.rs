@@ -17,6 +17,7 @@ table.counts { width: auto; margin: 1rem 0 }
 .counts :is(th, td):not(:first-child) { text-align: right; font-variant-numeric: tabular-nums }
 pre { white-space: pre-wrap; overflow-wrap: anywhere } pre.proof { white-space: pre; overflow-x: auto }
 th { white-space: nowrap } td { overflow-wrap: anywhere } h2 { font-size: 1.15rem; margin-top: 2rem }
+h1 small { color: CanvasText; font-weight: normal; margin-left: .5rem }
 .valid { color: #2a8a3e } .invalid { color: #d33 } .unknown { color: #b80 }
 </style>
 ";

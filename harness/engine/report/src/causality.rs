@@ -77,7 +77,7 @@ pub fn faults(Jump { before, after }: Jump, results: &Results) -> Vec<String> {
     let mut lines = Vec::from_iter(results.injected().filter_map(describe));
     if results.injected().any(|fault| is_within(fault.begin())) {
         lines.push(
-            "A future begins no fault, so the bug may be earlier, and only show with this one.".to_owned(),
+            "Earlier futures lack this fault, so it may only expose damage that was done before.".to_owned(),
         );
     }
     lines

@@ -2,8 +2,11 @@
 
 mod abridged;
 mod sanitize;
+mod wrap;
 
 use std::io;
+use std::os::fd::AsFd;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use anstyle::{AnsiColor, Style};
 use histories::Anomaly;
@@ -13,6 +16,7 @@ use record::Story;
 use record::results::VerdictKind;
 use record::store::files;
 use serde::Serialize;
+use terminal_size::{Width, terminal_size_of};
 
 use self::sanitize::sanitize;
 
@@ -22,12 +26,32 @@ pub const REPORT_LINES_MAX: usize = 80;
 /// The most events that are listed by their numbers for one anomaly.
 const EVENTS_LISTED_MAX: usize = 12;
 
+static IS_STDOUT_RESERVED: AtomicBool = AtomicBool::new(false);
+
+/// From now on [`print()`] writes to standard error, so that standard output has nothing but a JSON document.
+pub fn reserve_stdout() {
+    IS_STDOUT_RESERVED.store(true, Ordering::Relaxed);
+}
+
 /// Prints `text` for people on standard output, without colours if it is not a terminal.
 ///
 /// # Errors
 /// When standard output cannot be written. A closed pipe is not an error.
 pub fn print(text: &str) -> io::Result<()> {
-    put_out(&mut anstream::stdout().lock(), &sanitize(text))
+    let text = sanitize(text);
+    if IS_STDOUT_RESERVED.load(Ordering::Relaxed) {
+        put_out(&mut anstream::stderr().lock(), &fitted(&text, io::stderr()))
+    } else {
+        put_out(&mut anstream::stdout().lock(), &fitted(&text, io::stdout()))
+    }
+}
+
+/// `text` with its long lines wrapped, if `stream` is a terminal.
+pub fn fitted(text: &str, stream: impl AsFd) -> String {
+    match terminal_size_of(stream) {
+        Some((Width(width), _)) => wrap::wrap(text, width.into()),
+        None => text.to_owned(),
+    }
 }
 
 /// Prints a document for a program, such as a script.

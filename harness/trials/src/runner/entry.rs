@@ -57,7 +57,8 @@ pub fn node(command: NodeCommand, registry: &Registry) -> u8 {
 
 /// Prints why the program ends with `code`, and returns the code.
 pub fn refuse(code: u8, sentence: &impl Display) -> u8 {
+    let line = format!("tribunal: {}", plain(&sentence.to_string()));
     // If standard error is closed, the exit code still shows the failure.
-    drop(writeln!(io::stderr(), "tribunal: {}", plain(&sentence.to_string())));
+    drop(writeln!(io::stderr(), "{}", report::terminal::fitted(&line, io::stderr())));
     code
 }
