@@ -129,7 +129,7 @@ mod tests {
             failure.record = Some(faults.into());
             failure.faults = faults
                 .split(',')
-                .map(|fault| Need { fault: fault.to_owned(), at: None, confirmed: false })
+                .map(|fault| Need { fault: fault.to_owned(), at: None, role: None, confirmed: false })
                 .collect();
             super::add(&mut buckets, Group::of(FailingRun { cell: 0, seed }, VerdictKind::Invalid, failure));
         }

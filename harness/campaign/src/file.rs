@@ -82,7 +82,7 @@ pub struct CampaignFile {
     real_runs: Option<usize>,
     /// Directory of recorded cases that must not fail again.
     pub regressions: Option<PathBuf>,
-    cells: Vec<CellEntry>,
+    pub cells: Vec<CellEntry>,
     canaries: Vec<Canary>,
     known: Vec<Known>,
     /// `None` if the campaign was given by options.
@@ -300,6 +300,21 @@ impl Default for CellEntry {
 }
 
 impl CellEntry {
+    /// The cell whose runs have these `settings`, apart from their seed.
+    pub fn of_run(settings: &Settings, runs: Option<u64>) -> Result<Self, toml::ser::Error> {
+        let mut options = Table::try_from(Settings { seed: None, ..settings.clone() })?;
+        options.retain(|option, _| !["system", "workload", "nemesis", "world"].contains(&option));
+        Ok(Self {
+            system: Names(vec![settings.system.to_string()]),
+            workload: Names(vec![settings.workload.clone()]),
+            nemesis: Names::parse(&settings.nemesis),
+            world: Some(settings.world),
+            runs,
+            options,
+            ..Self::default()
+        })
+    }
+
     /// All flaws of the systems, each searched for from this number of seeds.
     pub fn canaries(&self, starts: u64, registry: &Registry) -> Result<Vec<Canary>, SettingsError> {
         let canary = |flaw: FlawNote, start: u64| Canary {

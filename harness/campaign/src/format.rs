@@ -36,7 +36,7 @@ impl Format {
 }
 
 fn for_terminals(summary: &Summary) -> String {
-    let head = format!("\n{}  {}", banner(summary.verdict), summary.reasons.join(", "));
+    let head = format!("\n{}  {}", banner(summary.verdict), plain(&summary.reasons.join(", ")));
     let mut text = format!("{}\n", head.trim_end());
     for failure in summary.notable_failures() {
         text += &format!("\n{}\n  {}\n", plain(&failure.headline()), plain(&failure.reason));
@@ -61,7 +61,7 @@ fn for_terminals(summary: &Summary) -> String {
 fn in_markdown(summary: &Summary) -> String {
     let mut text = format!("## tribunal: {}\n\n", summary.verdict.name().to_uppercase());
     if !summary.reasons.is_empty() {
-        text += &format!("{}.\n\n", summary.reasons.join(", "));
+        text += &format!("{}.\n\n", markdown(&summary.reasons.join(", ")));
     }
     for failure in summary.notable_failures() {
         text += &format!("### {}\n\n{}\n\n", markdown(&failure.headline()), markdown(&failure.reason));

@@ -7,6 +7,7 @@ use std::time::Duration;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
+use record::aggregate::time_use::Activity;
 use record::finding::{self, Diagnosis, Retested};
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
@@ -115,6 +116,16 @@ pub(crate) struct Diagnosed {
 const RUNS_OF_A_JOB: u32 = 3;
 
 impl Job {
+    /// What the job does, once for each CPU that it occupies.
+    pub(crate) fn activities(&self) -> Vec<Activity> {
+        match self {
+            Self::Run { .. } | Self::Find(_) => vec![Activity::Runs],
+            Self::Keep { .. } => vec![Activity::Repetitions],
+            Self::Diagnose(options) => vec![Activity::Shrinking; options.cpus],
+            Self::Retest { .. } => vec![Activity::Retests],
+        }
+    }
+
     /// How long it takes at least if everything goes as planned, setting up and judging not counted. Simulated runs take less.
     pub(crate) fn planned(&self, setup: &Setup) -> Duration {
         match self {

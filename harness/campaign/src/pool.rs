@@ -10,6 +10,7 @@ use std::{io, thread};
 use processes::host::machine_time;
 use processes::pool::{Answered, Pool, Worker};
 use record::aggregate::outcome::Outcome;
+use record::aggregate::time_use::{Activity, TimeUse};
 use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
@@ -43,6 +44,11 @@ pub(crate) trait Scheduler {
         false
     }
 
+    /// Where the time of the workers is added up.
+    fn time_use(&mut self) -> Option<&mut TimeUse> {
+        None
+    }
+
     /// Called several times a second.
     fn tick(&mut self) -> io::Result<()>;
 }
@@ -58,6 +64,7 @@ pub(crate) enum End {
 /// A job that a worker does.
 struct Task<P> {
     purpose: P,
+    activities: Vec<Activity>,
     /// The number of ticks until it is ended. While the program itself is stopped, no tick counts.
     ticks_left: u128,
 }
@@ -77,6 +84,8 @@ pub(crate) fn run<S: Scheduler>(
     let mut idle = Vec::new();
     let mut tasks = Pool::EMPTY;
     let mut ticked = machine_time();
+    let mut accounted = ticked;
+    let cpus = workers.min(processors());
     loop {
         while tasks.len() < workers
             && let Some((purpose, job)) = scheduler.next()
@@ -84,13 +93,23 @@ pub(crate) fn run<S: Scheduler>(
             let mut worker = idle.pop().map_or_else(|| start_worker(setup), Ok)?;
             worker.give(&job);
             let ticks_left = job.planned(setup).saturating_add(DELAY_MAX).as_millis() / TICK.as_millis();
-            tasks.add(Task { purpose, ticks_left }, worker);
+            tasks.add(Task { purpose, activities: job.activities(), ticks_left }, worker);
         }
         if tasks.is_empty() {
             return Ok(End::Done);
         }
-        if let Some(answered) = tasks.wait(TICK)? {
-            let (purpose, answer) = finish(answered, &mut idle);
+        let mut activities = Vec::from_iter(tasks.jobs().flat_map(|(task, _)| task.activities.clone()));
+        activities.resize(activities.len().max(cpus), Activity::Idle);
+        let finished = tasks.wait(TICK)?.map(|answered| finish(answered, &mut idle));
+        if let Some(time) = scheduler.time_use() {
+            let elapsed = machine_time().saturating_sub(accounted);
+            accounted += elapsed;
+            activities.into_iter().for_each(|activity| time.add(activity, elapsed));
+            if let Some((_, Answer::Ran(outcome))) = &finished {
+                time.itemize(&outcome.time);
+            }
+        }
+        if let Some((purpose, answer)) = finished {
             scheduler.done(purpose, answer)?;
         }
         if interrupted.load(Ordering::Relaxed) {

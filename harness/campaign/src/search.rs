@@ -214,7 +214,7 @@ impl Search {
                 .filter(|kind| !tried.contains(kind))
                 .map(LongRun::in_words),
         );
-        if !untried.is_empty() && !shard.is_cut_short {
+        if !untried.is_empty() && shard.finished && !shard.is_cut_short {
             sentences.push(format!("the budget left no time for {} of {system}", untried.join(" and ")));
         }
         if !self.idle.is_empty() {

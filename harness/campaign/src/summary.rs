@@ -272,7 +272,9 @@ impl Summary {
     /// All regressions, the canaries that were missed, and what was not carried out.
     pub(crate) fn notable_checks(&self) -> impl Iterator<Item = &Check> {
         let missed = self.canaries.iter().filter(|check| check.exit_code != VALID);
-        self.regressions.iter().chain(&self.retests).chain(missed).chain(&self.unfulfilled)
+        // An interruption explains all that is missing.
+        let unfulfilled = if self.is_interrupted() { &[][..] } else { &self.unfulfilled };
+        self.regressions.iter().chain(&self.retests).chain(missed).chain(unfulfilled)
     }
 
     /// The runs, and the flaws of each system.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 
 use record::aggregate::shard::{Counts, Shard};
+use record::aggregate::time_use::TimeUse;
 use record::text::quoting::{html, markdown, plain};
 use trials::config::test::WorldKind;
 
@@ -88,6 +89,18 @@ impl Table {
         (!counts.reached.is_empty()).then(|| Self(once(head).chain(rows).collect()))
     }
 
+    pub(crate) fn of_time(time: &TimeUse) -> Option<Self> {
+        let head = ["time of all workers", "seconds", "share"].map(str::to_owned).to_vec();
+        let rows = time.iter().map(|(activity, seconds)| {
+            vec![
+                activity.in_words().to_owned(),
+                format!("{seconds:.1}"),
+                format!("{:.0} %", 100.0 * seconds / time.total_s()),
+            ]
+        });
+        (0.0 < time.total_s()).then(|| Self(once(head).chain(rows).collect()))
+    }
+
     /// The rows with cells as `quote` prepares them, in columns of equal width: the first one to the left and the others to the right.
     fn aligned(&self, quote: fn(&str) -> String) -> impl Iterator<Item = Vec<String>> {
         let width = |column: usize| self.0.iter().map(|row| quote(&row[column]).chars().count()).max();
@@ -111,8 +124,8 @@ fn row(cell: &Cell) -> String {
 fn runs(counts: &Counts) -> String {
     match (counts.invalid, counts.unknown) {
         (0, 0) => counts.runs.to_string(),
-        (0, unknown) => format!("{}, {unknown} unknown", counts.runs),
-        (invalid, _) => format!("{}, {invalid} INVALID", counts.runs),
+        (0, unknown) => format!("{} ({unknown} unknown)", counts.runs),
+        (invalid, _) => format!("{} ({invalid} invalid)", counts.runs),
     }
 }
 

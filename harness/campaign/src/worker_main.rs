@@ -10,6 +10,7 @@ use contract::Recording;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use processes::pool::send;
+use processes::stopwatch;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
 use record::aggregate::shard::Finding;
@@ -87,6 +88,8 @@ impl Worker<'_> {
             self.runners.release();
         }
         let before = self.cpu_time()?;
+        // Only runs report their parts, so an earlier job may have left some.
+        stopwatch::take();
         let mut answer = match job {
             Job::Run { cell, seed, options } => self.run(*cell, *seed, options)?,
             Job::Keep { cell, seed, digest } => {
@@ -99,6 +102,7 @@ impl Worker<'_> {
         };
         if let Answer::Ran(outcome) | Answer::RanAndKept(outcome, _) = &mut answer {
             outcome.cpu_s = self.cpu_time()?.saturating_sub(before).as_secs_f64();
+            outcome.time = stopwatch::take();
             outcome.failures_mut().for_each(|failure| excuse::apply(&self.known, failure));
         }
         Ok(answer)

@@ -14,4 +14,5 @@ pub mod judge;
 pub mod pool;
 pub mod progress;
 pub mod runner;
+pub mod stopwatch;
 pub mod unfinished_run;

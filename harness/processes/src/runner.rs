@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use engine::{Case, Executor};
 use nemesis::Schedule;
+use record::aggregate::time_use::TimeUse;
 use record::store::{RunDirectory, Store};
 use serde::{Deserialize, Serialize};
 
@@ -65,6 +66,7 @@ pub struct Reply<T> {
     pub result: Result<T, String>,
     /// See [`Runner::cpu_time_of_programs`].
     pub cpu_time_of_programs: Duration,
+    pub time: TimeUse,
 }
 
 /// Writes `case` to a new directory in `store`. The name of a run has its seed and the millisecond, in which another one may have begun.

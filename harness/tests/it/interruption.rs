@@ -64,7 +64,7 @@ fn a_check_is_interrupted_while_it_reads() {
 fn an_interrupted_campaign_keeps_the_searches_so_far() {
     let line = "campaign --flaws --system pb --repetitions 1000 --progress plain";
     let out = interrupted(&Home::new(), line, "searches for flaws");
-    contains(&out, &["1 unfinished shard", "flaws caught"]);
+    contains(&out, &["interrupted\n", "The same command continues", "flaws caught"]);
 }
 
 #[test]

@@ -139,7 +139,7 @@ fn stock() {
         .write("kill.toml", "fault = [{ from = '0.5s', until = '0.6s', fault = 'kill', target = 'cache' }]");
     run(&workdir, "--world sim --schedule kill.toml --time-limit 1s --seed 1").exits(1);
     workdir.call("keep").exits(0);
-    details(&workdir).says(&["cache1, which runs stock software"]);
+    details(&workdir).says(&["cache1, which runs stock software", "kill of cache"]);
 }
 
 /// What `tribunal findings` says about the only finding.

@@ -34,6 +34,10 @@ fn finds_a_bug() {
     let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
     assert!(workdir.path(&format!("{RESULTS}/{link}")).is_file(), "{link}");
     assert!(workdir.read(&format!("{RESULTS}/junit.xml")).contains("search of planted"));
+    let time = &workdir.json(&format!("{RESULTS}/summary.json"))["total"]["time"];
+    for activity in ["starts", "snapshots", "load", "checking", "repetitions", "shrinking"] {
+        assert!(Some(0.0) < time[activity].as_f64(), "{activity} in {time}");
+    }
     workdir.call("replay latest").exits(1);
 }
 

@@ -6,9 +6,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use processes::interrupt;
 use processes::pool::{Answered, Pool, Worker, send};
 use processes::runner::Reply;
+use processes::{interrupt, stopwatch};
+use record::aggregate::time_use::Activity;
 use record::exit_code::HARNESS_FAILURE;
 use record::text::duration::nanos;
 use serde::Serialize;
@@ -45,9 +46,14 @@ pub(crate) fn fork(world: &mut TracedWorld) -> io::Result<Side> {
         return Ok(Side::Refused(format!("{SNAPSHOTS_VARIABLE} is off")));
     }
     let (answers, reply) = io::pipe()?;
+    let _span = stopwatch::enter(Activity::Snapshots);
     Ok(match world.fork()? {
         Forked::Parent(pid) => Side::Parent(Worker::forked(pid, answers)),
-        Forked::Child => Side::Child(Parent { reply, cpu_time_at_fork: cpu_time_of_ended_programs() }),
+        Forked::Child => {
+            // The parent reports the time so far.
+            stopwatch::take();
+            Side::Child(Parent { reply, cpu_time_at_fork: cpu_time_of_ended_programs() })
+        }
         Forked::Refused(reason) => Side::Refused(reason),
     })
 }
@@ -64,6 +70,7 @@ pub(crate) fn next_ended<P, T: DeserializeOwned>(
     children: &mut Pool<P>,
     count_max: usize,
 ) -> io::Result<Option<(P, io::Result<T>)>> {
+    let _span = stopwatch::pause();
     while !children.is_empty() {
         if interrupt::shared_flag()?.load(Ordering::Relaxed) {
             children.interrupt();
@@ -85,7 +92,8 @@ pub(crate) fn wait<T: DeserializeOwned>(child: Worker) -> io::Result<T> {
     next_ended(&mut children, 0)?.expect("it waits for the child").1
 }
 
-fn value_of<T>(Reply { result, cpu_time_of_programs }: Reply<T>) -> io::Result<T> {
+fn value_of<T>(Reply { result, cpu_time_of_programs, time }: Reply<T>) -> io::Result<T> {
+    stopwatch::add(&time);
     CHILDRENS_PROGRAMS_NS.fetch_add(nanos(cpu_time_of_programs), Ordering::Relaxed);
     result.map_err(io::Error::other)
 }
@@ -98,7 +106,7 @@ impl Parent {
             Err(_) => Err("the harness has panicked".to_owned()),
         };
         let cpu_time_of_programs = cpu_time_of_ended_programs().saturating_sub(self.cpu_time_at_fork);
-        let sent = send(&mut self.reply, &Reply { result, cpu_time_of_programs });
+        let sent = send(&mut self.reply, &Reply { result, cpu_time_of_programs, time: stopwatch::take() });
         std::process::exit(if sent.is_ok() { 0 } else { HARNESS_FAILURE.into() })
     }
 }

@@ -19,9 +19,10 @@ use contract::observations::Observations;
 use engine::config::test_file::TestFile;
 use engine::{AnalyzedRun, Case, StoredRun, Test};
 use processes::host::machine_time;
-use processes::interrupt;
 use processes::judge::{self, Ended};
+use processes::{interrupt, stopwatch};
 use procsim::{CallLog, MONOTONIC_AT_START};
+use record::aggregate::time_use::Activity;
 use record::results::{Repetition, Results, VerdictKind};
 use record::store::{RunDirectory, Store, layout};
 use record::text::duration::nanos;
@@ -84,6 +85,7 @@ pub(crate) fn run(
 
 /// Runs the case of an `earlier` run from its start, and compares the two.
 pub(crate) fn run_again(cases: &StoredCases, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
+    let _span = stopwatch::enter(Activity::Repetitions);
     run(
         cases,
         &cases.load_exact(earlier)?,
@@ -109,6 +111,7 @@ pub(crate) fn keep(
     directory: &RunDirectory,
     analyzed: io::Result<AnalyzedRun>,
 ) -> io::Result<Results> {
+    let _span = stopwatch::enter(Activity::Checking);
     let analyzed =
         analyzed.unwrap_or_else(|error| judge::failed(case, directory, &error, &Observations::default()));
     judge::write(&analyzed, directory)?;
@@ -164,6 +167,7 @@ pub(crate) fn conclude(
     purpose: Purpose<'_>,
     progress: ProgressMode,
 ) -> io::Result<AnalyzedRun> {
+    let _span = stopwatch::enter(Activity::Checking);
     world.export_logs(directory.path())?;
     let simulated = simulated?;
     let case = &as_stopped(case, &simulated, directory)?;

@@ -9,11 +9,11 @@ use record::text::quoting::html;
 use report::campaign_history;
 
 use crate::summary::{Failure, Summary};
-use crate::table::Table;
+use crate::table::{Table, distinct};
 
 /// What the page says about many runs.
 pub(crate) struct Page {
-    pub(crate) title: &'static str,
+    pub(crate) title: String,
     pub(crate) verdict: VerdictKind,
     pub(crate) remarks: Vec<String>,
     pub(crate) findings: Vec<Finding>,
@@ -47,8 +47,10 @@ pub fn page(summary: &Summary, directory: &Path) -> String {
         proof: failure.proof().to_vec(),
         run: failure.run().map(Path::to_owned),
     };
+    let kind = if summary.plan.goals.has_search() { "search" } else { "campaign" };
+    let systems = distinct(summary.plan.goals.cells.iter().map(|cell| cell.system.as_str())).join(", ");
     let page = Page {
-        title: if summary.plan.goals.has_search() { "search" } else { "campaign" },
+        title: if systems.is_empty() { kind.to_owned() } else { format!("{kind} of {systems}") },
         verdict: summary.verdict,
         remarks: summary
             .reasons
@@ -59,7 +61,7 @@ pub fn page(summary: &Summary, directory: &Path) -> String {
             .collect(),
         findings: summary.notable_failures().into_iter().map(finding).collect(),
         runs: summary.runs(),
-        tables: summary.tables(),
+        tables: summary.tables().into_iter().chain(Table::of_time(&summary.total.time)).collect(),
         counts: summary.total.sum(),
         unreached: summary.total.unreached.clone(),
         commit: summary.plan.commit_under_test(),
@@ -71,8 +73,12 @@ impl Page {
     /// Its text as a file in `directory`. Its links are relative, so that it can be moved with the runs.
     pub(crate) fn html(&self, directory: &Path) -> String {
         let Self { verdict, counts, .. } = self;
-        let mut page = campaign_history::head(self.title);
-        page += &format!("<h1 class=\"{verdict}\">{}</h1>\n", verdict.name().to_uppercase());
+        let mut page = campaign_history::head(&self.title);
+        page += &format!(
+            "<h1 class=\"{verdict}\">{} <small>{}</small></h1>\n",
+            verdict.name().to_uppercase(),
+            html(&self.title)
+        );
         page += &list(self.remarks.iter().cloned());
         page.extend(self.findings.iter().map(|finding| finding.html(directory)));
         page += &format!("<h2>What was explored</h2>\n<p>{}.\n", html(&self.runs));

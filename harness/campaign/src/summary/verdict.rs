@@ -155,11 +155,20 @@ impl Summary {
         match self.conclusion_of(part) {
             Conclusion::Valid | Conclusion::Invalid | Conclusion::HarnessFailed => None,
             Conclusion::NothingTested if 0 < runs => Some(format!("each of its {all} tested too little")),
-            Conclusion::NothingTested if matches!(part, Part::Search(_)) && self.unfinished.is_empty() => Some("no run ended within the budget; raise `budget`, or see with `tribunal run` what takes the time".to_owned()),
-Conclusion::NothingTested => Some("it was never run".to_owned()),
-            Conclusion::Incomplete if !untried.is_empty() => Some(format!(
-                "no run with a verdict had {untried}; raise `budget`{}, or narrow `nemesis` and `workload`", self.budget_needed(part).map_or_else(String::new, |minutes| format!(" to about {minutes}m"))
-            )),
+            Conclusion::NothingTested if matches!(part, Part::Search(_)) && self.unfinished.is_empty() => {
+                let advice = "raise `budget`, or see with `tribunal run` what takes the time";
+                Some(format!("no run ended within the budget; {advice}"))
+            }
+            Conclusion::NothingTested => Some("it was never run".to_owned()),
+            Conclusion::Incomplete if !untried.is_empty() => {
+                let advice = match self.budget_needed(part) {
+                    Some(minutes) if self.unfinished.is_empty() => {
+                        format!("; raise `budget` to about {minutes}m, or narrow `nemesis` and `workload`")
+                    }
+                    Some(_) | None => String::new(),
+                };
+                Some(format!("no run with a verdict had {untried}{advice}"))
+            }
             Conclusion::Aborted if part.counts(&self.plan, &self.total).never_starts() => {
                 Some(format!("it was given up after {all} that did not start"))
             }
@@ -176,20 +185,27 @@ Conclusion::NothingTested => Some("it was never run".to_owned()),
         }
     }
 
+    /// Whether the only shard was begun, and not finished.
+    pub(crate) fn is_interrupted(&self) -> bool {
+        self.plan.shards == 1 && !self.unfinished.is_empty() && 0.0 < self.total.seconds
+    }
+
     fn what_is_wrong(&self) -> Vec<String> {
+        let mut reasons = self.what_has_failed();
+        if self.is_interrupted() {
+            reasons.push("interrupted".to_owned());
+        } else {
+            reasons.extend(self.what_is_missing());
+        }
+        reasons
+    }
+
+    fn what_has_failed(&self) -> Vec<String> {
         let count =
             |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
         let cases = |code| count(&self.regressions, code);
         let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
-        let (searches, parts): (Vec<Part>, Vec<Part>) =
-            self.parts().into_iter().partition(|part| matches!(part, Part::Search(_)));
-        let cells = |conclusion| parts.iter().filter(|part| self.conclusion_of(part) == conclusion).count();
-        let without_run = parts.iter().filter(|part| self.tally(part).runs == 0).count();
-        let undecided_searches = searches.iter().filter(|part| self.problem_of(part).is_some()).count();
-        let planned_checks = self.plan.regressions.len() + self.plan.goals.canaries.len();
-        let missing_checks =
-            planned_checks.saturating_sub(self.total.regressions.len() + self.total.canaries.len());
-        let findings = [
+        in_words(&[
             (with(&Status::New), "finding", "findings"),
             (
                 count(&self.retests, UNKNOWN),
@@ -205,6 +221,19 @@ Conclusion::NothingTested => Some("it was never run".to_owned()),
                 "recorded cases that could not be run",
             ),
             (cases(UNKNOWN), "undecided recorded case", "undecided recorded cases"),
+        ])
+    }
+
+    fn what_is_missing(&self) -> Vec<String> {
+        let (searches, parts): (Vec<Part>, Vec<Part>) =
+            self.parts().into_iter().partition(|part| matches!(part, Part::Search(_)));
+        let cells = |conclusion| parts.iter().filter(|part| self.conclusion_of(part) == conclusion).count();
+        let without_run = parts.iter().filter(|part| self.tally(part).runs == 0).count();
+        let undecided = searches.iter().filter(|part| self.problem_of(part).is_some());
+        let planned_checks = self.plan.regressions.len() + self.plan.goals.canaries.len();
+        let missing_checks =
+            planned_checks.saturating_sub(self.total.regressions.len() + self.total.canaries.len());
+        let mut reasons = in_words(&[
             (self.unfinished.len(), "unfinished shard", "unfinished shards"),
             (
                 missing_checks,
@@ -222,12 +251,19 @@ Conclusion::NothingTested => Some("it was never run".to_owned()),
                 "undecided cell",
                 "undecided cells",
             ),
-            (undecided_searches, "undecided search", "undecided searches"),
             (usize::from(self.has_stopped_for_nothing()), "search that ended at an excused failure", ""),
-        ];
-        let found = findings.into_iter().filter(|(count, ..)| *count != 0);
-        found
-            .map(|(count, one, several)| format!("{count} {}", if count == 1 { one } else { several }))
-            .collect()
+        ]);
+        reasons.extend(undecided.map(|part| {
+            format!("the search of {} has not tested everything", part.first_cell(&self.plan).system)
+        }));
+        reasons
     }
+}
+
+/// Each count that is not zero, with the singular or the plural of its noun.
+fn in_words(counts: &[(usize, &str, &str)]) -> Vec<String> {
+    let found = counts.iter().filter(|(count, ..)| *count != 0);
+    found
+        .map(|(count, one, several)| format!("{count} {}", if *count == 1 { one } else { several }))
+        .collect()
 }

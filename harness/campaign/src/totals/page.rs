@@ -55,7 +55,7 @@ impl Totals {
         let interruption =
             self.interrupted.then(|| format!("interrupted after {} of {} runs", counts.runs, self.asked));
         Page {
-            title: "series",
+            title: format!("series of {}", test.system.name()),
             verdict: VerdictKind::of_exit_code(self.exit_code()),
             remarks: Vec::from_iter(interruption),
             findings: self.findings(),

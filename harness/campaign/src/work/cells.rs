@@ -9,6 +9,7 @@ use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
 use record::aggregate::shard::{Counts, FailingRun, Group, Shard};
+use record::aggregate::time_use::TimeUse;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
@@ -302,6 +303,10 @@ impl Scheduler for Cells<'_, '_> {
     /// A search keeps its budget. Other campaigns let their last runs end, because each cell needs one.
     fn is_over(&self) -> bool {
         self.is_stuck || (self.work.plan.goals.has_search() && self.work.limit(1.0) <= self.work.spent())
+    }
+
+    fn time_use(&mut self) -> Option<&mut TimeUse> {
+        Some(&mut self.work.shard.time)
     }
 
     fn tick(&mut self) -> io::Result<()> {

@@ -5,6 +5,7 @@ use std::io;
 
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shard};
+use record::aggregate::time_use::TimeUse;
 use trials::finding::RETEST_TIME;
 
 use super::Work;
@@ -70,6 +71,10 @@ impl Scheduler for Checks<'_, '_> {
             (Check::Canary(_), answer) => unreachable!("a worker answered a search with {answer:?}"),
         }
         self.work.write()
+    }
+
+    fn time_use(&mut self) -> Option<&mut TimeUse> {
+        Some(&mut self.work.shard.time)
     }
 
     fn tick(&mut self) -> io::Result<()> {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Bucket, FailingRun, Group, Shard};
+use record::aggregate::time_use::TimeUse;
 use record::finding::is_wrong_answer;
 use record::results::{Cause, Results};
 use record::store::RunDirectory;
@@ -313,6 +314,10 @@ impl Scheduler for LastFailures<'_, '_> {
 
     fn done(&mut self, task: Task, answer: Answer) -> io::Result<()> {
         self.work.finish_task(task, answer)
+    }
+
+    fn time_use(&mut self) -> Option<&mut TimeUse> {
+        Some(&mut self.work.shard.time)
     }
 
     fn tick(&mut self) -> io::Result<()> {

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
+use record::aggregate::time_use::TimeUse;
 use record::finding::{Diagnosis, Rate, RetestVerdict, Retested};
 
 use super::Work;
@@ -85,6 +86,10 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
         }
         shard.retested_findings.insert(finding.name.clone(), retested);
         self.work.write()
+    }
+
+    fn time_use(&mut self) -> Option<&mut TimeUse> {
+        Some(&mut self.work.shard.time)
     }
 
     fn tick(&mut self) -> io::Result<()> {

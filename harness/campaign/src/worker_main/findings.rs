@@ -9,6 +9,7 @@ use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
+use record::counted;
 use record::finding::{Needs, RetestVerdict, Retested};
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunDirectory;
@@ -59,10 +60,10 @@ impl Worker<'_> {
             shrunk = Some(Shrunk {
                 record: diagnosis.run.clone(),
                 size: format!(
-                    "faults {}, clients {}, operations {}",
-                    smallest.results.injected().count(),
-                    case.test.concurrency,
-                    smallest.results.ops.invoked
+                    "{}, {}, {}",
+                    counted(smallest.results.injected().count() as u64, "fault"),
+                    counted(case.test.concurrency.get(), "client"),
+                    counted(smallest.results.ops.invoked, "operation")
                 ),
                 needs: Some(diagnosis.finding.needs_in_words()),
                 nemeses: (!nemeses.is_empty()).then_some(families),
@@ -153,7 +154,12 @@ pub(super) fn faults_of(run: &Path, test: &Test) -> Option<Needs> {
     let results = Results::read(&run.results()).ok()?;
     let schedule =
         test.parse_schedule("schedule.toml", &fs_err::read_to_string(run.schedule()).ok()?).ok()?;
-    Some(Needs::of_run(&results, schedule.episodes(), Failure::of(&results)?.shown_in(&results)))
+    Some(Needs::of_run(
+        &results,
+        schedule.episodes(),
+        &test.roster().layout.roles,
+        Failure::of(&results)?.shown_in(&results),
+    ))
 }
 
 fn without_run(retested: &Retested, test: &Test) -> Outcome {

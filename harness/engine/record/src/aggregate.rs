@@ -9,3 +9,4 @@ pub mod shard;
 pub mod signature;
 pub mod symptoms;
 pub mod tally;
+pub mod time_use;

@@ -7,6 +7,8 @@ use std::time::Duration;
 use engine::interpreter::faults::Faults;
 use processes::host::machine_time;
 use processes::progress::{Phase, Progress, Status};
+use processes::stopwatch;
+use record::aggregate::time_use::Activity;
 use record::results::OpCounts;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 
@@ -64,6 +66,9 @@ impl Progress for SimulationProgress {
     fn tick(&mut self, phase: Phase, now: Duration, tally: OpCounts, faults: &Faults) {
         let Line { display, label, began, status } = &mut *self.0.borrow_mut();
         status.note(now, tally);
+        if phase != Phase::Load {
+            stopwatch::switch_to(Activity::Recovery);
+        }
         display.show(machine_time().saturating_sub(*began), || {
             format!("{label} {}", status.text(phase, now, tally, faults))
         });

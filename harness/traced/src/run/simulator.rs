@@ -17,8 +17,9 @@ use engine::{Case, Test};
 use histories::journal::{Header, Journal};
 use nemesis::Event;
 use processes::cluster::Disks;
-use processes::interrupt;
 use processes::runner::EarlyStop;
+use processes::{interrupt, stopwatch};
+use record::aggregate::time_use::Activity;
 use record::store::RunDirectory;
 use record::store::files::optional;
 use record::text::duration::nanos;
@@ -103,6 +104,7 @@ impl Simulated {
 impl Simulator {
     /// Creates the hosts of `case`, on which nothing runs yet.
     pub(crate) fn new(case: &Case, progress: SimulationProgress) -> io::Result<Self> {
+        let _span = stopwatch::enter(Activity::Starts);
         let StartSettings { test, disks, .. } = StartSettings::of(case);
         let line = progress.clone();
         let config = TracedConfig {
@@ -166,6 +168,7 @@ impl Simulator {
     /// Starts the cluster and the clients, unless that has been done. Returns whether they run. If not, [`Self::simulate`] says why.
     pub(crate) fn start(&mut self, case: &Case) -> bool {
         if !self.has_started {
+            let _span = stopwatch::enter(Activity::Starts);
             self.has_started = true;
             self.start_error = case.test.system.processes().and_then(|system| self.world.start(system)).err();
         }
@@ -193,6 +196,7 @@ impl Simulator {
     }
 
     fn run(&mut self, case: &Case) -> Result<Observations, Aborted> {
+        let _span = stopwatch::enter(Activity::Load);
         let test = &case.test;
         let mut load = test.operations();
         load.prepare(&interrupt::shared_flag()?);

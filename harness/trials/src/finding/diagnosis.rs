@@ -257,7 +257,12 @@ impl<'a> Investigation<'a> {
     /// The faults of the best run before its failure.
     fn faults(&self) -> Needs {
         let Attempt { case, results, .. } = &self.run;
-        Needs::of_run(results, case.schedule.episodes(), self.failure.shown_in(results))
+        Needs::of_run(
+            results,
+            case.schedule.episodes(),
+            &case.test.roster().layout.roles,
+            self.failure.shown_in(results),
+        )
     }
 
     fn conclude(&self, request: Request<'_>) -> io::Result<Diagnosis> {
@@ -266,7 +271,7 @@ impl<'a> Investigation<'a> {
         let judged = |need: &Need| {
             let has_moment = need.class() == FaultClass::Stall || need.at == self.moment || !self.is_reduced;
             let at = if has_moment { need.at.clone() } else { None };
-            Need { fault: need.fault.clone(), at, confirmed: self.confirmed.contains(&need.class()) }
+            Need { at, confirmed: self.confirmed.contains(&need.class()), ..need.clone() }
         };
         let faults = self.faults();
         // Every run ends with the final kill, so it may only have come before the read that showed the failure.
@@ -310,9 +315,10 @@ impl<'a> Investigation<'a> {
             return Ok(None);
         };
         let strongest = Needs::from_iter([strongest.clone()]).without_moments();
+        let roles = original.case.test.roster().layout.roles;
         let rest = with_each_fault(&original.case, |episode| {
             let record = original.results.injected().find(|fault| fault.id == episode.id.0)?;
-            (!strongest.are_met_by(&Needs::from_iter([Need::of(record, None)]))).then_some(episode)
+            (!strongest.are_met_by(&Needs::from_iter([Need::of(record, None, &roles)]))).then_some(episode)
         });
         let Some(rest) = rest.filter(|rest| rest.schedule.ends() != Duration::ZERO) else { return Ok(None) };
         let failing = self.experiments.sample(&rest, until_failure(SECOND_CAUSE_ATTEMPTS))?.failing;

@@ -124,7 +124,14 @@ pub(crate) fn run_directory(directory: &Path, registry: &Registry) -> io::Result
     let directory = RunDirectory::open(directory);
     let case = Case::load(&directory, registry)?;
     let results = executor(case.test.execution(), RunOptions::SILENT)?.run_in(&case, &directory)?;
-    send(&mut io::stdout(), &Reply { result: Ok(&results), cpu_time_of_programs: Duration::ZERO })?;
+    send(
+        &mut io::stdout(),
+        &Reply {
+            result: Ok(&results),
+            cpu_time_of_programs: Duration::ZERO,
+            time: processes::stopwatch::take(),
+        },
+    )?;
     Ok(results.exit_code())
 }
 

@@ -13,6 +13,7 @@ use crate::aggregate::failure::Failure;
 use crate::aggregate::signature::Signature;
 use crate::aggregate::symptoms::Symptoms;
 use crate::aggregate::tally::{Tally, counts_in_branch};
+use crate::aggregate::time_use::TimeUse;
 use crate::fault::evidence::effective_nemeses;
 use crate::finding::Needs;
 use crate::results::{Cause, Property, Results, Undecided, VerdictKind};
@@ -52,6 +53,9 @@ pub struct Outcome {
     pub length_s: f64,
     /// CPU time of the run, judging included.
     pub cpu_s: f64,
+    /// The parts of a run of simulated processes.
+    #[serde(default, skip_serializing_if = "TimeUse::is_empty")]
+    pub time: TimeUse,
     /// Why it is not valid.
     #[serde(rename = "red")]
     pub failure: Option<FailureInfo>,
@@ -111,7 +115,7 @@ impl Outcome {
                 failure: failure.to_string(),
                 reason: reason(results),
                 digest: history.map(digest_of),
-                faults: Needs::of_run(results, &[], failure.shown_in(results)),
+                faults: Needs::of_run(results, &[], &[], failure.shown_in(results)),
                 record: None,
                 is_of_branch: false,
                 nemeses: BTreeSet::new(),
@@ -131,6 +135,7 @@ impl Outcome {
             redrawn: 0,
             length_s: results.duration().as_secs_f64(),
             cpu_s: 0.0,
+            time: TimeUse::default(),
             failure: failed,
             not_exercised: not_exercised(results),
             exercised: results
@@ -177,6 +182,7 @@ impl Outcome {
             redrawn: 0,
             length_s: 0.0,
             cpu_s: 0.0,
+            time: TimeUse::default(),
             failure,
             not_exercised,
             exercised: BTreeSet::new(),

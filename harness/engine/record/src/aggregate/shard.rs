@@ -15,6 +15,7 @@ use crate::aggregate::identity::{Identity, IdentitySet};
 use crate::aggregate::outcome::Outcome;
 use crate::aggregate::signature::Signature;
 use crate::aggregate::tally::{Tally, counts_in_branch};
+use crate::aggregate::time_use::TimeUse;
 use crate::counted;
 use crate::finding::{Diagnosis, Retested};
 use crate::results::{Gap, VerdictKind};
@@ -42,6 +43,8 @@ pub struct Shard {
     pub retested_findings: BTreeMap<String, Retested>,
     /// How long it was worked on.
     pub seconds: f64,
+    #[serde(default, skip_serializing_if = "TimeUse::is_empty")]
+    pub time: TimeUse,
     /// Whether everything was done.
     pub finished: bool,
     /// Whether `fail-fast` has ended its runs.
@@ -212,6 +215,7 @@ impl Shard {
             self.add_group(signature, theirs);
         }
         self.seconds = self.seconds.max(other.seconds);
+        self.time.merge(&other.time);
         self.finished &= other.finished;
         self.is_cut_short |= other.is_cut_short;
         self.is_simulation_stuck |= other.is_simulation_stuck;

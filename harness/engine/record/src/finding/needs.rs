@@ -5,11 +5,15 @@ use std::fmt;
 use std::time::Duration;
 
 use nemesis_policy::fault::{DataLoss, ProcessEffect};
+use nemesis_policy::layout::Role;
 use nemesis_policy::{Episode, Fault, FaultFamily, Trigger};
 use serde::{Deserialize, Serialize};
 
 use crate::fault::{FINAL_KILL, FaultRecord};
 use crate::results::Results;
+
+/// Stands for the role of the replicas.
+const MAIN_ROLE: &str = "main";
 
 /// The faults that a failure needs, or all faults that a run had before its failure.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +28,9 @@ pub struct Need {
     /// The function of a stall, or the file operation at which a crash strikes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<String>,
+    /// The role whose nodes crash, in a system with several roles. `None` if that is not known, or if they have different roles.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub role: Option<String>,
     /// Whether the failure has disappeared in an experiment with milder faults.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub confirmed: bool,
@@ -48,13 +55,14 @@ pub enum FaultClass {
 
 impl Needs {
     /// The faults of a run that began `until` its failure. Only the `episodes` of its schedule tell at which file operation.
-    pub fn of_run(results: &Results, episodes: &[Episode], until: Option<Duration>) -> Self {
+    pub fn of_run(results: &Results, episodes: &[Episode], roles: &[Role], until: Option<Duration>) -> Self {
         let is_in_time = |fault: &&FaultRecord| match until {
             Some(until) => Duration::from_nanos(fault.begin_ns) <= until,
             None => !fault.is_final(),
         };
-        let need =
-            |fault: &FaultRecord| Need::of(fault, episodes.iter().find(|episode| episode.id.0 == fault.id));
+        let need = |fault: &FaultRecord| {
+            Need::of(fault, episodes.iter().find(|episode| episode.id.0 == fault.id), roles)
+        };
         results.applied_faults().filter(is_in_time).map(need).collect()
     }
 
@@ -79,7 +87,8 @@ impl Needs {
     pub fn are_met_by(&self, faults: &Self) -> bool {
         self.iter().all(|need| {
             faults.iter().any(|fault| {
-                let is_crash = (need.class(), fault.class()) == (FaultClass::Kill, FaultClass::Power);
+                let is_crash = (need.class(), fault.class()) == (FaultClass::Kill, FaultClass::Power)
+                    && need.may_have_role_of(fault);
                 (need.is_like(fault) || is_crash) && (need.at.is_none() || need.at == fault.at)
             })
         })
@@ -114,13 +123,16 @@ impl Needs {
     /// Whether one of these faults does all that `need` does.
     fn includes(&self, need: &Need) -> bool {
         let milder = |own: &Need| std::iter::successors(own.class().milder(), |class| class.milder());
-        self.iter().any(|own| own.is_like(need) || milder(own).any(|class| class == need.class()))
+        self.iter().any(|own| {
+            own.is_like(need)
+                || (own.may_have_role_of(need) && milder(own).any(|class| class == need.class()))
+        })
     }
 }
 
 impl Need {
-    /// What a fault of a run has provided.
-    pub fn of(record: &FaultRecord, episode: Option<&Episode>) -> Self {
+    /// What a fault of a run has provided. `roles` are those of the system beside its main one.
+    pub fn of(record: &FaultRecord, episode: Option<&Episode>, roles: &[Role]) -> Self {
         let has_own_name = record.is_final()
             || [FaultFamily::Action, FaultFamily::Disk].into_iter().any(|family| record.belongs_to(family));
         let operation =
@@ -134,6 +146,7 @@ impl Need {
         Self {
             fault: if has_own_name { &record.fault } else { &record.family }.clone(),
             at,
+            role: crashed_role(record, roles),
             confirmed: false,
         }
     }
@@ -153,8 +166,25 @@ impl Need {
     }
 
     fn is_like(&self, other: &Self) -> bool {
-        self.fault == other.fault || (self.class() == other.class() && self.class() != FaultClass::Action)
+        let is_same_fault = self.fault == other.fault
+            || (self.class() == other.class() && self.class() != FaultClass::Action);
+        is_same_fault && self.may_have_role_of(other)
     }
+
+    fn may_have_role_of(&self, other: &Self) -> bool {
+        self.role.is_none() || other.role.is_none() || self.role == other.role
+    }
+}
+
+/// A crash of a worker and a crash of its database show different bugs. Faults of the network affect both ends, so they have no role.
+fn crashed_role(record: &FaultRecord, roles: &[Role]) -> Option<String> {
+    if roles.is_empty() || !record.is_kill() || record.is_final() {
+        return None;
+    }
+    let role_of =
+        |node| roles.iter().find(|role| role.nodes.contains(node)).map_or(MAIN_ROLE, |role| &role.name);
+    let first = role_of(record.nodes.first()?);
+    record.nodes.iter().all(|node| role_of(node) == first).then(|| first.to_owned())
 }
 
 impl FaultClass {
@@ -214,11 +244,16 @@ impl fmt::Display for Needs {
 
 impl fmt::Display for Need {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let fault = match self.role.as_deref() {
+            Some(MAIN_ROLE) => format!("{} of the main role", self.fault),
+            Some(role) => format!("{} of {role}", self.fault),
+            None => self.fault.clone(),
+        };
         match &self.at {
             Some(function) if self.class() == FaultClass::Stall => write!(f, "stall in {function}"),
-            Some(operation) => write!(f, "{} at {operation}", self.fault),
+            Some(operation) => write!(f, "{fault} at {operation}"),
             None if self.fault == FINAL_KILL => f.write_str("the final kill of the primary"),
-            None => f.write_str(&self.fault),
+            None => f.write_str(&fault),
         }
     }
 }

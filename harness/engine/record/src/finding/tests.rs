@@ -7,7 +7,14 @@ use crate::aggregate::signature::Signature;
 fn lost_append(needs: &str) -> Diagnosis {
     let need = |text: &str| {
         let mut parts = text.trim_end_matches('?').split(" at ").map(str::to_owned);
-        Need { fault: parts.next().unwrap(), at: parts.next(), confirmed: !text.ends_with('?') }
+        let fault = parts.next().unwrap();
+        let mut words = fault.split(" of ").map(str::to_owned);
+        Need {
+            fault: words.next().unwrap(),
+            role: words.next(),
+            at: parts.next(),
+            confirmed: !text.ends_with('?'),
+        }
     };
     let finding = Finding {
         format: FORMAT,
@@ -37,6 +44,10 @@ fn two_failures_are_one_finding_unless_their_needs_differ() {
         ("partition", "kill?, clock?", 1),
         ("", "stall at append", 1),
         ("kill at file-rename log", "kill, stall at compact", 1),
+        ("kill of redis", "kill", 1),
+        ("kill of redis", "power of redis?", 1),
+        ("kill of redis", "kill of main", 2),
+        ("kill of redis?", "power of main?", 2),
         ("kill", "power", 2),
         ("", "partition", 2),
         ("power?", "action.compact?", 2),
