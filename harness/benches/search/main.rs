@@ -13,6 +13,7 @@ mod real_bugs;
 mod series;
 mod shrinking;
 mod subject;
+mod table;
 
 use std::error::Error;
 use std::fs;
@@ -64,7 +65,13 @@ struct Options {
     /// Further options of `tribunal run`
     #[arg(long, default_value = "--nemesis all,power --rate 100", allow_hyphen_values = true)]
     options: String,
-    /// Keep the runs in this directory
+    /// With --series: write the results to this Markdown file
+    #[arg(long, requires = "series")]
+    table: Option<PathBuf>,
+    /// With --series: also search the fixed versions and the correct Raft server
+    #[arg(long, requires = "series")]
+    controls: bool,
+    /// Keep the runs in this directory. With --series, a measurement that it has is resumed
     #[arg(long)]
     store: Option<PathBuf>,
     /// Passed by `cargo bench`

@@ -2,6 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::table::Section;
+
+/// A rule of the nemesis or of the search was written for each of these.
+const TUNED: [&str; 6] =
+    ["etcd-13766", "etcd-14370", "etcd-15247", "nats-4196", "zookeeper-2332", "zookeeper-4643"];
+
+const BY_DESIGN: [&str; 3] = ["postgres-async", "redis-sentinel", "sqlite-unsynced"];
+
 /// Words of the reports of lost writes.
 const LOSS: &[&str] = &["lost", "old value", "missing", "gone"];
 
@@ -42,6 +50,18 @@ pub(crate) enum Version {
     Python(&'static str),
     /// Two environments of conda-forge. The manifest upgrades to the programs of the second, which follow in `PATH`.
     Upgrade(&'static str, &'static str),
+}
+
+impl RealBug {
+    pub(crate) fn section(&self) -> Section {
+        match self.system {
+            System::Outside(_) => Section::Outside,
+            _ if self.name.starts_with("planted-") => Section::Planted,
+            _ if BY_DESIGN.contains(&self.name) => Section::ByDesign,
+            _ if TUNED.contains(&self.name) => Section::Tuned,
+            System::Shipped(_) | System::Checkout(_) => Section::Untuned,
+        }
+    }
 }
 
 impl System {

@@ -17,6 +17,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 use crate::real_bugs::{self, RealBug, Version};
 use crate::subject::Subject;
+use crate::table::{Search, Section, Table};
 use crate::{Options, shrinking};
 
 const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
@@ -39,24 +40,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A system with a bug, or its control.
 struct Case {
     name: String,
+    section: Section,
     /// `None` if the manifest is not there.
     system: Option<PathBuf>,
     options: &'static str,
     /// See [`RealBug::symptoms`].
     symptoms: &'static [&'static str],
     version: Version,
-}
-
-/// How a search has ended.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum Search {
-    Found {
-        /// It includes the repetition of the failing run.
-        after: Duration,
-        run: Option<PathBuf>,
-    },
-    NotFound,
-    NotInstalled,
 }
 
 impl Case {
@@ -75,16 +65,6 @@ impl Case {
     }
 }
 
-impl Search {
-    fn text(&self, options: &Options) -> String {
-        match self {
-            Self::Found { after, .. } => format!("{:.0} s", after.as_secs_f64()),
-            Self::NotFound => format!("over {} s", options.seconds),
-            Self::NotInstalled => "not installed".to_owned(),
-        }
-    }
-}
-
 pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Error>> {
     let mut cases: Vec<Case> = real_bugs::ALL.iter().flat_map(|bug| cases_of(bug, options)).collect();
     fs::create_dir_all(store)?;
@@ -98,27 +78,36 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
             || matches!(subject, Subject::Raft(Some(bug)) if bug.needs_operator());
         cases.push(Case {
             name: subject.name(),
+            section: if matches!(subject, Subject::Raft(Some(_))) {
+                Section::Planted
+            } else {
+                Section::Controls
+            },
             system: Some(manifest),
             options: if is_operated { OPERATED_RAFT_OPTIONS } else { RAFT_OPTIONS },
             symptoms: &[],
             version: Version::Machine,
         });
     }
-    println!("| bug | median | each search |\n|---|---|---|");
+    cases.retain(|case| {
+        options.selects(&case.name) && (options.controls || case.section != Section::Controls)
+    });
+    let mut table = Table::open(store, options)?;
     let mut failing_runs = Vec::new();
-    for case in cases.iter().filter(|case| options.selects(&case.name)) {
-        let seeds = (0..options.runs).map(|index| options.seed + index * SEED_DISTANCE);
-        let mut searches =
-            seeds.map(|seed| search(case, seed, options, store)).collect::<Result<Vec<_>, _>>()?;
-        let each: Vec<String> = searches.iter().map(|search| search.text(options)).collect();
-        searches.sort();
-        let median = searches.get(searches.len() / 2).ok_or("--runs must be at least 1")?;
-        println!("| `{}` | {} | {} |", case.name, median.text(options), each.join(", "));
-        failing_runs.extend(searches.into_iter().filter_map(|search| match search {
-            Search::Found { run, .. } => Some((case, run?)),
-            Search::NotFound | Search::NotInstalled => None,
-        }));
+    for case in &cases {
+        for seed in (0..options.runs).map(|index| options.seed + index * SEED_DISTANCE) {
+            let result =
+                table.searches_of(case.section, &case.name).entry(seed).or_insert(Search::NotInstalled);
+            if *result == Search::NotInstalled {
+                *result = search(case, seed, options, store)?;
+            }
+            if let Search::Found { run: Some(run), .. } = result {
+                failing_runs.push((case, run.clone()));
+            }
+            table.save(store, options)?;
+        }
     }
+    print!("{}", table.markdown());
     if options.shrink { shrink(&failing_runs, options, store) } else { Ok(()) }
 }
 
@@ -137,9 +126,16 @@ fn shrink(runs: &[(&Case, PathBuf)], options: &Options, store: &Path) -> Result<
 fn cases_of(bug: &RealBug, options: &Options) -> Vec<Case> {
     let &RealBug { name, symptoms, affected, fixed, .. } = bug;
     let system = bug.system.argument(options.systems.as_deref());
-    let case = |name, version| Case { name, system: system.clone(), options: bug.options, symptoms, version };
-    let control = fixed.map(|version| case(format!("fixed-{name}"), version));
-    [case(name.to_owned(), affected)].into_iter().chain(control).collect()
+    let case = |name, section, version| Case {
+        name,
+        section,
+        system: system.clone(),
+        options: bug.options,
+        symptoms,
+        version,
+    };
+    let control = fixed.map(|version| case(format!("fixed-{name}"), Section::Controls, version));
+    [case(name.to_owned(), bug.section(), affected)].into_iter().chain(control).collect()
 }
 
 /// The series of `case`. `None` if its manifest or its version is not there.
@@ -165,7 +161,8 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
 }
 
 fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
-    let store = &store.join(format!("{}-{seed}", case.name));
+    // In the directory of an interrupted attempt, tribunal would resume that attempt.
+    let store = &tempfile::TempDir::with_prefix_in(format!("{}-{seed}-", case.name), store)?.keep();
     let Some(mut command) = command(case, seed, options, store) else { return Ok(Search::NotInstalled) };
     let budget = Duration::from_secs(options.seconds.into());
     if options.without_hints {
