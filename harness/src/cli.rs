@@ -5,7 +5,6 @@ pub mod campaign;
 pub mod crash;
 pub mod detect;
 pub mod error;
-mod file_system;
 mod findings;
 pub mod history;
 #[cfg(feature = "builtin")]
@@ -17,9 +16,12 @@ pub mod memory;
 #[cfg(not(target_os = "linux"))]
 mod needs_linux;
 mod output;
+mod project;
 pub mod run;
 pub mod setup;
+mod shared_args;
 pub mod stored;
+mod upgrade;
 
 use clap::{Parser, Subcommand};
 use trials::Registry;
@@ -47,11 +49,11 @@ pub struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Tests a system and prints the verdict
+    /// Tests a system with a workload and faults of your choice
     Run(Box<run::RunArgs>),
-    /// Finds the bugs of a system without hints: chooses workloads and faults, and shrinks what fails
+    /// Finds the bugs of a system, and chooses workloads and faults itself
     Search(Box<campaign::SearchArgs>),
-    /// Executes thousands of runs within a time budget, groups the failures, and reports to CI
+    /// Runs many systems and workloads within a budget, and gives one verdict
     Campaign(Box<campaign::CampaignArgs>),
     /// Tests a storage engine at every point at which the power can fail, without a server or a manifest
     Crash(Box<CrashArgs>),
@@ -59,7 +61,7 @@ enum Command {
     Findings(findings::list::FindingsArgs),
     /// Writes a finding as a small file to commit, which later campaigns retest
     Keep(findings::keep::KeepArgs),
-    /// Says whether a finding is fixed in this checkout, and how sure that is
+    /// Says whether a bug is fixed, and how sure that is
     Retest(findings::retest::RetestArgs),
     /// Replays a recorded run
     Replay(stored::replay::ReplayArgs),
@@ -67,7 +69,7 @@ enum Command {
     Shrink(stored::shrink::ShrinkArgs),
     /// Finds the moment at which the failure of a simulated run became inevitable
     Explain(stored::explain::ExplainArgs),
-    /// Shows what went wrong in a recorded run: the cause, what clients saw, and what each node believed
+    /// Shows what went wrong in a run, and what each node believed
     Inspect(stored::inspect::InspectArgs),
     /// Copies a recorded run and its images to a directory that replays on another machine
     Pack(stored::pack::PackArgs),

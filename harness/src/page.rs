@@ -42,7 +42,11 @@ impl Page {
 
     /// Its text for a terminal: a link to another page becomes the command that prints that page.
     pub fn text(self) -> Cow<'static, str> {
-        if self.path.ends_with(".md") { Cow::Owned(with_commands(self.text)) } else { self.text.into() }
+        if self.path.ends_with(".md") {
+            Cow::Owned(without_tables(&with_commands(self.text)))
+        } else {
+            self.text.into()
+        }
     }
 }
 
@@ -61,6 +65,43 @@ fn with_commands(text: &str) -> String {
         rest = link.after;
     }
     shown + rest
+}
+
+/// `text` with each row of a table as a term, followed by its other cells. Fenced code is indented, so that it is not wrapped.
+fn without_tables(text: &str) -> String {
+    let mut shown = String::new();
+    let mut head = Vec::new();
+    let mut is_code = false;
+    for line in text.lines().filter(|line| !line.starts_with("|-")) {
+        if line.starts_with("```") {
+            is_code = !is_code;
+        } else if is_code {
+            shown += &format!("    {line}\n");
+        } else if !line.starts_with('|') {
+            head.clear();
+            shown += &format!("{line}\n");
+        } else if head.is_empty() {
+            head = cells(line);
+        } else {
+            shown += &definition(&head, &cells(line));
+        }
+    }
+    shown
+}
+
+fn cells(row: &str) -> Vec<String> {
+    row[1..].split_terminator(" |").map(|cell| cell.trim().replace("\\|", "|")).collect()
+}
+
+/// A table with more than two columns needs their names.
+fn definition(head: &[String], row: &[String]) -> String {
+    let line = |(column, (name, cell)): (usize, (&String, &String))| match column {
+        _ if cell.is_empty() => String::new(),
+        0 => format!("{cell}\n"),
+        _ if head.len() == 2 || name.is_empty() => format!("  {cell}\n"),
+        _ => format!("  {name}: {cell}\n"),
+    };
+    head.iter().zip(row).enumerate().map(line).collect()
 }
 
 /// A link of a page.
@@ -99,6 +140,12 @@ mod tests {
         for program in programs {
             assert!(Page::named(program).is_some(), "{program}");
         }
+    }
+
+    #[test]
+    fn tables_become_lists() {
+        let table = "| key | meaning | default |\n|---|---|---|\n| `a` | x \\| y | 1 |\n| `b` | z | |\n";
+        assert_eq!(without_tables(table), "`a`\n  meaning: x | y\n  default: 1\n`b`\n  meaning: z\n");
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! `tribunal campaign`: thousands of runs within a budget, and one verdict. Its parts `plan`, `work` and `merge` are for several machines.
 
 mod base;
+mod local;
+mod request;
 mod results;
 #[cfg(feature = "schedulers")]
 mod scheduler;
@@ -8,29 +10,30 @@ mod search;
 mod selection;
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
-use campaign::plan::{Goals, Program};
+use campaign::plan::Program;
 use campaign::pool::processors;
-use campaign::{CampaignDirectory, Plan, history, work};
+use campaign::{CampaignDirectory, Plan, work};
 use clap::{Args, Subcommand};
-use jiff::Timestamp;
 use record::exit_code::{UNKNOWN, VALID};
 use record::finding::Ledger;
-use record::store::Store;
 use record::text::quantity::Count;
-use record::text::quoting::{path, shell};
+use record::text::quoting::shell;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 use report::terminal;
 use trials::{Registry, SystemName};
 
-use self::results::ResultArgs;
+pub(super) use self::local::LocalCampaign;
+use self::request::Machines;
+pub(super) use self::request::Request;
+pub(super) use self::results::ResultArgs;
 #[cfg(feature = "schedulers")]
 use self::scheduler::SchedulerArgs;
 pub(super) use self::search::SearchArgs;
 pub(super) use self::selection::STARTS_MAX;
-use self::selection::{Machines, Selection};
+use self::selection::Selection;
 use super::CliError;
 use super::output::console::{Console, Form};
 use super::run::JOBS_MAX;
@@ -49,7 +52,7 @@ const SHARDS_MAX: u64 = 100_000;
     args_conflicts_with_subcommands = true,
     after_help = "Without a file and options: every built-in system with every workload it offers, simulated, for 10 minutes.\n\
                   A campaign that was interrupted continues when the same command is given again.\n\n\
-                  Example: tribunal campaign --system pb,vr --workload append --budget 10m"
+                  Example: tribunal campaign pb,vr --workload append --budget 10m"
 )]
 pub struct CampaignArgs {
     #[command(subcommand)]
@@ -70,7 +73,7 @@ pub struct CampaignArgs {
 enum Step {
     /// Plans a campaign in shards that can be worked on separately
     Plan(Box<PlanArgs>),
-    /// Works on one shard. Exits with 0 once it is finished, whatever it found
+    /// Works on one shard, and exits with 0 whatever it found
     Work(WorkArgs),
     /// Merges all shards and gives the verdict
     #[command(after_help = "Example: tribunal campaign merge /shared/nightly")]
@@ -121,13 +124,13 @@ struct WorkArgs {
 
 /// How a machine works on a campaign.
 #[derive(Debug, Args)]
-struct WorkOptions {
-    /// Number of simulated runs at a time [default: one for each CPU]
+pub(super) struct WorkOptions {
+    /// Number of runs at a time [default: one simulated run for each CPU]
     #[arg(long, short, alias = "processors", value_name = "N", help_heading = "Runs")]
-    jobs: Option<Count<JOBS_MAX>>,
+    pub(super) jobs: Option<Count<JOBS_MAX>>,
     /// How progress is shown
     #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
-    progress: ProgressMode,
+    pub(super) progress: ProgressMode,
 }
 
 impl CampaignArgs {
@@ -149,7 +152,11 @@ impl CampaignArgs {
     /// Runs the campaign, or a part of it.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         match self.step {
-            None => self.whole(registry),
+            None => {
+                let what = self.what.request(&self.store, registry)?;
+                LocalCampaign { what, how: self.how, store: self.store, results: self.results }
+                    .execute(registry)
+            }
             Some(Step::Plan(args)) => args.execute(registry),
             Some(Step::Work(args)) => args.execute(registry),
             Some(Step::Merge { directory, store, results }) => {
@@ -162,72 +169,6 @@ impl CampaignArgs {
             Some(Step::Emit(args)) => args.emit(),
         }
     }
-
-    fn whole(self, registry: &Registry) -> Result<u8, CliError> {
-        let mut goals = self.what.goals(registry)?;
-        // The JUnit file may be meant to go into the store.
-        fs_err::create_dir_all(&self.store)?;
-        let output = self.results.check(&goals, registry)?;
-        goals.completes_diagnoses |= output.has_base();
-        if !goals.completes_diagnoses {
-            goals.stop_at_new_violations();
-        } else if goals.never_fail_fast() {
-            terminal::print(
-                "fail-fast is off, because the base or a known finding may excuse the first failures\n",
-            )?;
-        }
-        let (directory, plan) = self.unfinished(&goals)?.map_or_else(|| self.begin(goals, registry), Ok)?;
-        let directory = directory.with_ledger(Ledger::of(&self.store));
-        let is_finished = self.how.work(&directory, &plan, 0)?;
-        let summary = output.conclude(&directory)?;
-        // The other commands look for `latest` in the directory above the default one.
-        if let Some(run) = summary.first_run()
-            && let Some(runs) = self.store.parent()
-            && self.store == Path::new(STORE)
-        {
-            Store::at(runs).point_latest_to(run)?;
-        }
-        if is_finished {
-            history::add(&self.store, &directory, &summary)?;
-        } else {
-            terminal::print("The same command continues where this one was interrupted.\n")?;
-        }
-        Ok(summary.exit_code)
-    }
-
-    fn begin(&self, goals: Goals, registry: &Registry) -> Result<(CampaignDirectory, Plan), CliError> {
-        let directory = CampaignDirectory::create_in(&self.store, Timestamp::now())?;
-        // Errors in the arguments leave no directory behind.
-        let plan = self
-            .what
-            .plan(goals, &directory, Machines::This, &Ledger::of(&self.store), registry)
-            .inspect_err(|_| drop(fs_err::remove_dir_all(directory.path())))?;
-        directory.make_latest()?;
-        Ok((directory, plan))
-    }
-
-    /// The last campaign, if it was planned in the same way by the same program, and interrupted.
-    fn unfinished(&self, goals: &Goals) -> Result<Option<(CampaignDirectory, Plan)>, CliError> {
-        let Some(directory) = CampaignDirectory::latest_in(&self.store) else { return Ok(None) };
-        // A directory without a plan was never begun.
-        let Some(plan) = directory.plan().ok() else { return Ok(None) };
-        let shard = directory.shard(0)?.unwrap_or_default();
-        let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == *goals
-            && plan.program == Program::this()?
-            && self.what.seed.is_none_or(|seed| seed == plan.first_seed);
-        if !is_same || shard.finished || directory.is_in_use(0) {
-            return Ok(None);
-        }
-        let path = path(directory.path());
-        if plan.goals.builds != goals.builds {
-            terminal::print(&format!(
-                "the system under test has changed since {path} began, so a new campaign begins\n"
-            ))?;
-            return Ok(None);
-        }
-        terminal::print(&format!("continues {path} after {} runs\n", shard.runs()))?;
-        Ok(Some((directory, plan)))
-    }
 }
 
 impl PlanArgs {
@@ -237,8 +178,9 @@ impl PlanArgs {
         }
         fs_err::create_dir_all(&self.directory)?;
         let directory = CampaignDirectory::at(&self.directory);
-        let goals = self.what.goals(registry)?;
-        let plan = self.what.plan(
+        let request = self.what.request(&self.store, registry)?;
+        let goals = request.goals(registry)?;
+        let plan = request.plan(
             goals,
             &directory,
             Machines::Others { shards: self.shards.get() },

@@ -16,9 +16,6 @@ use trials::Test;
 use trials::finding::Resources;
 use trials::runner::interrupt;
 
-/// Where findings are committed by default.
-const REGRESSIONS: &str = "regressions";
-
 /// All CPUs for this `time`.
 pub(super) fn resources(store: &Path, time: Duration) -> io::Result<Resources> {
     Ok(Resources {

@@ -2,7 +2,6 @@
 
 mod models;
 
-use crate::cli::file_system::FileSystemArg;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -25,7 +24,9 @@ use trials::workload::custom::SHIPPED;
 use trials::{Registry, Settings};
 
 use super::CliError;
-use super::run::{ConsistencySource, RUNS_MAX, RunArgs, UpgradeArgs};
+use super::campaign::{ResultArgs, WorkOptions};
+use super::run::{ConsistencySource, RUNS_MAX, RunArgs};
+use super::shared_args::SharedArgs;
 
 /// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is mistaken for one.
 const DIRECTORY: &str = "maelstrom/inputs";
@@ -78,7 +79,7 @@ struct TestArgs {
     /// The program
     #[arg(long, help_heading = "System")]
     bin: PathBuf,
-    /// Number of nodes, which are called n0, n1, .. [default: 5]
+    /// Number of nodes, which are called n0, n1 and so on [default: 5]
     #[arg(long, help_heading = "System")]
     node_count: Option<Count<NODES_MAX>>,
     /// The names of the nodes, separated by commas; --node-count overrides them
@@ -224,14 +225,13 @@ impl MaelstromArgs {
         for consistency in test.consistencies()? {
             let run = RunArgs {
                 consistency_source: ConsistencySource::User,
-                upgrade: UpgradeArgs::default(),
-                disks: FileSystemArg::default(),
+                target: None,
+                shared: SharedArgs::default(),
                 settings: test.settings(&files, consistency)?,
-                runs: test.runs,
-                jobs: None,
+                runs: Some(test.runs),
+                how: WorkOptions { jobs: None, progress: test.progress },
                 store: test.store.clone(),
-                progress: test.progress,
-                json: false,
+                results: ResultArgs::default(),
             };
             code = worse(code, run.execute(registry)?);
         }

@@ -1,6 +1,7 @@
 //! Files that commands write.
 
 pub(super) mod console;
+pub(super) mod json;
 pub(super) mod next_steps;
 
 use std::fs;

@@ -2,23 +2,23 @@
 
 mod consistency;
 mod simulation_hint;
-mod upgrade;
 
-use crate::cli::file_system::FileSystemArg;
 use std::path::PathBuf;
 
+use campaign::file::{CampaignFile, CellEntry};
 use campaign::series::Series;
 use clap::Args;
-use record::store::Store;
+use record::store::{CAMPAIGNS, Store};
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 use trials::config::settings::{NO_PACKETS, SettingsError};
-use trials::{Registry, RunOptions, Settings};
+use trials::{Registry, RunOptions, Settings, SystemName};
 
 pub(super) use self::consistency::ConsistencySource;
-pub(super) use self::upgrade::UpgradeArgs;
-use super::CliError;
+use super::campaign::{LocalCampaign, Request, ResultArgs, WorkOptions};
 use super::output::console::{Console, Form};
+use super::shared_args::{SeedArgs, SharedArgs};
+use super::{CliError, project, upgrade};
 
 /// The most runs of one command.
 pub(super) const RUNS_MAX: u64 = 1_000_000_000;
@@ -29,33 +29,31 @@ pub(super) const JOBS_MAX: u64 = 4_096;
 /// Options of `tribunal run`.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: tribunal run --system pb --workload append --nemesis partition,pause,kill --time-limit 30s"
+    mut_arg("system", |system| system.required(false).default_value("").hide_default_value(true)),
+    after_help = "With --budget, --junit, --regressions or --base, the runs form a campaign, and have its summary.\n\n\
+                  Example: tribunal run pb --workload append --nemesis partition,pause,kill"
 )]
 pub struct RunArgs {
-    // It comes first, because the settings take their values out of the matches.
+    /// A name or a manifest [default: the system of tribunal.toml]
+    #[arg(value_name = "SYSTEM", conflicts_with = "system")]
+    pub(super) target: Option<SystemName>,
+    // It precedes the settings, because those take their values out of the matches.
     #[command(flatten)]
     pub(super) consistency_source: ConsistencySource,
     #[command(flatten)]
     pub(super) settings: Settings,
     #[command(flatten)]
-    pub(super) upgrade: UpgradeArgs,
+    pub(super) shared: SharedArgs,
+    /// Number of runs, each with the next seed [default: 1, or as many as fit --budget]
+    #[arg(long, alias = "test-count", value_name = "N", help_heading = "Runs")]
+    pub(super) runs: Option<Count<RUNS_MAX>>,
     #[command(flatten)]
-    pub(super) disks: FileSystemArg,
-    /// Number of runs, each with the next seed
-    #[arg(long, default_value = "1", alias = "test-count", value_name = "N", help_heading = "Runs")]
-    pub(super) runs: Count<RUNS_MAX>,
-    /// Number of runs at a time [default: one real run, or one simulated run for each CPU]
-    #[arg(long, short, value_name = "N", help_heading = "Runs")]
-    pub(super) jobs: Option<Count<JOBS_MAX>>,
+    pub(super) how: WorkOptions,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store", help_heading = "Output")]
     pub(super) store: PathBuf,
-    /// How progress is shown
-    #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
-    pub(super) progress: ProgressMode,
-    /// Print one JSON document: the results of a single run, or the summary of several with the results of those that were kept
-    #[arg(long, help_heading = "Output")]
-    pub(super) json: bool,
+    #[command(flatten)]
+    pub(super) results: ResultArgs,
 }
 
 impl RunArgs {
@@ -64,24 +62,37 @@ impl RunArgs {
     /// # Errors
     /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(mut self, registry: &Registry) -> Result<u8, CliError> {
-        self.upgrade.apply(&mut self.settings, registry, &self.store)?;
+        if self.settings.system.as_str().is_empty() {
+            self.settings.system = project::system(self.target.take())?;
+        }
+        let upgrade = std::mem::take(&mut self.shared.upgrade);
+        if upgrade.is_given() {
+            self.settings.system = upgrade.combine(&self.settings.system, registry, &self.store)?;
+            self.settings.nemesis = upgrade::with_upgrades(&self.settings.nemesis);
+        }
         let system = registry
             .installed(&self.settings.system)
             .map_err(|error| SettingsError::of_system(&self.settings.system, &error))?;
         if self.consistency_source == ConsistencySource::System {
             self.settings.adopt_consistency(&system);
         }
-        self.settings.adopt_file_system(self.disks.file_system);
+        self.settings.adopt_file_system(self.shared.file_system.take());
         let template = self.settings.template_of(system)?;
         if self.settings.workload.is_empty() {
             self.settings.workload = template.test.workload_name();
         }
         // An error in the settings is reported once, not by each run.
         template.case(template.test.seed, 0)?;
-        let count = self.runs.get();
+        if self.shared.budget.is_some() || self.shared.regressions.is_some() || self.results.needs_campaign()
+        {
+            // A cell has another default.
+            self.settings.time_limit = Some(template.test.time_limit);
+            return self.into_campaign(registry)?.execute(registry);
+        }
+        let count = self.runs.map_or(1, Count::get);
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
-        let mut console = Console::new(ProgressDisplay::new(options.progress), self.form());
-        let jobs = self.jobs.map(Count::size);
+        let mut console = Console::new(ProgressDisplay::new(options.progress), self.form(count));
+        let jobs = self.how.jobs.map(Count::size);
         let series =
             Series { template, settings: self.settings, count, jobs, store: Store::at(self.store), options };
         let totals = series.run(&mut console).map_err(|error| simulation_hint::add_to(error, &series))?;
@@ -91,8 +102,17 @@ impl RunArgs {
         Ok(totals.exit_code())
     }
 
-    const fn form(&self) -> Form {
-        match (self.json, self.runs.get()) {
+    fn into_campaign(self, registry: &Registry) -> Result<LocalCampaign, CliError> {
+        let runs = self.runs.map(Count::get).or(self.shared.budget.is_none().then_some(1));
+        let file = CampaignFile::of(CellEntry::of_run(&self.settings, runs).map_err(CliError::arguments)?);
+        let seeds = SeedArgs { seed: self.settings.seed, fail_fast: self.settings.fail_fast };
+        let mut what = Request::new(file, self.shared, seeds, &self.store, registry)?;
+        what.real_jobs = Some(self.how.jobs.map_or(1, Count::size));
+        Ok(LocalCampaign { what, how: self.how, store: self.store.join(CAMPAIGNS), results: self.results })
+    }
+
+    const fn form(&self, runs: u64) -> Form {
+        match (self.results.json.is_given(), runs) {
             (false, _) => Form::Text,
             (true, 1) => Form::JsonOfRun,
             (true, _) => Form::JsonOfSeries,
@@ -101,8 +121,8 @@ impl RunArgs {
 
     /// With --json, a program reads the results and needs no progress.
     const fn progress(&self) -> ProgressMode {
-        match self.progress {
-            ProgressMode::Auto if self.json => ProgressMode::None,
+        match self.how.progress {
+            ProgressMode::Auto if self.results.json.is_given() => ProgressMode::None,
             mode => mode,
         }
     }

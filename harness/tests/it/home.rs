@@ -71,7 +71,7 @@ impl Home {
         Ended::of(&mut self.command(line))
     }
 
-    /// Starts the program, and waits for its first line of progress.
+    /// Starts the program, and waits for its first line of progress that counts a run.
     pub(crate) fn start(&self, line: &str) -> Child {
         let mut command = self.command(line);
         let mut running = command
@@ -79,7 +79,9 @@ impl Home {
             .stderr(Stdio::piped())
             .spawn()
             .expect("the program can be started");
-        let progress = BufReader::new(running.stderr.as_mut().expect("it is piped")).lines().next();
+        let progress = BufReader::new(running.stderr.as_mut().expect("it is piped"))
+            .lines()
+            .find(|line| !line.as_ref().is_ok_and(|line| line.contains(" runs 0,")));
         assert!(progress.is_some_and(|line| line.is_ok()), "there is no progress");
         running
     }

@@ -3,7 +3,7 @@
 use clap::{Command, CommandFactory, Parser};
 use tribunal::cli::Cli;
 
-use crate::home::Home;
+use crate::home::{Ended, Home};
 
 /// The most options that a command lists without headings.
 const UNGROUPED_MAX: usize = 7;
@@ -83,11 +83,34 @@ fn a_long_list_of_options_has_headings() {
 fn the_overview_lists_every_command_under_a_heading() {
     let home = Home::new();
     let overview = home.run("--help");
-    overview.prints(0, &["Test:\n  search ", "Histories:\n  check ", "--version"]).omits(&["Commands:"]);
+    overview
+        .prints(0, &["<COMMAND>\n\nStart here:\n  init ", "Histories:\n  check ", "--version"])
+        .omits(&["Commands:"]);
     for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
         assert_eq!(overview.out.matches(&format!("\n  {command} ")).count(), 1, "{command}");
     }
     assert_eq!(home.run("help"), overview);
+}
+
+#[test]
+fn the_short_help_of_every_command_fits_on_a_screen() {
+    let home = Home::new();
+    let mut lines = vec![String::new()];
+    for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
+        lines.push(command.to_string());
+        lines.extend(command.get_subcommands().map(|part| format!("{command} {part}")));
+    }
+    let screens =
+        lines.iter().map(|line| Ended::of(home.command(&format!("{line} -h")).env("COLUMNS", "80")).out);
+    let wrong = Vec::from_iter(screens.filter(|screen| !(3..=24).contains(&screen.lines().count())));
+    assert!(wrong.is_empty(), "{}", wrong.concat());
+}
+
+#[test]
+fn a_run_is_the_latest_one_by_default() {
+    for command in ["inspect", "replay", "shrink", "explain", "pack", "keep", "verify"] {
+        assert_eq!(parsed(command), parsed(&format!("{command} latest")));
+    }
 }
 
 #[test]

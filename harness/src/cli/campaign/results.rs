@@ -15,35 +15,49 @@ use trials::Registry;
 
 use super::super::CliError;
 use super::base::{Bases, Repeater};
+use crate::cli::output::json::JsonArg;
 
 /// GitHub refuses longer summaries.
 const STEP_SUMMARY_BYTES_MAX: usize = 1 << 20;
 
 /// Options for the results.
 #[derive(Debug, Default, Args)]
-pub(super) struct ResultArgs {
+#[command(about = None, long_about = None)]
+pub(in crate::cli) struct ResultArgs {
     /// Also write the results as JUnit XML to this file
-    #[arg(long, help_heading = "Output")]
+    #[arg(long, value_name = "FILE", help_heading = "Output")]
     junit: Option<PathBuf>,
     /// Another build of tribunal, or the manifest of another build of your system, such as that of the base branch: failures that it also
     /// shows do not count. Repeat it for several systems
-    #[arg(long, help_heading = "What to test")]
+    #[arg(long, help_heading = "Earlier failures")]
     base: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(in crate::cli) json: JsonArg,
 }
 
 /// [`ResultArgs`] that are known to be usable, so that no budget is spent on a campaign whose results would be lost.
 pub(super) struct Output<'a> {
     junit: Option<&'a Path>,
     bases: Bases,
+    json: JsonArg,
 }
 
 impl ResultArgs {
+    pub(in crate::cli) const fn needs_campaign(&self) -> bool {
+        self.junit.is_some() || !self.base.is_empty()
+    }
+
     /// Checks the options against what the campaign is to do.
     pub(super) fn check(&self, goals: &Goals, registry: &Registry) -> Result<Output<'_>, CliError> {
+        self.json.reserve_stdout();
         if let Some(junit) = &self.junit {
             files::check_writable(junit).map_err(|error| CliError::arguments(format!("--junit: {error}")))?;
         }
-        Ok(Output { junit: self.junit.as_deref(), bases: Bases::of(&self.base, goals, registry)? })
+        Ok(Output {
+            junit: self.junit.as_deref(),
+            bases: Bases::of(&self.base, goals, registry)?,
+            json: self.json,
+        })
     }
 
     /// The same for the campaign that was planned in `directory`.
@@ -78,7 +92,7 @@ impl Output<'_> {
         if let Some(run) = summary.first_run() {
             Store::at(directory.path()).point_latest_to(run)?;
         }
-        if std::env::var_os("GITHUB_ACTIONS").is_some() {
+        if std::env::var_os("GITHUB_ACTIONS").is_some() && !self.json.is_given() {
             terminal::print_exactly(&Format::Annotations.of(&summary))?;
         }
         terminal::print(&format!(
@@ -86,6 +100,7 @@ impl Output<'_> {
             Format::Terminal.of(&summary),
             path(directory.path())
         ))?;
+        self.json.print(&summary)?;
         // These come after the verdict, because their files may have become unwritable.
         if let Some(path) = self.junit {
             files::write(path, &xml)?;

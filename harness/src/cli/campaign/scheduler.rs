@@ -42,6 +42,7 @@ enum Scheduler {
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --jobs 8")]
 pub(super) struct SchedulerArgs {
+    /// The job scheduler
     #[arg(value_enum)]
     engine: Scheduler,
     /// Directory of the campaign, which all machines can reach

@@ -1,36 +1,32 @@
 //! `tribunal search`: a campaign that chooses its own cells.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
-use campaign::file::{CellEntry, Names};
+use campaign::file::{CampaignFile, CellEntry, Names};
 use clap::Args;
 use trials::Registry;
 use trials::config::test::WorldKind;
 
-use super::results::ResultArgs;
-use super::selection::Selection;
-use super::{CampaignArgs, STORE, WorkOptions};
-use crate::cli::file_system::FileSystemArg;
-use crate::cli::{CliError, duration};
+use super::{LocalCampaign, Request, ResultArgs, STORE, WorkOptions};
+use crate::cli::CliError;
+use crate::cli::project::Target;
+use crate::cli::shared_args::{SeedArgs, SharedArgs};
 
 /// Which system to search, and for how long.
 #[derive(Debug, Args)]
 #[command(after_help = "A search that was interrupted continues when the same command is given again.\n\n\
-                        Example: tribunal search --system kv.toml --budget 10m")]
+                        Example: tribunal search kv.toml --budget 10m")]
 pub(in crate::cli) struct SearchArgs {
+    /// A system, or a campaign file [default: tribunal.toml]
+    #[arg(value_name = "SYSTEM", conflicts_with = "system")]
+    target: Option<PathBuf>,
     /// Systems to search: names or manifests, separated by commas
     #[arg(short, long, value_name = "NAMES", help_heading = "What to test")]
-    system: String,
-    /// How long the search may take
-    #[arg(long, value_parser = duration::parse, default_value = "10m", help_heading = "Runs")]
-    budget: Duration,
-    /// End at the first new failure, once it has been shrunk
-    #[arg(long, help_heading = "Runs")]
-    fail_fast: bool,
-    /// The first random seed [default: random, and written to the plan]
-    #[arg(long, help_heading = "Runs")]
-    seed: Option<u64>,
+    system: Option<String>,
+    #[command(flatten)]
+    shared: SharedArgs,
+    #[command(flatten)]
+    seeds: SeedArgs,
     /// Only these workloads, separated by commas [default: those that the system offers]
     #[arg(short, long, value_name = "NAMES", help_heading = "Narrow the search")]
     workload: Option<String>,
@@ -55,13 +51,8 @@ pub(in crate::cli) struct SearchArgs {
     /// Flaw to inject into a built-in system, to see it found (see: tribunal list flaws)
     #[arg(long, help_heading = "What to test")]
     flaw: Option<String>,
-    /// Directory of findings and recorded runs that must not fail again
-    #[arg(long, value_name = "DIRECTORY", help_heading = "What to test")]
-    regressions: Option<PathBuf>,
     #[command(flatten)]
     how: WorkOptions,
-    #[command(flatten)]
-    disks: FileSystemArg,
     /// Directory in which campaigns and searches are kept
     #[arg(long, default_value = STORE, help_heading = "Output")]
     store: PathBuf,
@@ -71,28 +62,44 @@ pub(in crate::cli) struct SearchArgs {
 
 impl SearchArgs {
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
-        let options = [
-            ("nodes", self.nodes),
-            ("rate", self.rate),
-            ("time-limit", self.time_limit),
-            ("consistency", self.consistency),
-            ("flaw", self.flaw),
-        ];
-        let given = options.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?.into())));
-        let default = CellEntry::default();
-        let entry = CellEntry {
-            search: true,
-            system: Names::parse(&self.system),
-            workload: self.workload.as_deref().map_or(default.workload, Names::parse),
-            nemesis: self.nemesis.as_deref().map_or(default.nemesis, Names::parse),
-            world: self.world,
-            file_system: self.disks.file_system,
-            options: given.collect(),
-            ..default
+        let target = match (&self.system, &self.target) {
+            (Some(systems), _) => Target::Systems(Names::parse(systems)),
+            (None, Some(argument)) => Target::of(argument)?,
+            (None, None) => Target::of_project()?,
         };
-        let mut what = Selection::of_search(entry, self.budget, self.seed, self.fail_fast.then_some(1));
-        what.regressions = self.regressions;
-        CampaignArgs { step: None, what, how: self.how, store: self.store, results: self.results }
-            .execute(registry)
+        let mut file = match target {
+            Target::Systems(system) => {
+                CampaignFile::of(CellEntry { search: true, system, ..CellEntry::default() })
+            }
+            Target::Campaign(file) => *file,
+        };
+        if !file.cells.iter().any(|cell| cell.search) {
+            return Err(CliError::arguments(
+                "the campaign file has no cell with `search = true`; add one, or use `tribunal campaign`",
+            ));
+        }
+        file.cells.iter_mut().filter(|cell| cell.search).for_each(|cell| self.narrow(cell));
+        let what = Request::new(file, self.shared, self.seeds, &self.store, registry)?;
+        LocalCampaign { what, how: self.how, store: self.store, results: self.results }.execute(registry)
+    }
+
+    fn narrow(&self, cell: &mut CellEntry) {
+        if let Some(workloads) = &self.workload {
+            cell.workload = Names::parse(workloads);
+        }
+        if let Some(nemeses) = &self.nemesis {
+            cell.nemesis = Names::parse(nemeses);
+        }
+        cell.world = self.world.or(cell.world);
+        let options = [
+            ("nodes", &self.nodes),
+            ("rate", &self.rate),
+            ("time-limit", &self.time_limit),
+            ("consistency", &self.consistency),
+            ("flaw", &self.flaw),
+        ];
+        cell.options.extend(
+            options.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value.clone()?.into()))),
+        );
     }
 }

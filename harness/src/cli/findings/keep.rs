@@ -1,6 +1,6 @@
 //! `tribunal keep`: writes a finding to a file. A run, or a finding for which a search had too little time, is diagnosed first.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
@@ -12,12 +12,14 @@ use record::store::RunDirectory;
 use record::text::duration;
 use record::text::quoting::{path, plain, shell};
 use report::terminal::print;
+use serde_json::json;
 use trials::finding::{self, Request, first_symptom};
 use trials::{Case, Registry, RunOptions};
 
-use super::{REGRESSIONS, observation, resources};
-use crate::cli::CliError;
+use super::{observation, resources};
+use crate::cli::output::json::JsonArg;
 use crate::cli::stored::replay::find;
+use crate::cli::{CliError, project};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal keep lost-append-3f2a")]
@@ -34,10 +36,14 @@ pub(in crate::cli) struct KeepArgs {
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl KeepArgs {
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
+        let regressions = project::regressions()?;
         let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
         let finding = match super::entry_of(&self.finding, &catalog, &self.store) {
             Some(Entry { finding, run: Some(run), .. }) if !finding.is_complete() && run.is_dir() => {
@@ -46,8 +52,7 @@ impl KeepArgs {
             Some(entry) => entry.finding.clone(),
             None => self.diagnose(&find(&self.store, &self.finding)?, None, registry)?,
         };
-        let file =
-            self.output.unwrap_or_else(|| Path::new(REGRESSIONS).join(format!("{}.toml", finding.name)));
+        let file = self.output.unwrap_or_else(|| regressions.join(format!("{}.toml", finding.name)));
         if file.exists() && !finding::read(&file).is_ok_and(|existing| finding.has_same_cause(&existing)) {
             return Err(CliError::arguments(format!(
                 "{} exists, and is not this finding; choose another --output",
@@ -65,6 +70,7 @@ impl KeepArgs {
             path(&file),
             shell(&file)
         ))?;
+        self.json.print(&json!({"file": file.to_string_lossy(), "finding": finding}))?;
         if finding.rate.failed == 0 {
             print(
                 "No variation has failed, so a retest cannot call this finding fixed. Try a larger --budget.\n",

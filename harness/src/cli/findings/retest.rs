@@ -15,15 +15,16 @@ use record::store::RunDirectory;
 use record::text::duration;
 use record::text::quantity::Count;
 use record::text::quoting::{path, plain, shell};
-use report::terminal::{coloured, print, print_json};
+use report::terminal::{coloured, print};
 use serde::Serialize;
 use trials::config::settings::SettingsError;
 use trials::finding::{Moments, RETEST_TIME, Retest, Subject};
 use trials::{Registry, RunOptions, SystemName};
 
-use super::{REGRESSIONS, entry_of, observation, resources};
-use crate::cli::CliError;
+use super::{entry_of, observation, resources};
+use crate::cli::output::json::JsonArg;
 use crate::cli::stored::replay::find;
+use crate::cli::{CliError, project, upgrade};
 
 /// With this exit code, `git bisect run` skips a commit. Any code from 128 on ends it.
 const BISECT_SKIP: u8 = 125;
@@ -57,9 +58,8 @@ pub(in crate::cli) struct RetestArgs {
     /// Exit as `git bisect run` expects: with 0 without the bug, with 1 with it, and otherwise with 125
     #[arg(long, help_heading = "Output")]
     bisect: bool,
-    /// Print the results as JSON
-    #[arg(long, help_heading = "Output")]
-    json: bool,
+    #[command(flatten)]
+    json: JsonArg,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store", help_heading = "Output")]
     store: PathBuf,
@@ -73,21 +73,27 @@ struct Report {
 }
 
 impl RetestArgs {
-    pub(in crate::cli) fn of_finding(name: String, system: Option<SystemName>, store: PathBuf) -> Self {
-        Self { findings: vec![name], system, store, ..Self::default() }
+    pub(in crate::cli) fn of_finding(
+        name: String,
+        system: Option<SystemName>,
+        store: PathBuf,
+        json: JsonArg,
+    ) -> Self {
+        Self { findings: vec![name], system, store, json, ..Self::default() }
     }
 
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
+        let regressions = project::regressions()?;
         let or_file = |name: &String| {
             if catalog.get(name).is_some() {
                 name.clone()
             } else {
-                file_of(name).unwrap_or_else(|| name.clone())
+                file_of(name, &regressions).unwrap_or_else(|| name.clone())
             }
         };
         let names = if self.findings.is_empty() {
-            self.all(&catalog)?
+            self.all(&catalog, &regressions)?
         } else {
             self.findings.iter().map(or_file).collect()
         };
@@ -95,10 +101,8 @@ impl RetestArgs {
             find(&self.store, name)?;
         }
         let reports = self.retest_all(&names, &catalog, registry);
-        if self.json
-            && let Ok(reports) = &reports
-        {
-            print_json(reports)?;
+        if let Ok(reports) = &reports {
+            self.json.print(reports)?;
         }
         let verdicts =
             reports.map(|reports| Vec::from_iter(reports.iter().map(|report| report.retested.verdict)));
@@ -119,20 +123,21 @@ impl RetestArgs {
     }
 
     /// The regressions, and the open findings that are not among them.
-    fn all(&self, catalog: &Catalog) -> Result<Vec<String>, CliError> {
-        let directory = Path::new(REGRESSIONS);
+    fn all(&self, catalog: &Catalog, directory: &Path) -> Result<Vec<String>, CliError> {
         let kept = if directory.is_dir() {
             regressions::list(directory).map_err(CliError::arguments)?
         } else {
             [].into()
         };
         let open = catalog.entries().filter(|entry| entry.is_open()).map(|entry| entry.finding.name.clone());
-        let open = open.filter(|name| file_of(name).is_none());
-        let all = Vec::from_iter(open.chain(kept.keys().map(|name| format!("{REGRESSIONS}/{name}"))));
+        let open = open.filter(|name| file_of(name, directory).is_none());
+        let all =
+            Vec::from_iter(open.chain(kept.keys().map(|name| directory.join(name).display().to_string())));
         if all.is_empty() {
             return Err(CliError::arguments(format!(
-                "{} has no open finding, and nothing is in {REGRESSIONS}/",
-                path(&self.store)
+                "{} has no open finding, and nothing is in {}/",
+                path(&self.store),
+                path(directory)
             )));
         }
         Ok(all)
@@ -185,7 +190,7 @@ impl RetestArgs {
                     catalog.note_retest(finding, &retested, &observation(&subject.case.test))
                 })?;
             }
-            if !self.json {
+            if !self.json.is_given() {
                 print(&in_words(&name, &retested))?;
             }
             reports.push(Report { name, retested });
@@ -208,6 +213,13 @@ impl RetestArgs {
                 "this checkout lacks the manifest of {name}; name one with --system"
             )));
         }
+        if self.system.is_none()
+            && subject.case.test.system.manifest().is_some_and(|path| upgrade::is_combined(&path))
+        {
+            return Err(CliError::arguments(format!(
+                "{name} has copies of the two versions of an upgrade; name a manifest that has `upgrade` with --system"
+            )));
+        }
         if self.without_flaw {
             subject
                 .case
@@ -221,11 +233,9 @@ impl RetestArgs {
 }
 
 /// The file among the regressions that has the finding called `name`. A fresh checkout has no store.
-fn file_of(name: &str) -> Option<String> {
-    let mut files = regressions::list(Path::new(REGRESSIONS))
-        .ok()?
-        .into_keys()
-        .map(|file| format!("{REGRESSIONS}/{file}"));
+fn file_of(name: &str, directory: &Path) -> Option<String> {
+    let mut files =
+        regressions::list(directory).ok()?.into_keys().map(|file| directory.join(file).display().to_string());
     files.find(|file| trials::finding::read(Path::new(file)).is_ok_and(|finding| finding.name == name))
 }
 

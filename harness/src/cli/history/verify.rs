@@ -16,12 +16,14 @@ use record::text::duration::milliseconds;
 use record::text::quoting;
 use record::{counted, store};
 use report::terminal;
+use serde_json::json;
 use trials::judge::{Checking, Finished, Recorded, analyze};
 use trials::runner::interrupt;
 use trials::workload::criteria::Criteria;
 
 use super::read_args::ReadArgs;
 use super::source::{self, HistorySource};
+use crate::cli::output::json::JsonArg;
 use crate::cli::{CliError, memory};
 
 #[derive(Debug, Args)]
@@ -33,6 +35,7 @@ use crate::cli::{CliError, memory};
 /// Options of `tribunal verify`.
 pub struct VerifyArgs {
     /// The history: a file, which may be compressed, or the directory of a run
+    #[arg(default_value = "latest")]
     history: PathBuf,
     /// Its certificate [default: where `check` and `run` write it]
     certificate: Option<PathBuf>,
@@ -41,11 +44,14 @@ pub struct VerifyArgs {
     /// Memory limit, not counting the history itself
     #[arg(long, default_value = "2GiB", value_parser = memory::parse, help_heading = "Limits")]
     memory: u64,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl VerifyArgs {
     /// Verifies the certificate and prints the result.
     pub fn execute(self) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         let interrupted = interrupt::flag()?;
         let found = source::read(self.read.locate(&self.history), self.read.settings(), &interrupted)?;
         let criteria = found.criteria()?;
@@ -94,6 +100,7 @@ impl VerifyArgs {
             text += "  warning: this is not what the run promised; `tribunal check` without options judges that\n";
         }
         terminal::print(&text)?;
+        self.json.print(&json!({"verdict": verdict, "reason": message}))?;
         Ok(verdict.exit_code())
     }
 }

@@ -3,18 +3,27 @@
 use clap::{Args, CommandFactory, Parser};
 use foreign::manifest::SCHEMA;
 use nemesis::UnknownName;
-use report::terminal::print_exactly;
+use report::terminal::{fitted, print_exactly};
 
 use super::overview;
 use crate::cli::{Cli, CliError};
 use crate::page::{self, Page};
 
-/// The name of the JSON schema of manifests.
+/// Prints a JSON schema, by default that of manifests.
 const SCHEMA_NAME: &str = "schema";
+
+const SCHEMAS: [(&str, &str); 4] = [
+    ("manifest", SCHEMA),
+    ("campaign", include_str!("../../../docs/schemas/campaign.json")),
+    ("workload", include_str!("../../../docs/schemas/workload.json")),
+    ("schedule", include_str!("../../../docs/schemas/schedule.json")),
+];
 
 /// What to explain.
 #[derive(Debug, Args)]
-#[command(after_help = "Examples: tribunal help run\n          tribunal help pages")]
+#[command(
+    after_help = "Examples: tribunal help run\n          tribunal help pages\n          tribunal help schema campaign"
+)]
 pub struct HelpArgs {
     /// A command, or a page: `tribunal help pages` lists them
     #[arg(value_name = "COMMAND OR PAGE")]
@@ -26,9 +35,18 @@ impl HelpArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         let name = self.topic.first().map_or("", String::as_str);
         if name == SCHEMA_NAME {
-            print_exactly(SCHEMA)?;
+            let kind = self.topic.get(1).map_or("manifest", String::as_str);
+            let schema = SCHEMAS.iter().find(|(known, _)| *known == kind);
+            let (_, text) =
+                schema.ok_or_else(|| UnknownName::new("schema", kind, SCHEMAS.map(|(known, _)| known)))?;
+            print_exactly(text)?;
         } else if let Some(page) = Page::named(name) {
-            print_exactly(&page.text())?;
+            let text = page.text();
+            print_exactly(&if page.path.ends_with(".md") {
+                fitted(&text, std::io::stdout()).into()
+            } else {
+                text
+            })?;
         } else if name.is_empty() || Cli::command().find_subcommand(name).is_some() {
             self.explain_command()?;
         } else {

@@ -1,5 +1,6 @@
 //! Shows the events of runs and campaigns: progress on standard error, results on standard output.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::time::Duration;
@@ -7,6 +8,7 @@ use std::time::Duration;
 use campaign::event::{Event, Reporter};
 use campaign::series::Totals;
 use campaign::{Plan, progress};
+use record::aggregate::identity::Identity;
 use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::Shard;
 use record::results::VerdictKind;
@@ -18,6 +20,9 @@ use worlds::host::machine_time;
 use super::next_steps;
 use crate::cli::CliError;
 use crate::summary;
+
+/// A campaign shows progress from its first run on, or after this time.
+const SILENCE_MAX: Duration = Duration::from_secs(10);
 
 /// What standard output gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,11 +40,13 @@ pub(crate) struct Console {
     began: Duration,
     /// Number of runs that a shard had when this process continued it.
     runs_before: Option<u64>,
+    /// A series prints each failure once. Its summary names all seeds.
+    printed: BTreeSet<Identity>,
 }
 
 impl Console {
     pub(crate) fn new(display: ProgressDisplay, form: Form) -> Self {
-        Self { display, form, began: machine_time(), runs_before: None }
+        Self { display, form, began: machine_time(), runs_before: None, printed: BTreeSet::new() }
     }
 
     /// Prints the summary of several runs.
@@ -59,7 +66,7 @@ impl Console {
         let rate = runs as f64 / took.as_secs_f64();
         match self.display {
             ProgressDisplay::Live(_) => self.display.show(took, || progress::table(plan, shard, rate)),
-            ProgressDisplay::Plain { .. } if has_begun => {
+            ProgressDisplay::Plain { .. } if has_begun || SILENCE_MAX <= took => {
                 self.display.show(took, || progress::line(plan, shard, rate))
             }
             ProgressDisplay::Plain { .. } | ProgressDisplay::None => {}
@@ -76,7 +83,16 @@ impl Reporter for Console {
             }
             (Event::Ran { results, .. }, Form::JsonOfRun) => print_json(results)?,
             (Event::Failed { seed, verdict, failure: failed, record }, Form::Text) => {
-                self.display.beside(|| print(&failure(seed, verdict, failed, record)))?
+                let mut identities = failed.symptoms.identities();
+                // One wrong answer leads to others, but an alarm or an exit may hide one.
+                if failed.symptoms.iter().next().is_some_and(|first| first.identity.detail.is_none()) {
+                    identities.retain(|identity| identity.detail.is_some());
+                }
+                identities.insert(failed.signature.clone().into());
+                if !identities.is_subset(&self.printed) {
+                    self.printed.extend(identities);
+                    self.display.beside(|| print(&failure(seed, verdict, failed, record)))?;
+                }
             }
             (Event::Ran { .. } | Event::Failed { .. }, _) => {}
             (Event::Problem(sentence), _) => drop(CliError::harness(sentence).report()),

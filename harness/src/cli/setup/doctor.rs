@@ -6,17 +6,23 @@ use contract::System;
 use nemesis::lab::{Feature, FeatureUse, Outcome, Probe, check, probe_all};
 use record::exit_code::HARNESS_FAILURE;
 use report::terminal::print;
+use serde_json::json;
 
 use crate::cli::CliError;
+use crate::cli::output::json::JsonArg;
 
-/// There are no options.
+/// Options of `tribunal doctor`.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal doctor")]
-pub struct DoctorArgs {}
+pub struct DoctorArgs {
+    #[command(flatten)]
+    json: JsonArg,
+}
 
 impl DoctorArgs {
     /// Probes every feature and prints the results. Returns 0 if real runs are possible.
     pub fn execute(self) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         let probes = probe_all().map_err(CliError::harness)?;
         let missing = check().is_err();
         print(&probes.iter().map(row).collect::<String>())?;
@@ -30,6 +36,12 @@ impl DoctorArgs {
         } else {
             "\nThis machine can run real clusters: tribunal run --system pb --workload append --nemesis partition,pause,kill\n"
         })?;
+        let feature = |probe: &Probe| json!({"name": probe.part.name(), "works": matches!(probe.outcome, Outcome::Works)});
+        self.json.print(&json!({
+            "real": !missing,
+            "sim": worlds::host::check_tracing().is_ok(),
+            "features": Vec::from_iter(probes.iter().map(feature)),
+        }))?;
         Ok(if missing { HARNESS_FAILURE } else { 0 })
     }
 }

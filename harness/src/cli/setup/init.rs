@@ -12,7 +12,7 @@ use record::text::quoting::shell;
 use report::terminal::print;
 use trials::workload::custom::Shipped;
 
-use crate::cli::CliError;
+use crate::cli::{CliError, project};
 
 /// What the user says about the system. On a terminal, `init` asks for the rest.
 #[derive(Debug, Args)]
@@ -72,8 +72,11 @@ impl InitArgs {
         for (name, text) in &files {
             fs::write(self.directory.join(name), text)?;
         }
-        let names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
+        let mut names: Vec<&str> = files.iter().map(|(name, _)| name.as_str()).collect();
         let manifest = self.directory.join(names[0]);
+        if self.workload.is_none() {
+            names.extend(add_project_file(&manifest)?);
+        }
         let manifest = shell(manifest.strip_prefix(".").unwrap_or(&manifest));
         let next = match self.workload {
             Some(_) => format!(
@@ -118,12 +121,23 @@ fn beside_compose_file(path: &Path) -> Result<u8, CliError> {
         )));
     }
     fs::write(&manifest, compose::starter(path).map_err(|error| CliError::arguments(error.to_string()))?)?;
+    let project = add_project_file(path)?.map(|name| format!("wrote {name}\n")).unwrap_or_default();
     print(&format!(
-        "wrote {}; check the roles in it\nnext: tribunal try {}\n",
+        "wrote {}; check the roles in it\n{project}next: tribunal try {}\n",
         manifest.display(),
         shell(path)
     ))?;
     Ok(0)
+}
+
+/// Writes the project's file beside `system`, unless there is one. Returns its name if it is new.
+fn add_project_file(system: &Path) -> io::Result<Option<&'static str>> {
+    let text = project::starter(&system.file_name().unwrap_or_default().to_string_lossy());
+    match fs::File::create_new(system.with_file_name(project::FILE)) {
+        Ok(mut file) => file.write_all(text.as_bytes()).map(|()| Some(project::FILE)),
+        Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(None),
+        Err(error) => Err(error),
+    }
 }
 
 /// Asks the user for what was not `given`, if standard input is a terminal. An empty answer selects the default.

@@ -27,7 +27,7 @@ use worlds::real::{Clocks, Disks, RealConfig, RealWorld, machine_time};
 
 use self::smoke_test::{KEY, SmokeTest, objects};
 use self::test_commands::TriedCommands;
-use crate::cli::CliError;
+use crate::cli::{CliError, project};
 
 /// How long the replicas may take to agree.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -36,8 +36,12 @@ const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal try etcd.toml")]
 pub struct TryArgs {
-    /// A manifest, or the name of a system (see: tribunal list systems)
-    system: SystemName,
+    /// A manifest, or the name of a system (see: tribunal list systems) [default: the system of tribunal.toml]
+    #[arg(value_name = "SYSTEM")]
+    target: Option<SystemName>,
+    /// The same as the first argument
+    #[arg(short, long, conflicts_with = "target")]
+    system: Option<SystemName>,
     /// Number of nodes [default: depends on the system]
     #[arg(short, long)]
     nodes: Option<Count<NODES_MAX>>,
@@ -68,7 +72,8 @@ pub struct TryInsideArgs {
 impl TryArgs {
     /// Starts the system in the lab.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
-        let system = registry.installed(&self.system).map_err(CliError::arguments)?;
+        let name = project::system(self.target.clone().or_else(|| self.system.clone()))?;
+        let system = registry.installed(&name).map_err(CliError::arguments)?;
         lab::check().map_err(CliError::harness)?;
         let _lock = directory::lock(&self.directory)?;
         let directory = directory::prepare(&self.directory)?;

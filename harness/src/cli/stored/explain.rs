@@ -16,9 +16,11 @@ use record::store::scratch::Scratch;
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::terminal;
+use serde_json::json;
 use trials::explain::{CausalityError, Question};
 use trials::{Case, Registry, RunOptions, StoredRun};
 
+use crate::cli::output::json::JsonArg;
 use crate::cli::stored::replay::find;
 use crate::cli::stored::shrink::goal::Goal;
 use crate::cli::{CliError, duration};
@@ -29,7 +31,8 @@ const JOBS_MAX: u64 = 64;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal explain latest")]
 pub struct ExplainArgs {
-    /// Directory of a simulated run, its name in the store, or latest
+    /// A run or a finding: its directory, or its name in the store
+    #[arg(default_value = "latest")]
     run: String,
     /// Kind of anomaly to explain, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]
@@ -43,12 +46,15 @@ pub struct ExplainArgs {
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl ExplainArgs {
     /// Prints when the failure became inevitable, and adds that to the page of the run. The exit code is that of an invalid run, or of
     /// an unknown one if there is no clear jump.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         if !case.test.execution().is_deterministic() {
@@ -78,10 +84,16 @@ impl ExplainArgs {
         let answer = question.answer(show_progress);
         drop(scratch);
         match answer {
-            Ok(causality) => Ok(conclude(&run, &causality)?),
+            Ok(causality) => {
+                let decided =
+                    causality.jump.map(|jump| json!({"from_ns": jump.before.at, "until_ns": jump.after.at}));
+                self.json.print(&json!({"decided": decided, "futures": causality.trials()}))?;
+                Ok(conclude(&run, &causality)?)
+            }
             Err(CausalityError::Io(error)) => Err(error.into()),
             Err(error) => {
                 terminal::print(&format!("{}\n", histories::plain(&error.to_string())))?;
+                self.json.print(&json!({"decided": null, "reason": error.to_string()}))?;
                 Ok(UNKNOWN)
             }
         }

@@ -23,7 +23,8 @@ use crate::cli::output::next_steps;
     tribunal inspect latest --node n2 --at 9.4s\n  tribunal inspect latest --node n2 --at 9.4s --stacks\n  \
     tribunal inspect latest --node n2 --at failure --exec 'ls -l'")]
 pub struct InspectArgs {
-    /// A run's directory, its name in the store, or latest
+    /// A run or a finding: its directory, or its name in the store
+    #[arg(default_value = "latest")]
     run: String,
     /// Show the operations on this key
     #[arg(long, help_heading = "Selection")]

@@ -30,7 +30,8 @@ const FILES_MAX: usize = 30;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal pack latest --output lost-write")]
 pub struct PackArgs {
-    /// Directory of the run, its name in the store, the name of a finding, or latest
+    /// A run or a finding: its directory, or its name in the store
+    #[arg(default_value = "latest")]
     run: String,
     /// Directory to create [default: the name of the run, with .pack]
     #[arg(short, long, value_name = "DIRECTORY")]

@@ -35,10 +35,11 @@ use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
 use trials::{Case, Registry, RunOptions, StoredRun, SystemName};
 
-use self::outcomes::{Outcomes, ending};
+use self::outcomes::{Outcomes, Replayed, ending};
 use crate::cli::CliError;
 use crate::cli::findings::retest::{RetestArgs, in_words, with_progress};
 use crate::cli::findings::{entry_of, resources};
+use crate::cli::output::json::JsonArg;
 use crate::summary;
 
 /// The most repetitions.
@@ -51,7 +52,8 @@ const AFTER_STOP: Duration = Duration::from_secs(5);
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal replay latest --runs 10")]
 pub struct ReplayArgs {
-    /// Directory of the run, its name in the store, the name of a finding, or latest
+    /// A run or a finding: its directory, or its name in the store
+    #[arg(default_value = "latest")]
     run: String,
     /// Number of runs of the case
     #[arg(long, default_value = "1", alias = "times", value_name = "N", help_heading = "Runs")]
@@ -76,14 +78,23 @@ pub struct ReplayArgs {
     store: PathBuf,
     #[command(flatten)]
     engine: RunOptions,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl ReplayArgs {
     /// Replays the run. Returns the worst exit code of the repetitions.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         if self.is_finding_without_run() {
-            return RetestArgs::of_finding(self.run, self.system, self.store).execute(registry);
+            return RetestArgs::of_finding(self.run, self.system, self.store, self.json).execute(registry);
         }
+        let replayed = self.replay(registry)?;
+        self.json.print(&replayed)?;
+        Ok(replayed.exit_code)
+    }
+
+    fn replay(&self, registry: &Registry) -> Result<Replayed, CliError> {
         let directory = find(&self.store, &self.run)?;
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
@@ -123,12 +134,12 @@ impl ReplayArgs {
         }
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
-        let code = self.real(&directory, case.clone())?;
+        let replayed = self.real(&directory, case.clone())?;
         // A real run does not record the programs outside the directory of its manifest, so any of them may have changed.
         if case.test.system.is_external() {
-            self.after_change(&directory, case, code, registry)
+            self.after_change(&directory, case, replayed, registry)
         } else {
-            Ok(code)
+            Ok(replayed)
         }
     }
 
@@ -139,23 +150,23 @@ impl ReplayArgs {
         Store::at(&self.store).find(&self.run).is_none() && (is_file || is_in_ledger())
     }
 
-    /// The exit code for a changed program whose replay has ended with `code`. If a failure has not shown again, a retest decides.
+    /// The result for a changed program. If a failure has not shown again, a retest decides.
     fn after_change(
         &self,
         directory: &RunDirectory,
         case: Case,
-        code: u8,
+        replayed: Replayed,
         registry: &Registry,
-    ) -> Result<u8, CliError> {
+    ) -> Result<Replayed, CliError> {
         let has_failed =
             Results::read(&directory.results()).is_ok_and(|results| results.exit_code() == INVALID);
 
         if !has_failed
             || self.recorded
-            || ![VALID, UNKNOWN].contains(&code)
+            || ![VALID, UNKNOWN].contains(&replayed.exit_code)
             || interrupt::came_during_a_real_run()
         {
-            return Ok(code);
+            return Ok(replayed);
         }
         let difference = if case.test.execution().is_deterministic() {
             "The program has changed"
@@ -182,7 +193,7 @@ impl ReplayArgs {
             registry,
         })?;
         terminal::print(&in_words(subject.finding().map_or("the case", |finding| &finding.name), &retested))?;
-        Ok(retested.verdict.exit_code())
+        Ok(Replayed { exit_code: retested.verdict.exit_code(), retest: Some(retested), ..replayed })
     }
 
     /// Switches to the current version of the system in this checkout. It may have been fixed since.
@@ -208,7 +219,12 @@ impl ReplayArgs {
         Ok(terminal::print(&format!("  system      {which}\n"))?)
     }
 
-    fn simulated(&self, directory: &RunDirectory, case: &Case, registry: &Registry) -> Result<u8, CliError> {
+    fn simulated(
+        &self,
+        directory: &RunDirectory,
+        case: &Case,
+        registry: &Registry,
+    ) -> Result<Replayed, CliError> {
         if self.system.is_some() {
             return Err(CliError::arguments(
                 "--system needs a run of real processes, or a manifest and a simulated run of one",
@@ -233,7 +249,7 @@ impl ReplayArgs {
         }
         let change = change(directory, case, registry);
         if let (Some(file), None) = (&difference, &change) {
-            return unstable(file);
+            return Ok(Replayed { exit_code: unstable(file)?, ..endings.finish() });
         }
         let results = last.expect("it was replayed at least once");
         let next = results.cause.map(|_| format!("tribunal shrink {}", shell(directory.path())));
@@ -247,14 +263,14 @@ impl ReplayArgs {
                 terminal::print(&format!("  recorded    {change}\n"))?;
                 terminal::print(&endings.to_string())?;
                 if case.test.commit != COMMIT || edited_file(directory).is_none() {
-                    return self.after_change(directory, case.clone(), endings.code, registry);
+                    return self.after_change(directory, case.clone(), endings.finish(), registry);
                 }
             }
         }
-        Ok(endings.code)
+        Ok(endings.finish())
     }
 
-    fn real(&self, directory: &RunDirectory, mut case: Case) -> Result<u8, CliError> {
+    fn real(&self, directory: &RunDirectory, mut case: Case) -> Result<Replayed, CliError> {
         let before = optional(Results::read(&directory.results()))?;
         let anomalies = before.iter().flat_map(|before| &before.anomalies);
         case.test.fail_fast = match (self.fail_fast, self.no_fail_fast) {
@@ -280,7 +296,7 @@ impl ReplayArgs {
         }
         terminal::print("\n")?;
         terminal::print(&endings.to_string())?;
-        Ok(endings.code)
+        Ok(endings.finish())
     }
 }
 

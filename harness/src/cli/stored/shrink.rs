@@ -26,12 +26,14 @@ use report::shrink::{
     Confidence, Reduction, Search, Size, SmallestCase, nothing_removed, nothing_removed_from_simulation,
 };
 use report::terminal;
+use serde_json::json;
 use trials::judge::analyzed_run::rewrite_page;
 use trials::runner::interrupt;
 use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk, exact_schedule};
 use trials::{Case, RunOptions, StoredRun, Test};
 
 use super::replay::find;
+use crate::cli::output::json::JsonArg;
 use crate::cli::output::next_steps;
 use crate::cli::{CliError, duration};
 use crate::summary;
@@ -61,7 +63,8 @@ const JOBS_MAX: u64 = 64;
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal shrink latest")]
 pub struct ShrinkArgs {
-    /// Directory of the run, its name in the store, the name of a finding, or latest
+    /// A run or a finding: its directory, or its name in the store
+    #[arg(default_value = "latest")]
     run: String,
     /// Kind of anomaly that smaller cases must show, such as alarm [default: the first one of the report, as clients saw it]
     #[arg(long, value_name = "KIND")]
@@ -81,11 +84,14 @@ pub struct ShrinkArgs {
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl ShrinkArgs {
     /// Shrinks the run, and keeps the smallest case as a new run.
     pub fn execute(self, registry: &trials::Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&directory, registry).map_err(CliError::arguments)?;
@@ -142,9 +148,16 @@ impl ShrinkArgs {
                 Some(_) => "interrupted before the run had failed again\n",
                 None => "the run did not fail again: there is nothing to shrink\n",
             })?;
+            self.json.print(&json!({"run": null}))?;
             return Ok(UNKNOWN);
         };
-        conclude(original, &shrunk, &tries.keep(&shrunk, &Store::at(&self.store))?, Confidence::Always)
+        conclude(
+            original,
+            &shrunk,
+            &tries.keep(&shrunk, &Store::at(&self.store))?,
+            Confidence::Always,
+            self.json,
+        )
     }
 
     fn real(&self, original: &Original, results: Results, scratch: Store) -> io::Result<u8> {
@@ -186,10 +199,11 @@ impl ShrinkArgs {
             } else {
                 nothing_removed(search, runs, failed)
             })?;
+            self.json.print(&json!({"run": null}))?;
             return Ok(UNKNOWN);
         }
         let kept = tries.keep(&shrunk, &Store::at(&self.store))?;
-        conclude(original, &shrunk, &kept, Confidence::Repeated { runs, failed })
+        conclude(original, &shrunk, &kept, Confidence::Repeated { runs, failed }, self.json)
     }
 }
 
@@ -212,6 +226,7 @@ fn conclude(
     shrunk: &Shrunk,
     kept: &StoredRun,
     confidence: Confidence,
+    json: JsonArg,
 ) -> io::Result<u8> {
     original.directory.link_shrunk(&kept.folder)?;
     rewrite_page(&kept.folder)?;
@@ -232,6 +247,9 @@ fn conclude(
         confidence,
     };
     terminal::print(&smallest.to_string())?;
+    json.print(
+        &json!({"run": kept.folder.path().to_string_lossy(), "tried": shrunk.tried, "results": kept.results}),
+    )?;
     Ok(if shrunk.end == End::Interrupted { UNKNOWN } else { INVALID })
 }
 

@@ -7,7 +7,9 @@ use histories::AnomalyKind;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::exit_code::worse;
+use record::finding::Retested;
 use record::results::Results;
+use serde::Serialize;
 use trials::config::test::COMMIT;
 
 pub(super) struct Outcomes<'a> {
@@ -22,18 +24,41 @@ pub(super) struct Outcomes<'a> {
     by_kind: BTreeMap<AnomalyKind, u64>,
     /// The worst exit code.
     pub code: u8,
+    last: Option<Results>,
+}
+
+/// The output of `--json`.
+#[derive(Serialize)]
+pub(super) struct Replayed {
+    pub(super) exit_code: u8,
+    pub(super) runs: u64,
+    pub(super) reproduced: u64,
+    /// Of the last repetition.
+    pub(super) results: Option<Results>,
+    pub(super) retest: Option<Retested>,
 }
 
 impl<'a> Outcomes<'a> {
     pub(super) fn new(before: Option<&'a Results>) -> Self {
         let by_kind =
             before.iter().flat_map(|before| &before.anomalies).map(|anomaly| (anomaly.kind, 0)).collect();
-        Self { before, symptoms: before.map(Symptoms::of), times: 0, alike: 0, by_kind, code: 0 }
+        Self { before, symptoms: before.map(Symptoms::of), times: 0, alike: 0, by_kind, code: 0, last: None }
+    }
+
+    pub(super) fn finish(self) -> Replayed {
+        Replayed {
+            exit_code: self.code,
+            runs: self.times,
+            reproduced: self.alike,
+            results: self.last,
+            retest: None,
+        }
     }
 
     pub(super) fn count(&mut self, results: &Results) {
         self.code = worse(self.code, results.exit_code());
         self.times += 1;
+        self.last = Some(results.clone());
         let Some((before, recorded)) = self.before.zip(self.symptoms.as_ref()) else { return };
         let symptoms = Symptoms::of(results);
         let mut is_alike = self.by_kind.is_empty() && before.cause == results.cause;

@@ -15,7 +15,7 @@ use trials::runner::traced::{self, LoggedCalls, Recorded, Replay};
 use trials::{Case, StoredRun};
 
 use super::ReplayArgs;
-use super::outcomes::{Outcomes, ending};
+use super::outcomes::{Outcomes, Replayed, ending};
 use crate::cli::error::CliError;
 use crate::summary;
 
@@ -28,7 +28,7 @@ impl ReplayArgs {
         directory: &RunDirectory,
         mut case: Case,
         registry: &Registry,
-    ) -> Result<u8, CliError> {
+    ) -> Result<Replayed, CliError> {
         crate::cli::run::check_for_simulation(self.engine)?;
         trials::check(slice::from_ref(&case), self.engine)?;
         // `latest` will soon be another run.
@@ -54,7 +54,8 @@ impl ReplayArgs {
             outcomes.count(&results);
             if results.cause == Some(Cause::Interrupted) {
                 terminal::print(&format!("{}\n", ending(&results)))?;
-                return Ok(outcomes.code.max(UNKNOWN));
+                outcomes.code = outcomes.code.max(UNKNOWN);
+                return Ok(outcomes.finish());
             }
             exact += u64::from(matches!(results.repetition, Some(Repetition::Exact { .. })));
 
@@ -70,9 +71,9 @@ impl ReplayArgs {
         }
         terminal::print(&format!("  exact       {exact} of {made}\n{outcomes}"))?;
         if exact == made || !has_changed {
-            Ok(outcomes.code)
+            Ok(outcomes.finish())
         } else {
-            self.after_change(&directory, drawn, outcomes.code, registry)
+            self.after_change(&directory, drawn, outcomes.finish(), registry)
         }
     }
 }

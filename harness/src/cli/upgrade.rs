@@ -8,7 +8,7 @@ use foreign::Package;
 use foreign::package::OtherVersions;
 use nemesis::{FaultFamily, Selection};
 use tempfile::TempDir;
-use trials::{Registry, Settings};
+use trials::{Registry, SystemName};
 
 use crate::cli::CliError;
 
@@ -26,18 +26,19 @@ pub(in crate::cli) struct UpgradeArgs {
 }
 
 impl UpgradeArgs {
-    /// Replaces the system of `settings` by a copy in the `store` that has both versions, and adds the nemesis that upgrades it.
-    pub(super) fn apply(
+    pub(super) const fn is_given(&self) -> bool {
+        self.upgrade_from.is_some() || self.upgrade_to.is_some()
+    }
+
+    /// A copy of `system` in the `store` that has both versions.
+    pub(super) fn combine(
         &self,
-        settings: &mut Settings,
+        system: &SystemName,
         registry: &Registry,
         store: &Path,
-    ) -> Result<(), CliError> {
+    ) -> Result<SystemName, CliError> {
         let versions = OtherVersions { old: self.upgrade_from.as_deref(), new: self.upgrade_to.as_deref() };
-        if versions.old.is_none() && versions.new.is_none() {
-            return Ok(());
-        }
-        let system = registry.installed(&settings.system).map_err(CliError::arguments)?;
+        let system = registry.installed(system).map_err(CliError::arguments)?;
         let shipped = foreign::shipped::ALL.iter().find(|shipped| shipped.name == system.name());
         let package = match (system.manifest(), shipped) {
             (Some(path), _) => Package::load(&path).map_err(CliError::arguments)?,
@@ -49,19 +50,29 @@ impl UpgradeArgs {
             }
         };
         let manifest = save(&package, versions, &store.join(DIRECTORY));
-        settings.system = manifest
+        Ok(manifest
             .map_err(|error| CliError::arguments(format!("cannot upgrade {system}: {error}")))?
             .as_path()
-            .into();
-        let upgrade = FaultFamily::Upgrade;
-        let has_upgrade = |named: Selection| named.nemeses().iter().any(|nemesis| nemesis.family == upgrade);
-        if settings.nemesis == Selection::NONE {
-            settings.nemesis = upgrade.to_string();
-        } else if !settings.nemesis.parse().is_ok_and(has_upgrade) {
-            settings.nemesis = format!("{},{upgrade}", settings.nemesis);
-        }
-        Ok(())
+            .into())
     }
+}
+
+/// The value of `--nemesis` that has these `nemeses`, and upgrades.
+pub(super) fn with_upgrades(nemeses: &str) -> String {
+    let upgrade = FaultFamily::Upgrade;
+    let has_upgrade = |named: Selection| named.nemeses().iter().any(|nemesis| nemesis.family == upgrade);
+    if nemeses == Selection::NONE {
+        upgrade.to_string()
+    } else if nemeses.parse().is_ok_and(has_upgrade) {
+        nemeses.to_owned()
+    } else {
+        format!("{nemeses},{upgrade}")
+    }
+}
+
+/// Whether `manifest` is such a copy, which no later fix reaches.
+pub(super) fn is_combined(manifest: &Path) -> bool {
+    manifest.iter().any(|name| name == DIRECTORY)
 }
 
 /// Writes the combined package to a directory in `parent` that is named after its contents. Returns the path of its manifest.

@@ -1,0 +1,184 @@
+//! The campaign that `run`, `search` or `campaign` asks for, and its plan.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use campaign::canary::Canary;
+use campaign::file::{CampaignFile, Names};
+use campaign::findings::EarlierFindings;
+use campaign::plan::{Goals, Program};
+use campaign::{CampaignDirectory, Plan, regressions};
+use jiff::Timestamp;
+use nemesis::Selection;
+use record::finding::Ledger;
+use report::terminal;
+use trials::config::test::SystemUnderTest;
+use trials::finding::Subject;
+use trials::{Registry, RunOptions};
+
+use crate::cli::shared_args::{SeedArgs, SharedArgs};
+use crate::cli::{CliError, upgrade};
+
+/// The budget of a campaign that would never end otherwise.
+const BUDGET_DEFAULT: Duration = Duration::from_mins(10);
+
+#[derive(Debug)]
+pub(in crate::cli) struct Request {
+    file: CampaignFile,
+    /// With `--flaws`, these are searched for instead of the cells.
+    pub(super) canaries: Option<Vec<Canary>>,
+    budget: Option<Duration>,
+    pub(super) seeds: SeedArgs,
+    pub(in crate::cli) real_jobs: Option<usize>,
+}
+
+/// Which machines work on a campaign.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Machines {
+    This,
+    /// Machines that may have nothing but the directory of the campaign.
+    Others {
+        shards: u64,
+    },
+}
+
+impl Request {
+    /// The options override what the `file` says.
+    pub(in crate::cli) fn new(
+        mut file: CampaignFile,
+        shared: SharedArgs,
+        seeds: SeedArgs,
+        store: &Path,
+        registry: &Registry,
+    ) -> Result<Self, CliError> {
+        if file.cells.is_empty() && (shared.upgrade.is_given() || shared.file_system.is_some()) {
+            return Err(CliError::arguments("upgrades and --file-system need a campaign file with cells"));
+        }
+        file.regressions = shared.regressions.or(file.regressions);
+        for cell in &mut file.cells {
+            cell.file_system = shared.file_system.or(cell.file_system);
+            if !shared.upgrade.is_given() {
+                continue;
+            }
+            let [system] = &mut cell.system.0[..] else {
+                return Err(CliError::arguments("an upgrade needs exactly one system"));
+            };
+            *system = shared.upgrade.combine(&system.as_str().into(), registry, store)?.to_string();
+            if cell.nemesis.0 != [Selection::ALL] {
+                cell.nemesis = Names::parse(&upgrade::with_upgrades(&cell.nemesis.0.join(",")));
+            }
+        }
+        Ok(Self { file, canaries: None, budget: shared.budget, seeds, real_jobs: None })
+    }
+
+    /// What the campaign is to do.
+    pub(super) fn goals(&self, registry: &Registry) -> Result<Goals, CliError> {
+        let mut goals = if let Some(canaries) = &self.canaries {
+            Goals::of_canaries(canaries.clone(), registry)
+        } else {
+            let file = &self.file;
+            let recorded_cases = match &file.regressions {
+                Some(cases) if !is_yet_to_be_made(cases) => {
+                    regressions::list(cases).map_err(CliError::arguments)?
+                }
+                Some(_) | None => BTreeMap::new(),
+            };
+            let mut goals = Goals { recorded_cases, ..file.goals(registry).map_err(CliError::arguments)? };
+            file.fit_to_machine(&mut goals, registry)?;
+            goals
+        };
+        goals.budget = self.budget.or(goals.budget);
+        goals.fail_fast = self.seeds.fail_fast.then_some(1).or(goals.fail_fast);
+        goals.real_runs = self.real_jobs.or(goals.real_runs);
+        if goals.cells.iter().any(|cell| cell.runs.is_none()) {
+            goals.budget.get_or_insert(BUDGET_DEFAULT);
+        }
+        Ok(goals)
+    }
+
+    /// Plans the campaign in `directory`. The plan is written last, when everything was checked.
+    pub(super) fn plan(
+        &self,
+        mut goals: Goals,
+        directory: &CampaignDirectory,
+        machines: Machines,
+        ledger: &Ledger,
+        registry: &Registry,
+    ) -> Result<Plan, CliError> {
+        let first_seed =
+            self.seeds.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs()));
+        let file = &self.file;
+        let mut cases = if self.canaries.is_some() {
+            Vec::new()
+        } else {
+            file.cases(first_seed, registry).map_err(CliError::arguments)?
+        };
+        cases.retain(|case| case.test.execution().has_processes());
+        trials::check(&cases, RunOptions::SILENT)?;
+        let systems = goals
+            .builds
+            .keys()
+            .map(|manifest| registry.installed(&manifest.as_str().into()).map_err(CliError::arguments));
+        let systems: Vec<SystemUnderTest> = systems.collect::<Result<_, _>>()?;
+        let commits = systems.iter().filter_map(|system| Some((system.name().to_owned(), system.commit()?)));
+        let commits = commits.collect();
+        let subjects = copy_regressions(file.regressions.as_deref(), directory, &systems, registry)?;
+        let committed =
+            subjects.iter().filter_map(|(file, subject)| Some((file.clone(), subject.finding()?.clone())));
+        let findings = ledger
+            .read()
+            .and_then(|catalog| EarlierFindings::of(&goals, committed.collect(), &catalog))
+            .map_err(CliError::arguments)?;
+        let (known, regressions): (Vec<String>, Vec<String>) =
+            subjects.into_keys().partition(|file| findings.excuses_file(file));
+        known.iter().try_for_each(|file| {
+            terminal::print(&format!("{file} is known to fail, so it is no regression yet\n"))
+        })?;
+        if goals.cells.is_empty() && goals.canaries.is_empty() && regressions.is_empty() {
+            let reason = if self.canaries.is_some() {
+                "these systems have no flaws"
+            } else {
+                "it has no cell, canary or recorded case"
+            };
+            return Err(CliError::arguments(format!("the campaign would test nothing: {reason}")));
+        }
+        let shards = match machines {
+            Machines::This => 1,
+            Machines::Others { shards } => {
+                directory.copy_systems(&systems, &mut goals.cells).map_err(CliError::harness)?;
+                shards
+            }
+        };
+        let id = Some(format!("{}-{}", Timestamp::now(), std::process::id()));
+        let plan =
+            Plan { id, goals, regressions, findings, first_seed, shards, program: Program::this()?, commits };
+        directory.write_plan(&plan)?;
+        Ok(plan)
+    }
+}
+
+fn copy_regressions(
+    from: Option<&Path>,
+    to: &CampaignDirectory,
+    systems: &[SystemUnderTest],
+    registry: &Registry,
+) -> Result<BTreeMap<String, Subject>, CliError> {
+    let Some(from) = from else { return Ok(BTreeMap::new()) };
+    if is_yet_to_be_made(from) {
+        terminal::print(&format!("{} does not exist yet: no recorded cases\n", from.display()))?;
+        return Ok(BTreeMap::new());
+    }
+    let subjects = to.copy_regressions(from, systems, registry).map_err(CliError::arguments)?;
+    for (name, _) in subjects.iter().filter(|(_, subject)| subject.tests_recorded_copy()) {
+        terminal::print(&format!(
+            "{name} tests its own copy of the system, because this checkout lacks its manifest\n"
+        ))?;
+    }
+    Ok(subjects)
+}
+
+/// The usual directory of recorded cases is made when the first one is kept. If one with another name is missing, that is an error.
+fn is_yet_to_be_made(cases: &Path) -> bool {
+    cases.ends_with("regressions") && !cases.exists() && !cases.is_symlink()
+}
