@@ -78,7 +78,9 @@ fn row_of_option(option: &Arg) -> String {
 fn the_reference_of_manifest_keys_is_current() {
     let schema = Home::new().run("help schema").json();
     let section = |(title, pointer): (&str, &str)| {
-        let rows = rows_of_keys(schema.pointer(pointer).expect("the schema has it"), "");
+        let mut rows = Vec::from_iter(rows_of_keys(schema.pointer(pointer).expect("the schema has it"), ""));
+        // A table comes before its keys.
+        rows.sort_by_key(|row| row.replace('`', ""));
         format!("\n## {title}\n\n| key | meaning |\n|---|---|\n{}", String::from_iter(rows))
     };
     let sections = [

@@ -73,7 +73,7 @@ impl Test<SystemFacts> {
 
 impl RunLog {
     /// The log of a run of `test` that has just ended. This runs the oracles.
-    pub(crate) fn of(
+    pub fn of(
         test: &Test,
         history: &History,
         mut observations: Observations,
