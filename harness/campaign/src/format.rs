@@ -2,11 +2,12 @@
 
 mod junit;
 pub(crate) mod page;
+pub(crate) mod terminal;
 
 use record::store::layout::UNREACHED;
 use record::text::quoting::{annotation, code, code_block, markdown, plain};
-use report::terminal::banner;
 
+use self::terminal::TerminalSummary;
 use crate::summary::{Failure, Summary};
 use crate::unreached;
 
@@ -36,8 +37,7 @@ impl Format {
 }
 
 fn for_terminals(summary: &Summary) -> String {
-    let head = format!("\n{}  {}", banner(summary.verdict), plain(&summary.reasons.join(", ")));
-    let mut text = format!("{}\n", head.trim_end());
+    let mut text = String::new();
     for failure in summary.notable_failures() {
         text += &format!("\n{}\n  {}\n", plain(&failure.headline()), plain(&failure.reason));
         text.extend(failure.proof().iter().map(|line| format!("    {}\n", plain(line))));
@@ -47,13 +47,17 @@ fn for_terminals(summary: &Summary) -> String {
         text += &format!("  {}: {}\n", plain(&check.name), plain(&check.result));
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.text())));
-    text += &format!("\n  {}\n", summary.runs());
-    text.extend(
-        summary.total.sum().branch_verdicts.in_words().map(|verdicts| format!("  branches: {verdicts}\n")),
-    );
-    text.extend(summary.total.sum().gaps().map(|gaps| format!("  not exercised: {gaps}\n")));
     let unreached = Vec::from_iter(summary.total.unreached.iter().map(|line| plain(line)));
-    text += &unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results")));
+    let mut text = TerminalSummary {
+        verdict: summary.verdict,
+        reasons: &summary.reasons,
+        paragraphs: text,
+        runs: summary.verdicts_of_runs(),
+        counts: &summary.total.sum(),
+        notes: unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results"))),
+        seconds: summary.total.seconds,
+    }
+    .text();
     text.extend(summary.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
     text
 }

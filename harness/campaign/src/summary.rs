@@ -245,6 +245,15 @@ impl Summary {
         )
     }
 
+    /// `200 simulated runs: 199 valid, 0 unknown, 1 invalid`.
+    pub(crate) fn verdicts_of_runs(&self) -> String {
+        if self.total.cells.is_empty() {
+            return self.runs();
+        }
+        let Counts { valid, unknown, invalid, .. } = self.total.sum();
+        format!("{}: {valid} valid, {unknown} unknown, {invalid} invalid", self.runs_by_world())
+    }
+
     /// `4 real runs and 200 simulated runs`.
     fn runs_by_world(&self) -> String {
         let mut runs: BTreeMap<&str, u64> = BTreeMap::new();

@@ -18,12 +18,11 @@ use record::counted;
 use record::results::{Results, VerdictKind};
 use record::store::RunDirectory;
 use record::store::layout::UNREACHED;
-use record::text::pace::pace;
 use record::text::quoting::path;
-use report::terminal::banner;
 use serde_json::{Value, json};
 use trials::config::fail_fast::FailFast;
 
+use crate::format::terminal::{TerminalSummary, rows};
 use crate::unreached::{self, UnreachedCode};
 
 /// The runs of a series so far, counted in the order of their seeds.
@@ -83,50 +82,47 @@ impl Totals {
 
     /// The summary of a series that `took` this long.
     pub fn text(&self, took: Duration) -> String {
-        let Counts { runs, valid, unknown, invalid, operations, faults, length_s, .. } = self.counts;
-        let Self { asked, first_seed, not_judged, redrawn, .. } = self;
-        let last_seed = self.last_seed();
-        let took_s = took.as_secs_f64().max(1e-9);
-        let only = |is_so: bool, text: String| if is_so { text } else { String::new() };
-        [
-            format!("\n{}\n\n", banner(VerdictKind::of_exit_code(self.exit_code()))),
-            only(self.interrupted, format!("  interrupted after {runs} of {asked} runs\n")),
-            only(
-                self.counts.never_starts() && runs < *asked,
-                format!("  stopped after {runs} of {asked} runs, because none of them could start\n"),
-            ),
-            format!("  runs        {runs} with "),
-            if last_seed == *first_seed {
-                format!("seed {first_seed}")
-            } else {
-                format!("seeds {first_seed} to {last_seed}")
-            },
-            format!(": {valid} valid, {} unknown, {invalid} invalid", unknown - not_judged),
-            only(0 < *not_judged, format!(", {not_judged} not judged")) + "\n",
-            self.seeds_by_failure(),
-            only(
-                0 < *redrawn,
-                format!("  redrawn     {}, because a run had tested too little\n", counted(*redrawn, "time")),
-            ),
-            self.branches(),
-            self.snapshot_refusal.as_ref().map_or_else(String::new, |reason| {
-                format!("  snapshots   some runs began at the start instead: {}\n", plain(reason))
-            }),
+        let redrawn = format!("{}, because a run had tested too little", counted(self.redrawn, "time"));
+        let refusal = |reason| format!("some runs began at the start instead: {}", plain(reason));
+        let notes = [
+            rows("redrawn", (0 < self.redrawn).then_some(redrawn)),
+            rows("snapshots", self.snapshot_refusal.as_deref().map(refusal)),
             self.services(),
-            self.counts.gaps().map_or_else(String::new, |gaps| format!("  not exercised: {gaps}\n")),
             self.unreached(),
-            format!("  done        {}, {}\n", counted(operations, "operation"), counted(faults, "fault")),
-            format!("  time        {took_s:.1} s"),
-            pace(runs, took_s).map_or_else(String::new, |pace| format!(": {pace}")),
-            // A real run takes longer than its load.
-            only(
-                2.0 * took_s <= length_s,
-                format!(", {:.0} simulated seconds per second", length_s / took_s),
-            ),
-            self.page.as_ref().map_or_else(String::new, |page| format!("\n  report      {}", path(page))),
-            "\n\n".to_owned(),
-        ]
-        .concat()
+        ];
+        let early_end = self.early_end();
+        let summary = TerminalSummary {
+            verdict: VerdictKind::of_exit_code(self.exit_code()),
+            reasons: early_end.as_slice(),
+            paragraphs: self.seeds_by_failure(),
+            runs: self.verdicts_of_runs(),
+            counts: &self.counts,
+            notes: notes.concat(),
+            seconds: took.as_secs_f64(),
+        };
+        format!("{}{}\n", summary.text(), rows("report", self.page.as_deref().map(path)))
+    }
+
+    fn early_end(&self) -> Option<String> {
+        let after = format!("after {} of {} runs", self.counts.runs, self.asked);
+        if self.interrupted {
+            Some(format!("interrupted {after}"))
+        } else if self.counts.never_starts() && self.counts.runs < self.asked {
+            Some(format!("stopped {after}, because none of them could start"))
+        } else {
+            None
+        }
+    }
+
+    fn verdicts_of_runs(&self) -> String {
+        let Counts { runs, valid, unknown, invalid, .. } = self.counts;
+        let seeds = match (self.first_seed, self.last_seed()) {
+            (first, last) if first == last => format!("seed {first}"),
+            (first, last) => format!("seeds {first} to {last}"),
+        };
+        let unknown = unknown - self.not_judged;
+        let text = format!("{runs} with {seeds}: {valid} valid, {unknown} unknown, {invalid} invalid");
+        if self.not_judged == 0 { text } else { format!("{text}, {} not judged", self.not_judged) }
     }
 
     /// A failure matters more, and may have cut the series short.
@@ -148,11 +144,7 @@ impl Totals {
             .latest()
             .map(|run| report::services::sentences(&RunDirectory::open(run)))
             .unwrap_or_default();
-        if services.is_empty() {
-            String::new()
-        } else {
-            format!("  last run    {}\n", services.join("\n              "))
-        }
+        rows("last run", services)
     }
 
     /// The output of `tribunal run --json` for several runs.
@@ -260,25 +252,12 @@ impl Totals {
         self.seed((self.counts.runs + self.skipped).saturating_sub(1))
     }
 
-    fn branches(&self) -> String {
-        let Counts { branches, branch_verdicts, .. } = self.counts;
-        let verdicts =
-            branch_verdicts.in_words().map_or_else(String::new, |verdicts| format!(": {verdicts}"));
-        if branches == 0 && verdicts.is_empty() {
-            return String::new();
-        }
-        format!(
-            "  branches    {} that interrupted a node in the middle of a change{verdicts}\n",
-            counted(branches, "more run")
-        )
-    }
-
     fn seeds_by_failure(&self) -> String {
         let line = |(failure, runs): (_, Vec<&NotValid>)| {
             let seeds = Vec::from_iter(runs.iter().map(|run| run.seed.to_string()));
             let runs = counted(seeds.len() as u64, "run");
             let noun = if seeds.len() == 1 { "seed" } else { "seeds" };
-            format!("  not valid   in {runs}, {failure}: {noun} {}\n", seeds.join(", "))
+            format!("\nIn {runs}, {failure}\n{}", rows(noun, [seeds.join(", ")]))
         };
         self.runs_by_failure().into_iter().map(line).collect()
     }

@@ -10,11 +10,11 @@ use record::store::layout::{COVERAGE, UNREACHED};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::format::terminal::rows;
+
 /// The summary names so many parts of a server, and so many functions of each.
 const SHOWN_PARTS: usize = 5;
 const SHOWN_FUNCTIONS: usize = 2;
-
-const INDENT: &str = "              ";
 
 #[derive(Debug)]
 pub(crate) struct UnreachedCode(Vec<Unreached>);
@@ -101,8 +101,7 @@ pub(crate) fn paragraph(lines: &[String], list: Option<&str>) -> String {
     if lines.is_empty() {
         return String::new();
     }
-    let all = Vec::from_iter(lines.iter().cloned().chain(list.map(|list| format!("all are in {list}"))));
-    format!("  unreached   {}\n", all.join(&format!("\n{INDENT}")))
+    rows("unreached", lines.iter().cloned().chain(list.map(|list| format!("all are in {list}"))))
 }
 
 fn parts(server: &Unreached) -> impl Iterator<Item = &Part> {

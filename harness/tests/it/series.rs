@@ -36,7 +36,7 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
     }
 
     let Ended { out: text, .. } = home.run(&series(runs));
-    let last = text.rsplit("\n\n").find(|part| part.contains("not valid")).expect("there is a summary");
+    let last = String::from_iter(text.lines().filter(|line| line.starts_with("  seed")));
     for run in failure {
         let seed = run["seed"].to_string();
         assert!(last.split([' ', ',', '\n']).any(|word| word == seed), "seed {seed} is not in {last}");

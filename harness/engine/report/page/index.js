@@ -102,7 +102,8 @@
     const cells = (campaign) => {
       const time = started({ folder: campaign.name });
       const link = campaign.page ? element("a", { href: address(campaign.page) }, time) : time;
-      return [link, campaign.kind, campaign.state, String(campaign.runs), bar(campaign)];
+      const kind = campaign.searched ? `search of ${campaign.searched.join(", ")}` : campaign.kind;
+      return [link, kind, campaign.state, String(campaign.runs), bar(campaign)];
     };
     const rows = campaigns.slice(0, CAMPAIGNS_MAX).map((campaign) => line("td", cells(campaign)));
     document.querySelector("#campaigns table").replaceChildren(line("th", ["Time", "Kind", "State", "Runs", "Results"]), ...rows);

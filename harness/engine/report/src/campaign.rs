@@ -1,5 +1,6 @@
 //! The progress of a campaign, from the files of its shards, and the counts of a series.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 use std::time::SystemTime;
@@ -8,7 +9,7 @@ use record::aggregate::shard::{Counts, Shard};
 use record::store::CAMPAIGNS;
 use record::store::files::{optional, read_json};
 use record::store::layout::{SERIES_COUNTS, SERIES_PAGE};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::directory::{is_recent, names};
 
@@ -19,6 +20,9 @@ pub(crate) struct Campaign {
     pub name: String,
     /// `campaign` or `series`.
     kind: &'static str,
+    /// The systems that a search has tested. Empty for any other campaign.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    searched: BTreeSet<String>,
     /// The path of its page within the store, once there is one.
     page: Option<String>,
     /// `planned`, `running`, `finished`, or `interrupted`.
@@ -47,6 +51,7 @@ impl Campaign {
         Some(Self {
             name: run.rsplit('/').next()?.to_owned(),
             kind: "series",
+            searched: BTreeSet::new(),
             page: Some(format!("{run}/{SERIES_PAGE}")),
             state: "finished",
             runs,
@@ -75,6 +80,27 @@ impl Campaign {
         // Earlier versions wrote only the summary.
         let page = ["report.html", "summary.md"].into_iter().find(|file| directory.join(file).is_file());
         let page = page.map(|file| format!("{CAMPAIGNS}/{name}/{file}"));
-        Ok(Self { name, kind: "campaign", page, state, runs, valid, unknown, invalid, shards })
+        let searched = searched_systems(directory);
+        Ok(Self { name, kind: "campaign", searched, page, state, runs, valid, unknown, invalid, shards })
     }
+}
+
+/// Empty also if the plan has not been written yet.
+fn searched_systems(directory: &Path) -> BTreeSet<String> {
+    #[derive(Deserialize)]
+    struct Plan {
+        goals: Goals,
+    }
+    #[derive(Deserialize)]
+    struct Goals {
+        cells: Vec<Cell>,
+    }
+    #[derive(Deserialize)]
+    struct Cell {
+        system: String,
+        #[serde(default)]
+        search: bool,
+    }
+    let cells = read_json::<Plan>(&directory.join("plan.json")).into_iter().flat_map(|plan| plan.goals.cells);
+    cells.filter(|cell| cell.search).map(|cell| cell.system).collect()
 }

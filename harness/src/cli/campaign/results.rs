@@ -96,7 +96,7 @@ impl Output<'_> {
             terminal::print_exactly(&Format::Annotations.of(&summary))?;
         }
         terminal::print(&format!(
-            "{}  results   {}\n\n",
+            "{}  results     {}\n\n",
             Format::Terminal.of(&summary),
             path(directory.path())
         ))?;

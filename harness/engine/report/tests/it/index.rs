@@ -72,4 +72,7 @@ fn a_campaign_is_listed_with_its_failed_runs() {
     assert_eq!(read(&mut index).1["campaigns"][0]["state"], "finished");
     write(&store.path().join("campaigns/20260102T000000.000Z"), "report.html", &json!(""));
     assert_eq!(read(&mut index).1["campaigns"][0]["page"], "campaigns/20260102T000000.000Z/report.html");
+    let plan = json!({"goals": {"cells": [{"system": "pb", "search": true}, {"system": "vr"}]}});
+    write(&store.path().join("campaigns/20260102T000000.000Z"), "plan.json", &plan);
+    assert_eq!(read(&mut index).1["campaigns"][0]["searched"], json!(["pb"]));
 }
