@@ -161,11 +161,14 @@ impl Summary {
             }
             Conclusion::NothingTested => Some("it was never run".to_owned()),
             Conclusion::Incomplete if !untried.is_empty() => {
-                let advice = match self.budget_needed(part) {
-                    Some(minutes) if self.unfinished.is_empty() => {
-                        format!("; raise `budget` to about {minutes}m, or narrow `nemesis` and `workload`")
-                    }
-                    Some(_) | None => String::new(),
+                let advice = if self.unfinished.is_empty() {
+                    let limit = self.budget_needed(part).map_or_else(
+                        || "`runs`".to_owned(),
+                        |minutes| format!("`budget` to about {minutes}m"),
+                    );
+                    format!("; raise {limit}, or narrow `nemesis` and `workload`")
+                } else {
+                    String::new()
                 };
                 Some(format!("no run with a verdict had {untried}{advice}"))
             }

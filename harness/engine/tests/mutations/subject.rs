@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use contract::Object;
 use contract::log_checker::LogReport;
 use contract::observations::Observations;
+use contract::{Object, System};
 use histories::History;
 use histories::checker::progress::Window;
 use nemesis_policy::Schedule;
@@ -63,7 +64,8 @@ impl Subject {
         let mut subjects = Vec::new();
         for (protocol, keys) in [(Protocol::Client, CLIENT), (Protocol::Maelstrom, MAELSTROM)] {
             let manifest = write("store.toml", &format!("run = 'none'\nnodes = 3\nspares = 0\n{keys}"));
-            let system = SystemUnderTest::of_manifest(&manifest).expect("it is a manifest");
+            let system = adapters::described(&manifest).expect("it is a manifest");
+            let system = SystemUnderTest::from(Arc::<dyn System>::from(system));
             let built_in = Workload::offered_by(&*system).map(|workload| (workload, None));
             let files = shipped
                 .iter()
