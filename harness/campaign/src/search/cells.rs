@@ -12,7 +12,7 @@ use trials::config::test::{Execution, SystemUnderTest, WorldKind};
 use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
 
-use super::fault_set::{FaultSet, Member};
+use super::fault_set::FaultSet;
 use super::long_runs::LongRun;
 use super::weights::{
     self, ELECTION_FAULTS, FAULTS_OF_LEASES_WEIGHT, Scope, USUAL_WEIGHT, WeightedSet, has_leases,
@@ -284,9 +284,10 @@ impl Request<'_> {
             let named = FaultSet::from(&template.nemeses);
             sets.retain(|set| set.faults.is_subset(&named));
             sets.extend(
-                named
-                    .members()
-                    .map(|member| WeightedSet { faults: smallest_set(member, &named), weight: USUAL_WEIGHT }),
+                named.members().map(|member| WeightedSet {
+                    faults: FaultSet::from_iter([member]),
+                    weight: USUAL_WEIGHT,
+                }),
             );
             sets.push(WeightedSet { faults: named, weight: 2.0 * USUAL_WEIGHT });
         }
@@ -352,17 +353,6 @@ fn with_and_without_power(set: WeightedSet) -> Vec<WeightedSet> {
     }
     let others = set.faults.members().filter(|member| member.family != FaultFamily::Power).collect();
     [set.faults, others].map(|faults| WeightedSet { faults, weight: set.weight / 2.0 }).into()
-}
-
-/// The fewest of the `named` faults that test `member`. Often only a restart reads what an action has written.
-fn smallest_set(member: Member, named: &FaultSet) -> FaultSet {
-    let mut crashes = [FaultFamily::Kill, FaultFamily::Power].into_iter();
-    let crash = if member.family == FaultFamily::Action {
-        crashes.find_map(|family| named.members().find(|other| other.family == family))
-    } else {
-        None
-    };
-    [member].into_iter().chain(crash).collect()
 }
 
 fn needs_network(set: &WeightedSet) -> bool {

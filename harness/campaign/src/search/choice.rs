@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use nemesis_policy::FaultFamily::{Action, Kill, Power};
 use record::aggregate::shard::{Group, Shard};
 use record::finding::{Finding, Need};
 
@@ -175,11 +176,23 @@ fn next_ordinary_cell(
         let Usage { begun, finished, .. } = preconditions[&precondition_of(usage)];
         matches!(precondition_of(usage), Precondition::Nodes(_)) && 0 < begun && finished == 0
     };
-    let open = usages.iter().filter(|usage| eligible(usage.first) && !awaits_first_run(usage));
+    let actions_need_crashes = actions_need_crashes(&fault_sets);
+    let lacks_crash = |usage: &Usage| actions_need_crashes && faults_of(usage).is_only(Action);
+    let open = usages
+        .iter()
+        .filter(|usage| eligible(usage.first) && !awaits_first_run(usage) && !lacks_crash(usage));
     let ranked = open.map(|usage| (rank(usage), usage.first));
     ranked
         .min_by(|one, other| one.0.partial_cmp(&other.0).expect("weights are positive"))
         .map(|(_, cell)| cell)
+}
+
+/// Often only a restart reads what an action has written. So actions run without crashes only after a run with both has failed, because
+/// a bug of recovery may then hide a bug of the action.
+fn actions_need_crashes(fault_sets: &BTreeMap<&FaultSet, Usage>) -> bool {
+    let has_both = |set: &FaultSet| set.contains(Action) && (set.contains(Kill) || set.contains(Power));
+    let with_both = fault_sets.iter().filter(|(set, _)| has_both(set)).map(|(_, usage)| *usage);
+    with_both.reduce(Usage::and).is_some_and(|usage| usage.invalid == 0)
 }
 
 impl Urgency {

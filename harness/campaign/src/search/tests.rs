@@ -178,12 +178,17 @@ fn a_slow_system_begins_without_restarts_and_is_told_which_budget_would_do() {
 }
 
 #[test]
-fn an_action_never_runs_without_the_crashes_that_the_user_has_named() {
-    for crash in ["kill", "power"] {
-        let plan = plan("actions.compact = 'true'", &format!("nemesis = 'action,{crash}'"));
-        let mut sets = plan.goals.cells.iter().map(|cell| &cell.faults);
-        assert!(sets.clone().any(|set| set.contains(FaultFamily::Action)));
-        assert!(!sets.any(|set| set.is_only(FaultFamily::Action)), "{crash}");
+fn an_action_runs_without_crashes_only_after_a_run_with_both_has_failed() {
+    let is_alone = |cell: &Cell| cell.faults.is_only(FaultFamily::Action);
+    let has_crash = |cell: &Cell| nemeses(cell).any(|name| name == "kill" || name == "power");
+    for nemesis in ["action,kill", "action,power", "all"] {
+        let plan = plan(
+            "actions.compact = 'true'",
+            &format!("workload = 'append'\nnodes = 1\nnemesis = '{nemesis}'"),
+        );
+        assert_eq!(runs_with(&search(&plan, 40, |_| None), is_alone), 0, "{nemesis}");
+        let failing = search(&plan, 40, |cell| has_crash(cell).then_some(Cause::Violation));
+        assert_ne!(runs_with(&failing, is_alone), 0, "{nemesis}");
     }
 }
 

@@ -97,6 +97,7 @@ pub(super) fn fault_sets(families: &[FaultFamily]) -> Vec<WeightedSet> {
         set(&[Disk], 0.5),
         set(&[Connection], 1.0),
         WeightedSet { faults: FaultSet::from_iter([stalled_sync()]), weight: 0.5 },
+        set(&[Action], 1.0),
     ];
     sets.retain(|set| set.faults.members().all(|member| families.contains(&member.family)));
     for &family in families {
