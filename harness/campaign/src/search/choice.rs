@@ -153,7 +153,9 @@ fn next_ordinary_cell(
         let here = fault_sets_of_starts[&(start_of(usage), faults_of(usage))];
         let weight_left = weights_left[faults_of(usage)];
         // Every nemesis is tried at once, with the first and cheapest load, and if possible without faults that are known to fail.
-        let has_new_nemesis = faults_of(usage).members().any(|it| !begun.contains(&Subject::Nemesis(it)));
+        let is_first_without_crash = faults_of(usage).is_only(Action) && faults.begun == 0;
+        let has_new_nemesis = is_first_without_crash
+            || faults_of(usage).members().any(|it| !begun.contains(&Subject::Nemesis(it)));
         let [faults_due, load_due] = if has_new_nemesis {
             [-weight_left, 0.0]
         } else {
