@@ -50,6 +50,8 @@ pub struct ExternalSystem {
     claims: Claims,
     /// Those of the package and of its images, which are looked for only when they are needed.
     notes: OnceLock<Vec<String>>,
+    /// Each cell of a plan asks for it, and git takes long in a large checkout.
+    commit: OnceLock<Option<String>>,
     /// Connects clients with programs that speak a protocol. Opened when a cluster starts.
     #[cfg(feature = "maelstrom")]
     router: OnceLock<Arc<Router>>,
@@ -76,6 +78,7 @@ impl ExternalSystem {
             package,
             claims,
             notes: OnceLock::new(),
+            commit: OnceLock::new(),
             #[cfg(feature = "maelstrom")]
             router: OnceLock::new(),
         }
@@ -228,11 +231,7 @@ impl System for ExternalSystem {
     }
 
     fn commit(&self) -> Option<String> {
-        let mut git = Command::new("git");
-        git.arg("-C").arg(self.package.directory.as_ref()?);
-        git.args(["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]);
-        let message = git.output().ok().filter(|output| output.status.success())?.stdout;
-        Some(String::from_utf8_lossy(&message).trim().to_owned()).filter(|commit| !commit.is_empty())
+        self.commit.get_or_init(|| commit_of(self.package.directory.as_ref()?)).clone()
     }
 
     fn save(&self, directory: &Path) -> io::Result<Option<PathBuf>> {
@@ -243,6 +242,14 @@ impl System for ExternalSystem {
     fn as_processes(&self) -> Option<&dyn contract::ProcessSystem> {
         Some(self)
     }
+}
+
+fn commit_of(directory: &Path) -> Option<String> {
+    let mut git = Command::new("git");
+    git.arg("-C").arg(directory);
+    git.args(["describe", "--always", "--dirty", "--abbrev=12", "--exclude=*"]);
+    let message = git.output().ok().filter(|output| output.status.success())?.stdout;
+    Some(String::from_utf8_lossy(&message).trim().to_owned()).filter(|commit| !commit.is_empty())
 }
 
 /// Whether a program is installed, or a command with arguments succeeds.

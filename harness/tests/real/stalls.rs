@@ -35,7 +35,7 @@ pub(crate) const TESTS: &[Test] = &[
         go_linked_with_lld,
     ),
     Test::long("a_search_without_a_finding_lists_the_functions_that_no_run_has_entered", unreached_by_search),
-    Test::long("go_has_parked_goroutines_and_two_cpus_in_most_seeds", goroutines),
+    Test::long("go_has_parked_goroutines_and_two_cpus_in_runs_with_stalls", goroutines),
 ];
 
 const SERVER: &str = "nodes = 1\ndurable = false\nready = { tcp = '{ip}:8000' }\n\
@@ -223,10 +223,11 @@ fn goroutines() {
     assert!(go.args(["build", "cpus.go"]).env("GOCACHE", GO_CACHE).status().is_ok_and(|it| it.success()));
     workdir.write("kv.toml", format!("run = './cpus && exec ./race'\n{SERVER}"));
     let run = "run --world sim --system kv.toml --workload append --time-limit 1s";
-    for (seed, cpus) in [(32, "1 CPUs"), (1, "2 CPUs")] {
-        workdir.call(&format!("{run} --seed {seed}")).exits(0);
+    for (options, cpus) in [("--nemesis stall --seed 32", "2 CPUs"), ("--seed 1", "1 CPUs")] {
+        workdir.call(&format!("{run} {options}"));
         assert!(workdir.read("store/latest/n1/stderr.log").contains(cpus));
     }
+    assert_eq!(workdir.json("store/latest/results.json")["verdict"], "valid");
     workdir.call("inspect latest --at 0.5s --stacks").exits(0).says(&[
         "goroutine 1: parked",
         "main.main  ",
@@ -236,7 +237,9 @@ fn goroutines() {
     let test = workdir.read("store/latest/test.toml");
     let current =
         test.lines().find(|line| line.starts_with("generator = ")).expect("the version is recorded");
-    workdir.write("store/latest/test.toml", test.replace(current, "generator = 4"));
-    workdir.call("replay latest");
-    assert!(workdir.read("store/latest/n1/stderr.log").contains("1 CPUs"));
+    for (older, cpus) in [("generator = 7", "2 CPUs"), ("generator = 4", "1 CPUs")] {
+        workdir.write("store/latest/test.toml", test.replace(current, older));
+        workdir.call("replay latest");
+        assert!(workdir.read("store/latest/n1/stderr.log").contains(cpus), "{older}");
+    }
 }

@@ -6,6 +6,7 @@ use std::{fmt, io};
 
 use engine::Case;
 use processes::pool::Worker;
+use procsim::Binaries;
 use record::store::RunDirectory;
 
 use crate::children::{self, Parent, Side};
@@ -68,14 +69,11 @@ impl Snapshots {
 
     /// Copies the started cluster of `case`. It is started from the `stored` case, if that is needed.
     pub(crate) fn resume(&mut self, case: &Case, stored: &Case) -> io::Result<Resumed> {
-        let coverage = self.coverage.clone();
-        let new = || Simulator::in_series(stored, coverage.as_deref());
         let settings = StartSettings::of(case);
-        let kept = self.start.take().filter(|(kept, _)| *kept == settings);
+        let mut simulator = self.kept_or_new(&settings, stored)?;
         if self.refusal(case).is_some() {
-            return Ok(Resumed::Here(Box::new(new()?)));
+            return Ok(Resumed::Here(Box::new(simulator)));
         }
-        let mut simulator = kept.map_or_else(new, |(_, simulator)| Ok(simulator))?;
         let has_started = simulator.start(stored);
         if !has_started {
             self.refused = Some((settings, "the cluster did not start".to_owned()));
@@ -92,6 +90,19 @@ impl Snapshots {
                 Ok(Resumed::Here(Box::new(simulator)))
             }
         }
+    }
+
+    fn kept_or_new(&mut self, settings: &StartSettings, stored: &Case) -> io::Result<Simulator> {
+        let mut binaries = Binaries::default();
+        if let Some((kept_settings, mut kept)) = self.start.take() {
+            if kept_settings == *settings && kept.adapt_to(stored) {
+                return Ok(kept);
+            }
+            binaries = std::mem::take(kept.world.simulation().binaries());
+        }
+        let mut simulator = Simulator::in_series(stored, self.coverage.as_deref())?;
+        *simulator.world.simulation().binaries() = binaries;
+        Ok(simulator)
     }
 }
 

@@ -77,6 +77,11 @@ impl Disk {
         self.mirror.queue_notifications()
     }
 
+    /// Before it is dropped.
+    pub(crate) fn stop_watching(&self) {
+        self.mirror.stop_watching();
+    }
+
     /// After its descriptors have been made to refer to copies.
     pub(crate) fn translate(&mut self, translation: &Translation) -> io::Result<()> {
         self.mirror.translate(translation)

@@ -29,7 +29,7 @@ use crate::clock::{Clock, Readings};
 use crate::code::coverage::Coverage;
 use crate::code::files::Binaries;
 use crate::code::stalls::{Site, Stalls};
-use crate::descriptor::{DescriptorsVersion, FlagsVersion, Inode};
+use crate::descriptor::{Descriptor, DescriptorsVersion, FlagsVersion, Inode};
 use crate::devices::Devices;
 use crate::disk::Disk;
 use crate::error::{Error, StepError};
@@ -122,6 +122,7 @@ pub(crate) struct Shared {
     /// The environment variable that marks the programs under test. Without one, all are.
     pub(crate) variable_under_test: Option<&'static str>,
     pub(crate) cpus_of_go: u8,
+    pub(crate) has_go_counted_cpus: bool,
     pub(crate) loads_jvm_agent: bool,
     pub(crate) has_complete_procfs: bool,
     /// By how much reads of the clock are slower once a thread has made many without a stop.
@@ -170,6 +171,8 @@ pub(crate) struct Host {
     pub(crate) settings: Vec<i32>,
     /// All events for which programs have asked inotify.
     pub(crate) watched_events: u32,
+    /// The instances of inotify of the programs that were killed. [`crate::inotify`] says why they stay open until the next start.
+    unwatched: Vec<Rc<Descriptor>>,
     /// What programs have used that a snapshot cannot copy.
     pub(crate) uncopied: Option<&'static str>,
     /// Kept for further snapshots of the same moment.
@@ -237,6 +240,7 @@ impl Host {
             last_id: ThreadId::FIRST,
             settings: Vec::new(),
             watched_events: 0,
+            unwatched: Vec::new(),
             uncopied: None,
             image: None,
             last_inodes: BTreeMap::new(),
@@ -272,6 +276,7 @@ impl Host {
         self.file_times.keep_only(&[storage, LAYER_DEVICE]);
         self.last_inodes.retain(|device, _| *device == storage);
         self.segments = Segments::default();
+        self.unwatched.clear();
         self.settings.clear();
         self.watched_events = 0;
         self.uncopied = None;

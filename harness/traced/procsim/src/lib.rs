@@ -32,6 +32,7 @@ mod file_times;
 mod filter;
 mod hardware_rng;
 mod host;
+mod inotify;
 mod inputs;
 mod instructions;
 mod launch;
@@ -55,6 +56,7 @@ mod vdso;
 
 pub use crate::calls::signals::Recipients;
 pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
+pub use code::files::Binaries;
 pub use code::stalls::{Site, StallId, StalledThread};
 pub use cpu_time::cpu_time_of_ended_programs;
 pub use cpuid::MaskedCpu;

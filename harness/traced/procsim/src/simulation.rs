@@ -69,6 +69,16 @@ pub struct Simulation {
     pin: Option<Pin>,
 }
 
+impl Drop for Simulation {
+    /// All hosts remove their watches before any host closes an instance of [inotify](crate::inotify).
+    fn drop(&mut self) {
+        for host in &mut self.hosts {
+            host.disk.iter().for_each(Disk::stop_watching);
+            host.kill();
+        }
+    }
+}
+
 impl Simulation {
     /// Creates the hosts, on which nothing runs yet.
     pub fn new(config: &Config) -> io::Result<Self> {
@@ -96,6 +106,7 @@ impl Simulation {
                 coverage: Coverage::default(),
                 variable_under_test: None,
                 cpus_of_go: 1,
+                has_go_counted_cpus: false,
                 loads_jvm_agent: false,
                 has_complete_procfs: false,
                 late_read_delay_ns: 0,

@@ -15,7 +15,7 @@ use engine::runner::size_limit::SizeLimited;
 use engine::runner::{Aborted, execute_with_commands};
 use engine::{Case, Test};
 use histories::journal::{Header, Journal};
-use nemesis::Event;
+use nemesis::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};
@@ -30,7 +30,7 @@ use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
 use crate::world::{Trace, TracedConfig, TracedWorld};
 
-/// With two CPUs, other goroutines run while one is stalled. With one, a program makes far fewer system calls.
+/// In the generators 5 to 7.
 const ONE_CPU_FOR_GO_ONE_IN: u64 = 3;
 
 /// A world, and what it has written so far.
@@ -46,7 +46,7 @@ pub(crate) struct Simulator {
     start_error: Option<io::Error>,
 }
 
-/// All that the start of a cluster depends on. Cases that agree in it are the same until their load begins.
+/// All that the start of a cluster depends on, except [`cpus_of_go`]. Cases that agree in it are the same until their load begins.
 #[derive(Debug, PartialEq)]
 pub(crate) struct StartSettings {
     test: Test,
@@ -116,10 +116,7 @@ impl Simulator {
             progress: Rc::new(move |stage, now| line.show(stage, now)),
         };
         let mut world = TracedWorld::new(test.system.processes()?, &config)?;
-        let has_one_cpu = (test.seed + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN);
-        if GeneratorVersion::STALLS <= test.generator && !has_one_cpu {
-            world.simulation().give_go_two_cpus();
-        }
+        world.simulation().set_cpus_of_go(cpus_of_go(case));
         if GeneratorVersion::STALLS <= test.generator {
             world.simulation().load_jvm_agent();
         }
@@ -149,6 +146,11 @@ impl Simulator {
             simulator.coverage = Some(directory.to_owned());
         }
         Ok(simulator)
+    }
+
+    /// Prepares a started cluster for another `case` with the same [`StartSettings`]. Returns false if that case needs a new start.
+    pub(crate) fn adapt_to(&mut self, case: &Case) -> bool {
+        self.world.simulation().set_cpus_of_go(cpus_of_go(case))
     }
 
     pub(crate) fn coverage(&self) -> Option<&Path> {
@@ -213,6 +215,19 @@ impl Simulator {
         self.stopped_like = check.and_then(|check| check.stopped_like);
         observations
     }
+}
+
+/// With two CPUs, other goroutines run while one is stalled. With one, a program makes far fewer system calls.
+fn cpus_of_go(Case { test, schedule }: &Case) -> u8 {
+    let has_two = if GeneratorVersion::LINUX_LOSSES <= test.generator {
+        // The names keep the number the same while a case is shrunk.
+        test.nemesis.iter().any(|name| name == FaultFamily::Stall.name())
+            || schedule.families().contains(&FaultFamily::Stall)
+    } else {
+        GeneratorVersion::STALLS <= test.generator
+            && !(test.start_seed() + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN)
+    };
+    if has_two { 2 } else { 1 }
 }
 
 /// Without the paths of this run's files and its reason to stop, so that the journal of a replay has the same bytes.

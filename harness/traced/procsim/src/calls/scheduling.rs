@@ -25,8 +25,9 @@ impl Step<'_> {
     pub(super) fn affinity(&mut self, call: Call) -> Handled {
         self.priority_of(call.int(0))?;
         if call.kind() == Some(Sysno::sched_getaffinity) {
-            let has_more = 1 < self.shared.cpus_of_go && self.process().code.is_under_test && self.runs_go();
-            let cpus = if has_more { self.shared.cpus_of_go } else { 1 };
+            let is_go = self.process().code.is_under_test && self.runs_go();
+            self.shared.has_go_counted_cpus |= is_go;
+            let cpus = if is_go { self.shared.cpus_of_go } else { 1 };
             self.thread.tracee.write_words(call.args[2], &[(1 << cpus) - 1])?;
             return Ok(Outcome::Return(size_of::<u64>() as i64));
         }

@@ -82,7 +82,7 @@ const PYTHON_MODULES: &str = "/lib-dynload/";
 
 /// The files that have been opened, by their ids. Hosts have copies of the same programs.
 #[derive(Debug, Default)]
-pub(crate) struct Binaries(BTreeMap<String, Rc<Binary>>);
+pub struct Binaries(BTreeMap<String, Rc<Binary>>);
 
 /// Where a process has the machine code of the system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

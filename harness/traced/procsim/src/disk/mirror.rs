@@ -112,6 +112,10 @@ impl Mirror {
         self.first_inodes.get(&self.id_of(inode)?).copied()
     }
 
+    pub(super) fn stop_watching(&self) {
+        crate::inotify::remove_watches(&self.inotify);
+    }
+
     pub(super) fn queue_notifications(&mut self) -> io::Result<()> {
         self.queued = self.take_notifications()?;
         Ok(())

@@ -1,5 +1,7 @@
 //! The end of threads and processes. The kernel takes a process apart in its own time, so nothing else runs until it has finished.
 
+use std::rc::Rc;
+
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
 use std::time::Duration;
@@ -8,6 +10,8 @@ use nix::sys::signal::{Signal, kill};
 
 use super::{Event, Host, ProcessId, Shared, ThreadId};
 use crate::cpu_time;
+use crate::descriptor::Kind;
+use crate::inotify::remove_watches;
 use crate::launch::reap;
 
 /// What is ending.
@@ -50,6 +54,11 @@ impl Host {
 
     /// Kills every process.
     pub(crate) fn kill(&mut self) {
+        for descriptor in self.processes.values().flat_map(|process| process.descriptors.values()) {
+            if matches!(descriptor.kind, Kind::Anonymous) && remove_watches(&descriptor.file) {
+                self.unwatched.push(Rc::clone(descriptor));
+            }
+        }
         while let Some(process) = self.processes.keys().next_back().copied() {
             self.kill_process(process);
         }

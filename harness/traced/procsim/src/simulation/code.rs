@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
-use crate::{HostId, Site, StallId, StalledThread};
+use crate::{Binaries, HostId, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -14,9 +14,19 @@ impl Simulation {
         self.shared.variable_under_test = Some(variable);
     }
 
-    /// Go programs under test that start from now on see two CPUs. Their threads still take turns.
-    pub const fn give_go_two_cpus(&mut self) {
-        self.shared.cpus_of_go = 2;
+    /// Go programs under test see so many CPUs. Their threads still take turns.
+    ///
+    /// Returns false, and changes nothing, if one of them has seen another number already.
+    pub const fn set_cpus_of_go(&mut self, cpus: u8) -> bool {
+        if !self.shared.has_go_counted_cpus {
+            self.shared.cpus_of_go = cpus;
+        }
+        self.shared.cpus_of_go == cpus
+    }
+
+    /// The programs and libraries that have been parsed. A new simulation starts sooner if it gets those of an earlier one.
+    pub const fn binaries(&mut self) -> &mut Binaries {
+        &mut self.shared.binaries
     }
 
     /// Every file that `stat` finds in `/proc` can be opened. A file without synthetic contents is empty.
