@@ -6,7 +6,7 @@
 //!    begins with the old version of a system, and every other set runs the new version.
 //! 2. [`machine`] marks the cells that this machine cannot run.
 //! 3. There are more cells than any budget can try, so [`choice`] decides which one runs next, and [`seeds`] gives it a seed.
-//!    [`long_runs`] have a share of their own.
+//!    What is [`untried`] comes first, and [`long_runs`] have a share of their own.
 //! 4. Within a run, `nemesis_policy::reactive` chooses the faults and offers moments for branches. `traced::explore` branches at the
 //!    moments that are rarest in the `SearchMemory`.
 //! 5. If the simulation cannot run the system, [`fallback`] replaces the simulated cells by real ones.
@@ -22,6 +22,7 @@ pub(crate) mod fault_set;
 pub(crate) mod long_runs;
 pub(crate) mod machine;
 pub(crate) mod seeds;
+mod untried;
 mod weights;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -113,13 +114,16 @@ impl Search {
         self.cells.iter().copied().filter(counts).collect()
     }
 
-    /// The cells that are worth further runs.
+    /// The cells that are worth further runs. A cell with an idle nemesis stays only if another of its nemeses would otherwise never run.
     pub(crate) fn useful_cells(&self, plan: &Plan) -> impl Iterator<Item = usize> {
-        let has_faults = |cell: &usize| {
-            let mut nemeses = plan.goals.cells[*cell].faults.members();
-            nemeses.len() == 0 || nemeses.any(|nemesis| !self.idle.contains(&nemesis))
-        };
-        self.open_cells().filter(has_faults)
+        let nemeses_of = |cell: usize| plan.goals.cells[cell].faults.members();
+        let has_idle = move |cell: usize| nemeses_of(cell).any(|nemesis| self.idle.contains(&nemesis));
+        let others =
+            self.open_cells().filter(|cell| plan.goals.cells[*cell].long_run.is_none() && !has_idle(*cell));
+        let unneeded = BTreeSet::from_iter(others.flat_map(nemeses_of).chain(self.idle.iter().copied()));
+        self.open_cells().filter(move |cell| {
+            !has_idle(*cell) || nemeses_of(*cell).any(|nemesis| !unneeded.contains(&nemesis))
+        })
     }
 
     pub(crate) fn precondition_of<'a>(&self, cell: usize, plan: &'a Plan) -> Precondition<'a> {

@@ -14,6 +14,7 @@ use record::finding::{Finding, Need};
 
 use super::cells::USUAL_NODES;
 use super::fault_set::FaultSet;
+use super::untried::{Feature, TriedPairs};
 use super::{Precondition, Search, Start, Subject};
 use super::{long_runs, weights};
 use crate::plan::{Cell, Plan};
@@ -21,11 +22,14 @@ use crate::plan::{Cell, Plan};
 /// Each worker makes about so many runs in a row with the same start, so that most of them begin at a snapshot.
 const RUNS_PER_START: u64 = 3;
 
-/// In the second half of its budget, a search gives each untested subject up to so many runs.
+/// In the second half of its budget, a search gives each untested subject up to so many of its longest runs.
 const RUNS_PER_UNTESTED_SUBJECT: u64 = 6;
 
 /// The weight of a set falls by this factor if it has all that a finding of an earlier search needs.
 const OPEN_FINDING_FACTOR: f64 = 0.25;
+
+/// Until a feature has met every nemesis, its first workload has at least this part of the weight of the search's first workload.
+const UNTRIED_FEATURE_WEIGHT: f64 = 0.5;
 
 /// A system is slow if the budget has room for fewer runs than this.
 const SLOW_RUNS_MAX: f64 = 20.0;
@@ -82,7 +86,7 @@ struct Urgency {
 }
 
 /// When it is the turn of a group of cells.
-#[derive(PartialEq, PartialOrd)]
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
 struct Turn {
     /// The time that the group has had, for each unit of its weight.
     due: f64,
@@ -120,51 +124,40 @@ fn next_ordinary_cell(
         let settings = &cell_of(usage).settings;
         (settings.time_limit, settings.rate.map(|rate| rate.get().to_bits()))
     };
-    let starts = sums(usages, start_of);
+    let mut tried = TriedPairs::default();
+    for usage in usages.iter().filter(|usage| 0 < usage.begun) {
+        tried.add(cell_of(usage), usage.invalid);
+    }
     let fault_sets = sums(usages, faults_of);
     let fault_sets_of_starts = sums(usages, |usage| (start_of(usage), faults_of(usage)));
     let loads = sums(usages, load_of);
     let begun = usages.iter().filter(|usage| 0 < usage.begun);
     let begun = BTreeSet::from_iter(begun.flat_map(|usage| Subject::all_of(cell_of(usage))));
     let all = usages.iter().copied().reduce(Usage::and)?;
-    let usual_cost_s = all.cost_s().unwrap_or(1.0);
     let charge_s = |usage: Usage| usage.charge_s().or(all.charge_s()).unwrap_or(1.0);
-    let budget = progress.plan.goals.budget.unwrap_or(Duration::MAX);
-    let cpu_budget_s = budget.as_secs_f64() * progress.workers as f64;
     let seed = progress.plan.first_seed;
-    let runs_per_turn = RUNS_PER_START * progress.workers;
-    let nodes = |usage: &Usage| start_of(usage).nodes.map_or(USUAL_NODES as f64, |nodes| nodes as f64);
     let weights_left = weights_left(&fault_sets, progress.shard);
     // The first run shows how slow the system is.
-    let is_slow = all.cost_s().map_or(all.begun == 0, |cost_s| cpu_budget_s < SLOW_RUNS_MAX * cost_s);
-    let start_rank = |start: Usage| {
-        let cost_s = start.cost_s().unwrap_or_else(|| usual_cost_s * nodes(&start) / nodes(&usages[0]));
-        // In a slow system, one turn can take longer than the whole share of a start.
-        let has_time = start.begun as f64 * cost_s < cpu_budget_s * start.weight / all.weight;
-        if has_time && !start.begun.is_multiple_of(runs_per_turn) {
-            return 0.0;
-        }
-        let turns = start.begun.div_ceil(runs_per_turn) as f64 + 0.5;
-        turns * cost_s / (start.weight * start.weight_left())
-    };
+    let is_slow =
+        all.cost_s().map_or(all.begun == 0, |cost_s| progress.cpu_budget_s() < SLOW_RUNS_MAX * cost_s);
+    let turns_of_starts = turns_of_starts(usages, all, &tried, progress);
     let rank = |usage: &Usage| {
-        let start = starts[&start_of(usage)];
         let faults = fault_sets[faults_of(usage)];
         let here = fault_sets_of_starts[&(start_of(usage), faults_of(usage))];
         let weight_left = weights_left[faults_of(usage)];
         // Every nemesis is tried at once, with the first and cheapest load, and if possible without faults that are known to fail.
-        let is_first_without_crash = faults_of(usage).is_only(Action) && faults.begun == 0;
-        let has_new_nemesis = is_first_without_crash
-            || faults_of(usage).members().any(|it| !begun.contains(&Subject::Nemesis(it)));
+        let has_new_nemesis = tried.lacks_any_of(cell_of(usage));
         let [faults_due, load_due] = if has_new_nemesis {
-            [-weight_left, 0.0]
+            // The main feature begins with the small sets at the top of the plan. Others get fewer runs, so they begin with the best sets.
+            let is_main = Feature::of(cell_of(usage)) == Feature::of(cell_of(&usages[0]));
+            [-weight_left * if is_main { 1.0 } else { here.weight }, 0.0]
         } else {
             let load = loads[&load_of(usage)];
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
         };
         Rank {
             urgency: Reverse(Urgency::of(cell_of(usage), overdue, &begun)),
-            start: Turn { due: start_rank(start), first: start.first },
+            start: turns_of_starts[&start_of(usage)],
             is_too_expensive: is_slow
                 && (!has_new_nemesis || faults_of(usage).members().any(weights::restarts_nodes)),
             faults: Turn { due: faults_due, first: here.first },
@@ -189,12 +182,60 @@ fn next_ordinary_cell(
         .map(|(_, cell)| cell)
 }
 
+/// `all` is the sum of the `usages`.
+fn turns_of_starts<'a>(
+    usages: &[Usage],
+    all: Usage,
+    tried: &TriedPairs<'_>,
+    progress: &Progress<'a>,
+) -> BTreeMap<Start<'a>, Turn> {
+    let start_of = |usage: &Usage| Start::of(&progress.plan.goals.cells[usage.first]);
+    let nodes = |usage: &Usage| start_of(usage).nodes.map_or(USUAL_NODES as f64, |nodes| nodes as f64);
+    let starts = sums(usages, start_of);
+    let main_start = starts[&start_of(&usages[0])];
+    let starts_with_untried = first_starts_with_untried(usages, tried, progress.plan);
+    let usual_cost_s = all.cost_s().unwrap_or(1.0);
+    let runs_per_turn = RUNS_PER_START * progress.workers;
+    let due = |start: &Usage| {
+        let weight = if starts_with_untried.contains(&start_of(start)) {
+            start.weight.max(UNTRIED_FEATURE_WEIGHT * main_start.weight)
+        } else {
+            start.weight
+        };
+        let cost_s = start.cost_s().unwrap_or_else(|| usual_cost_s * nodes(start) / nodes(&main_start));
+        // In a slow system, one turn can take longer than the whole share of a start.
+        let has_time = start.begun as f64 * cost_s < progress.cpu_budget_s() * weight / all.weight;
+        if has_time && !start.begun.is_multiple_of(runs_per_turn) {
+            return 0.0;
+        }
+        let turns = start.begun.div_ceil(runs_per_turn) as f64 + 0.5;
+        turns * cost_s / (weight * start.weight_left())
+    };
+    starts.iter().map(|(start, usage)| (*start, Turn { due: due(usage), first: usage.first })).collect()
+}
+
+/// For each feature, its first start that can try something new.
+fn first_starts_with_untried<'a>(usages: &[Usage], tried: &TriedPairs<'_>, plan: &'a Plan) -> Vec<Start<'a>> {
+    let mut starts = BTreeMap::new();
+    let cells = usages.iter().map(|usage| &plan.goals.cells[usage.first]);
+    for cell in cells.filter(|cell| tried.lacks_any_of(cell)) {
+        starts.entry(Feature::of(cell)).or_insert_with(|| Start::of(cell));
+    }
+    starts.into_values().collect()
+}
+
 /// Often only a restart reads what an action has written. So actions run without crashes only after a run with both has failed, because
 /// a bug of recovery may then hide a bug of the action.
 fn actions_need_crashes(fault_sets: &BTreeMap<&FaultSet, Usage>) -> bool {
     let has_both = |set: &FaultSet| set.contains(Action) && (set.contains(Kill) || set.contains(Power));
     let with_both = fault_sets.iter().filter(|(set, _)| has_both(set)).map(|(_, usage)| *usage);
     with_both.reduce(Usage::and).is_some_and(|usage| usage.invalid == 0)
+}
+
+impl Progress<'_> {
+    fn cpu_budget_s(&self) -> f64 {
+        self.plan.goals.budget.unwrap_or(Duration::MAX).as_secs_f64() * self.workers as f64
+    }
 }
 
 impl Urgency {
@@ -215,8 +256,10 @@ fn overdue_subjects<'a>(search: &Search, usages: &[Usage], progress: &Progress<'
     let needs_run = |subject: &Subject<'_>| {
         let has_it =
             |usage: &Usage| Subject::all_of(&plan.goals.cells[usage.first]).any(|own| own == *subject);
-        let usage = usages.iter().copied().filter(has_it).reduce(Usage::and).unwrap_or_default();
-        usage.begun == usage.finished && usage.begun < RUNS_PER_UNTESTED_SUBJECT
+        let own = Vec::from_iter(usages.iter().copied().filter(has_it));
+        let by_length = sums(&own, |usage| plan.goals.cells[usage.first].settings.time_limit);
+        let longest = by_length.into_values().next_back().unwrap_or_default();
+        own.iter().all(|usage| usage.begun == usage.finished) && longest.begun < RUNS_PER_UNTESTED_SUBJECT
     };
     search.untested(plan, shard).into_iter().filter(needs_run).collect()
 }

@@ -233,7 +233,7 @@ fn stalls_are_given_up_in_a_system_without_native_code() {
         search_without("stall", &plan("", ""), 300, |cell| is_stall(cell).then_some(Cause::Vacuous));
     assert_eq!(summary.warnings, ["these faults found nothing to affect in kv: stall"]);
     assert_eq!(summary.exit_code, VALID);
-    assert!(runs_with(&summary, is_stall) <= IDLE_RUNS_MAX);
+    assert_eq!(runs_with(&summary, |cell| cell.faults.contains(FaultFamily::Stall)), IDLE_RUNS_MAX);
 }
 
 #[test]
@@ -560,4 +560,30 @@ fn a_failure_that_needs_another_number_of_nodes_says_so() {
     let of_five = only_with(search(&plan, 60, |cell| cell.settings.nodes.map(|_| Cause::Violation)));
     assert!(of_five.is_some_and(|(_, fact)| fact.starts_with("5 nodes")));
     assert_eq!(only_with(search(&plan, 60, |_| Some(Cause::Violation))), None);
+}
+
+#[test]
+#[ignore = "long"]
+fn every_feature_meets_every_fault_before_similar_workloads_are_repeated() {
+    let plan =
+        plan("actions.compact = 'c'", "world = 'sim'\nworkload = 'append,register,set,counter,queue,watch'");
+    let summary = search(&plan, 90, |_| None);
+    for workload in ["queue", "watch"] {
+        for nemesis in BTreeSet::from_iter(plan.goals.cells.iter().flat_map(|cell| cell.faults.members())) {
+            let runs = runs_with(&summary, |cell| cell.workload == workload && cell.faults.contains(nemesis));
+            assert_ne!(runs, 0, "{workload} with {}", nemesis.name);
+        }
+    }
+}
+
+#[test]
+fn faults_that_have_run_only_beside_a_failure_soon_run_without_it() {
+    let plan =
+        plan("membership = { join = 'j', leave = 'l' }", "world = 'sim'\nworkload = 'append'\nnodes = 3");
+    let has_both = |cell: &Cell| {
+        cell.faults.contains(FaultFamily::Membership) && cell.faults.contains(FaultFamily::Power)
+    };
+    let summary = search(&plan, 8, |cell| has_both(cell).then_some(Cause::Violation));
+    assert_eq!(runs_with(&summary, has_both), 1);
+    assert_eq!(runs_with(&summary, |cell| cell.settings.nemesis == "membership,kill"), 1);
 }

@@ -1,0 +1,71 @@
+//! Which features of a system have not yet met which faults. A search tries those pairs before it repeats others.
+//!
+//! A failure can hide a second one. So a nemesis that has run only in failing sets counts as untried in every smaller set.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use trials::workload::Workload;
+
+use super::fault_set::{FaultSet, Member};
+use crate::plan::Cell;
+
+/// The part of a system that a workload uses. Workloads of one feature find nearly the same bugs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Feature<'a> {
+    Keys,
+    Transactions,
+    /// Only the workload of this name uses it.
+    Other(&'a str),
+}
+
+impl<'a> Feature<'a> {
+    pub(super) fn of(cell: &'a Cell) -> Self {
+        use Workload::{
+            Append, Counter, Kv, Lock, Log, LogHigh, LogLow, Own, Queue, Register, Set, Txn, TxnRegister,
+            TxnShort,
+        };
+        match Workload::ALL.iter().find(|workload| workload.name() == cell.workload) {
+            Some(Append | Counter | Kv | Log | LogHigh | LogLow | Register | Set) => Self::Keys,
+            Some(Txn | TxnRegister | TxnShort) => Self::Transactions,
+            Some(Lock | Queue | Own) | None => Self::Other(&cell.workload),
+        }
+    }
+}
+
+/// How a nemesis has run with a feature. The order is that of increasing knowledge.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Tried {
+    /// Only in sets that have failed, the smallest of which has this size.
+    InFailingSet(Reverse<usize>),
+    WithoutFailure,
+}
+
+/// The pairs of a feature and a nemesis with which a run has begun.
+#[derive(Debug, Default)]
+pub(super) struct TriedPairs<'a>(BTreeMap<(Feature<'a>, Member), Tried>);
+
+impl<'a> TriedPairs<'a> {
+    pub(super) fn add(&mut self, cell: &'a Cell, invalid_runs: u64) {
+        let tried = if 0 < invalid_runs { Tried::failing(&cell.faults) } else { Tried::WithoutFailure };
+        for nemesis in cell.faults.members() {
+            let best = self.0.entry((Feature::of(cell), nemesis)).or_insert(tried);
+            *best = tried.max(*best);
+        }
+    }
+
+    /// Whether a run of `cell` would try a pair for the first time, or with fewer other faults than any run that has failed.
+    pub(super) fn lacks_any_of(&self, cell: &Cell) -> bool {
+        let feature = Feature::of(cell);
+        let at_worst = Tried::failing(&cell.faults);
+        cell.faults
+            .members()
+            .any(|nemesis| self.0.get(&(feature, nemesis)).is_none_or(|tried| *tried < at_worst))
+    }
+}
+
+impl Tried {
+    fn failing(faults: &FaultSet) -> Self {
+        Self::InFailingSet(Reverse(faults.members().len()))
+    }
+}
