@@ -15,7 +15,9 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     Test::short("the_redis_client_logs_in_and_finds_the_master", || {
         let workdir = with("redis-server", REPLICATED);
-        succeeds(workdir.call("try kv.toml"), &["cas ", "dequeue ", "release ", "put "]);
+        let tried = workdir.call("try kv.toml --json");
+        assert!(tried.json()["workloads"].as_array().is_some_and(|names| names.contains(&"queue".into())));
+        succeeds(tried, &["cas ", "dequeue ", "release ", "put "]);
     }),
     Test::long("a_wrong_password_or_port_is_named", || {
         let workdir = with("redis-server", &REPLICATED.replace("'secret'", "'guess'"));

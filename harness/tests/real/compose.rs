@@ -155,7 +155,12 @@ secrets: { token: { environment: TOKEN } }
         "db: under test",
         "not exercised: a request to db1",
     ]);
-    workdir.call("pack latest --output packed").exits(0).says(&[".env", "/run/secrets/token", "secrets"]);
+    let packed = workdir.call("pack latest --output packed --json").exits(0).says(&[
+        ".env",
+        "/run/secrets/token",
+        "secrets",
+    ]);
+    assert!(packed.json()["files"].as_array().is_some_and(|files| files.contains(&".env".into())));
     assert!(workdir.path("packed/system/key").is_symlink());
     simulate(&workdir).exits(0);
 }

@@ -85,7 +85,10 @@ fn tidied() {
     workdir.run(&format!("--system one.toml --workload echo.toml {SHORT} --runs 3")).exits(0);
     let [whole, noted, latest] = &workdir.runs()[..] else { panic!("{:?}", workdir.runs()) };
     fs::write(noted.join("n1/notes.txt"), "mine").expect("the directory is ours");
-    workdir.call("tidy --to 1B").exits(0).says(&["2 valid runs"]);
+    assert_eq!(
+        workdir.call("tidy --to 1B --json").exits(0).says(&["2 valid runs"]).json()["runs_removed"],
+        2
+    );
     assert!(!whole.exists(), "{:?}", names(whole.clone()));
     assert_eq!(
         (names(noted.clone()), names(noted.join("n1"))),

@@ -273,6 +273,12 @@ impl Ended {
         if world == "sim" { self.exits(0) } else { self.finds_nothing() }
     }
 
+    /// What it printed with `--json`.
+    #[track_caller]
+    pub(crate) fn json(&self) -> Value {
+        serde_json::from_str(&self.printed).unwrap_or_else(|error| panic!("{error}:\n{}", self.said))
+    }
+
     pub(crate) fn is_valid(&self) -> bool {
         self.code == Some(0)
     }

@@ -359,6 +359,7 @@ impl Failure {
             Some(NamedFinding { name, store_option, .. }) => {
                 facts.push(("retest", format!("tribunal retest {}{store_option}", shell(name))))
             }
+            None if facts.iter().any(|(_, fact)| *fact == self.command) => {}
             None => facts.push(("run again", self.command.clone())),
         }
         facts

@@ -19,6 +19,7 @@ use record::store::layout;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
 use report::terminal::print;
+use serde_json::json;
 use trials::config::test::{NODES_MAX, SystemUnderTest};
 use trials::workload::Workload;
 use trials::workload::custom::CustomWorkload;
@@ -27,6 +28,7 @@ use worlds::real::{Clocks, Disks, RealConfig, RealWorld, machine_time};
 
 use self::smoke_test::{KEY, SmokeTest, objects};
 use self::test_commands::TriedCommands;
+use crate::cli::output::json::JsonArg;
 use crate::cli::{CliError, project};
 
 /// How long the replicas may take to agree.
@@ -51,6 +53,8 @@ pub struct TryArgs {
     /// Where the logs are kept
     #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = "store/try")]
     directory: PathBuf,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 /// The same options inside the lab.
@@ -67,11 +71,14 @@ pub struct TryInsideArgs {
     /// What the user has to write to run the system
     #[arg(long)]
     called: String,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl TryArgs {
     /// Starts the system in the lab.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         let name = project::system(self.target.clone().or_else(|| self.system.clone()))?;
         let system = registry.installed(&name).map_err(CliError::arguments)?;
         lab::check().map_err(CliError::harness)?;
@@ -89,6 +96,7 @@ impl TryArgs {
         let mut args = vec!["try-inside".into(), name, "--nodes".into(), nodes.into()];
         args.extend(["--directory".into(), directory.into(), "--called".into(), system.argument().into()]);
         args.extend(self.workload.iter().flat_map(|file| ["--workload".into(), file.into()]));
+        args.extend(self.json.is_given().then(|| "--json".into()));
         lab::confine(&EngineCommand { args, env: Vec::new() }).map_err(CliError::harness)
     }
 }
@@ -96,7 +104,20 @@ impl TryArgs {
 impl TryInsideArgs {
     /// Starts the system, tries it and prints the results.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         let system = &registry.installed(&self.system).map_err(CliError::arguments)?;
+        let workloads = self.try_out(system)?;
+        self.json.print(&json!({
+            "system": system.name(),
+            "nodes": self.nodes,
+            "workloads": workloads,
+            "directory": self.directory.to_string_lossy(),
+        }))?;
+        Ok(0)
+    }
+
+    /// Returns the built-in workloads whose operations have worked.
+    fn try_out(&self, system: &SystemUnderTest) -> Result<Vec<Workload>, CliError> {
         let load = |file: &Path| match file.to_str().and_then(CustomWorkload::shipped) {
             Some(shipped) => Ok(shipped),
             None => CustomWorkload::load(file),
@@ -137,14 +158,14 @@ impl TryInsideArgs {
         if !system.has_clients() || custom.as_ref().is_some_and(|custom| !custom.file().has_clients()) {
             text += &observed(&mut world)?;
             print(&(text + &self.next_without_clients(system, &commands)))?;
-            return Ok(0);
+            return Ok(Vec::new());
         }
         if let Some((custom, file)) = custom.zip(self.workload.as_ref()) {
             let tried = smoke_test::of_workload(&custom, processes, &mut world).map_err(refuse)?;
             let next = format!("tribunal run --system {} --workload {}", shell(&self.called), shell(file));
             let tried = tried + &observed(&mut world)?;
             print(&format!("{text}{tried}next: {next}\n"))?;
-            return Ok(0);
+            return Ok(Vec::new());
         }
         let mut smoke_tests = Vec::new();
         for (object, functions) in objects {
@@ -159,9 +180,10 @@ impl TryInsideArgs {
         text += &smoke_test::of_offered_files(system, processes, &mut world).map_err(refuse)?;
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
         text += &observed(&mut world)?;
-        text += &self.next(system, &smoke_tests);
+        let workloads = possible_workloads(&smoke_tests);
+        text += &self.next(system, &workloads);
         print(&text)?;
-        Ok(0)
+        Ok(workloads)
     }
 
     fn refusal(&self, error: &io::Error) -> CliError {
@@ -190,15 +212,8 @@ impl TryInsideArgs {
     }
 
     /// What the user can do next.
-    fn next(&self, system: &SystemUnderTest, smoke_tests: &[SmokeTest]) -> String {
-        let is_possible = |workload: &&Workload| {
-            let mut tried =
-                smoke_tests.iter().filter(|smoke_test| smoke_test.object == workload.definition().object);
-            tried.any(|smoke_test| {
-                workload.definition().functions.iter().all(|f| smoke_test.known.contains(f))
-            })
-        };
-        let Some(workload) = Workload::ALL.iter().find(is_possible) else {
+    fn next(&self, system: &SystemUnderTest, workloads: &[Workload]) -> String {
+        let Some(workload) = workloads.first() else {
             return "No workload uses only these operations; `tribunal list workloads` says what each needs.\n".into();
         };
         let nemeses =
@@ -208,6 +223,15 @@ impl TryInsideArgs {
             shell(&self.called)
         )
     }
+}
+
+fn possible_workloads(smoke_tests: &[SmokeTest]) -> Vec<Workload> {
+    let is_possible = |workload: &Workload| {
+        let mut tried =
+            smoke_tests.iter().filter(|smoke_test| smoke_test.object == workload.definition().object);
+        tried.any(|smoke_test| workload.definition().functions.iter().all(|f| smoke_test.known.contains(f)))
+    };
+    Workload::ALL.iter().copied().filter(is_possible).collect()
 }
 
 fn row(name: &str, message: &str) -> String {

@@ -14,11 +14,13 @@ use record::store::RunDirectory;
 use record::store::layout::{BEFORE_RECOVERY, SERIES_COUNTS, SERIES_PAGE};
 use record::text::quoting::{path, shell};
 use report::terminal;
+use serde_json::json;
 use trials::config::test_file::TestFile;
 use trials::{Case, Registry};
 
 use super::replay::find;
 use crate::cli::CliError;
+use crate::cli::output::json::JsonArg;
 
 /// The directories of a node with its data, which a replay writes again.
 const DATA: [&str; 3] = ["data", "private", BEFORE_RECOVERY];
@@ -42,11 +44,14 @@ pub struct PackArgs {
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]
     store: PathBuf,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl PackArgs {
     /// Writes the directory, and says how to replay it.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         let run = RunDirectory::open(fs_err::canonicalize(find(&self.store, &self.run)?.path())?);
         let case = Case::load(&run, registry).map_err(CliError::arguments)?;
         let named_after_run =
@@ -65,12 +70,17 @@ impl PackArgs {
             Some(_) | None => "",
         };
         let images = if self.no_images { ", the images" } else { "" };
-        let contents = system.map(|system| contents(&system.contents())).unwrap_or_default();
+        let packed = system.map(|system| system.contents()).unwrap_or_default();
+        let contents = contents(&packed);
         terminal::print(&format!(
             "  packed      {}\n{contents}  needs       this build of tribunal{images}{needs}\n  next        tribunal replay {}\n",
             path(&output),
             shell(&output)
         ))?;
+        let files = Vec::from_iter(packed.files.iter().map(|file| file.to_string_lossy()));
+        self.json.print(
+            &json!({"directory": output.to_string_lossy(), "files": files, "variables": packed.variables}),
+        )?;
         Ok(VALID)
     }
 

@@ -9,7 +9,9 @@ use record::exit_code::VALID;
 use record::store::tidy::{Extent, tidy};
 use record::text::quoting;
 use report::terminal;
+use serde_json::json;
 
+use crate::cli::output::json::JsonArg;
 use crate::cli::{CliError, memory};
 
 /// Which store, and how large it may be.
@@ -26,11 +28,14 @@ pub struct TidyArgs {
     /// The size to which the store is reduced
     #[arg(long, default_value = "1GB", value_parser = memory::parse)]
     to: u64,
+    #[command(flatten)]
+    json: JsonArg,
 }
 
 impl TidyArgs {
     /// Removes old files, and says how many.
     pub fn execute(self) -> Result<u8, CliError> {
+        self.json.reserve_stdout();
         if !self.store.is_dir() {
             return Err(CliError::arguments(format!("there is no store {}", quoting::path(&self.store))));
         }
@@ -44,6 +49,11 @@ impl TidyArgs {
             quoting::path(&self.store),
             size(tidied.bytes_left()),
         ))?;
+        self.json.print(&json!({
+            "runs_removed": tidied.runs,
+            "bytes_removed": tidied.bytes_removed,
+            "bytes_left": tidied.bytes_left(),
+        }))?;
         Ok(VALID)
     }
 }
