@@ -163,6 +163,18 @@ impl Search {
         distinct(all.filter(|subject| !self.idle.iter().any(|idle| *subject == Subject::Nemesis(*idle))))
     }
 
+    /// How many nemeses no run has begun with. `begun` gives the number of runs of a cell, or `None` if the cell cannot run now.
+    pub(crate) fn untried_nemeses(&self, plan: &Plan, begun: impl Fn(usize) -> Option<u64>) -> usize {
+        let mut runs: BTreeMap<Member, u64> = BTreeMap::new();
+        for cell in self.useful_cells(plan).filter(|cell| plan.goals.cells[*cell].long_run.is_none()) {
+            let Some(begun) = begun(cell) else { continue };
+            for nemesis in plan.goals.cells[cell].faults.members() {
+                *runs.entry(nemesis).or_default() += begun;
+            }
+        }
+        runs.values().filter(|runs| **runs == 0).count()
+    }
+
     /// The subjects that no run with a verdict has tested.
     pub(crate) fn untested<'a>(&self, plan: &'a Plan, shard: &Shard) -> Vec<Subject<'a>> {
         let mut tested = BTreeSet::new();

@@ -24,6 +24,7 @@ use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
 use crate::plan::{Cell, Goals};
 use crate::pool::Scheduler;
+use crate::search::Search;
 use crate::search::choice::{self, Progress};
 use crate::search::seeds::Seeds;
 
@@ -129,14 +130,18 @@ impl<'a, 'b> Cells<'a, 'b> {
     /// A search diagnoses its failures while it goes on.
     fn next_failure(&mut self) -> Option<(Task, Job)> {
         let goals = &self.work.plan.goals;
-        if !goals.has_search() {
+        if !goals.has_search() || self.work.shard.failures.is_empty() && self.work.shard.buckets.is_empty() {
             return None;
         }
         // After its last run, the search has all CPUs for the diagnoses.
         if goals.fail_fast.is_some_and(|enough| enough <= self.work.new_failures()) {
             return None;
         }
-        let novelty = self.work.failures.novelty_needed(self.runs_max, self.work.spent(), goals.budget?);
+        let begun = |cell: usize| self.queues.get(&cell).map(|queue| queue.begun);
+        let searches = Search::all(self.work.plan, &self.work.shard);
+        let untried = searches.iter().map(|search| search.untried_nemeses(self.work.plan, begun)).sum();
+        let novelty =
+            self.work.failures.novelty_needed(self.runs_max, untried, self.work.spent(), goals.budget?);
         let allowance = novelty.zip(self.work.time_to_diagnose()).map(|(novelty, time)| Allowance {
             novelty,
             time,

@@ -108,13 +108,19 @@ impl Failures {
     }
 
     /// The least novelty for which a search with so many `workers` begins a diagnosis, when it has `spent` that much of its `budget`.
+    ///
+    /// A diagnosis takes as long as many runs, so it waits for the first run of each nemesis.
     pub(super) fn novelty_needed(
         &self,
         workers: usize,
+        untried_nemeses: usize,
         spent: Duration,
         budget: Duration,
     ) -> Option<Novelty> {
         let is_last_part = budget.mul_f64(LAST_PART_FROM) <= spent;
+        if 0 < untried_nemeses && !is_last_part {
+            return None;
+        }
         let share = if is_last_part { SHARE_IN_LAST_PART } else { SHARE_IN_SEARCH };
         let has_share = self.in_progress.len() < workers.div_ceil(2)
             && self.took <= spent.mul_f64(share * workers as f64);
@@ -367,4 +373,18 @@ fn diagnose_options(
         within_s,
         explain_s: if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 },
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_diagnosis_waits_for_untried_nemeses_until_half_of_the_budget_is_spent() {
+        let may_begin = |untried_nemeses, minutes| {
+            let (spent, budget) = (Duration::from_mins(minutes), Duration::from_mins(10));
+            Failures::default().novelty_needed(2, untried_nemeses, spent, budget).is_some()
+        };
+        assert_eq!([may_begin(3, 1), may_begin(0, 1), may_begin(3, 5)], [false, true, true]);
+    }
 }
