@@ -29,7 +29,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::io;
 use std::os::fd::AsFd;
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{self, Child, ExitStatus};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -170,7 +170,9 @@ impl Outer {
     fn listen(&mut self) {
         match self.lifeline.receive_progress() {
             Ok(Progress::MapIds) => self.map_ids(),
-            Ok(Progress::Failed(failure)) => self.failure = Some(explain(failure)),
+            Ok(Progress::Failed(failure)) => {
+                self.failure.get_or_insert_with(|| explain(failure));
+            }
             Err(_) => self.chain_speaks = false,
         }
     }
@@ -181,7 +183,10 @@ impl Outer {
             Ok(()) => self.mapped = true,
             Err(error) => {
                 self.failure = Some(MissingFeature::of(Feature::Users, &error).into());
-                self.kill();
+                // The launcher exits when it gets this order, unless it has been killed. Its exit status tells the two apart.
+                if self.lifeline.send_order(Instruction::Signal(Signal::SIGTERM)).is_err() {
+                    self.kill();
+                }
             }
         }
     }
@@ -209,7 +214,11 @@ impl Outer {
         while self.chain_speaks {
             self.listen();
         }
-        self.failure.map_or_else(|| Ok(exit_code(status)), Err)
+        match self.failure {
+            // A step that fails because the launcher was killed says nothing about the features of the machine.
+            Some(failure) if status.signal().is_none() => Err(failure),
+            Some(_) | None => Ok(exit_code(status)),
+        }
     }
 }
 
@@ -220,5 +229,38 @@ fn explain(failure: Failure) -> LabError {
         Step::Namespaces => MissingFeature::of(Feature::Namespaces, &error).into(),
         Step::Mounts => MissingFeature::of(Feature::Mounts, &error).into(),
         Step::Spawn => LabError::Os("start the next process of the lab", error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+
+    use super::*;
+
+    /// The launcher asks for its ids, and ends with this shell command before they are mapped.
+    fn end_before_ids_are_mapped(command: &str) -> Result<u8, LabError> {
+        let mut launcher = Command::new("/bin/sh").args(["-c", command]).spawn().unwrap();
+        launcher.wait().unwrap();
+        let (lifeline, theirs) = Lifeline::pair().unwrap();
+        theirs.send_progress(&Progress::MapIds).unwrap();
+        drop(theirs);
+        let signals = Signals::take(&[]).unwrap();
+        Outer {
+            signals,
+            lifeline,
+            chain_speaks: true,
+            launcher,
+            mapped: false,
+            asked_to_end: None,
+            failure: None,
+        }
+        .watch()
+    }
+
+    #[test]
+    fn a_killed_launcher_is_not_taken_for_a_machine_without_namespaces() {
+        assert_eq!(end_before_ids_are_mapped("kill -9 $$").unwrap(), 128 + 9);
+        assert!(matches!(end_before_ids_are_mapped("exit 255"), Err(LabError::Missing(_))));
     }
 }
