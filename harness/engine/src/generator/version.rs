@@ -38,6 +38,7 @@ impl GeneratorVersion {
     pub const AWAITS_OUTCOMES: Self = Self(7);
 
     /// A power loss is one that ext4, XFS or btrfs can produce, and a client program that exceeds its timeout is watched.
+    /// Simulated Go programs see two CPUs only in runs with stalls.
     pub const LINUX_LOSSES: Self = Self(8);
 
     /// The version of new cases.
