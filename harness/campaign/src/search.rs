@@ -34,7 +34,7 @@ use report::wording::CoverageGap;
 use trials::config::test::WorldKind;
 
 use self::fallback::Fallback;
-use self::fault_set::Member;
+use self::fault_set::{FaultSet, Member};
 use self::long_runs::LongRun;
 use crate::plan::{Cell, Plan};
 use crate::table::distinct;
@@ -114,15 +114,20 @@ impl Search {
         self.cells.iter().copied().filter(counts).collect()
     }
 
-    /// The cells that are worth further runs. A cell with an idle nemesis stays only if another of its nemeses would otherwise never run.
+    /// The cells that are worth further runs. A cell with an idle nemesis stays only if no set without one combines its other nemeses.
     pub(crate) fn useful_cells(&self, plan: &Plan) -> impl Iterator<Item = usize> {
-        let nemeses_of = |cell: usize| plan.goals.cells[cell].faults.members();
-        let has_idle = move |cell: usize| nemeses_of(cell).any(|nemesis| self.idle.contains(&nemesis));
-        let others =
-            self.open_cells().filter(|cell| plan.goals.cells[*cell].long_run.is_none() && !has_idle(*cell));
-        let unneeded = BTreeSet::from_iter(others.flat_map(nemeses_of).chain(self.idle.iter().copied()));
+        let has_idle = |faults: &FaultSet| faults.members().any(|nemesis| self.idle.contains(&nemesis));
+        let ordinary =
+            self.open_cells().map(|cell| &plan.goals.cells[cell]).filter(|cell| cell.long_run.is_none());
+        let without_idle =
+            BTreeSet::from_iter(ordinary.map(|cell| &cell.faults).filter(|faults| !has_idle(faults)));
         self.open_cells().filter(move |cell| {
-            !has_idle(*cell) || nemeses_of(*cell).any(|nemesis| !unneeded.contains(&nemesis))
+            let faults = &plan.goals.cells[*cell].faults;
+            if !has_idle(faults) {
+                return true;
+            }
+            let others = FaultSet::from_iter(faults.members().filter(|nemesis| !self.idle.contains(nemesis)));
+            0 < others.members().len() && !without_idle.iter().any(|set| others.is_subset(set))
         })
     }
 

@@ -587,3 +587,13 @@ fn faults_that_have_run_only_beside_a_failure_soon_run_without_it() {
     assert_eq!(runs_with(&summary, has_both), 1);
     assert_eq!(runs_with(&summary, |cell| cell.settings.nemesis == "membership,kill"), 1);
 }
+
+#[test]
+fn an_idle_nemesis_does_not_remove_the_only_set_that_combines_two_others() {
+    let plan = plan("", "world = 'sim'\nworkload = 'append'\nnodes = 3\nnemesis = 'stall,clock,pause'");
+    let summary = search_without("stall", &plan, 20, |_| None);
+    let search = Search::all(&plan, &summary.total).remove(0);
+    let sets = BTreeSet::from_iter(search.useful_cells(&plan).map(|cell| &plan.goals.cells[cell].faults));
+    assert!(!sets.iter().any(|set| set.is_only(FaultFamily::Stall)));
+    assert!(sets.iter().any(|set| set.contains(FaultFamily::Clock) && set.contains(FaultFamily::Pause)));
+}

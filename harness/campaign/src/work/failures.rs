@@ -382,7 +382,8 @@ mod tests {
     #[test]
     fn a_diagnosis_waits_for_untried_nemeses_until_half_of_the_budget_is_spent() {
         let may_begin = |untried_nemeses, minutes| {
-            let (spent, budget) = (Duration::from_mins(minutes), Duration::from_mins(10));
+            let spent = Duration::from_mins(minutes);
+            let budget = Duration::from_mins(10);
             Failures::default().novelty_needed(2, untried_nemeses, spent, budget).is_some()
         };
         assert_eq!([may_begin(3, 1), may_begin(0, 1), may_begin(3, 5)], [false, true, true]);
