@@ -35,6 +35,9 @@ const REPLAY_COMMAND: &str = "tribunal replay ";
 /// Between the first seeds of two searches, so that they share no run.
 const SEED_DISTANCE: u64 = 10_000;
 
+/// That of `tribunal search`.
+const DEFAULT_BUDGET_S: u32 = 600;
+
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 /// A system with a bug, or its control.
@@ -98,7 +101,7 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
         for seed in (0..options.runs).map(|index| options.seed + index * SEED_DISTANCE) {
             let result =
                 table.searches_of(case.section, &case.name).entry(seed).or_insert(Search::NotInstalled);
-            if *result == Search::NotInstalled {
+            if result.is_open_for(Duration::from_secs(options.seconds.into())) {
                 *result = search(case, seed, options, store)?;
             }
             if let Search::Found { run: Some(run), .. } = result {
@@ -142,7 +145,8 @@ fn cases_of(bug: &RealBug, options: &Options) -> Vec<Case> {
 fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Command> {
     let mut command = Command::new(&options.program);
     if options.without_hints {
-        command.args(["search", "--budget", &format!("{}s", options.seconds)]);
+        // A short budget would not show the first minutes of a usual search, because diagnoses come first in its second half.
+        command.args(["search", "--budget", &format!("{}s", options.seconds.max(DEFAULT_BUDGET_S))]);
     } else {
         command.args(["run", "--world", "sim", "--runs", "1000000"]).args(case.options.split(' '));
     }
@@ -193,7 +197,7 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
                 eprintln!("{report:.250}");
                 Ok(found)
             }
-            Err(RecvTimeoutError::Timeout) => Ok(Search::NotFound),
+            Err(RecvTimeoutError::Timeout) => Ok(Search::NotFound { within: budget }),
             // The series has said what is missing.
             Err(RecvTimeoutError::Disconnected) if status.code() == Some(BAD_ARGUMENTS.into()) => {
                 Ok(Search::NotInstalled)
@@ -224,13 +228,16 @@ fn watch_search(
             let after = began.elapsed();
             eprintln!("{report:.250}");
             if status.is_none() {
-                kill_process(Pid::from_child(&search), Signal::TERM)?;
-                search.wait()?;
+                stop(search)?;
             }
             return Ok(Search::Found { after, run: Some(run) });
         }
         match status.map(|status| status.code()) {
-            None => thread::sleep(POLL_INTERVAL),
+            None if began.elapsed() < budget => thread::sleep(POLL_INTERVAL),
+            None => {
+                stop(search)?;
+                return Ok(Search::NotFound { within: budget });
+            }
             Some(code) if code == Some(BAD_ARGUMENTS.into()) => return Ok(Search::NotInstalled),
             // A system that does not start must not count as one in which nothing was found.
             Some(_) if began.elapsed() < budget / 2 => {
@@ -238,9 +245,14 @@ fn watch_search(
                     format!("the search of {} has ended early; see {}", case.name, store.display()).into()
                 );
             }
-            Some(_) => return Ok(Search::NotFound),
+            Some(_) => return Ok(Search::NotFound { within: budget }),
         }
     }
+}
+
+fn stop(mut search: Child) -> std::io::Result<()> {
+    kill_process(Pid::from_child(&search), Signal::TERM)?;
+    search.wait().map(drop)
 }
 
 /// A line for each kept run of `group` whose faults can have caused the bug of `case`, and its directory. A search keeps no run if fewer

@@ -1,4 +1,5 @@
 //! The results of `--series`. They are saved in the store after each search, so that the same command resumes the measurement.
+//! With more `--seconds`, that command repeats only the searches that have found nothing.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -18,7 +19,6 @@ const FILE: &str = "searches.json";
 pub(crate) struct Table {
     /// The build, the machine and the options. Searches that differ in them never share a table.
     conditions: String,
-    seconds: u32,
     /// By the name of the case, and by the seed.
     sections: BTreeMap<Section, BTreeMap<String, BTreeMap<u64, Search>>>,
 }
@@ -41,15 +41,28 @@ pub(crate) enum Search {
         after: Duration,
         run: Option<PathBuf>,
     },
-    NotFound,
+    NotFound {
+        within: Duration,
+    },
     NotInstalled,
+}
+
+impl Search {
+    /// Whether another search of this `length` could say more.
+    pub(crate) fn is_open_for(&self, length: Duration) -> bool {
+        match self {
+            Self::Found { .. } => false,
+            Self::NotFound { within } => *within < length,
+            Self::NotInstalled => true,
+        }
+    }
 }
 
 impl Table {
     pub(crate) fn open(store: &Path, options: &Options) -> Result<Self, Box<dyn Error>> {
         let conditions = conditions(options)?;
         match files::optional(files::read_json::<Self>(&store.join(FILE)))? {
-            None => Ok(Self { conditions, seconds: options.seconds, sections: BTreeMap::new() }),
+            None => Ok(Self { conditions, sections: BTreeMap::new() }),
             Some(table) if table.conditions == conditions => Ok(table),
             Some(table) => Err(format!("--store has another measurement: {}", table.conditions).into()),
         }
@@ -73,7 +86,7 @@ impl Table {
                 searches.sort();
                 let median = match searches.get(searches.len() / 2) {
                     Some(Search::Found { after, .. }) => format!("{:.0} s", after.as_secs_f64()),
-                    Some(Search::NotFound) => format!("not found in {} s", self.seconds),
+                    Some(Search::NotFound { within }) => format!("not found in {} s", within.as_secs()),
                     Some(Search::NotInstalled) | None => "not installed".to_owned(),
                 };
                 let count = searches.iter().filter(|search| ***search != Search::NotInstalled).count();
@@ -107,8 +120,7 @@ fn conditions(options: &Options) -> Result<String, Box<dyn Error>> {
         "A series with the hints of each case"
     };
     Ok(format!(
-        "{command}, for at most {} s, by {} on {} CPUs ({}).",
-        options.seconds,
+        "{command}, by {} on {} CPUs ({}).",
         version.trim(),
         processors(),
         model.unwrap_or("model unknown")
