@@ -597,3 +597,15 @@ fn an_idle_nemesis_does_not_remove_the_only_set_that_combines_two_others() {
     assert!(!sets.iter().any(|set| set.is_only(FaultFamily::Stall)));
     assert!(sets.iter().any(|set| set.contains(FaultFamily::Clock) && set.contains(FaultFamily::Pause)));
 }
+
+#[test]
+fn a_fault_that_has_run_only_beside_an_excused_failure_is_not_tested() {
+    let options = "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'action,power'\n\
+                   [[known]]\nsignature = 'kv/violation'\nuntil = '2999-01-01'";
+    let plan = plan("actions.compact = 'c'", options);
+    let with_power = |cell: &Cell| cell.faults.contains(FaultFamily::Power).then_some(Cause::Violation);
+    let short = search(&plan, 2, with_power);
+    assert_eq!(short.exit_code, UNKNOWN, "{:?}", short.reasons);
+    assert!(short.unfulfilled[0].result.contains("has failed: action;"), "{:?}", short.unfulfilled);
+    assert_eq!(search(&plan, 3, with_power).exit_code, VALID);
+}

@@ -54,7 +54,18 @@ impl Summary {
         let subjects = search.subjects(&self.plan).len();
         let tested = subjects - search.untested(&self.plan, &self.total).len();
         let of_subjects = Tally { runs: tested as u64, ..Tally::default() };
-        Conclusion::of_all([conclusion, of_subjects.conclusion(subjects as u64, Thresholds::SERIES)])
+        let of_hidden =
+            if self.hidden_nemeses(part).is_empty() { Conclusion::Valid } else { Conclusion::Incomplete };
+        Conclusion::of_all([
+            conclusion,
+            of_subjects.conclusion(subjects as u64, Thresholds::SERIES),
+            of_hidden,
+        ])
+    }
+
+    fn hidden_nemeses(&self, part: &Part) -> Vec<&'static str> {
+        let Part::Search(search) = part else { return Vec::new() };
+        search.hidden_nemeses(&self.plan, &self.total).iter().map(|nemesis| nemesis.name).collect()
     }
 
     /// `these faults: clock, disk`. Empty if `part` is no search, or has tested everything.
@@ -152,6 +163,7 @@ impl Summary {
         let Tally { runs, unknown, aborted, .. } = self.tally(part);
         let all = counted(runs, "run");
         let untried = self.untested(part);
+        let hidden = self.hidden_nemeses(part).join(", ");
         match self.conclusion_of(part) {
             Conclusion::Valid | Conclusion::Invalid | Conclusion::HarnessFailed => None,
             Conclusion::NothingTested if 0 < runs => Some(format!("each of its {all} tested too little")),
@@ -172,6 +184,9 @@ impl Summary {
                 };
                 Some(format!("no run with a verdict had {untried}{advice}"))
             }
+            Conclusion::Incomplete if !hidden.is_empty() => Some(format!(
+                "an excused failure may hide a bug, because every run with these faults has failed: {hidden}; raise `budget`"
+            )),
             Conclusion::Aborted if part.counts(&self.plan, &self.total).never_starts() => {
                 Some(format!("it was given up after {all} that did not start"))
             }
