@@ -1,13 +1,18 @@
 //! `tribunal search` on systems with a manifest. These searches end at their first failure, so their budget does not matter.
 
+use rustix::process::Signal;
+
 use super::branches::planted;
 use super::program::Workdir;
 use super::runner::Test;
+use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("a_search_finds_and_shrinks_a_bug_with_only_the_system", finds_a_bug),
     Test::long("a_search_stops_the_first_run_with_a_violation_unless_it_has_a_base", stops_early),
     Test::long("a_search_reports_a_bug_once_although_two_workloads_show_it", two_workloads),
+    Test::long("a_search_crashes_a_node_again_while_it_repairs_the_damage_of_a_branch", second_branch),
+    Test::long("a_search_soon_gives_up_a_number_of_nodes_that_only_it_has_chosen", other_size),
     Test::short("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
     Test::long("a_manifest_says_which_consistency_is_judged", consistency),
     Test::long("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
@@ -15,7 +20,7 @@ pub(crate) const TESTS: &[Test] = &[
 
 const RESULTS: &str = "store/campaigns/latest";
 
-/// The manifest of `compacting_late.py`.
+/// The manifest of `compacting_late.py` and `repairing.py`.
 const LISTS: &str = "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
     client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
     operations.append = { method = 'POST', path = '/{key}/{value|text}' } }";
@@ -77,6 +82,34 @@ fn two_workloads() {
     let failures = summary["failures"].as_array().expect("it lists the failures");
     let new = Vec::from_iter(failures.iter().filter(|it| it["status"] == "new").map(|it| &it["signature"]));
     assert_eq!(new, ["kv/lost-append"]);
+}
+
+fn second_branch() {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("repairing.py"));
+    workdir.write("kv.toml", LISTS);
+    let cell = "search = true, system = 'kv.toml', nemesis = 'kill', rate = 10, time-limit = '6s'";
+    workdir.write("search.toml", format!("fail-fast = 1\nshrink = '1ms'\ncells = [{{ {cell} }}]"));
+    workdir.call("campaign search.toml --seed 1 --jobs 1 --budget 1h").exits(1).says(&["was lost"]);
+    assert_eq!(workdir.read("store/latest/simulation.json").matches("[[branch]]").count(), 2);
+    workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
+}
+
+/// A node is ready only if it has peers.
+fn other_size() {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("compacting_late.py"));
+    let manifest = LISTS.replace("nodes = 1\n", "").replace("exec ", "test {nodes} = 1 && sleep 1000; exec ");
+    workdir.write("kv.toml", manifest);
+    let cell = "search = true, system = 'kv.toml', nemesis = 'kill,pause', rate = 10, time-limit = '2s'";
+    workdir.write("search.toml", format!("shrink = '1ms'\ncells = [{{ {cell} }}]"));
+    let search = workdir.begin("campaign search.toml --seed 1 --jobs 1 --budget 1h");
+    let path = workdir.path(&format!("{RESULTS}/shard-0/shard.json"));
+    let shard = || std::fs::read_to_string(&path).unwrap_or_default();
+    let has_given_up = await_that(LIMIT, || shard().contains("did not serve within"));
+    search.signal(Signal::INT);
+    search.end();
+    assert!(has_given_up && shard().contains("did not serve within 10s"), "{}", shard());
 }
 
 fn cannot_start() {

@@ -54,8 +54,7 @@ struct Offers {
     /// The number of branches that have ended without reaching the goal.
     checked: usize,
     time_limit: Duration,
-    /// The kinds that a search has wanted.
-    kinds: Vec<String>,
+    is_in_branch: bool,
     declined: u64,
 }
 
@@ -65,7 +64,6 @@ struct Trials {
     /// `None` if a branch has ended it.
     trunk: Option<Trial>,
     branches: Finished,
-    branch_kinds: Vec<String>,
     is_cut_short: bool,
 }
 
@@ -95,13 +93,18 @@ impl Goal {
 }
 
 impl Plan for Offers {
-    fn wants(&mut self, kind: &str) -> bool {
-        let Some(search) = &self.goal.search else { return true };
-        let is_wanted = search.wants_branch(kind, &self.kinds, self.time_limit);
-        if is_wanted {
-            self.kinds.push(kind.to_owned());
+    fn wants(&self, kind: &str, taken: &[String]) -> bool {
+        match &self.goal.search {
+            None => true,
+            Some(search) if self.is_in_branch => search.wants_second_branch(kind, taken),
+            Some(search) => search.wants_branch(kind, taken, self.time_limit),
         }
-        is_wanted
+    }
+
+    /// A series remembers no moments, so each of its seeds would repeat the same second branches.
+    fn within_branch(&self) -> Option<Self> {
+        let may_branch = self.goal.search.is_some() && !self.is_in_branch;
+        may_branch.then(|| Self { goal: self.goal.clone(), checked: 0, is_in_branch: true, ..*self })
     }
 
     fn branches(
@@ -148,7 +151,9 @@ pub(crate) fn explore(
     let run = |simulator: Box<Simulator>, began| {
         run_all(cases, *simulator, began, &stored, &directory, &scratch, &goal)
     };
-    let trials = match snapshots.resume(case, &stored) {
+    let may_not_start = search.as_ref().is_some_and(|search| search.is_size_untried);
+    let start_timeout = if may_not_start { snapshots.timeout_of_other_size(case) } else { None };
+    let trials = match snapshots.resume(case, &stored, start_timeout) {
         Ok(Resumed::Elsewhere(child)) => children::wait(child),
         Ok(Resumed::InChild(simulator, parent)) => parent.exit_after(|| run(simulator, Began::AtSnapshot)),
         Ok(Resumed::Here(simulator)) => run(simulator, Began::AtStart),
@@ -184,7 +189,7 @@ fn run_all(
         goal: goal.clone(),
         checked: 0,
         time_limit: case.test.time_limit,
-        kinds: Vec::new(),
+        is_in_branch: false,
         declined: 0,
     };
     let branches = Branches::new(cases, &simulator, case, scratch, 1, offers);
@@ -207,20 +212,17 @@ fn run_all(
         finished.skipped = 0;
     }
     finished.skipped += branches.with_plan(|offers| offers.declined);
-    let mut branch_kinds = branches.with_plan(|offers| std::mem::take(&mut offers.kinds));
-    // The last ones were not made if a failure or the time has ended the search.
-    branch_kinds.truncate(finished.trials.len());
-    Ok(Trials { trunk, branches: finished, branch_kinds, is_cut_short })
+    Ok(Trials { trunk, branches: finished, is_cut_short })
 }
 
 fn trunk(directory: &RunDirectory, results: Results, began: Began) -> Trial {
-    Trial { path: directory.path().to_owned(), results, branched_at: Duration::ZERO, began }
+    Trial { path: directory.path().to_owned(), results, branched_at: Duration::ZERO, began, kind: None }
 }
 
 /// Confirms the new failures of the trunk, and moves the first branch that fails in each other way to `store`.
 fn keep_failures(
     cases: &StoredCases,
-    Trials { trunk, branches, branch_kinds, is_cut_short }: Trials,
+    Trials { trunk, branches, is_cut_short }: Trials,
     store: &Store,
     ExploreOptions { known, early_stop, search, .. }: &ExploreOptions,
 ) -> io::Result<Explored> {
@@ -236,7 +238,7 @@ fn keep_failures(
     let mut explored = Explored {
         trunk: trunk.map(ExploredRun::from),
         branches: Vec::new(),
-        branch_kinds,
+        branch_kinds: branches.trials.iter().filter_map(|branch| branch.kind.clone()).collect(),
         skipped_branches: branches.skipped,
         is_cut_short,
         refusal: branches.refusal,

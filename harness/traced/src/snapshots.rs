@@ -1,5 +1,6 @@
 //! Keeps a cluster that has just started, so that further runs with the same start can begin there.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 use std::{fmt, io};
@@ -12,12 +13,18 @@ use record::store::RunDirectory;
 use crate::children::{self, Parent, Side};
 use crate::run::{Purpose, Simulator, StartSettings, run_with};
 
+/// A number of nodes that only a search has chosen gets so many times the longest start so far, and at least this time.
+const START_FACTOR: u32 = 3;
+const START_TIMEOUT_MIN: Duration = Duration::from_secs(10);
+
 /// At most one snapshot, of the latest start. While there is one, this thread is pinned to a CPU.
 #[derive(Default)]
 pub(crate) struct Snapshots {
     start: Option<(StartSettings, Simulator)>,
     /// A start that could not be copied, and why.
     refused: Option<(StartSettings, String)>,
+    /// For each system, the virtual time of its longest start.
+    longest_starts: BTreeMap<String, Duration>,
     /// See [`Simulator::in_series`].
     pub(crate) coverage: Option<PathBuf>,
 }
@@ -43,7 +50,7 @@ impl Snapshots {
         if self.refusal(case).is_some() {
             return Ok(None);
         }
-        match self.resume(case, stored)? {
+        match self.resume(case, stored, None)? {
             Resumed::Elsewhere(child) => Ok(Some(child)),
             Resumed::InChild(simulator, parent) => parent.exit_after(|| {
                 // Ctrl-C is the parent's to handle.
@@ -67,18 +74,32 @@ impl Snapshots {
         (*settings == StartSettings::of(case)).then_some(reason)
     }
 
+    /// How long the system of `case` gets to start with a number of nodes for which it may not be meant. To wait in vain for the whole
+    /// timeout of the manifest can cost more than twenty runs.
+    pub(crate) fn timeout_of_other_size(&self, case: &Case) -> Option<Duration> {
+        let longest = self.longest_starts.get(case.test.system.name())?;
+        Some(START_TIMEOUT_MIN.max(START_FACTOR * *longest))
+    }
+
     /// Copies the started cluster of `case`. It is started from the `stored` case, if that is needed.
-    pub(crate) fn resume(&mut self, case: &Case, stored: &Case) -> io::Result<Resumed> {
+    pub(crate) fn resume(
+        &mut self,
+        case: &Case,
+        stored: &Case,
+        start_timeout: Option<Duration>,
+    ) -> io::Result<Resumed> {
         let settings = StartSettings::of(case);
         let mut simulator = self.kept_or_new(&settings, stored)?;
         if self.refusal(case).is_some() {
             return Ok(Resumed::Here(Box::new(simulator)));
         }
-        let has_started = simulator.start(stored);
+        let has_started = simulator.start(stored, start_timeout);
         if !has_started {
             self.refused = Some((settings, "the cluster did not start".to_owned()));
             return Ok(Resumed::Here(Box::new(simulator)));
         }
+        let longest = self.longest_starts.entry(case.test.system.name().to_owned()).or_default();
+        *longest = simulator.world.simulation().now().max(*longest);
         match children::fork(&mut simulator.world)? {
             Side::Parent(child) => {
                 self.start = Some((settings, simulator));

@@ -143,7 +143,11 @@ impl TracedWorld {
 
     /// Starts the nodes and the clients. Returns when the cluster serves requests, and the clients have tried their operations.
     pub fn start(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
-        self.start_cluster(system).map_err(|error| self.note_abort(error))
+        self.start_within(system, Duration::MAX)
+    }
+
+    pub(crate) fn start_within(&mut self, system: &dyn ProcessSystem, timeout: Duration) -> io::Result<()> {
+        self.start_cluster(timeout.min(system.forms_within())).map_err(|error| self.note_abort(error))
     }
 
     /// What the clock of the event logs showed when the load began.
@@ -194,10 +198,9 @@ impl TracedWorld {
         self.cluster.disk_states.all()
     }
 
-    fn start_cluster(&mut self, system: &dyn ProcessSystem) -> io::Result<()> {
+    fn start_cluster(&mut self, limit: Duration) -> io::Result<()> {
         let mut waiting = self.cluster.roster().all_nodes();
         self.cluster.start_due(&mut waiting)?;
-        let limit = system.forms_within();
         while !self.cluster.observer().formed() {
             if limit <= self.cluster.simulation.now() {
                 return Err(BrokenProgram::error(self.cluster.logs.not_formed(limit)));

@@ -3,7 +3,7 @@
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
 //! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`], [`stalls`] and
 //! [`callers`] define them. An [`outage`] is the only scenario of its run.
-//! A simulated run also offers moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
+//! A simulated run also [`offers`] moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
 //! parameter. So this module is as pure as the rest of the policy.
@@ -16,8 +16,9 @@ use std::time::Duration;
 
 use replication_core::NodeId;
 
+use self::offers::{Offers, TrunkOffers};
 use self::script::Script;
-use self::windows::{Activity, FOCUS_PERIOD, Moment};
+use self::windows::Moment;
 use crate::OUTAGE;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
@@ -32,6 +33,7 @@ mod failover;
 mod files;
 mod interruptions;
 mod observed;
+mod offers;
 mod operations;
 mod outage;
 mod recording;
@@ -45,15 +47,6 @@ mod windows;
 
 pub(crate) use self::files::pattern;
 pub use self::windows::Focus;
-
-/// A run offers one branch for so much of its time limit.
-const TIME_PER_BRANCH: Duration = Duration::from_millis(1_500);
-
-/// With [`Focus::Any`], the offers begin with one of so many parts of the first half of the run.
-const FIRST_HALF_PARTS: u32 = 4;
-
-/// By turns, a run offers one in so many moments of a restart.
-const STRIDES: [u64; 3] = [1, 2, 5];
 
 /// The settings of a reactive nemesis.
 #[derive(Debug, Clone)]
@@ -114,8 +107,8 @@ pub struct Reactive {
     scenarios: Option<Pin<Box<dyn Future<Output = ()>>>>,
     /// The moment among the latest events.
     moment: Option<Moment>,
-    offers: u64,
-    offers_in_new_states: u64,
+    offers: Offers,
+    has_second_branches: bool,
 }
 
 impl Reactive {
@@ -127,13 +120,24 @@ impl Reactive {
         } else {
             Box::pin(scheduler::Scheduler::new(script.clone())?.run())
         };
-        Ok(Self { script, scenarios: Some(scenarios), moment: None, offers: 0, offers_in_new_states: 0 })
+        Ok(Self {
+            script,
+            scenarios: Some(scenarios),
+            moment: None,
+            offers: Offers::OfTrunk(TrunkOffers::default()),
+            has_second_branches: false,
+        })
     }
 
     /// The same nemesis for a run from which branches may leave. Its nodes need disks that report what happens to files.
     pub fn with_focus(self, focus: Focus) -> Self {
         self.script.set_focus(focus);
         self
+    }
+
+    /// A branch goes on observing files, and offers a second branch at a rare moment.
+    pub fn with_second_branches(self) -> Self {
+        Self { has_second_branches: true, ..self }
     }
 
     /// Unsynced data survives no power loss until [one has dropped some](Self::note_dropped_data). Otherwise all of a run's power losses
@@ -157,53 +161,22 @@ impl Reactive {
     ) -> Option<Interruption> {
         let script = &self.script;
         self.moment = None;
-        let focus = script.focus()?;
+        script.focus()?;
         let failover = script.failover_time().typical();
         for occurrence in occurrences {
             self.moment = script.windows().note(occurrence, now, failover).or(self.moment.take());
         }
-        let moment = self.moment.as_ref()?;
-
-        let ReactiveConfig { seed, time_limit, .. } = *script.config();
-        let others_down = script.down_nodes().iter().filter(|node| **node != moment.node).count();
-        let is_in_focus = match focus {
-            Focus::BareQuorum => 0 < others_down && moment.activity == Activity::Restarting,
-            Focus::Any => {
-                let part = (seed / FOCUS_PERIOD % u64::from(FIRST_HALF_PARTS)) as u32;
-                moment.activity == Activity::Undisturbed || time_limit / 2 * part / FIRST_HALF_PARTS <= now
-            }
-        };
-        let has_time = now + (2 * failover).min(time_limit / 4) < script.window().end;
-        let offers_max = time_limit.as_millis() / TIME_PER_BRANCH.as_millis();
-        // A new state may come late, and only once. So it has a share of its own.
-        let is_new_state = matches!(moment.activity, Activity::InNewState(_) | Activity::InTask(_));
-        let offers = if is_new_state { &mut self.offers_in_new_states } else { &mut self.offers };
-        if !is_in_focus || !has_time || offers_max <= u128::from(*offers) {
-            return None;
-        }
-        let interruption = interruptions::choose(script, moment, seed.wrapping_add(*offers))?;
-        let is_new = script.windows().offer(moment, others_down);
-        if !is_new {
-            return None;
-        }
-        // Otherwise no run would get beyond the first moments of a long recovery.
-        let turn = seed / FOCUS_PERIOD;
-        let stride = STRIDES[(turn % STRIDES.len() as u64) as usize];
-        let is_left_to_others = !(script.windows().offered_count() + turn).is_multiple_of(stride);
-        if moment.activity == Activity::Restarting && is_left_to_others {
-            return None;
-        }
-        if !is_wanted(&format!("{interruption} {:?}", moment.likeness(others_down))) {
-            return None;
-        }
-        *offers += 1;
-        Some(interruption)
+        self.offers.at(script, self.moment.as_ref()?, now, is_wanted)
     }
 
     /// Replaces all scenarios by the interruption of the moment that [`Reactive::offer_if`] has just seen. Returns its node, if there is one.
     pub fn interrupt(&mut self, interruption: Interruption) -> Option<NodeId> {
         let moment = self.moment.take()?;
         let node = moment.node;
+        match self.offers {
+            Offers::OfTrunk(_) if self.has_second_branches => self.offers = Offers::of_branch(&self.script),
+            Offers::OfTrunk(_) | Offers::OfBranch(_) => self.script.clear_focus(),
+        }
         self.scenarios = Some(Box::pin(interruptions::interrupt(self.script.clone(), moment, interruption)));
         self.script.wake();
         Some(node)

@@ -18,7 +18,7 @@ use trials::search::{EarlyStop, ExploreOptions, SearchMemory};
 
 use super::Work;
 use super::capacity::Capacity;
-use super::failures::{Allowance, Task};
+use super::failures::{Allowance, Pace, Task};
 use crate::buckets;
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
@@ -140,8 +140,14 @@ impl<'a, 'b> Cells<'a, 'b> {
         let begun = |cell: usize| self.queues.get(&cell).map(|queue| queue.begun);
         let searches = Search::all(self.work.plan, &self.work.shard);
         let untried = searches.iter().map(|search| search.untried_nemeses(self.work.plan, begun)).sum();
-        let novelty =
-            self.work.failures.novelty_needed(self.runs_max, untried, self.work.spent(), goals.budget?);
+        let Counts { runs, branches, cpu_s, .. } = self.work.shard.sum();
+        let novelty = self.work.failures.novelty_needed(&Pace {
+            workers: self.runs_max,
+            untried_nemeses: untried,
+            trial_cost: Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64),
+            spent: self.work.spent(),
+            budget: goals.budget?,
+        });
         let allowance = novelty.zip(self.work.time_to_diagnose()).map(|(novelty, time)| Allowance {
             novelty,
             time,
@@ -174,7 +180,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         let cell = &plan.goals.cells[run.cell];
         let explore = ExploreOptions {
             known: shard.failures_before(run),
-            search: cell.is_of_search.then(|| self.memory_for(cell)),
+            search: cell.is_of_search.then(|| self.memory_for(run.cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
             branching_time: branching_time(&plan.goals, cell),
         };
@@ -182,12 +188,15 @@ impl<'a, 'b> Cells<'a, 'b> {
     }
 
     /// Branches are counted separately for each number of nodes, and together for all workloads.
-    fn memory_for(&self, cell: &Cell) -> SearchMemory {
+    fn memory_for(&self, index: usize) -> SearchMemory {
         let Work { plan, shard, .. } = &*self.work;
+        let cell = &plan.goals.cells[index];
         let is_alike =
             |other: &Cell| other.system == cell.system && other.settings.nodes == cell.settings.nodes;
         let queues = self.queues.iter().filter(|(other, _)| is_alike(&plan.goals.cells[**other]));
         let runs = queues.clone().map(|(_, queue)| queue.begun).sum();
+        let is_size_untried = queues.clone().all(|(other, _)| shard.cells[*other].runs == 0)
+            && Search::all(plan, shard).iter().any(|search| search.chosen_sizes(&[index], plan).is_some());
         let mut branches = BTreeMap::new();
         for (kind, count) in queues.flat_map(|(_, queue)| &queue.branches) {
             *branches.entry(kind.clone()).or_default() += count;
@@ -197,6 +206,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             failures: found.map(|(signature, _)| signature.clone()).collect(),
             branches,
             runs,
+            is_size_untried,
             is_for_branches: Seeds::of(cell, plan) != Seeds::All && cell.long_run.is_none(),
         }
     }
@@ -247,7 +257,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     fn count(&mut self, Run { cell, index, began }: Run, answer: Answer) {
         let is_over = self.is_over();
         let of_plan = &self.work.plan.goals.cells[cell];
-        let earlier = if of_plan.is_of_search { self.memory_for(of_plan).branches } else { BTreeMap::new() };
+        let earlier = if of_plan.is_of_search { self.memory_for(cell).branches } else { BTreeMap::new() };
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
         let seed = plan.seed_in(cell, *number, index);

@@ -33,6 +33,10 @@ const EXPLAIN_SHARE: f64 = 0.15;
 /// While a search goes on, failures get this share of its time, so that the first ones do not delay the discovery of others.
 const SHARE_IN_SEARCH: f64 = 0.2;
 
+/// A diagnosis is taken to cost so many trials. It begins when its share pays for them, at the latest after this part of the budget.
+const TRIALS_OF_DIAGNOSIS: u32 = 20;
+const FIRST_DIAGNOSIS_BY: f64 = 0.25;
+
 /// After this share of its budget, new symptoms and faults get all the time that they need, and other buckets a larger share.
 const LAST_PART_FROM: f64 = 0.5;
 const SHARE_IN_LAST_PART: f64 = 0.35;
@@ -74,6 +78,17 @@ pub(super) enum Novelty {
     Unlikely,
 }
 
+/// How far a search has got.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Pace {
+    pub(super) workers: usize,
+    pub(super) untried_nemeses: usize,
+    /// The mean CPU time of a run or a branch.
+    pub(super) trial_cost: Duration,
+    pub(super) spent: Duration,
+    pub(super) budget: Duration,
+}
+
 /// What a diagnosis may use now.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Allowance {
@@ -107,23 +122,20 @@ impl Failures {
         Some((task, job))
     }
 
-    /// The least novelty for which a search with so many `workers` begins a diagnosis, when it has `spent` that much of its `budget`.
+    /// The least novelty for which a search begins a diagnosis now.
     ///
     /// A diagnosis takes as long as many runs, so it waits for the first run of each nemesis.
-    pub(super) fn novelty_needed(
-        &self,
-        workers: usize,
-        untried_nemeses: usize,
-        spent: Duration,
-        budget: Duration,
-    ) -> Option<Novelty> {
+    pub(super) fn novelty_needed(&self, pace: &Pace) -> Option<Novelty> {
+        let &Pace { workers, untried_nemeses, trial_cost, spent, budget } = pace;
         let is_last_part = budget.mul_f64(LAST_PART_FROM) <= spent;
         if 0 < untried_nemeses && !is_last_part {
             return None;
         }
         let share = if is_last_part { SHARE_IN_LAST_PART } else { SHARE_IN_SEARCH };
+        let is_early = spent < budget.mul_f64(FIRST_DIAGNOSIS_BY);
+        let next_cost = if is_early { TRIALS_OF_DIAGNOSIS * trial_cost } else { Duration::ZERO };
         let has_share = self.in_progress.len() < workers.div_ceil(2)
-            && self.took <= spent.mul_f64(share * workers as f64);
+            && self.took + next_cost <= spent.mul_f64(share * workers as f64);
         if has_share { Some(Novelty::Unlikely) } else { is_last_part.then_some(Novelty::Faults) }
     }
 
@@ -379,13 +391,25 @@ fn diagnose_options(
 mod tests {
     use super::*;
 
+    fn may_begin(untried_nemeses: usize, trial_cost_s: u64, spent_minutes: u64) -> bool {
+        let pace = Pace {
+            workers: 2,
+            untried_nemeses,
+            trial_cost: Duration::from_secs(trial_cost_s),
+            spent: Duration::from_mins(spent_minutes),
+            budget: Duration::from_mins(10),
+        };
+        Failures::default().novelty_needed(&pace).is_some()
+    }
+
     #[test]
     fn a_diagnosis_waits_for_untried_nemeses_until_half_of_the_budget_is_spent() {
-        let may_begin = |untried_nemeses, minutes| {
-            let spent = Duration::from_mins(minutes);
-            let budget = Duration::from_mins(10);
-            Failures::default().novelty_needed(2, untried_nemeses, spent, budget).is_some()
-        };
-        assert_eq!([may_begin(3, 1), may_begin(0, 1), may_begin(3, 5)], [false, true, true]);
+        assert_eq!([may_begin(3, 1, 1), may_begin(0, 1, 1), may_begin(3, 1, 5)], [false, true, true]);
+    }
+
+    #[test]
+    fn a_slow_diagnosis_waits_for_its_share_until_a_quarter_of_the_budget_is_spent() {
+        assert_eq!([may_begin(0, 2, 1), may_begin(0, 2, 2)], [false, true]);
+        assert_eq!([may_begin(0, 60, 2), may_begin(0, 60, 3)], [false, true]);
     }
 }

@@ -38,7 +38,7 @@ impl GeneratorVersion {
     pub const AWAITS_OUTCOMES: Self = Self(7);
 
     /// A power loss is one that ext4, XFS or btrfs can produce, and a client program that exceeds its timeout is watched.
-    /// Simulated Go programs see two CPUs only in runs with stalls.
+    /// Simulated Go programs see two CPUs only in runs with stalls. A branch can branch again.
     pub const LINUX_LOSSES: Self = Self(8);
 
     /// The version of new cases.
@@ -78,6 +78,10 @@ impl GeneratorVersion {
     }
 
     pub(crate) fn watches_hung_clients(self) -> bool {
+        Self::LINUX_LOSSES <= self
+    }
+
+    pub(crate) fn branches_twice(self) -> bool {
         Self::LINUX_LOSSES <= self
     }
 

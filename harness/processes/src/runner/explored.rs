@@ -47,7 +47,7 @@ pub struct Explored {
     pub trunk: Option<ExploredRun>,
     /// Every branch that was run.
     pub branches: Vec<ExploredRun>,
-    /// In a search, the kinds of those.
+    /// The kinds of those branches.
     pub branch_kinds: Vec<String>,
     /// The number of branches for which no time was left.
     pub skipped_branches: u64,

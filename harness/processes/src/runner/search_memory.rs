@@ -27,6 +27,8 @@ pub struct SearchMemory {
     /// Whether this run is made for its branches. It takes every new kind, and repeats each up to half the square root of `runs`
     /// times. So a slow system gets to the later moments first.
     pub is_for_branches: bool,
+    /// Whether only the search has chosen the number of nodes, and no run has shown yet that the system starts with so many.
+    pub is_size_untried: bool,
 }
 
 impl SearchMemory {
@@ -39,11 +41,15 @@ impl SearchMemory {
             (None, false) => TIME_PER_NEW_KIND * new < time_limit,
             (Some(count), true) => *count < self.runs.isqrt() / 2,
             (Some(count), false) => {
-                let total: u64 = self.branches.values().sum();
-                let is_above_average = total < count * self.branches.len() as u64;
-                !is_above_average && TIME_PER_REPETITION * repeated < time_limit
+                *count <= self.runs.isqrt() / 2 && TIME_PER_REPETITION * repeated < time_limit
             }
         }
+    }
+
+    /// The same within a branch. Each kind is taken at once, and repeated half as often as in a run that is made for its branches.
+    pub fn wants_second_branch(&self, kind: &str, taken: &[String]) -> bool {
+        let is_due = self.branches.get(kind).is_none_or(|count| *count < self.runs.isqrt() / 4);
+        is_due && !taken.iter().any(|other| other == kind)
     }
 }
 
@@ -69,7 +75,9 @@ mod tests {
 
     #[test]
     fn later_runs_reach_later_moments_and_then_repeat_each_in_turn() {
-        assert_eq!(branches_of(8, SearchMemory::default()), ["ab", "acd", "be", "c", "d", "e", "a", "b"]);
+        let branches = [("rare".to_owned(), 1)].into();
+        let runs = branches_of(18, SearchMemory { branches, ..SearchMemory::default() });
+        assert_eq!(runs.join(","), "ab,cd,e,,a,b,c,d,e,,,,,,,,a,b");
     }
 
     #[test]

@@ -3,6 +3,7 @@
 use std::io::{self, Cursor};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::Duration;
 
 use contract::World;
 use contract::observations::Observations;
@@ -168,11 +169,17 @@ impl Simulator {
     }
 
     /// Starts the cluster and the clients, unless that has been done. Returns whether they run. If not, [`Self::simulate`] says why.
-    pub(crate) fn start(&mut self, case: &Case) -> bool {
+    /// A `timeout` can only shorten that of the manifest.
+    pub(crate) fn start(&mut self, case: &Case, timeout: Option<Duration>) -> bool {
         if !self.has_started {
             let _span = stopwatch::enter(Activity::Starts);
             self.has_started = true;
-            self.start_error = case.test.system.processes().and_then(|system| self.world.start(system)).err();
+            self.start_error = case
+                .test
+                .system
+                .processes()
+                .and_then(|system| self.world.start_within(system, timeout.unwrap_or(Duration::MAX)))
+                .err();
         }
         self.start_error.is_none()
     }
@@ -202,7 +209,7 @@ impl Simulator {
         let test = &case.test;
         let mut load = test.operations();
         load.prepare(&interrupt::shared_flag()?);
-        self.start(case);
+        self.start(case, None);
         self.start_error.take().map_or(Ok(()), Err)?;
         self.world.reseed(test.seed);
         let commands = TestCommands::set_up(test, &mut self.world)?;

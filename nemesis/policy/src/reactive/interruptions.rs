@@ -12,14 +12,10 @@ use crate::trigger::Trigger;
 
 /// The way in which the node of `moment` is interrupted. The `turn` chooses among those that the user has asked for.
 pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Interruption> {
-    let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
-    // A power loss leaves every state that a kill does, and more. Nobody waits for a node that restarts.
-    let crash = [(FaultFamily::Power, Interruption::Power), (FaultFamily::Kill, Interruption::Kill)]
-        .into_iter()
-        .find(|(family, _)| is_durable && script.allows(*family))
-        .map(|(_, crash)| crash);
+    let crash = kind_of_crash(script);
     let can_stall =
         script.can_fail_over() && script.allows_any(&[FaultFamily::Pause, FaultFamily::Partition]);
+    // Nobody waits for a node that restarts.
     let stall = (can_stall && moment.activity != Activity::Restarting).then_some(Interruption::Stall);
     // A stalled thread is a pause of a part of a node, which a system may treat as fatal.
     let thread_stall =
@@ -32,6 +28,15 @@ pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Inte
         4 => stall.or(crash),
         _ => crash.or(stall),
     }
+}
+
+/// A power loss leaves every state that a kill does, and more.
+pub(super) fn kind_of_crash(script: &Script) -> Option<Interruption> {
+    let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
+    [(FaultFamily::Power, Interruption::Power), (FaultFamily::Kill, Interruption::Kill)]
+        .into_iter()
+        .find(|(family, _)| is_durable && script.allows(*family))
+        .map(|(_, crash)| crash)
 }
 
 /// Interrupts the node, and then makes the system rely on it.

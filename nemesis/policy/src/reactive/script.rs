@@ -119,6 +119,10 @@ impl Script {
         self.0.focus.set(Some(focus));
     }
 
+    pub(super) fn clear_focus(&self) {
+        self.0.focus.set(None);
+    }
+
     pub(super) fn active_faults(&self) -> Vec<FaultId> {
         self.0.control.borrow().recording.active()
     }
@@ -134,7 +138,6 @@ impl Script {
         let mut control = self.0.control.borrow_mut();
         control.wait = start_condition.map_or(Wait::Nothing, Wait::Over);
         control.notes_files = false;
-        self.0.focus.set(None);
     }
 
     pub(super) fn now(&self) -> Duration {

@@ -4,6 +4,7 @@
 //! so is the first sync or rename of any other kind of file, such as a snapshot. A moment is offered only if none like it was before.
 //! A window also opens when one of the `values` changes, an assertion is reached, or a task of the operator begins, for the first time in the run.
 //! The time before the first fault is a window too, in which only the first write and sync of each kind of file count.
+//! In a branch, a moment is *rare* if the run has shown nothing like it before the branch, not even in a restart.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -20,6 +21,9 @@ const REPETITIONS_MAX: u32 = 3;
 
 /// Further kinds of operations in one window are not counted.
 const KINDS_MAX: usize = 64;
+
+/// Further kinds of operations in one run are not remembered.
+const FILE_OPERATIONS_MAX: usize = 1_024;
 
 /// The length of the window of a new state.
 const NEW_STATE_LENGTH: Duration = Duration::from_millis(200);
@@ -45,6 +49,17 @@ pub(super) struct Windows {
     offered: BTreeSet<Likeness>,
     /// The names of the values that have changed, and of the assertions that were reached.
     changed: BTreeSet<String>,
+    seen: Seen,
+}
+
+/// What a run has shown up to some time.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Seen {
+    has_restart: bool,
+    /// By the name of the event and the pattern of its file.
+    file_operations: BTreeSet<(&'static str, String)>,
+    /// The number of the latest [`Activity::InNewState`].
+    states: usize,
 }
 
 #[derive(Debug)]
@@ -105,6 +120,16 @@ impl Moment {
         }
     }
 
+    /// Whether a branch has reached this moment only through its interruption, before which the run had `seen` that much.
+    pub(super) fn is_rare_after(&self, seen: &Seen) -> bool {
+        let Trigger { event, detail, .. } = &self.trigger;
+        let is_new_state = matches!(self.activity, Activity::InNewState(number) if seen.states < number);
+        // Before its first restart, a run has not shown what an ordinary recovery does.
+        let is_new_operation =
+            seen.has_restart && !seen.file_operations.contains(&(event.into(), detail.clone()));
+        event.is_of_file() && (is_new_state || is_new_operation)
+    }
+
     /// How a schedule names it. A send is named by its time alone, because a real run could not wait for one.
     pub(super) fn start_condition(&self) -> Option<StartCondition> {
         let Self { node, trigger, since, .. } = self;
@@ -138,6 +163,7 @@ impl Windows {
 
     /// The window stays open until the node is ready, and for a while after that.
     pub(super) fn note_restart(&mut self, node: NodeId, now: Duration, timeout: Duration) {
+        self.seen.has_restart = true;
         self.open.insert(node, Window::new(Activity::Restarting, now, now + timeout));
     }
 
@@ -180,6 +206,9 @@ impl Windows {
             _ => return None,
         }
         let file = pattern(detail);
+        if self.seen.file_operations.len() < FILE_OPERATIONS_MAX {
+            self.seen.file_operations.insert((event.into(), file.clone()));
+        }
         let in_new_state =
             self.of_new_states.get_mut(&node).and_then(|window| window.note(node, event, &file));
         if let Some(window) = self.open.get_mut(&node) {
@@ -204,9 +233,14 @@ impl Windows {
         }
         let is_first = self.changed.insert(name.to_owned());
         if is_first {
+            self.seen.states = self.changed.len();
             let activity = activity(self.changed.len());
             self.of_new_states.entry(node).or_insert_with(|| Window::new(activity, during.start, during.end));
         }
+    }
+
+    pub(super) const fn seen(&self) -> &Seen {
+        &self.seen
     }
 
     pub(super) fn offered_count(&self) -> u64 {
@@ -300,6 +334,24 @@ mod tests {
         let write = (2, Event::FileWrite, "db");
         let events = [write, write, write, write, (2, Event::Change, "compactions"), write];
         assert_eq!(offered(&events)[2..], ["3 file-write db at n1", "file-write db at n1"]);
+    }
+
+    #[test]
+    fn a_moment_is_rare_if_the_run_has_had_a_restart_but_no_such_operation() {
+        let node = NodeId::replica(1);
+        let write = |windows: &mut Windows, file: &str| {
+            let occurrence =
+                Occurrence { event: Event::FileWrite, detail: file.to_owned(), node: Some(node) };
+            windows.note(&occurrence, SECOND, SECOND).unwrap()
+        };
+        let mut windows = Windows::default();
+        let before_restart = windows.seen().clone();
+        windows.note_restart(node, SECOND, SECOND);
+        write(&mut windows, "log.1");
+        let before_branch = windows.seen().clone();
+        assert!(!write(&mut windows, "log.2").is_rare_after(&before_branch));
+        assert!(write(&mut windows, "repaired").is_rare_after(&before_branch));
+        assert!(!write(&mut windows, "repaired").is_rare_after(&before_restart));
     }
 
     #[test]

@@ -99,6 +99,7 @@ pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
         Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test");
     let nemesis =
         if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
+    let nemesis = if test.generator.branches_twice() { nemesis.with_second_branches() } else { nemesis };
     match Focus::of(test.seed) {
         Some(focus) if test.execution().has_snapshots() && !nemeses.has(OUTAGE) => nemesis.with_focus(focus),
         Some(_) | None => nemesis,
