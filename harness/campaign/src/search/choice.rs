@@ -129,6 +129,8 @@ fn next_ordinary_cell(
         tried.add(cell_of(usage), usage.invalid);
     }
     let fault_sets = sums(usages, faults_of);
+    let failing_sets =
+        Vec::from_iter(fault_sets.iter().filter(|(_, usage)| 0 < usage.invalid).map(|(set, _)| *set));
     let fault_sets_of_starts = sums(usages, |usage| (start_of(usage), faults_of(usage)));
     let loads = sums(usages, load_of);
     let begun = usages.iter().filter(|usage| 0 < usage.begun);
@@ -150,7 +152,9 @@ fn next_ordinary_cell(
         let [faults_due, load_due] = if has_new_nemesis {
             // The main feature begins with the small sets at the top of the plan. Others get fewer runs, so they begin with the best sets.
             let is_main = Feature::of(cell_of(usage)) == Feature::of(cell_of(&usages[0]));
-            [-weight_left * if is_main { 1.0 } else { here.weight }, 0.0]
+            let weight = if is_main { 1.0 } else { here.weight };
+            let failing_subsets = failing_sets.iter().filter(|set| set.is_subset(faults_of(usage))).count();
+            [-weight_left * weight / (1 + failing_subsets) as f64, 0.0]
         } else {
             let load = loads[&load_of(usage)];
             [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
@@ -197,7 +201,12 @@ fn turns_of_starts<'a>(
     let usual_cost_s = all.cost_s().unwrap_or(1.0);
     let runs_per_turn = RUNS_PER_START * progress.workers;
     let due = |start: &Usage| {
-        let weight = if starts_with_untried.contains(&start_of(start)) {
+        let has_untried = starts_with_untried.contains(&start_of(start));
+        // The first workload shows the most, and a slow system would spend its first minutes on the starts of others.
+        if has_untried && start.first == main_start.first {
+            return 0.0;
+        }
+        let weight = if has_untried {
             start.weight.max(UNTRIED_FEATURE_WEIGHT * main_start.weight)
         } else {
             start.weight

@@ -609,3 +609,23 @@ fn a_fault_that_has_run_only_beside_an_excused_failure_is_not_tested() {
     assert!(short.unfulfilled[0].result.contains("has failed: action;"), "{:?}", short.unfulfilled);
     assert_eq!(search(&plan, 3, with_power).exit_code, VALID);
 }
+
+#[test]
+fn the_first_workload_meets_every_fault_before_another_one_starts() {
+    let plan = plan("", "world = 'sim'\nworkload = 'append,register'");
+    let summary = search(&plan, 9, |_| None);
+    assert_eq!(
+        Search::all(&plan, &summary.total)[0].untested(&plan, &summary.total),
+        [Subject::Workload("register")]
+    );
+}
+
+#[test]
+fn a_new_fault_runs_beside_as_few_failing_ones_as_possible() {
+    let plan = plan(
+        "actions.compact = 'c'",
+        "world = 'sim'\nworkload = 'append'\nnodes = 3\nnemesis = 'action,kill,power'",
+    );
+    let summary = search(&plan, 3, |_| Some(Cause::Violation));
+    assert_eq!(runs_with(&summary, |cell| cell.settings.nemesis == "action,kill"), 1);
+}

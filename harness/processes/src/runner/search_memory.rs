@@ -15,6 +15,10 @@ const TIME_PER_NEW_KIND: Duration = Duration::from_secs(3);
 /// The same for a kind that has been tried. Some bugs need luck beyond their moment.
 const TIME_PER_REPETITION: Duration = Duration::from_secs(8);
 
+/// A run makes second branches only while it has fewer branches than one for so many earlier runs. Otherwise they would triple the cost
+/// of the first runs, in which nearly everything is rare.
+const RUNS_PER_SECOND_BRANCH: u64 = 8;
+
 /// What a search knows before a seed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchMemory {
@@ -39,17 +43,27 @@ impl SearchMemory {
         match (self.branches.get(kind), self.is_for_branches) {
             (None, true) => true,
             (None, false) => TIME_PER_NEW_KIND * new < time_limit,
-            (Some(count), true) => *count < self.runs.isqrt() / 2,
+            (Some(count), true) => *count < self.repetitions(),
             (Some(count), false) => {
-                *count <= self.runs.isqrt() / 2 && TIME_PER_REPETITION * repeated < time_limit
+                let total: u64 = self.branches.values().sum();
+                let is_above_average = total < count * self.branches.len() as u64;
+                // Kinds that never come again keep the average low.
+                let is_due = !is_above_average || *count < self.repetitions();
+                is_due && TIME_PER_REPETITION * repeated < time_limit
             }
         }
     }
 
-    /// The same within a branch. Each kind is taken at once, and repeated half as often as in a run that is made for its branches.
+    /// The same within a branch.
     pub fn wants_second_branch(&self, kind: &str, taken: &[String]) -> bool {
-        let is_due = self.branches.get(kind).is_none_or(|count| *count < self.runs.isqrt() / 4);
-        is_due && !taken.iter().any(|other| other == kind)
+        let has_room = (taken.len() as u64) < self.runs / RUNS_PER_SECOND_BRANCH;
+        let is_due = self.branches.get(kind).is_none_or(|count| *count < self.repetitions() / 2);
+        has_room && is_due && !taken.iter().any(|other| other == kind)
+    }
+
+    /// How often a kind may have been taken by now.
+    const fn repetitions(&self) -> u64 {
+        self.runs.isqrt() / 2
     }
 }
 
@@ -75,9 +89,24 @@ mod tests {
 
     #[test]
     fn later_runs_reach_later_moments_and_then_repeat_each_in_turn() {
+        assert_eq!(branches_of(8, SearchMemory::default()), ["ab", "acd", "be", "c", "d", "e", "a", "b"]);
+    }
+
+    #[test]
+    fn a_kind_that_never_comes_again_does_not_end_the_repetitions_of_others() {
         let branches = [("rare".to_owned(), 1)].into();
-        let runs = branches_of(18, SearchMemory { branches, ..SearchMemory::default() });
-        assert_eq!(runs.join(","), "ab,cd,e,,a,b,c,d,e,,,,,,,,a,b");
+        assert_eq!(
+            branches_of(50, SearchMemory { branches, ..SearchMemory::default() })[20..].concat(),
+            "abcde"
+        );
+    }
+
+    #[test]
+    fn second_branches_wait_for_the_first_runs() {
+        let wants = |runs| {
+            SearchMemory { runs, ..SearchMemory::default() }.wants_second_branch("b", &["a".to_owned()])
+        };
+        assert_eq!([wants(15), wants(16)], [false, true]);
     }
 
     #[test]
