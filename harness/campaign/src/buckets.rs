@@ -10,7 +10,8 @@ use record::aggregate::identity::Identity;
 use record::aggregate::shard::{Bucket, Group};
 use record::finding::{Diagnosis, FaultClass, is_wrong_answer};
 
-/// So many runs with one symptom may wait for a diagnosis. After those, only a run with other classes of faults does.
+/// So many runs with one symptom may wait for a diagnosis. After those, a run waits only if it lacks a fault of each, or has a
+/// stronger one.
 const WAITING_MAX: usize = 3;
 
 /// The most buckets of one signature.
@@ -81,9 +82,9 @@ fn position_for(identity: &Identity, run: &Group, buckets: &[Bucket]) -> Option<
     let is_full = WAITING_MAX <= buckets.iter().filter(|bucket| is_waiting(bucket)).count();
     let stands_for_run = |bucket: &Bucket| {
         let faults = &bucket.group.failure.faults;
-        is_waiting(bucket)
-            && (*faults == run.failure.faults
-                || (is_full && faults.without_moments().are_met_by(&run.failure.faults)))
+        let may_account_for_run = faults.without_moments().are_met_by(&run.failure.faults)
+            && faults.classes().last() == run.failure.faults.classes().last();
+        is_waiting(bucket) && (*faults == run.failure.faults || (is_full && may_account_for_run))
     };
     let is_lost = run.failure.record.is_none() && run.failure.digest.is_none();
     let has_no_room = BUCKETS_MAX <= buckets.iter().filter(|bucket| is_related(bucket)).count();
@@ -141,5 +142,10 @@ mod tests {
         check(&["power", "power"], &[2]);
         check(&["power", "power,pause", "power,clock", "power,stall"], &[2, 1, 1]);
         check(&["power", "power,pause", "power,clock", "kill", "action.compact"], &[1; 5]);
+    }
+
+    #[test]
+    fn a_run_with_a_stronger_fault_always_waits_for_its_own_diagnosis() {
+        check(&["kill", "power", "pause", "kill,action.compact"], &[1; 4]);
     }
 }
