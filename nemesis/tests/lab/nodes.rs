@@ -67,7 +67,8 @@ pub(crate) fn pause_while_starting(lab: &mut Lab) {
     for _ in 0..50 {
         lab.start(n1(), &server("daemon")).unwrap();
         lab.pause(n1()).unwrap();
-        assert_eq!(lab.state(n1()).unwrap(), NodeState::Paused, "{:?}", daemons());
+        // If that `exec` has just ended, the parent is runnable until it gets a CPU and takes its pending SIGSTOP.
+        assert_eq!(lab.settled(n1(), NodeState::Paused).unwrap(), NodeState::Paused, "{:?}", daemons());
         lab.resume(n1()).unwrap();
         assert!(await_that(LIMIT, || both_daemons_are('S')), "{:?}", daemons());
         lab.kill(n1()).unwrap();
