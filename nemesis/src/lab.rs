@@ -356,6 +356,11 @@ impl Lab {
         self.running(node)?.pause()
     }
 
+    /// Whether a node was paused and not resumed. It looks running while a process has yet to take its SIGSTOP.
+    pub fn awaits_resume(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(Node::awaits_resume)
+    }
+
     /// Continues the processes of a node.
     pub fn resume(&mut self, node: NodeId) -> Result<(), LabError> {
         self.running(node)?.resume()

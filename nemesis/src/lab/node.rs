@@ -179,7 +179,7 @@ impl Node {
         }
         match node_state(self.supervisor) {
             // It is in the stopped phase of CPU throttling.
-            NodeState::Paused if !self.is_paused.load(Ordering::Acquire) => NodeState::Running,
+            NodeState::Paused if !self.awaits_resume() => NodeState::Running,
             state => state,
         }
     }
@@ -187,6 +187,10 @@ impl Node {
     /// How long its threads have waited for a CPU.
     pub(super) fn processor_waits(&self) -> CpuWaits {
         if self.is_gone() { CpuWaits::default() } else { CpuWaits::of_node(self.supervisor) }
+    }
+
+    pub(super) fn awaits_resume(&self) -> bool {
+        self.is_paused.load(Ordering::Acquire)
     }
 
     pub(super) fn pause(&self) -> Result<(), LabError> {

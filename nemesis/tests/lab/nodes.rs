@@ -69,7 +69,9 @@ pub(crate) fn pause_while_starting(lab: &mut Lab) {
         lab.pause(n1()).unwrap();
         // If that `exec` has just ended, the parent is runnable until it gets a CPU and takes its pending SIGSTOP.
         assert_eq!(lab.settled(n1(), NodeState::Paused).unwrap(), NodeState::Paused, "{:?}", daemons());
+        assert!(lab.awaits_resume(n1()));
         lab.resume(n1()).unwrap();
+        assert!(!lab.awaits_resume(n1()));
         assert!(await_that(LIMIT, || both_daemons_are('S')), "{:?}", daemons());
         lab.kill(n1()).unwrap();
     }

@@ -449,6 +449,9 @@ impl Machine for RealCluster {
             }
             (NodeState::Running | NodeState::Down, NodeState::Paused) => unless_ended(self.lab.pause(node)),
             (NodeState::Paused, NodeState::Running) => unless_ended(self.lab.resume(node)),
+            (NodeState::Running, NodeState::Running) if self.lab.awaits_resume(node) => {
+                unless_ended(self.lab.resume(node))
+            }
             (NodeState::Down, NodeState::Down | NodeState::Running)
             | (NodeState::Paused, NodeState::Paused)
             | (NodeState::Running, NodeState::Running) => Ok(()),
