@@ -193,18 +193,17 @@ impl Search {
         self.subjects(plan).into_iter().filter(|subject| !tested.contains(subject)).collect()
     }
 
-    /// The nemeses whose runs have all failed, and that a smaller set could still test. Those failures may hide others.
+    /// The nemeses whose runs with a verdict have all failed, and that a smaller set could still test. Those failures may hide others.
     pub(crate) fn hidden_nemeses(&self, plan: &Plan, shard: &Shard) -> Vec<Member> {
         let ordinary = self.useful_cells(plan).map(|cell| (&plan.goals.cells[cell], &shard.cells[cell]));
         let ordinary = Vec::from_iter(ordinary.filter(|(cell, _)| cell.long_run.is_none()));
         let is_hidden = |nemesis: &Member| {
             let own = ordinary.iter().filter(|(cell, _)| cell.faults.contains(*nemesis));
             let size_min = own.clone().map(|(cell, _)| cell.faults.members().len()).min();
-            let mut with_runs = own.filter(|(_, counts)| 0 < counts.runs).peekable();
-            with_runs.peek().is_some()
-                && with_runs.all(|(cell, counts)| {
-                    counts.runs <= counts.invalid && size_min < Some(cell.faults.members().len())
-                })
+            let mut with_verdict = own.filter(|(_, counts)| counts.unknown < counts.runs).peekable();
+            with_verdict.peek().is_some()
+                && with_verdict
+                    .all(|(cell, counts)| counts.valid == 0 && size_min < Some(cell.faults.members().len()))
         };
         let nemeses = distinct(ordinary.iter().flat_map(|(cell, _)| cell.faults.members()));
         nemeses.into_iter().filter(|nemesis| !self.idle.contains(nemesis) && is_hidden(nemesis)).collect()

@@ -14,7 +14,7 @@ use record::finding::{Finding, Need};
 
 use super::cells::USUAL_NODES;
 use super::fault_set::FaultSet;
-use super::untried::{Feature, TriedPairs};
+use super::untried::{Feature, Runs, TriedPairs};
 use super::{Precondition, Search, Start, Subject};
 use super::{long_runs, weights};
 use crate::plan::{Cell, Plan};
@@ -126,7 +126,8 @@ fn next_ordinary_cell(
     };
     let mut tried = TriedPairs::default();
     for usage in usages.iter().filter(|usage| 0 < usage.begun) {
-        tried.add(cell_of(usage), usage.invalid);
+        let unknown = progress.shard.cells[usage.first].unknown;
+        tried.add(cell_of(usage), Runs { begun: usage.begun, invalid: usage.invalid, unknown });
     }
     let fault_sets = sums(usages, faults_of);
     let failing_sets =

@@ -608,6 +608,20 @@ fn a_fault_that_has_run_only_beside_an_excused_failure_is_not_tested() {
     assert_eq!(short.exit_code, UNKNOWN, "{:?}", short.reasons);
     assert!(short.unfulfilled[0].result.contains("has failed: action;"), "{:?}", short.unfulfilled);
     assert_eq!(search(&plan, 3, with_power).exit_code, VALID);
+
+    let has_only_action = |cell: &Cell| cell.faults.is_only(FaultFamily::Action);
+    let has_run = std::cell::Cell::new(false);
+    let first_is_unknown = |cell: &Cell| {
+        let is_first = has_only_action(cell) && !has_run.replace(true);
+        with_power(cell).or(is_first.then_some(Cause::Vacuous))
+    };
+    let hidden_after = |count| {
+        has_run.set(false);
+        let total = search(&plan, count, first_is_unknown).total;
+        Search::all(&plan, &total)[0].hidden_nemeses(&plan, &total)
+    };
+    assert_eq!(hidden_after(3), [FaultFamily::Action.into()]);
+    assert_eq!(hidden_after(4), []);
 }
 
 #[test]

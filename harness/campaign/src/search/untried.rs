@@ -7,8 +7,11 @@ use std::collections::BTreeMap;
 
 use trials::workload::Workload;
 
-use super::fault_set::{FaultSet, Member};
+use super::fault_set::Member;
 use crate::plan::Cell;
+
+/// A cell is repeated up to so many runs, if none has had a verdict and a failure may hide what the cell would show.
+const RUNS_WITHOUT_VERDICT_MAX: u64 = 3;
 
 /// The part of a system that a workload uses. Workloads of one feature find nearly the same bugs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,9 +39,19 @@ impl<'a> Feature<'a> {
 /// How a nemesis has run with a feature. The order is that of increasing knowledge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Tried {
+    /// Only in a few runs without a verdict.
+    WithoutVerdict,
     /// Only in sets that have failed, the smallest of which has this size.
     InFailingSet(Reverse<usize>),
     WithoutFailure,
+}
+
+/// The runs of a cell that have begun, and how those that were not valid have ended.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Runs {
+    pub(super) begun: u64,
+    pub(super) invalid: u64,
+    pub(super) unknown: u64,
 }
 
 /// The pairs of a feature and a nemesis with which a run has begun.
@@ -46,8 +59,14 @@ enum Tried {
 pub(super) struct TriedPairs<'a>(BTreeMap<(Feature<'a>, Member), Tried>);
 
 impl<'a> TriedPairs<'a> {
-    pub(super) fn add(&mut self, cell: &'a Cell, invalid_runs: u64) {
-        let tried = if 0 < invalid_runs { Tried::failing(&cell.faults) } else { Tried::WithoutFailure };
+    pub(super) fn add(&mut self, cell: &'a Cell, runs: Runs) {
+        let tried = if 0 < runs.invalid {
+            Tried::InFailingSet(Reverse(cell.faults.members().len()))
+        } else if runs.unknown == runs.begun && runs.begun < RUNS_WITHOUT_VERDICT_MAX {
+            Tried::WithoutVerdict
+        } else {
+            Tried::WithoutFailure
+        };
         for nemesis in cell.faults.members() {
             let best = self.0.entry((Feature::of(cell), nemesis)).or_insert(tried);
             *best = tried.max(*best);
@@ -57,15 +76,10 @@ impl<'a> TriedPairs<'a> {
     /// Whether a run of `cell` would try a pair for the first time, or with fewer other faults than any run that has failed.
     pub(super) fn lacks_any_of(&self, cell: &Cell) -> bool {
         let feature = Feature::of(cell);
-        let at_worst = Tried::failing(&cell.faults);
-        cell.faults
-            .members()
-            .any(|nemesis| self.0.get(&(feature, nemesis)).is_none_or(|tried| *tried < at_worst))
-    }
-}
-
-impl Tried {
-    fn failing(faults: &FaultSet) -> Self {
-        Self::InFailingSet(Reverse(faults.members().len()))
+        cell.faults.members().any(|nemesis| match self.0.get(&(feature, nemesis)) {
+            None => true,
+            Some(Tried::InFailingSet(Reverse(size))) => cell.faults.members().len() < *size,
+            Some(Tried::WithoutVerdict | Tried::WithoutFailure) => false,
+        })
     }
 }
