@@ -38,7 +38,7 @@ pub(crate) enum System {
 }
 
 /// Where a server is installed. All but `Machine` name a directory in that of `--versions`.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Version {
     /// The package of Debian 12, unless the manifest names another.
     Machine,

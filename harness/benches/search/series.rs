@@ -57,6 +57,11 @@ impl Case {
         self.symptoms.is_empty() || self.symptoms.iter().any(|words| report.contains(words))
     }
 
+    /// Without hints, such cases have the same command, so one search serves all of them.
+    fn has_system_of(&self, other: &Self) -> bool {
+        self.system == other.system && self.version == other.version
+    }
+
     /// Whether a failure with these `nemeses` can be this bug. They must include the first one of its hints, and a power loss only if
     /// those do: most of these systems lose data in one for other reasons.
     fn can_be_caused_by(&self, nemeses: &BTreeSet<String>) -> bool {
@@ -99,12 +104,21 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
     let mut failing_runs = Vec::new();
     for case in &cases {
         for seed in (0..options.runs).map(|index| options.seed + index * SEED_DISTANCE) {
-            let result =
-                table.searches_of(case.section, &case.name).entry(seed).or_insert(Search::NotInstalled);
-            if result.is_open_for(Duration::from_secs(options.seconds.into())) {
-                *result = search(case, seed, options, store)?;
+            let length = Duration::from_secs(options.seconds.into());
+            let mut is_open =
+                |case: &Case| table.search_of(case.section, &case.name, seed).is_open_for(length);
+            if is_open(case) {
+                let results = if options.without_hints {
+                    let open = cases.iter().filter(|other| other.has_system_of(case) && is_open(other));
+                    search(open.collect(), seed, options, store)?
+                } else {
+                    vec![(case, series(case, seed, options, store)?)]
+                };
+                for (case, result) in results {
+                    *table.search_of(case.section, &case.name, seed) = result;
+                }
             }
-            if let Search::Found { run: Some(run), .. } = result {
+            if let Search::Found { run: Some(run), .. } = table.search_of(case.section, &case.name, seed) {
                 failing_runs.push((case, run.clone()));
             }
             table.save(store, options)?;
@@ -164,14 +178,15 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
     Some(command)
 }
 
-fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
-    // In the directory of an interrupted attempt, tribunal would resume that attempt.
-    let store = &tempfile::TempDir::with_prefix_in(format!("{}-{seed}-", case.name), store)?.keep();
+/// In the directory of an interrupted attempt, tribunal would resume that attempt.
+fn new_store(case: &Case, seed: u64, parent: &Path) -> std::io::Result<PathBuf> {
+    Ok(tempfile::TempDir::with_prefix_in(format!("{}-{seed}-", case.name), parent)?.keep())
+}
+
+fn series(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Search, Box<dyn Error>> {
+    let store = &new_store(case, seed, store)?;
     let Some(mut command) = command(case, seed, options, store) else { return Ok(Search::NotInstalled) };
     let budget = Duration::from_secs(options.seconds.into());
-    if options.without_hints {
-        return watch_search(case, command.stdout(Stdio::null()).spawn()?, store, budget);
-    }
     let began = Instant::now();
     let mut series = command.stdout(Stdio::piped()).spawn()?;
     let mut lines = BufReader::new(series.stdout.take().expect("it is piped")).lines().map_while(Result::ok);
@@ -209,45 +224,58 @@ fn search(case: &Case, seed: u64, options: &Options, store: &Path) -> Result<Sea
     })
 }
 
-/// Reads the results of a `search` in `store` until they have the bug. It writes them every two seconds.
-fn watch_search(
-    case: &Case,
-    mut search: Child,
+/// Searches the system of the `open` cases, and reads the results until they have all of those bugs. They are written every two seconds.
+fn search<'a>(
+    mut open: Vec<&'a Case>,
+    seed: u64,
+    options: &Options,
     store: &Path,
-    budget: Duration,
-) -> Result<Search, Box<dyn Error>> {
+) -> Result<Vec<(&'a Case, Search)>, Box<dyn Error>> {
+    let store = &new_store(open[0], seed, store)?;
+    let Some(mut command) = command(open[0], seed, options, store) else {
+        return Ok(open.into_iter().map(|case| (case, Search::NotInstalled)).collect());
+    };
+    let budget = Duration::from_secs(options.seconds.into());
+    let mut search = command.stdout(Stdio::null()).spawn()?;
     let began = Instant::now();
-    loop {
+    let mut results = Vec::new();
+    let of_others = loop {
         let status = search.try_wait()?;
-        let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
-        let groups = shard.flatten().into_iter().flat_map(|shard| {
-            shard.failures.into_values().chain(shard.buckets.into_iter().map(|bucket| bucket.group))
+        let groups = invalid_groups(store)?;
+        open.retain(|case| {
+            let mut reports = groups.iter().flat_map(|group| reports_of(group, case));
+            let Some((report, run)) = reports.find(|(report, _)| case.is_shown_by(report)) else {
+                return true;
+            };
+            eprintln!("{}: {report:.250}", case.name);
+            results.push((*case, Search::Found { after: began.elapsed(), run: Some(run) }));
+            false
         });
-        let mut reports = groups.filter(Group::is_invalid).flat_map(|group| reports_of(&group, case));
-        if let Some((report, run)) = reports.find(|(report, _)| case.is_shown_by(report)) {
-            let after = began.elapsed();
-            eprintln!("{report:.250}");
-            if status.is_none() {
-                stop(search)?;
-            }
-            return Ok(Search::Found { after, run: Some(run) });
-        }
         match status.map(|status| status.code()) {
-            None if began.elapsed() < budget => thread::sleep(POLL_INTERVAL),
+            None if !open.is_empty() && began.elapsed() < budget => thread::sleep(POLL_INTERVAL),
             None => {
                 stop(search)?;
-                return Ok(Search::NotFound { within: budget });
+                break Search::NotFound { within: budget };
             }
-            Some(code) if code == Some(BAD_ARGUMENTS.into()) => return Ok(Search::NotInstalled),
+            Some(code) if code == Some(BAD_ARGUMENTS.into()) => break Search::NotInstalled,
             // A system that does not start must not count as one in which nothing was found.
-            Some(_) if began.elapsed() < budget / 2 => {
-                return Err(
-                    format!("the search of {} has ended early; see {}", case.name, store.display()).into()
-                );
+            Some(_) if !open.is_empty() && began.elapsed() < budget / 2 => {
+                return Err(format!("a search has ended early; see {}", store.display()).into());
             }
-            Some(_) => return Ok(Search::NotFound { within: budget }),
+            Some(_) => break Search::NotFound { within: budget },
         }
-    }
+    };
+    results.extend(open.into_iter().map(|case| (case, of_others.clone())));
+    Ok(results)
+}
+
+/// The failures that the search in `store` has written so far.
+fn invalid_groups(store: &Path) -> Result<Vec<Group>, Box<dyn Error>> {
+    let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
+    let groups = shard.flatten().into_iter().flat_map(|shard| {
+        shard.failures.into_values().chain(shard.buckets.into_iter().map(|bucket| bucket.group))
+    });
+    Ok(groups.filter(Group::is_invalid).collect())
 }
 
 fn stop(mut search: Child) -> std::io::Result<()> {

@@ -68,8 +68,9 @@ impl Table {
         }
     }
 
-    pub(crate) fn searches_of(&mut self, section: Section, case: &str) -> &mut BTreeMap<u64, Search> {
-        self.sections.entry(section).or_default().entry(case.to_owned()).or_default()
+    pub(crate) fn search_of(&mut self, section: Section, case: &str, seed: u64) -> &mut Search {
+        let searches = self.sections.entry(section).or_default().entry(case.to_owned()).or_default();
+        searches.entry(seed).or_insert(Search::NotInstalled)
     }
 
     pub(crate) fn save(&self, store: &Path, options: &Options) -> std::io::Result<()> {
