@@ -30,7 +30,7 @@ pub fn line(plan: &Plan, shard: &Shard, rate: f64) -> String {
 
 /// A shard as a table, for terminals.
 pub fn table(plan: &Plan, shard: &Shard, rate: f64) -> String {
-    let runs = if plan.goals.cells.is_empty() { String::new() } else { Table::of_runs(plan, shard).text() };
+    let runs = Table::of_runs(plan, shard).map(|table| table.text()).unwrap_or_default();
     format!("{}\n\n{runs}\n{}", pace(plan, shard, rate), failures(shard))
 }
 

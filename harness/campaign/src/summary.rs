@@ -288,8 +288,7 @@ impl Summary {
 
     /// The runs, and the flaws of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
-        let cells = (!self.plan.goals.cells.is_empty()).then(|| Table::of_runs(&self.plan, &self.total));
-        cells.into_iter().chain(Table::of_flaws(&self.flaws)).collect()
+        Table::of_runs(&self.plan, &self.total).into_iter().chain(Table::of_flaws(&self.flaws)).collect()
     }
 }
 

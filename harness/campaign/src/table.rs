@@ -16,8 +16,8 @@ use crate::plan::{Cell, Plan};
 pub(crate) struct Table(Vec<Vec<String>>);
 
 impl Table {
-    /// The number of runs of each system and workload, and how many of them are not valid.
-    pub(crate) fn of_runs(plan: &Plan, shard: &Shard) -> Self {
+    /// The number of runs of each system and workload, and how many of them are not valid. `None` if it would have no rows.
+    pub(crate) fn of_runs(plan: &Plan, shard: &Shard) -> Option<Self> {
         let cells = plan.goals.cells.iter().zip(&shard.cells);
         let cells = Vec::from_iter(cells.filter(|(cell, counts)| !cell.is_of_search || 0 < counts.runs));
         let mut sums: BTreeMap<(String, &str), Counts> = BTreeMap::new();
@@ -30,11 +30,8 @@ impl Table {
             let of = |workload: &String| sums.get(&(system.clone(), workload)).map_or_else(String::new, runs);
             once(system.clone()).chain(workloads.iter().map(of)).collect()
         };
-        Self(
-            once(head)
-                .chain(distinct(cells.iter().map(|(cell, _)| row(cell))).into_iter().map(line))
-                .collect(),
-        )
+        let lines = distinct(cells.iter().map(|(cell, _)| row(cell))).into_iter().map(line);
+        (!cells.is_empty()).then(|| Self(once(head).chain(lines).collect()))
     }
 
     /// One table for each system: how many searches found each of its flaws, and after how many runs. The flaws that are hardest to see for

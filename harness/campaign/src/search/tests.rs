@@ -643,3 +643,9 @@ fn a_new_fault_runs_beside_as_few_failing_ones_as_possible() {
     let summary = search(&plan, 3, |_| Some(Cause::Violation));
     assert_eq!(runs_with(&summary, |cell| cell.settings.nemesis == "action,kill"), 1);
 }
+
+#[test]
+fn a_search_without_runs_has_no_table_of_them() {
+    let plan = plan("", "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'kill'");
+    assert_eq!([0, 1].map(|runs| search(&plan, runs, |_| None).tables().len()), [0, 1]);
+}
