@@ -24,7 +24,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::client::HUNG_CLIENT;
 use contract::client::node_of;
 use contract::{Client, Clients, ClientsConfig, Object, Pause};
 use histories::history::PRECONDITION_FAILED;
@@ -199,13 +198,13 @@ impl ExternalClient {
             self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
         }
         self.answered_by = None;
-        let hung = if matches!(self.purpose, Purpose::Load(_)) {
+        let report = if matches!(self.purpose, Purpose::Load(_)) {
             self.all.pool.hangs().take_unreported()
         } else {
             None
         };
-        if let Some(process) = hung {
-            return Outcome::Fail { error: format!("{HUNG_CLIENT}{process}"), saw: None };
+        if let Some(error) = report {
+            return Outcome::Fail { error, saw: None };
         }
         match self.attempt(invocation).await {
             Ok(outcome) => outcome,

@@ -54,6 +54,8 @@ def client():
         except (OSError, ValueError) as error:
             if "hangs" in bugs and time.monotonic() - last_success > 30:
                 time.sleep(1e6)
+            if "backs-off" in bugs and time.monotonic() - last_success > 30:
+                time.sleep(max(0, started + 120 - time.monotonic()))
             print(json.dumps({"info": str(error)}), flush=True)
 
 

@@ -11,6 +11,7 @@ pub(crate) const TESTS: &[Test] =
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("simulated_connections_break_in_each_way", || each_breakage("sim", "")),
     Test::short("a_client_program_that_hangs_after_a_long_outage_is_reported", hung_client),
+    Test::long("a_client_program_may_back_off_after_a_long_outage", backoff),
     Test::long("a_test_command_is_blamed_only_after_an_outage", test_command),
     Test::long("an_eventually_consistent_application_may_take_a_minute", redelivery),
     Test::long("an_outage_is_aimed_at_a_timer", timer),
@@ -63,6 +64,12 @@ fn hung_client() {
     let results = workdir.json("store/latest/results.json");
     assert_eq!(results["faults"].as_array().map(Vec::len), Some(1), "{results:#}");
     assert!(results["ops"]["ok"].as_u64() < Some(100), "{results:#}");
+}
+
+fn backoff() {
+    let workdir = application("backs-off", "");
+    run(&workdir, "--world sim --nemesis outage --time-limit 105s --seed 0").exits(0);
+    assert!(workdir.read("store/latest/results.json").contains("may have a long backoff"));
 }
 
 fn test_command() {

@@ -25,6 +25,9 @@ pub const NODE_UNAVAILABLE: &str = "node-unavailable: ";
 /// The prefix of the error of an operation that was not sent, but reports a hung client program. The process of that program follows.
 pub const HUNG_CLIENT: &str = "hung-client: ";
 
+/// The error of an operation that was not sent, but reports that the hung client program has answered after all.
+pub const RECOVERED_CLIENT: &str = "recovered-client";
+
 /// What all clients of a run have in common.
 #[derive(Debug, Clone, Copy)]
 pub struct ClientsConfig {

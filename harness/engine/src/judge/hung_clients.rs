@@ -1,9 +1,9 @@
 //! Client programs that have not recovered while others were served.
 //!
 //! A client program needs no timeout of its own, so one that waits on a dead connection gets only a note. So does one in a run with
-//! several faults, any of which may have kept it from recovering.
+//! several faults, any of which may have kept it from recovering, and one that has only backed off.
 
-use contract::client::hung_process;
+use contract::client::{RECOVERED_CLIENT, hung_process};
 use histories::history::Ending;
 use nemesis_policy::FaultFamily;
 use record::results::{Cause, Results};
@@ -25,6 +25,18 @@ pub(super) fn check(
     let faults = Vec::from_iter(
         observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()),
     );
+    let has_recovered = history
+        .operations()
+        .iter()
+        .any(|operation| matches!(operation.ending, Ending::Fail { error, .. } if error == RECOVERED_CLIENT));
+    // Otherwise the end of the fault has cured the program, which should have used another server before.
+    let was_fault_over = faults.iter().all(|fault| fault.end_ns <= noticed.0);
+    if has_recovered && was_fault_over {
+        results.notes.push(format!(
+            "the program of client {process} answered much later than new programs; its library may have a long backoff"
+        ));
+        return None;
+    }
     let keeps_connections_usable = match faults[..] {
         // Real TCP backs off during a partition.
         [only] if only.belongs_to(FaultFamily::Partition) => test.world == WorldKind::Sim,

@@ -9,7 +9,7 @@ zk = None
 
 def connect():
     global zk
-    zk = KazooClient(sys.argv[1], timeout=4, command_retry={"max_tries": 0})
+    zk = KazooClient(sys.argv[1], timeout=4, command_retry={"max_tries": 0}, connection_retry={"max_tries": -1, "max_delay": 2})
     zk.start(timeout=2)
 
 def load(path, alone=False):

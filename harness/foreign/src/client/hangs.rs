@@ -3,20 +3,22 @@
 //! A program that exceeds the timeout is replaced, which would hide a library that never recovers. So the first such program of each node
 //! is kept alive and watched.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use contract::Object;
-use histories::{Function, Invocation, Process};
+use contract::client::{HUNG_CLIENT, RECOVERED_CLIENT};
+use histories::{Function, Invocation};
 use replication::NodeId;
 use tokio::time::Instant;
 
 #[derive(Debug, Default)]
 pub(super) struct Hangs {
     watched: BTreeMap<NodeId, Watched>,
-    /// The process of a hung program, until that is reported.
-    unreported: Option<Process>,
-    has_found_one: bool,
+    /// The errors with which the next operations report what has become of a watched program.
+    unreported: VecDeque<String>,
+    /// The node whose watched program was found to hang. A run reports only one.
+    hung_at: Option<NodeId>,
 }
 
 #[derive(Debug)]
@@ -30,11 +32,18 @@ impl Hangs {
     /// Notes that `invocation` has timed out. Returns whether its program is watched.
     pub(super) fn watch(&mut self, node: NodeId, invocation: &Invocation) -> bool {
         let may_block = matches!(invocation.f, Function::Acquire | Function::Dequeue);
-        if may_block || self.has_found_one || self.watched.contains_key(&node) {
+        if may_block || self.hung_at.is_some() || self.watched.contains_key(&node) {
             return false;
         }
         self.watched.insert(node, Watched { invocation: invocation.clone(), others_served_since: None });
         true
+    }
+
+    /// The watched program of `node` has answered.
+    pub(super) fn note_late_answer(&mut self, node: NodeId) {
+        if self.hung_at == Some(node) {
+            self.unreported.push_back(RECOVERED_CLIENT.to_owned());
+        }
     }
 
     /// The watched program of `node` has answered or ended.
@@ -60,13 +69,13 @@ impl Hangs {
             return;
         }
         let served_for = others_served_since.get_or_insert_with(Instant::now).elapsed();
-        if recovery <= served_for && !self.has_found_one {
-            self.has_found_one = true;
-            self.unreported = Some(invocation.process);
+        if recovery <= served_for && self.hung_at.is_none() {
+            self.hung_at = Some(node);
+            self.unreported.push_back(format!("{HUNG_CLIENT}{}", invocation.process));
         }
     }
 
-    pub(super) const fn take_unreported(&mut self) -> Option<Process> {
-        self.unreported.take()
+    pub(super) fn take_unreported(&mut self) -> Option<String> {
+        self.unreported.pop_front()
     }
 }

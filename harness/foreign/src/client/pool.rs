@@ -92,6 +92,9 @@ impl Pool {
                 pool.hangs().forget(program.node);
             }
             if let Ok(Ok(_)) = answer {
+                if is_watched {
+                    pool.hangs().note_late_answer(program.node);
+                }
                 pool.put(program);
             }
         });
