@@ -29,7 +29,7 @@ pub(super) fn check(
         .operations()
         .iter()
         .any(|operation| matches!(operation.ending, Ending::Fail { error, .. } if error == RECOVERED_CLIENT));
-    // Otherwise the end of the fault has cured the program, which should have used another server before.
+    // A program that hung during the fault should have failed over, so an answer after the fault does not excuse it.
     let was_fault_over = faults.iter().all(|fault| fault.end_ns <= noticed.0);
     if has_recovered && was_fault_over {
         results.notes.push(format!(
