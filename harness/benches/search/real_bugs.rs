@@ -240,8 +240,9 @@ pub(crate) const ALL: &[RealBug] = &[
     bug(
         "etcd-17780",
         System::Checkout("harness/benches/search/systems/etcd-compaction.toml"),
-        "--workload lock --nemesis action,kill --rate 20 --time-limit 10s",
-        &["(violation)"],
+        "--nodes 3 --workload lock --nemesis action,kill --rate 20 --time-limit 10s",
+        // These versions have another bug: after a compaction, a watch misses a deletion.
+        &["fencing token"],
     ),
     bug(
         "ovsdb-join",
@@ -281,8 +282,8 @@ pub(crate) const ALL: &[RealBug] = &[
         ..bug(
             "etcd-11613",
             System::Shipped("etcd"),
-            "--workload lock --nemesis action,kill --rate 20 --time-limit 15s",
-            &["(violation)"],
+            "--nodes 3 --workload lock --nemesis action,kill --rate 20 --time-limit 15s",
+            &["fencing token", "acquire"],
         )
     },
     RealBug {
@@ -291,8 +292,9 @@ pub(crate) const ALL: &[RealBug] = &[
         ..bug(
             "etcd-13766",
             System::Shipped("etcd"),
-            "--workload append --nemesis stall,kill --time-limit 15s",
-            &["(violation)"],
+            // A single node loses writes as in `etcd-14370`.
+            "--nodes 3 --workload append --nemesis stall,kill --time-limit 15s",
+            &["does not contain", "old value"],
         )
     },
     RealBug {

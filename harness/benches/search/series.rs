@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 use std::{fs, thread};
 
 use campaign::CampaignDirectory;
+use campaign::plan::Cell;
 use record::aggregate::shard::{Group, Symptoms};
 use record::exit_code::BAD_ARGUMENTS;
 use rustix::process::{Pid, Signal, kill_process};
@@ -62,10 +63,21 @@ impl Case {
         self.system == other.system && self.version == other.version
     }
 
+    /// The value of `option` in its hints.
+    fn hint(&self, option: &str) -> Option<&str> {
+        self.options.split(' ').skip_while(|word| *word != option).nth(1)
+    }
+
+    /// False if the search has chosen another number of nodes for `cell` than the hints name.
+    fn allows_nodes_of(&self, cell: &Cell) -> bool {
+        let both = self.hint("--nodes").zip(cell.settings.nodes);
+        both.is_none_or(|(hint, nodes)| hint.parse() == Ok(nodes.size()))
+    }
+
     /// Whether a failure with these `nemeses` can be this bug. They must include the first one of its hints, and a power loss only if
     /// those do: most of these systems lose data in one for other reasons.
     fn can_be_caused_by(&self, nemeses: &BTreeSet<String>) -> bool {
-        let hints = self.options.split(' ').skip_while(|word| *word != "--nemesis").nth(1);
+        let hints = self.hint("--nemesis");
         let Some(hints) = hints.map(|hints| Vec::from_iter(hints.split(','))) else { return true };
         let has_first = hints[0] == "all" || nemeses.contains(hints[0]);
         // Any failure of a case without symptoms is its bug.
@@ -241,9 +253,9 @@ fn search<'a>(
     let mut results = Vec::new();
     let of_others = loop {
         let status = search.try_wait()?;
-        let groups = invalid_groups(store)?;
+        let (groups, cells) = invalid_groups(store)?;
         open.retain(|case| {
-            let mut reports = groups.iter().flat_map(|group| reports_of(group, case));
+            let mut reports = groups.iter().flat_map(|group| reports_of(group, &cells, case));
             let Some((report, run)) = reports.find(|(report, _)| case.is_shown_by(report)) else {
                 return true;
             };
@@ -269,13 +281,12 @@ fn search<'a>(
     Ok(results)
 }
 
-/// The failures that the search in `store` has written so far.
-fn invalid_groups(store: &Path) -> Result<Vec<Group>, Box<dyn Error>> {
-    let shard = CampaignDirectory::latest_in(store).map(|directory| directory.shard(0)).transpose()?;
-    let groups = shard.flatten().into_iter().flat_map(|shard| {
-        shard.failures.into_values().chain(shard.buckets.into_iter().map(|bucket| bucket.group))
-    });
-    Ok(groups.filter(Group::is_invalid).collect())
+/// The failures that the search in `store` has written so far, and the cells to which their runs refer.
+fn invalid_groups(store: &Path) -> Result<(Vec<Group>, Vec<Cell>), Box<dyn Error>> {
+    let Some(directory) = CampaignDirectory::latest_in(store) else { return Ok(Default::default()) };
+    let Some(shard) = directory.shard(0)? else { return Ok(Default::default()) };
+    let groups = shard.failures.into_values().chain(shard.buckets.into_iter().map(|bucket| bucket.group));
+    Ok((groups.filter(Group::is_invalid).collect(), directory.plan()?.goals.cells))
 }
 
 fn stop(mut search: Child) -> std::io::Result<()> {
@@ -285,7 +296,7 @@ fn stop(mut search: Child) -> std::io::Result<()> {
 
 /// A line for each kept run of `group` whose faults can have caused the bug of `case`, and its directory. A search keeps no run if fewer
 /// faults have caused the same failure, and a user would not learn of it.
-fn reports_of(group: &Group, case: &Case) -> Vec<(String, PathBuf)> {
+fn reports_of(group: &Group, cells: &[Cell], case: &Case) -> Vec<(String, PathBuf)> {
     let report = |run: &Symptoms| {
         let is_like_first = run.own_identity() == group.symptoms[0].own_identity();
         let reason = if is_like_first { group.failure.reason.as_str() } else { "" };
@@ -293,6 +304,9 @@ fn reports_of(group: &Group, case: &Case) -> Vec<(String, PathBuf)> {
             Vec::from_iter(run.failures.iter().map(|symptom| symptom.sentence.as_str())).join("; ");
         format!("INVALID ({}) with {:?}: {sentences}; {reason}", group.failure.cause, run.nemeses)
     };
-    let runs = group.symptoms.iter().filter(|run| case.can_be_caused_by(&run.nemeses));
+    let runs = group
+        .symptoms
+        .iter()
+        .filter(|run| case.can_be_caused_by(&run.nemeses) && case.allows_nodes_of(&cells[run.run.cell]));
     runs.filter_map(|run| Some((report(run), run.record.clone()?))).collect()
 }
