@@ -6,6 +6,7 @@
 //!
 //! This crate starts no node as a process. The executors that do are in `trials`.
 
+mod backoff;
 pub mod bisection;
 pub mod commands;
 mod compat;

@@ -12,6 +12,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::short("simulated_connections_break_in_each_way", || each_breakage("sim", "")),
     Test::short("a_client_program_that_hangs_after_a_long_outage_is_reported", hung_client),
     Test::long("a_client_program_may_back_off_after_a_long_outage", backoff),
+    Test::long("a_backoff_must_not_be_much_longer_than_the_outage", excessive_backoff),
     Test::long("a_test_command_is_blamed_only_after_an_outage", test_command),
     Test::long("an_eventually_consistent_application_may_take_a_minute", redelivery),
     Test::long("an_outage_is_aimed_at_a_timer", timer),
@@ -70,6 +71,18 @@ fn backoff() {
     let workdir = application("backs-off", "");
     run(&workdir, "--world sim --nemesis outage --time-limit 105s --seed 0").exits(0);
     assert!(workdir.read("store/latest/results.json").contains("may have a long backoff"));
+}
+
+/// The client answers at 120 s, which is 84 s after an outage of 34 s.
+fn excessive_backoff() {
+    let workdir = application("backs-off", "");
+    workdir
+        .write("outage.toml", "[[fault]]\nfrom = '2s'\nuntil = '36s'\nfault = 'kill'\ntarget = ['store1']");
+    workdir
+        .run("-s kv.toml -w append -c 1 --rate 1 --world sim --schedule outage.toml --time-limit 130s --seed 0")
+        .exits(1)
+        .says(&["its library does not recover"]);
+    assert!(workdir.read("store/latest/history.edn").contains("recovered-client"));
 }
 
 fn test_command() {

@@ -25,7 +25,7 @@ pub const NODE_UNAVAILABLE: &str = "node-unavailable: ";
 /// The prefix of the error of an operation that was not sent, but reports a hung client program. The process of that program follows.
 pub const HUNG_CLIENT: &str = "hung-client: ";
 
-/// The error of an operation that was not sent, but reports that the hung client program has answered after all.
+/// The prefix of the error of an operation that was not sent, but reports that the hung client program has answered after all.
 pub const RECOVERED_CLIENT: &str = "recovered-client";
 
 /// What all clients of a run have in common.
@@ -141,6 +141,17 @@ impl Pause {
 /// The process that `error` reports as hung.
 pub fn hung_process(error: &str) -> Option<Process> {
     error.strip_prefix(HUNG_CLIENT)?.parse().ok().map(Process)
+}
+
+/// The error that reports that the hung client program has answered so long `ago`.
+pub fn recovery_report(ago: Duration) -> String {
+    format!("{RECOVERED_CLIENT}: {} ms ago", ago.as_millis())
+}
+
+/// How long before its operation the hung client program has answered, if `error` is a [`recovery_report`].
+pub fn recovered_ago(error: &str) -> Option<Duration> {
+    let milliseconds = error.strip_prefix(RECOVERED_CLIENT)?.strip_prefix(": ")?.strip_suffix(" ms ago")?;
+    milliseconds.parse().ok().map(Duration::from_millis)
 }
 
 /// Opens clients. Lives on the thread of the clients.

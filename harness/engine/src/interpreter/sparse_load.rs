@@ -5,6 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use super::Interpreter;
+use crate::backoff;
 use crate::config::test::Test;
 
 /// The time until the next operation is the time since the last change, divided by this.
@@ -12,9 +13,6 @@ const DIVISOR_WHILE_SERVED: u32 = 6;
 
 /// An operation that times out may cost the start of a client program.
 const DIVISOR_WHILE_FAILING: u32 = 2;
-
-/// The longest backoff of TCP, and the default of gRPC.
-const BACKOFF_MAX: Duration = Duration::from_mins(2);
 
 #[derive(Debug)]
 pub(super) struct SparseLoad {
@@ -67,13 +65,9 @@ impl SparseLoad {
 }
 
 impl Interpreter<'_> {
-    /// A correct program that doubles its backoff may need as long to reconnect as the outage has lasted.
+    /// Waits until every correct program has tried to reconnect.
     pub(super) fn await_backoff(&mut self) -> io::Result<()> {
-        let reconnected = self.faults.so_far().iter().map(|fault| {
-            let length = Duration::from_nanos(fault.end_ns.saturating_sub(fault.begin_ns));
-            Duration::from_nanos(fault.end_ns) + length.min(BACKOFF_MAX)
-        });
-        self.sleep(reconnected.max().unwrap_or_default().saturating_sub(self.now()));
+        self.sleep(backoff::end_after(self.faults.so_far()).saturating_sub(self.now()));
         self.poll_commands()
     }
 }

@@ -3,13 +3,16 @@
 //! A client program needs no timeout of its own, so one that waits on a dead connection gets only a note. So does one in a run with
 //! several faults, any of which may have kept it from recovering, and one that has only backed off.
 
-use contract::client::{RECOVERED_CLIENT, hung_process};
+use std::time::Duration;
+
+use contract::client::{hung_process, recovered_ago};
 use histories::history::Ending;
 use nemesis_policy::FaultFamily;
 use record::results::{Cause, Results};
 use report::wording::Violation;
 
 use super::{Check, Facts};
+use crate::backoff;
 use crate::config::test::WorldKind;
 
 pub(super) fn check(
@@ -25,13 +28,14 @@ pub(super) fn check(
     let faults = Vec::from_iter(
         observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()),
     );
-    let has_recovered = history
-        .operations()
-        .iter()
-        .any(|operation| matches!(operation.ending, Ending::Fail { error, .. } if error == RECOVERED_CLIENT));
+    let answered = history.operations().iter().find_map(|operation| {
+        let Ending::Fail { error, .. } = operation.ending else { return None };
+        Some(Duration::from_nanos(operation.call.0).saturating_sub(recovered_ago(error)?))
+    });
+    let deadline = backoff::end_after(faults.iter().copied()) + test.recovery;
     // A program that hung during the fault should have failed over, so an answer after the fault does not excuse it.
     let was_fault_over = faults.iter().all(|fault| fault.end_ns <= noticed.0);
-    if has_recovered && was_fault_over {
+    if was_fault_over && answered.is_some_and(|time| time <= deadline) {
         results.notes.push(format!(
             "the program of client {process} answered much later than new programs; its library may have a long backoff"
         ));
@@ -47,8 +51,5 @@ pub(super) fn check(
         results.notes.push(violation.to_string());
         return None;
     }
-    Some(Check::found(
-        Cause::Unavailable,
-        [violation.anomaly(Some(std::time::Duration::from_nanos(noticed.0)))],
-    ))
+    Some(Check::found(Cause::Unavailable, [violation.anomaly(Some(Duration::from_nanos(noticed.0)))]))
 }

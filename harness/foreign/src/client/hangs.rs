@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use contract::Object;
-use contract::client::{HUNG_CLIENT, RECOVERED_CLIENT};
-use histories::{Function, Invocation};
+use contract::client::{HUNG_CLIENT, recovery_report};
+use histories::{Function, Invocation, Process};
 use replication::NodeId;
 use tokio::time::Instant;
 
 #[derive(Debug, Default)]
 pub(super) struct Hangs {
     watched: BTreeMap<NodeId, Watched>,
-    /// The errors with which the next operations report what has become of a watched program.
-    unreported: VecDeque<String>,
+    /// The next operations report these events as their errors.
+    unreported: VecDeque<Event>,
     /// The node whose watched program was found to hang. A run reports only one.
     hung_at: Option<NodeId>,
 }
@@ -26,6 +26,13 @@ struct Watched {
     invocation: Invocation,
     /// Since when other programs have been served without a failure.
     others_served_since: Option<Instant>,
+}
+
+/// What has become of a watched program.
+#[derive(Debug)]
+enum Event {
+    Hung(Process),
+    Answered(Instant),
 }
 
 impl Hangs {
@@ -42,7 +49,7 @@ impl Hangs {
     /// The watched program of `node` has answered.
     pub(super) fn note_late_answer(&mut self, node: NodeId) {
         if self.hung_at == Some(node) {
-            self.unreported.push_back(RECOVERED_CLIENT.to_owned());
+            self.unreported.push_back(Event::Answered(Instant::now()));
         }
     }
 
@@ -71,11 +78,14 @@ impl Hangs {
         let served_for = others_served_since.get_or_insert_with(Instant::now).elapsed();
         if recovery <= served_for && self.hung_at.is_none() {
             self.hung_at = Some(node);
-            self.unreported.push_back(format!("{HUNG_CLIENT}{}", invocation.process));
+            self.unreported.push_back(Event::Hung(invocation.process));
         }
     }
 
     pub(super) fn take_unreported(&mut self) -> Option<String> {
-        self.unreported.pop_front()
+        self.unreported.pop_front().map(|event| match event {
+            Event::Hung(process) => format!("{HUNG_CLIENT}{process}"),
+            Event::Answered(time) => recovery_report(time.elapsed()),
+        })
     }
 }

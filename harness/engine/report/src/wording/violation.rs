@@ -167,7 +167,7 @@ impl fmt::Display for Violation<'_> {
                 f.write_str(&starved_client(operation, *quiet_since, *gave_up))
             }
             Self::HungClient { operation, noticed } => f.write_str(&hung_client(operation, *noticed)),
-Self::TooFewServed { first, error, unserved, all, share } => write!(
+            Self::TooFewServed { first, error, unserved, all, share } => write!(
                 f,
                 "{unserved} of {all} operations were not served, first that of process {} at {:.3} s ({}); the system claims to serve {} % under any fault",
                 first.process,
