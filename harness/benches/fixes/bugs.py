@@ -134,7 +134,8 @@ ALL: list[Bug] = [
     Planted("move-race", "--nemesis stall"),
     Planted("rewrite-in-place", "--nemesis kill,power"),
     Planted("late-fsync", "--nemesis kill,power"),
-    Planted("late-directory-sync", "--nemesis kill,power"),
+    # The file systems of Linux persist the rename before the truncation of the log.
+    Planted("late-directory-sync", "--nemesis kill,power --file-system posix"),
     Planted("lossy-vacuum", "--nemesis action,kill"),
     Planted("checkpoint-race", "--nemesis kill,power"),
     Planted("late-write", "--nemesis kill,power"),

@@ -67,8 +67,10 @@ def pair(bug: Bug, project: Project) -> list[str]:
 
 
 def with_both(first: str, second: str) -> Bug:
-    nemeses = {nemesis for bug in ALL if bug.name in (first, second) for nemesis in bug.hints.split()[1].split(",")}
-    return Planted(f"{first}+{second}", f"--nemesis {','.join(sorted(nemeses))}")
+    hints = [bug.hints.split() for bug in ALL if bug.name in (first, second)]
+    nemeses = {nemesis for words in hints for nemesis in words[1].split(",")}
+    others = [word for words in hints for word in words[2:]]
+    return Planted(f"{first}+{second}", " ".join(["--nemesis", ",".join(sorted(nemeses)), *others]))
 
 
 def names(bug: Bug, project: Project) -> list[str]:
