@@ -14,6 +14,7 @@ use trials::workload::custom::WorkloadChoice;
 
 use super::fault_set::FaultSet;
 use super::long_runs::LongRun;
+use super::untried::Feature;
 use super::weights::{
     self, ELECTION_FAULTS, FAULTS_OF_LEASES_WEIGHT, Scope, USUAL_WEIGHT, WeightedSet, has_leases,
 };
@@ -28,8 +29,7 @@ const CLIENT_FAULTS_WEIGHT: f64 = 1.5;
 /// Only a group of this size is also tested with one node, and with two more.
 pub(super) const USUAL_NODES: usize = 3;
 
-/// The weight of a single node and that of two more nodes, compared with the usual number. At 0.2, the first turn of a single node would
-/// tie with that of the second workload.
+/// The weight of a single node and that of two more nodes, compared with the usual number.
 const ONE_NODE_WEIGHT: f64 = 0.18;
 const MORE_NODES_WEIGHT: f64 = 0.15;
 
@@ -117,7 +117,9 @@ impl Request<'_> {
             let given = Settings { world, ..given.clone() };
             given.template_of(self.system.clone())?;
             let name = workload.to_string();
-            let weight = weight_of(workload);
+            let repeats_feature = cells.iter().any(|cell| Feature::of(cell) == Feature::of_workload(&name));
+            let factor = if repeats_feature { weights::SAME_FEATURE_FACTOR } else { 1.0 };
+            let weight = factor * weight_of(workload);
             let is_main = rank < MAIN_WORKLOADS;
             for (index, size) in sizes.iter().enumerate().filter(|(index, _)| is_main || *index == 0) {
                 let loads: &[Load] = if is_main && index == 0 && world == WorldKind::Sim {

@@ -2,7 +2,6 @@
 //!
 //! Each gets CPU time by its weight. That weight falls as its runs fail, because those failures have been found, and may hide others.
 //! A set of faults is taken to fail as often as any of its subsets does, or as all sets do that have what a shrunk failure needs.
-//! Branches at new moments do not count against the share of a set, so a set gets more time for as long as it reaches any.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,8 +41,6 @@ pub(crate) struct Progress<'a> {
     pub(crate) spent: Duration,
     /// The number of runs of a cell, those in progress included.
     pub(crate) begun: &'a dyn Fn(usize) -> u64,
-    /// The number of branches of a cell that were the first of their kind.
-    pub(crate) new_branches: &'a dyn Fn(usize) -> u64,
 }
 
 /// What some cells have got so far.
@@ -55,8 +52,6 @@ struct Usage {
     begun: u64,
     finished: u64,
     cpu_s: f64,
-    /// That time without the branches of a new kind, if all trials are taken to cost the same.
-    charged_s: f64,
     /// The finished runs and their branches, and those of them that were not valid.
     trials: u64,
     failed: u64,
@@ -137,7 +132,7 @@ fn next_ordinary_cell(
     let begun = usages.iter().filter(|usage| 0 < usage.begun);
     let begun = BTreeSet::from_iter(begun.flat_map(|usage| Subject::all_of(cell_of(usage))));
     let all = usages.iter().copied().reduce(Usage::and)?;
-    let charge_s = |usage: Usage| usage.charge_s().or(all.charge_s()).unwrap_or(1.0);
+    let cost_s = |usage: Usage| usage.cost_s().or(all.cost_s()).unwrap_or(1.0);
     let seed = progress.plan.first_seed;
     let weights_left = weights_left(&fault_sets, progress.shard);
     // The first run shows how slow the system is.
@@ -158,7 +153,7 @@ fn next_ordinary_cell(
             [-weight_left * weight / (1 + failing_subsets) as f64, 0.0]
         } else {
             let load = loads[&load_of(usage)];
-            [here.due(charge_s(faults), seed) / weight_left, usage.due(charge_s(load), seed)]
+            [here.due(cost_s(faults), seed) / weight_left, usage.due(cost_s(load), seed)]
         };
         Rank {
             urgency: Reverse(Urgency::of(cell_of(usage), overdue, &begun)),
@@ -312,7 +307,7 @@ fn sums<K: Ord>(usages: &[Usage], key: impl Fn(&Usage) -> K) -> BTreeMap<K, Usag
 }
 
 impl Usage {
-    fn of(cell: usize, Progress { plan, shard, begun, new_branches, .. }: &Progress<'_>) -> Self {
+    fn of(cell: usize, Progress { plan, shard, begun, .. }: &Progress<'_>) -> Self {
         let counts = &shard.cells[cell];
         let trials = counts.runs + counts.branches;
         let runs = |group: &Group| group.runs.get(&cell).copied();
@@ -324,7 +319,6 @@ impl Usage {
             begun: begun(cell),
             finished: counts.runs,
             cpu_s: counts.cpu_s,
-            charged_s: counts.cpu_s * trials.saturating_sub(new_branches(cell)) as f64 / trials.max(1) as f64,
             trials,
             failed: failed.min(trials),
             invalid: invalid.min(trials),
@@ -338,7 +332,6 @@ impl Usage {
             begun: self.begun + other.begun,
             finished: self.finished + other.finished,
             cpu_s: self.cpu_s + other.cpu_s,
-            charged_s: self.charged_s + other.charged_s,
             trials: self.trials + other.trials,
             failed: self.failed + other.failed,
             invalid: self.invalid + other.invalid,
@@ -350,20 +343,15 @@ impl Usage {
         (0.0 < self.cpu_s).then(|| self.cpu_s / self.finished as f64)
     }
 
-    /// The part of that cost which counts against the share of the cells.
-    fn charge_s(self) -> Option<f64> {
-        (0.0 < self.charged_s).then(|| self.charged_s / self.finished as f64)
-    }
-
-    /// The charged time for each unit of its weight, with a part of its next run. A run that has not ended counts as `charge_s`.
+    /// The CPU time for each unit of its weight, with a part of its next run. A run that has not ended counts as `cost_s`.
     ///
     /// That part depends on the cell and the `seed` of the search. If all of the run counted, no short search would get to a cell of low
     /// weight.
-    fn due(self, charge_s: f64, seed: u64) -> f64 {
+    fn due(self, cost_s: f64, seed: u64) -> f64 {
         const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
         let part = ((self.first as f64 + f64::from(seed as u32)) * GOLDEN_RATIO).fract();
         let unfinished = self.begun.saturating_sub(self.finished) as f64;
-        (self.charged_s + (unfinished + part) * charge_s) / self.weight
+        (self.cpu_s + (unfinished + part) * cost_s) / self.weight
     }
 
     /// The factor by which its weight has fallen: the square of the share of its trials that were valid.

@@ -52,20 +52,11 @@ struct Model<'a> {
     /// Whether a run of a cell has no fault of this nemesis.
     lacks: &'a dyn Fn(&Cell, &str) -> bool,
     cost_s: &'a dyn Fn(&Cell) -> f64,
-    /// The number of branches of a run of a cell, and how many of those are of a new kind.
-    branches: &'a dyn Fn(&Cell) -> u64,
-    new_branches: &'a dyn Fn(&Cell) -> u64,
 }
 
 impl Model<'_> {
-    /// Each run is valid, has all its faults and no branch, and takes a second.
-    const PLAIN: Self = Self {
-        cause: &|_| None,
-        lacks: &|_, _| false,
-        cost_s: &|_| 1.0,
-        branches: &|_| 0,
-        new_branches: &|_| 0,
-    };
+    /// Each run is valid, has all its faults, and takes a second.
+    const PLAIN: Self = Self { cause: &|_| None, lacks: &|_, _| false, cost_s: &|_| 1.0 };
 
     /// Makes so many `runs` with two workers.
     fn search(&self, plan: &Plan, runs: u64) -> Summary {
@@ -76,7 +67,6 @@ impl Model<'_> {
             let begun = &|cell: usize| shard.cells[cell].runs;
             let progress = choice::Progress {
                 spent: Duration::from_secs_f64(shard.sum().cpu_s / 2.0),
-                new_branches: &|cell| begun(cell) * (self.new_branches)(&cells[cell]),
                 ..at_start(plan, &shard, begun)
             };
             let Some(cell) = choice::next_cell(&search, &progress, |_| true) else {
@@ -104,7 +94,7 @@ impl Model<'_> {
         let nemesis = Vec::from_iter(cell.faults.names());
         let results =
             Results { system: "kv".to_owned(), seed, verdict, cause, nemesis, faults, ..Results::default() };
-        Outcome { cpu_s: (self.cost_s)(cell), branches: (self.branches)(cell), ..Outcome::of(&results, None) }
+        Outcome { cpu_s: (self.cost_s)(cell), ..Outcome::of(&results, None) }
     }
 }
 
@@ -113,7 +103,7 @@ fn nemeses(cell: &Cell) -> impl Iterator<Item = &str> {
 }
 
 fn at_start<'a>(plan: &'a Plan, shard: &'a Shard, begun: &'a dyn Fn(usize) -> u64) -> choice::Progress<'a> {
-    choice::Progress { plan, shard, workers: 2, spent: Duration::ZERO, begun, new_branches: &|_| 0 }
+    choice::Progress { plan, shard, workers: 2, spent: Duration::ZERO, begun }
 }
 
 /// Makes so many `runs` of a second each. They are valid, or fail with the cause that `system` gives.
@@ -318,16 +308,17 @@ fn crashes_by_themselves_always_branch_unless_no_other_set_has_them() {
 }
 
 #[test]
-#[ignore = "long"]
-fn faults_get_more_time_only_while_their_branches_reach_new_moments() {
-    let plan = plan("", "");
-    let is_kill = |cell: &Cell| cell.settings.nemesis == "kill";
-    let branches = &|cell: &Cell| if is_kill(cell) { 4 } else { 0 };
-    let runs_of_kill = |model: Model<'_>| runs_with(&model.search(&plan, 200), is_kill);
-    let usual = runs_of_kill(Model::PLAIN);
-    assert_eq!(runs_of_kill(Model { branches, ..Model::PLAIN }), usual);
-    let with_new = runs_of_kill(Model { branches, new_branches: branches, ..Model::PLAIN });
-    assert!(3 * usual < with_new, "{with_new} and {usual}");
+fn a_workload_gets_less_time_if_an_earlier_one_uses_its_feature() {
+    let percent_of_lock = |workloads: &str| {
+        let plan =
+            plan("", &format!("world = 'sim'\nnodes = 3\nnemesis = 'pause'\nworkload = '{workloads}'"));
+        let weight = |workload: &str| -> f64 {
+            plan.goals.cells.iter().filter(|cell| cell.workload == workload).map(|cell| cell.weight).sum()
+        };
+        (100.0 * weight("set") / weight("lock")).round() as u32
+    };
+    assert_eq!(percent_of_lock("set,lock"), 100);
+    assert_eq!(percent_of_lock("append,set,lock"), 50);
 }
 
 #[test]

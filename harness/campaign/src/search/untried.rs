@@ -24,14 +24,18 @@ pub(super) enum Feature<'a> {
 
 impl<'a> Feature<'a> {
     pub(super) fn of(cell: &'a Cell) -> Self {
+        Self::of_workload(&cell.workload)
+    }
+
+    pub(super) fn of_workload(name: &'a str) -> Self {
         use Workload::{
             Append, Counter, Kv, Lock, Log, LogHigh, LogLow, Own, Queue, Register, Set, Txn, TxnRegister,
             TxnShort,
         };
-        match Workload::ALL.iter().find(|workload| workload.name() == cell.workload) {
+        match Workload::ALL.iter().find(|workload| workload.name() == name) {
             Some(Append | Counter | Kv | Log | LogHigh | LogLow | Register | Set) => Self::Keys,
             Some(Txn | TxnRegister | TxnShort) => Self::Transactions,
-            Some(Lock | Queue | Own) | None => Self::Other(&cell.workload),
+            Some(Lock | Queue | Own) | None => Self::Other(name),
         }
     }
 }

@@ -18,6 +18,9 @@ pub(super) const ELECTION_FAULTS: [FaultFamily; 5] = [Partition, Pause, Kill, Pa
 /// The weight of a workload or a family for which there is no reason to choose another.
 pub(super) const USUAL_WEIGHT: f64 = 1.0;
 
+/// The weight of a workload falls by this factor if an earlier workload uses the same feature of the system.
+pub(super) const SAME_FEATURE_FACTOR: f64 = 0.5;
+
 /// The weight of the faults that break leases, in a workload of leases.
 pub(super) const FAULTS_OF_LEASES_WEIGHT: f64 = 25.0;
 

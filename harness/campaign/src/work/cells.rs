@@ -65,8 +65,6 @@ struct Queue {
     lost: Duration,
     /// The number of their branches of each kind, in this process.
     branches: BTreeMap<String, u64>,
-    /// How many of those were the first of their kind in the search.
-    new_branches: u64,
 }
 
 pub(super) enum Purpose {
@@ -89,7 +87,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             let begun = work.shard.cells[index].runs;
             let planned = plan.runs(cell, work.number).unwrap_or(u64::MAX);
             let runs = RunQueue::new(begun..planned);
-            (index, Queue { runs, begun, lost: Duration::ZERO, branches: BTreeMap::new(), new_branches: 0 })
+            (index, Queue { runs, begun, lost: Duration::ZERO, branches: BTreeMap::new() })
         };
         let cells = plan.goals.cells.iter().enumerate();
         let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
@@ -237,7 +235,6 @@ impl<'a, 'b> Cells<'a, 'b> {
                     workers: self.runs_max as u64,
                     spent: self.work.spent(),
                     begun: &|cell| self.queues[&cell].begun,
-                    new_branches: &|cell| self.queues[&cell].new_branches,
                 };
                 choice::next_cell(search, &progress, is_eligible)?
             }
@@ -256,19 +253,16 @@ impl<'a, 'b> Cells<'a, 'b> {
 
     fn count(&mut self, Run { cell, index, began }: Run, answer: Answer) {
         let is_over = self.is_over();
-        let of_plan = &self.work.plan.goals.cells[cell];
-        let earlier = if of_plan.is_of_search { self.memory_for(cell).branches } else { BTreeMap::new() };
         let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
         let seed = plan.seed_in(cell, *number, index);
-        let Queue { runs, lost, branches, new_branches, .. } =
+        let Queue { runs, lost, branches, .. } =
             self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
             *lost += machine_time().saturating_sub(began);
         }
         let mut outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason));
         for kind in outcome.branch_kinds.drain(..) {
-            *new_branches += u64::from(!earlier.contains_key(&kind));
             *branches.entry(kind).or_default() += 1;
         }
         outcome.failures_mut().for_each(|failure| failure.nemeses = plan.goals.cells[cell].faults.names());
