@@ -193,6 +193,13 @@ impl Search {
         self.subjects(plan).into_iter().filter(|subject| !tested.contains(subject)).collect()
     }
 
+    /// The number of runs with `subject` that have ended without a verdict.
+    pub(crate) fn undecided_runs(&self, subject: Subject<'_>, plan: &Plan, shard: &Shard) -> u64 {
+        let has_subject =
+            |cell: &&usize| Subject::all_of(&plan.goals.cells[**cell]).any(|own| own == subject);
+        self.cells.iter().filter(has_subject).map(|cell| shard.cells[*cell].unknown).sum()
+    }
+
     /// The nemeses whose runs with a verdict have all failed, and that a smaller set could still test. Those failures may hide others.
     pub(crate) fn hidden_nemeses(&self, plan: &Plan, shard: &Shard) -> Vec<Member> {
         let ordinary = self.useful_cells(plan).map(|cell| (&plan.goals.cells[cell], &shard.cells[cell]));

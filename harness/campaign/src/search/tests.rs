@@ -640,3 +640,13 @@ fn a_search_without_runs_has_no_table_of_them() {
     let plan = plan("", "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'kill'");
     assert_eq!([0, 1].map(|runs| search(&plan, runs, |_| None).tables().len()), [0, 1]);
 }
+
+#[test]
+fn a_larger_budget_is_not_advised_for_a_fault_whose_many_runs_were_all_unknown() {
+    let mut plan = plan("", "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'kill,clock'");
+    plan.goals.budget = Some(Duration::from_mins(1));
+    let with_kill = |cell: &Cell| cell.faults.contains(FaultFamily::Kill).then_some(Cause::Vacuous);
+    let [few, many] = [3, 120].map(|runs| search(&plan, runs, with_kill).unfulfilled.remove(0).result);
+    assert!(few.contains("kill; raise `budget`"), "{few}");
+    assert!(many.contains("kill; see with `tribunal run` why"), "{many}");
+}

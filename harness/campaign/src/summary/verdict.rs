@@ -7,7 +7,10 @@ use record::results::VerdictKind;
 
 use super::{Check, Status, Summary};
 use crate::part::Part;
-use crate::search::Subject;
+use crate::search::{Search, Subject};
+
+/// A larger budget is unlikely to test a fault or workload of which so many runs have had no verdict.
+const UNDECIDED_RUNS_MAX: u64 = 6;
 
 impl Summary {
     pub(crate) fn judge(&mut self) {
@@ -85,11 +88,24 @@ impl Summary {
             .join("; nor ")
     }
 
+    /// What a user can do about the subjects that `search` has not tested.
+    fn advice_for_untested(&self, search: &Search) -> String {
+        let needs_more_runs =
+            |subject| search.undecided_runs(subject, &self.plan, &self.total) < UNDECIDED_RUNS_MAX;
+        let remedy = if !search.untested(&self.plan, &self.total).into_iter().any(needs_more_runs) {
+            "see with `tribunal run` why their runs are unknown".to_owned()
+        } else if let Some(minutes) = self.budget_needed(search) {
+            format!("raise `budget` to about {minutes}m")
+        } else {
+            "raise `runs`".to_owned()
+        };
+        format!("{remedy}, or narrow `nemesis` and `workload`")
+    }
+
     /// The minutes in which a search would test all its subjects, at its pace so far.
-    fn budget_needed(&self, part: &Part) -> Option<u64> {
+    fn budget_needed(&self, search: &Search) -> Option<u64> {
         /// The untested subjects are the expensive ones.
         const MARGIN: f64 = 2.0;
-        let Part::Search(search) = part else { return None };
         let subjects = search.subjects(&self.plan).len();
         let tested = subjects - search.untested(&self.plan, &self.total).len();
         let needed_s =
@@ -173,14 +189,11 @@ impl Summary {
             }
             Conclusion::NothingTested => Some("it was never run".to_owned()),
             Conclusion::Incomplete if !untried.is_empty() => {
-                let advice = if self.unfinished.is_empty() {
-                    let limit = self.budget_needed(part).map_or_else(
-                        || "`runs`".to_owned(),
-                        |minutes| format!("`budget` to about {minutes}m"),
-                    );
-                    format!("; raise {limit}, or narrow `nemesis` and `workload`")
-                } else {
-                    String::new()
+                let advice = match part {
+                    Part::Search(search) if self.unfinished.is_empty() => {
+                        format!("; {}", self.advice_for_untested(search))
+                    }
+                    _ => String::new(),
                 };
                 Some(format!("no run with a verdict had {untried}{advice}"))
             }
