@@ -4,6 +4,7 @@
 //! is woken. A call that is not listed here or in the seccomp filter ends the simulation, because it might block or differ between runs.
 
 mod ancillary;
+mod changes;
 mod children;
 mod datagrams;
 mod descriptors;
@@ -40,6 +41,7 @@ use crate::buffered::MARK;
 use crate::descriptor::Descriptor;
 use crate::error::StepError;
 use crate::host::{Outcome, Step};
+use crate::readiness::Change;
 use crate::time::Time;
 use crate::tracee::Call;
 
@@ -133,10 +135,7 @@ impl Step<'_> {
             | sched_rr_get_interval => self.scheduling_policy(call),
             getpriority | setpriority => self.priority(call),
 
-            inotify_add_watch => {
-                self.host.watched_events |= call.args[2] as u32;
-                Ok(Outcome::Pass)
-            }
+            inotify_add_watch => self.add_watch(call),
             shmget => self.get_segment(call),
             shmctl => self.control_segment(call),
             semctl => self.control_semaphores(call),
@@ -245,7 +244,7 @@ impl Step<'_> {
 
     /// Makes `call` in place of the pending one. A failure is an error.
     pub(crate) fn execute(&mut self, call: Call) -> Result<i64, StepError> {
-        self.host.scheduler.note_descriptors_changed();
+        self.host.scheduler.poll_after(Change::Local);
         match self.thread.tracee.execute(call)? {
             // The kernel's own codes for a restart are larger.
             errno @ -511..0 => Err(Errno::from_raw(-errno as i32).into()),

@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 use std::io;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{FileType, OFlags, Stat, fcntl_getfl, fcntl_setfl, fstat, makedev};
@@ -14,6 +14,7 @@ use rustix::io::retry_on_intr;
 use crate::host::TimerId;
 use crate::net::SocketRef;
 use crate::procfs::SignalSet;
+use crate::readiness::Answer;
 
 /// Identifies a file on the machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +28,9 @@ pub(crate) struct Descriptor {
     pub(crate) file: OwnedFd,
     pub(crate) inode: Inode,
     pub(crate) kind: Kind,
+    /// Whether it may be an instance of epoll.
+    pub(crate) is_epoll: bool,
+    pub(crate) last_answer: Cell<Option<Answer>>,
     /// Its status flags, and the [`FlagsVersion`] at which they were read.
     flags: Cell<Option<(FlagsVersion, OFlags)>>,
 }
@@ -105,7 +109,8 @@ impl Descriptor {
             FileType::Unknown => Kind::Anonymous,
             _ => Kind::File,
         };
-        Self { file, inode, kind, flags: Cell::new(None) }
+        let is_epoll = matches!(kind, Kind::Anonymous) && may_be_epoll(&file);
+        Self { file, inode, kind, is_epoll, last_answer: Cell::new(None), flags: Cell::new(None) }
     }
 
     /// A duplicate, after its file has been replaced by one with this `inode`.
@@ -122,7 +127,14 @@ impl Descriptor {
             }
             Kind::Anonymous => Kind::Anonymous,
         };
-        Ok(Self { file: self.file.try_clone()?, inode, kind, flags: self.flags.clone() })
+        Ok(Self {
+            file: self.file.try_clone()?,
+            inode,
+            kind,
+            is_epoll: self.is_epoll,
+            last_answer: Cell::new(None),
+            flags: self.flags.clone(),
+        })
     }
 
     /// Whether the simulation knows more about it than the kernel does.
@@ -162,6 +174,11 @@ impl Descriptor {
     pub(crate) fn is_ready(&self, events: PollFlags) -> io::Result<bool> {
         Ok(0 < poll_now(&mut [PollFd::new(&self.file, events)])?)
     }
+}
+
+fn may_be_epoll(file: &OwnedFd) -> bool {
+    let target = std::fs::read_link(format!("/proc/self/fd/{}", file.as_raw_fd())).ok();
+    target.is_none_or(|target| target.as_os_str() == "anon_inode:[eventpoll]")
 }
 
 /// Polls without waiting, and returns the number of ready descriptors.

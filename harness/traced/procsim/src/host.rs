@@ -42,6 +42,7 @@ use crate::net::Stack;
 use crate::procfs;
 use crate::profile::Profiler;
 use crate::random::{Purpose, stream};
+use crate::readiness::Change;
 use crate::root_inodes::{LAYER_DEVICE, LayerInodes, SharedInodes};
 use crate::segments::Segments;
 use crate::snapshot::Image;
@@ -171,6 +172,8 @@ pub(crate) struct Host {
     pub(crate) settings: Vec<i32>,
     /// All events for which programs have asked inotify.
     pub(crate) watched_events: u32,
+    /// Whether a program other than an observer has asked inotify for the reads, opens or closes of files.
+    pub(crate) watches_accesses: bool,
     /// The instances of inotify of the programs that were killed. [`crate::inotify`] says why they stay open until the next start.
     unwatched: Vec<Rc<Descriptor>>,
     /// What programs have used that a snapshot cannot copy.
@@ -240,6 +243,7 @@ impl Host {
             last_id: ThreadId::FIRST,
             settings: Vec::new(),
             watched_events: 0,
+            watches_accesses: false,
             unwatched: Vec::new(),
             uncopied: None,
             image: None,
@@ -279,6 +283,7 @@ impl Host {
         self.unwatched.clear();
         self.settings.clear();
         self.watched_events = 0;
+        self.watches_accesses = false;
         self.uncopied = None;
         self.image = None;
         self.stall = None;
@@ -385,6 +390,9 @@ impl Host {
         }
         if let Some(disk) = &mut self.disk {
             disk.catch_up(self.now)?;
+        }
+        if self.network.has_activity() {
+            self.scheduler.changes.note(Change::SocketsAndEpoll);
         }
         Ok(self.network.collect(self.now)?)
     }

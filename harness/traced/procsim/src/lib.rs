@@ -41,6 +41,7 @@ mod net;
 mod procfs;
 mod profile;
 mod random;
+mod readiness;
 mod root_inodes;
 mod segments;
 mod simulation;

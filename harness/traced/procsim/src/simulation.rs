@@ -27,6 +27,7 @@ use crate::host::{Host, Shared};
 use crate::inputs::Inputs;
 use crate::net::{LATENCY_MIN, Network, Packet};
 use crate::profile::Profiler;
+use crate::readiness::Change;
 use crate::spin::Detector;
 use crate::sys::Ticker;
 use crate::time::Time;
@@ -348,7 +349,7 @@ impl Simulation {
     /// Tells a host that this process has read from or written to a pipe of its programs.
     pub fn notify(&mut self, host: HostId) -> io::Result<()> {
         let scheduler = &mut self.host_at_present(host).scheduler;
-        scheduler.note_descriptors_changed();
+        scheduler.poll_after(Change::Local);
         scheduler.poll_descriptors()
     }
 
@@ -419,7 +420,7 @@ impl Simulation {
                     host.network.receive(time, from, body)?;
                 }
                 host.network.collect(time)?;
-                host.scheduler.note_descriptors_changed();
+                host.scheduler.poll_after(Change::SocketsAndEpoll);
                 host.scheduler.poll_descriptors()?;
             } else if host.network.next_check() <= time {
                 self.check_connections(id);
@@ -461,7 +462,7 @@ impl Simulation {
             self.network.connects(id, other) && !self.network.is_silent(id, other, endpoint)
         });
         if failures < host.network.failures() {
-            host.scheduler.note_descriptors_changed();
+            host.scheduler.poll_after(Change::Local);
         }
     }
 
@@ -502,10 +503,11 @@ impl Simulation {
         &self.hosts[usize::from(id.0)]
     }
 
-    /// A host that was idle has not followed the time.
+    /// The host, for its owner to change. If it was idle, it has not followed the time.
     fn host_at_present(&mut self, id: HostId) -> &mut Host {
         let host = &mut self.hosts[usize::from(id.0)];
         host.now = host.now.max(self.now);
+        host.scheduler.changes.note(Change::Local);
         host
     }
 

@@ -66,7 +66,10 @@ enum Position {
     /// Before the call in its saved registers.
     BeforeCall,
     /// After that call, or after another one that was made in its place. The program has not seen a result.
-    AfterCall,
+    AfterCall {
+        /// The result in its registers, if nothing but its own call has changed them.
+        own_result: Option<i64>,
+    },
     Elsewhere,
 }
 
@@ -127,6 +130,9 @@ impl Tracee {
     /// From now on it is this thread, which is stopped at the same place.
     pub(crate) const fn replace_with(&mut self, tid: Pid) {
         self.tid = tid;
+        if self.has_made_call() {
+            self.position = Position::AfterCall { own_result: None };
+        }
     }
 
     /// Kills its whole process.
@@ -138,14 +144,14 @@ impl Tracee {
     /// The call for whose result the program waits.
     pub(crate) fn pending_call(&self) -> Option<Call> {
         match self.position {
-            Position::BeforeCall | Position::AfterCall => self.last_call(),
+            Position::BeforeCall | Position::AfterCall { .. } => self.last_call(),
             Position::Elsewhere => None,
         }
     }
 
     /// Whether a call has been made in place of the pending one.
-    pub(crate) fn has_made_call(&self) -> bool {
-        self.position == Position::AfterCall
+    pub(crate) const fn has_made_call(&self) -> bool {
+        matches!(self.position, Position::AfterCall { .. })
     }
 
     pub(crate) fn last_call(&self) -> Option<Call> {
@@ -172,13 +178,16 @@ impl Tracee {
 
     /// Ends the pending call with `result`. The program gets its other registers back unchanged.
     pub(crate) fn set_result(&mut self, result: i64) -> io::Result<()> {
+        let position = std::mem::replace(&mut self.position, Position::Elsewhere);
+        if position == (Position::AfterCall { own_result: Some(result) }) {
+            return Ok(());
+        }
         let mut regs = self.saved.expect("a call is pending");
         regs.rax = result as u64;
-        if self.position == Position::BeforeCall {
+        if position == Position::BeforeCall {
             // The kernel skips the call.
             regs.orig_rax = u64::MAX;
         }
-        self.position = Position::Elsewhere;
         self.set_registers(regs)
     }
 
@@ -189,7 +198,7 @@ impl Tracee {
 
     /// Moves the thread back to the instruction of the pending call, after another one was made in its place.
     pub(crate) fn restart_call(&mut self) -> io::Result<()> {
-        assert_eq!(self.position, Position::AfterCall);
+        assert!(self.has_made_call());
         let regs = self.saved.expect("a call is pending");
         self.position = Position::Elsewhere;
         self.set_registers(before_instruction(regs, Call::of(&regs), call_address(&regs)))
@@ -197,7 +206,7 @@ impl Tracee {
 
     /// Lets the thread run. The kernel makes the pending call, if there is one.
     pub(crate) fn resume(&mut self, signal: i32) -> io::Result<()> {
-        assert_ne!(self.position, Position::AfterCall, "a call that was made has its result");
+        assert!(!self.has_made_call(), "a call that was made has its result");
         self.position = Position::Elsewhere;
         sys::resume(self.tid, Resume::Continue, signal)
     }
@@ -205,15 +214,18 @@ impl Tracee {
     /// Makes `call` in place of the pending one, which stays pending, and returns its result. `call` must not block.
     pub(crate) fn execute(&mut self, call: Call) -> Result<i64, StepError> {
         let regs = self.saved.expect("a call is pending");
-        if self.position == Position::AfterCall {
+        if self.has_made_call() {
             return self.execute_at(SYSCALL_ADDRESS, regs, call);
         }
-        if call != Call::of(&regs) {
+        self.position = Position::AfterCall { own_result: None };
+        let is_own = call == Call::of(&regs);
+        if !is_own {
             self.set_registers(user_regs_struct { orig_rax: call.number, ..call.put(regs) })?;
         }
-        self.position = Position::AfterCall;
         self.run_to_syscall_boundary()?;
-        self.result()
+        let result = self.result()?;
+        self.position = Position::AfterCall { own_result: is_own.then_some(result) };
+        Ok(result)
     }
 
     /// Makes `call` with the `syscall` instruction at `address`. The caller restores the registers.
@@ -223,6 +235,9 @@ impl Tracee {
         regs: user_regs_struct,
         call: Call,
     ) -> Result<i64, StepError> {
+        if self.has_made_call() {
+            self.position = Position::AfterCall { own_result: None };
+        }
         // No signal handler may run in between.
         let mask = sys::swap_signal_mask(self.tid, u64::MAX)?;
         self.set_registers(before_instruction(regs, call, address))?;
@@ -251,7 +266,7 @@ impl Tracee {
         };
         match stop {
             Stop::SyscallBoundary => {
-                self.position = Position::AfterCall;
+                self.position = Position::AfterCall { own_result: None };
                 self.result().map(Some)
             }
             Stop::Exec => {

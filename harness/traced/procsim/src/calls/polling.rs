@@ -1,15 +1,16 @@
 //! `epoll_wait`, `poll` and `select`. The simulation asks the kernel about its own copies of the descriptors, without waiting.
 
+use std::io;
 use std::rc::Rc;
 use std::time::Duration;
 
 use nix::errno::Errno;
-use rustix::event::{PollFd, PollFlags};
+use rustix::event::PollFlags;
 use syscalls::Sysno;
 
 use super::time::Unit;
 use super::{Handled, SUCCESS};
-use crate::descriptor::{Descriptor, poll_now};
+use crate::descriptor::Descriptor;
 use crate::error::StepError;
 use crate::host::{Outcome, Step, Wait};
 use crate::procfs::SignalSet;
@@ -70,15 +71,12 @@ impl Step<'_> {
         let epoll = self.descriptor(call.int(0))?;
         let is_woken_early = self.thread.progress.deadline.is_some_and(|deadline| self.host.now < deadline);
         // That is faster than copying the events and changing the registers.
-        if is_woken_early && !self.thread.may_have_signal && epoll.is_ready(PollFlags::IN)? {
+        if is_woken_early && !self.thread.may_have_signal && self.is_ready(&epoll, PollFlags::IN)? {
             return Ok(Outcome::Pass);
         }
         let capacity = usize::try_from(call.int(2)).unwrap_or(0).min(EPOLL_EVENTS_MAX);
-        let mut events = [0; EPOLL_EVENTS_MAX * EPOLL_EVENT_BYTES];
-        let count = sys::epoll_take(&epoll.file, &mut events[..capacity * EPOLL_EVENT_BYTES])
-            .map_err(|_| Errno::EINVAL)?;
+        let count = self.give_events(&epoll, call.args[1], capacity)?;
         if 0 < count {
-            self.thread.tracee.write(call.args[1], &events[..count * EPOLL_EVENT_BYTES])?;
             return Ok(Outcome::Return(count as i64));
         }
         let is_in_milliseconds = call.kind() != Some(Sysno::epoll_pwait2);
@@ -125,7 +123,7 @@ impl Step<'_> {
                 Err(error) => return Err(error),
             }
         }
-        for (entry, events) in valid.into_iter().zip(ready_events(&descriptors)?) {
+        for (entry, events) in valid.into_iter().zip(self.ready_events(&descriptors)?) {
             entry[6..].copy_from_slice(&events.bits().to_ne_bytes());
             ready += i64::from(!events.is_empty());
         }
@@ -171,7 +169,7 @@ impl Step<'_> {
                 descriptors.push((self.descriptor(*number as i32)?, asked));
             }
             let mut result = vec![0; set.len()];
-            for (number, events) in numbers.into_iter().zip(ready_events(&descriptors[first..])?) {
+            for (number, events) in numbers.into_iter().zip(self.ready_events(&descriptors[first..])?) {
                 if events.intersects(counted) {
                     result[number / 8] |= 1 << (number % 8);
                     ready += 1;
@@ -189,7 +187,7 @@ impl Step<'_> {
         let _ = self.write_time(call.args[4], self.time_until(deadline), unit);
         if ready == 0 && self.host.now < deadline {
             // `poll` always reports a hangup, which `select` counts only for reading. Waiting for it would never block.
-            let events = ready_events(&descriptors)?;
+            let events = self.ready_events(&descriptors)?;
             let descriptors = descriptors.into_iter().zip(events).filter(|(_, events)| events.is_empty());
             let descriptors = descriptors.map(|(descriptor, _)| descriptor).collect();
             return self.wait_with_mask(Wait { deadline, descriptors }, mask);
@@ -198,6 +196,35 @@ impl Step<'_> {
             self.thread.tracee.write(address, &result)?;
         }
         Ok(Outcome::Return(ready))
+    }
+
+    pub(super) fn is_ready(&self, descriptor: &Descriptor, asked: PollFlags) -> io::Result<bool> {
+        self.host.scheduler.changes.is_ready(descriptor, asked)
+    }
+
+    fn ready_events(&self, descriptors: &[(Rc<Descriptor>, PollFlags)]) -> io::Result<Vec<PollFlags>> {
+        let asked = descriptors.iter().map(|(descriptor, asked)| (&**descriptor, *asked));
+        self.host.scheduler.changes.ready_events(asked)
+    }
+
+    /// Moves up to `capacity` events of `epoll` to `address`, and returns their number.
+    fn give_events(&self, epoll: &Descriptor, address: u64, capacity: usize) -> Result<usize, Errno> {
+        if !epoll.is_epoll || capacity == 0 {
+            return Err(Errno::EINVAL);
+        }
+        let changes = self.host.scheduler.changes;
+        if changes.known_events(epoll, PollFlags::IN) == Some(PollFlags::empty()) {
+            return Ok(0);
+        }
+        let mut events = [0; EPOLL_EVENTS_MAX * EPOLL_EVENT_BYTES];
+        let count = sys::epoll_take(&epoll.file, &mut events[..capacity * EPOLL_EVENT_BYTES])
+            .map_err(|_| Errno::EINVAL)?;
+        if count == 0 {
+            changes.remember(epoll, PollFlags::IN, PollFlags::empty());
+        } else {
+            self.thread.tracee.write(address, &events[..count * EPOLL_EVENT_BYTES])?;
+        }
+        Ok(count)
     }
 
     /// Waits unless a signal is pending. `mask` is the address of the signal mask for the time of the wait, or 0.
@@ -220,16 +247,6 @@ impl Step<'_> {
 
 const fn check_mask(address: u64, bytes: u64) -> Result<(), Errno> {
     if address == 0 || bytes == size_of::<SignalSet>() as u64 { Ok(()) } else { Err(Errno::EINVAL) }
-}
-
-fn ready_events(descriptors: &[(Rc<Descriptor>, PollFlags)]) -> Result<Vec<PollFlags>, StepError> {
-    if descriptors.is_empty() {
-        return Ok(Vec::new());
-    }
-    let mut polled: Vec<PollFd<'_>> =
-        descriptors.iter().map(|(descriptor, events)| PollFd::new(&descriptor.file, *events)).collect();
-    poll_now(&mut polled)?;
-    Ok(polled.iter().map(PollFd::revents).collect())
 }
 
 /// A negative number is no timeout.

@@ -14,6 +14,7 @@ use super::Handled;
 use crate::descriptor::{Descriptor, Kind};
 use crate::host::{Host, Outcome, ProcessId, Step, Wait};
 use crate::procfs::{SignalSet, Status};
+use crate::readiness::Change;
 use crate::sys::SignalInfo;
 use crate::tracee::Call;
 
@@ -39,7 +40,7 @@ impl Host {
                 _ => {}
             }
         }
-        self.scheduler.note_descriptors_changed();
+        self.scheduler.poll_after(Change::Local);
         Ok(())
     }
 }

@@ -91,7 +91,7 @@ impl Step<'_> {
         // A read of no bytes returns at once, and so does one from the wrong end of a pipe.
         let is_empty = call.kind() == Some(Sysno::read) && call.args[2] == 0;
         let is_write_only = descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE == OFlags::WRONLY;
-        if !is_empty && !is_write_only && !descriptor.is_ready(PollFlags::IN)? {
+        if !is_empty && !is_write_only && !self.is_ready(&descriptor, PollFlags::IN)? {
             return self.wait_for_descriptor(descriptor, PollFlags::IN);
         }
         if waits_for_all
@@ -191,7 +191,7 @@ impl Step<'_> {
         let buffers = self.buffers(call)?;
         if is_changed || WRITE_BYTES_SAFE < total_length(&buffers) {
             self.write_in_parts(call, descriptor, &buffers)
-        } else if descriptor.is_ready(PollFlags::OUT)?
+        } else if self.is_ready(&descriptor, PollFlags::OUT)?
             || descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE == OFlags::RDONLY
         {
             Ok(Outcome::Pass)

@@ -82,6 +82,8 @@ impl Step<'_> {
                 .add_call(&entry, tid, |describer| describer.buffered(&self.thread.tracee, record))?;
             self.host.spend_call();
             self.host.scheduler.note_buffered_call();
+            let change = self.change_by(record.call);
+            self.host.scheduler.poll_after(change);
             match record.call.kind() {
                 Some(Sysno::epoll_pwait | Sysno::epoll_wait | Sysno::poll | Sysno::sched_yield) => continue,
                 Some(Sysno::futex) => {

@@ -13,6 +13,7 @@ use crate::cpu_time;
 use crate::descriptor::Kind;
 use crate::inotify::remove_watches;
 use crate::launch::reap;
+use crate::readiness::Change;
 
 /// What is ending.
 #[derive(Debug, Clone, Copy)]
@@ -95,7 +96,7 @@ impl Host {
             self.scheduler.end_vfork(parent);
         }
         self.wake_robust_futexes();
-        self.scheduler.note_descriptors_changed();
+        self.scheduler.poll_after(Change::Local);
         self.network.note_activity();
         self.note_child_exit(process.parent);
         self.orphan_children_of(id);

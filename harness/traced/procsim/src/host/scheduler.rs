@@ -11,8 +11,8 @@
 //! another handler calls [`Scheduler::wake`], as for a futex or a signal. Its handler then runs again, and may park it again, so a spurious
 //! wakeup is harmless. If no thread is runnable, the host's time jumps to the next deadline or packet.
 //!
-//! Readiness is the kernel's own: the descriptors of all parked threads are polled together without a timeout. That is the most expensive
-//! part of a choice, so it happens only after a call that may have changed a descriptor.
+//! Readiness is the kernel's own: the descriptors of parked threads are polled together without a timeout. That is the most expensive part
+//! of a choice, so `readiness` leaves out those that cannot have changed.
 //!
 //! # The choice
 //!
@@ -38,12 +38,13 @@ use std::time::Duration;
 
 use rand::{Rng, RngExt};
 use rand_chacha::ChaCha8Rng;
-use rustix::event::{PollFd, PollFlags};
+use rustix::event::PollFlags;
 
 use super::{Preemption, ThreadId};
 use crate::buffered::CALLS_MAX;
 use crate::code::stalls::Site;
-use crate::descriptor::{Descriptor, poll_now};
+use crate::descriptor::Descriptor;
+use crate::readiness::{Change, Changes};
 use crate::time::Time;
 
 /// The seed chooses one of each for a host.
@@ -111,6 +112,7 @@ pub(crate) struct Scheduler {
     polled: Vec<(ThreadId, Rc<Descriptor>, PollFlags)>,
     /// Whether a descriptor may have become ready since the last poll.
     needs_poll: bool,
+    pub(crate) changes: Changes,
     /// That of the current step, for the log of calls.
     pub(super) stall: Option<Stall>,
 }
@@ -149,6 +151,7 @@ impl Scheduler {
             deadlines: BTreeSet::new(),
             polled: Vec::new(),
             needs_poll: false,
+            changes: Changes::default(),
             stall: None,
         }
     }
@@ -324,8 +327,9 @@ impl Scheduler {
         }
     }
 
-    pub(crate) const fn note_descriptors_changed(&mut self) {
+    pub(crate) fn poll_after(&mut self, change: Change) {
         self.needs_poll = true;
+        self.changes.note(change);
     }
 
     /// Wakes the threads whose descriptors are ready.
@@ -333,15 +337,9 @@ impl Scheduler {
         if !std::mem::take(&mut self.needs_poll) || self.polled.is_empty() {
             return Ok(());
         }
-        let mut descriptors: Vec<PollFd<'_>> = self
-            .polled
-            .iter()
-            .map(|(_, descriptor, events)| PollFd::new(&descriptor.file, *events))
-            .collect();
-        if poll_now(&mut descriptors)? == 0 {
-            return Ok(());
-        }
-        let ready = descriptors.iter().zip(&self.polled).filter(|(polled, _)| !polled.revents().is_empty());
+        let polled = self.polled.iter().map(|(_, descriptor, asked)| (&**descriptor, *asked));
+        let events = self.changes.ready_events(polled)?;
+        let ready = events.iter().zip(&self.polled).filter(|(events, _)| !events.is_empty());
         let threads: Vec<ThreadId> = ready.map(|(_, (thread, ..))| *thread).collect();
         for thread in threads {
             self.wake(thread);
@@ -369,7 +367,12 @@ impl Scheduler {
         let Some(parked) = self.parked.remove(&thread) else { return false };
         if let Parked::Until(deadline) = parked {
             self.deadlines.remove(&(deadline, thread));
-            self.polled.retain(|(other, ..)| *other != thread);
+            for (_, descriptor, _) in self.polled.extract_if(.., |(other, ..)| *other == thread) {
+                // The program has closed it meanwhile, so its other end learns of that only now.
+                if Rc::strong_count(&descriptor) == 1 {
+                    self.changes.note(Change::Local);
+                }
+            }
         }
         true
     }

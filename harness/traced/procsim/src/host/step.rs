@@ -18,6 +18,7 @@ use crate::code::AfterTrap;
 use crate::error::StepError;
 use crate::launch::Role;
 use crate::procfs::Status;
+use crate::readiness::Change;
 use crate::spin::{Halt, Spin};
 use crate::time::{Time, nanos};
 use crate::trace::Entry;
@@ -116,6 +117,7 @@ impl Step<'_> {
         self.thread.progress = Progress::default();
         self.host.futexes.remove(self.thread.id);
         if must_yield {
+            self.host.scheduler.changes.note(Change::Local);
             return Ok(None);
         }
         if call.kind() == Some(Sysno::exit_group) {
@@ -137,8 +139,11 @@ impl Step<'_> {
 
     /// The clock that the thread reads.
     pub(crate) fn own_clock(&self) -> Clock {
-        let is_observer = self.thread.process == ProcessId::FIRST && self.host.first_role == Role::Observer;
-        if is_observer { Clock::CORRECT } else { self.host.clock }
+        if self.is_observer() { Clock::CORRECT } else { self.host.clock }
+    }
+
+    pub(crate) fn is_observer(&self) -> bool {
+        self.thread.process == ProcessId::FIRST && self.host.first_role == Role::Observer
     }
 
     /// Resumes the thread until it makes a system call, must wait, or ends.
@@ -156,7 +161,7 @@ impl Step<'_> {
             };
             self.publish(self.host.scheduler.calls_without_choice());
             let halt = self.resume_past_breakpoints(signal)?;
-            self.account()?;
+            self.account(call)?;
             next = halt.map_or(Ok(Next::EndStep), |halt| self.react_to_halt(halt, call))?;
         }
         Ok(None)
@@ -184,7 +189,7 @@ impl Step<'_> {
     fn continue_spin(&mut self, spin: Spin) -> Result<Option<Exit>, StepError> {
         self.publish(0);
         let halt = spin.next_round(&self.thread.tracee)?;
-        self.account()?;
+        self.account(None)?;
         let next = halt.map_or(Ok(Next::Resume(0)), |halt| self.react_to_halt(halt, None))?;
         self.run_from(next, None)
     }
@@ -356,13 +361,14 @@ impl Step<'_> {
         self.allow_buffered_calls(buffered_calls);
     }
 
-    /// Accounts for what it has done without a stop.
-    fn account(&mut self) -> Result<(), StepError> {
+    /// Accounts for what it has done without a stop. `call` is the one with which the step began.
+    fn account(&mut self, call: Option<Call>) -> Result<(), StepError> {
         let advance = self.host.vdso.advance();
         if !advance.is_zero() {
             self.host.spend(self.own_clock().actual(advance));
         }
-        self.host.scheduler.note_descriptors_changed();
+        let change = call.map_or(Change::Local, |call| self.change_by(call));
+        self.host.scheduler.poll_after(change);
         self.account_buffered_calls()
     }
 }

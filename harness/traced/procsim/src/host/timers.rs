@@ -10,6 +10,7 @@ use super::{Host, ProcessId, ThreadId};
 use crate::clock::{ClockKind, Deadline, Readings};
 use crate::descriptor::{Descriptor, Kind};
 use crate::procfs::Status;
+use crate::readiness::Change;
 use crate::sys::{self, SignalInfo};
 use crate::time::{Time, nanos};
 
@@ -234,7 +235,7 @@ impl Host {
                         };
                         let count = counter.take_expirations()?.saturating_add(expirations);
                         rustix::io::write(writer, &count.to_ne_bytes())?;
-                        self.scheduler.note_descriptors_changed();
+                        self.scheduler.poll_after(Change::Local);
                     }
                     None => self.timers.remove(id),
                 },

@@ -1,6 +1,6 @@
 //! A TCP or UDP socket, as the simulation knows it.
 
-use std::cell::{Ref, RefCell, RefMut};
+use std::cell::{Cell, Ref, RefCell, RefMut};
 use std::collections::VecDeque;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -69,6 +69,8 @@ pub(super) struct Socket {
     pub(super) options: Options,
     /// Whether the last step has called `shutdown`.
     pub(super) is_shutting_down: bool,
+    /// How often the stack may have made the program's end ready. Every mutable access counts.
+    changes: Cell<u64>,
 }
 
 /// What a program knows of its attempt to connect.
@@ -125,6 +127,7 @@ impl SocketRef {
             has_queued_error: false,
             options,
             is_shutting_down: false,
+            changes: Cell::new(0),
         })))
     }
 
@@ -133,7 +136,13 @@ impl SocketRef {
     }
 
     pub(super) fn get_mut(&self) -> RefMut<'_, Socket> {
-        self.0.borrow_mut()
+        let socket = self.0.borrow_mut();
+        socket.changes.update(|changes| changes + 1);
+        socket
+    }
+
+    pub(crate) fn changes(&self) -> u64 {
+        self.get().changes.get()
     }
 
     pub(super) fn is(&self, other: &Self) -> bool {
@@ -319,6 +328,7 @@ impl Socket {
 
     /// Makes the program's end readable, with a byte that the program never gets.
     pub(super) fn signal_readiness(&self) {
+        self.changes.update(|changes| changes + 1);
         if let Some(attachment) = &self.attachment {
             // If that fails, the end is readable already, or closed.
             let _ = send(&attachment.our_end, &[0], SendFlags::NOSIGNAL);

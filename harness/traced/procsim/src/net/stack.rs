@@ -223,6 +223,11 @@ impl Stack {
         self.ports = Ports::new();
     }
 
+    /// Whether [`Self::collect`] has anything to look at.
+    pub(crate) const fn has_activity(&self) -> bool {
+        self.has_activity
+    }
+
     /// Looks at what programs have done to their ends.
     pub(crate) fn collect(&mut self, now: Time) -> io::Result<()> {
         self.now = now;
