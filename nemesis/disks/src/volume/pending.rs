@@ -89,11 +89,9 @@ impl Volume {
     /// Makes the changes that `concerns` selects durable, with all that they depend on.
     pub(super) fn settle(&mut self, concerns: impl Fn(&Change) -> bool) {
         let mut is_due: Vec<bool> = self.pending.iter().map(|change| concerns(change)).collect();
-        if !is_due.contains(&true) {
-            return;
-        }
+        let Some(last_due) = is_due.iter().rposition(|is_due| *is_due) else { return };
         // From newest to oldest, because a change depends only on earlier ones.
-        for (index, required) in self.dependencies().into_iter().enumerate().rev() {
+        for (index, required) in self.dependencies(&self.pending[..=last_due]).into_iter().enumerate().rev() {
             if is_due[index] {
                 required.into_iter().for_each(|required| is_due[required] = true);
             }
@@ -142,7 +140,7 @@ impl Volume {
     pub(super) fn name_operations(&self) -> Vec<Operation> {
         let mut operations = Vec::new();
         let mut indices: Vec<Option<usize>> = Vec::new();
-        for (change, required) in self.pending.iter().zip(self.dependencies()) {
+        for (change, required) in self.pending.iter().zip(self.dependencies(&self.pending)) {
             let Some(path) = &change.path else {
                 indices.push(None);
                 continue;
@@ -171,20 +169,20 @@ impl Volume {
         }
     }
 
-    /// For each pending change, the indices of the earlier ones that must be durable before it. These are:
+    /// For each of the `oldest` pending changes, the indices of the earlier ones that must be durable before it. These are:
     ///
     /// * the last change of each of its entries;
     /// * the last change of a name of each of its files, so that a file never loses its old name before it has a new one;
     /// * the same for its directories, if they are new;
     /// * if it removes a directory, the changes that emptied it;
     /// * if it moves a directory, the last move of any directory, so that none becomes its own ancestor.
-    fn dependencies(&self) -> Vec<BTreeSet<usize>> {
+    fn dependencies(&self, oldest: &[Arc<Change>]) -> Vec<BTreeSet<usize>> {
         let mut last_of_entry: BTreeMap<FileId, BTreeMap<&OsStr, usize>> = BTreeMap::new();
         let mut last_of_file: BTreeMap<FileId, usize> = BTreeMap::new();
         let mut last_directory_move = None;
         let mut created = BTreeSet::new();
         let mut dependencies = Vec::new();
-        for (index, change) in self.pending.iter().enumerate() {
+        for (index, change) in oldest.iter().enumerate() {
             let mut required = BTreeSet::new();
             for slot in &change.slots {
                 required.extend(last_of_entry.entry(slot.directory).or_default().insert(&slot.name, index));

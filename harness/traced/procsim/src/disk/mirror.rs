@@ -332,7 +332,7 @@ impl Mirror {
         if self.volume.length(id).is_ok_and(|length| length != stat.st_size as u64) {
             self.volume.set_length(id, stat.st_size as u64, self.file_time(now))?;
         }
-        let permissions = attributes(stat.st_mode, self.file_time(now)).permissions;
+        let permissions = permissions(stat.st_mode);
         if self.volume.attributes(id)?.permissions != permissions {
             self.volume.attributes_to_change(id)?.permissions = permissions;
         }
@@ -411,7 +411,11 @@ impl Mirror {
 }
 
 fn attributes(mode: u32, created: SystemTime) -> Attributes {
-    Attributes::new((mode & 0o777) as u16, Owner::of_this_process(), created)
+    Attributes::new(permissions(mode), Owner::of_this_process(), created)
+}
+
+const fn permissions(mode: u32) -> u16 {
+    (mode & 0o777) as u16
 }
 
 /// Those of the `user` namespace.
