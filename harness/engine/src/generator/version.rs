@@ -41,8 +41,11 @@ impl GeneratorVersion {
     /// Simulated Go programs see two CPUs only in runs with stalls. A branch can branch again.
     pub const LINUX_LOSSES: Self = Self(8);
 
+    /// Simulated programs look for their files, set common socket options and write to blocking sockets without a stop.
+    pub const FEWER_STOPS: Self = Self(9);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::LINUX_LOSSES;
+    pub const CURRENT: Self = Self::FEWER_STOPS;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {

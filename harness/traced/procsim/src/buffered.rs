@@ -7,7 +7,10 @@
 //! The handlers in `calls` stay the only place that knows what a call means. A descriptor is buffered only after a handler has passed a
 //! call on it to the kernel unchanged, and only while nothing happens that could change that decision. The wakeup of a
 //! futex is only recorded, and its handler runs at the next stop.
+//!
+//! Which calls stop decides where threads are switched. So a recorded run needs the [`Buffering`] that it had.
 
+pub(crate) mod extended;
 pub(crate) mod trampoline;
 
 use std::ops::RangeInclusive;
@@ -36,7 +39,7 @@ pub(crate) const SAVED_NUMBER: usize = CALLS_ALLOWED + 1;
 pub(crate) const SAVED_TIMEOUT: usize = SAVED_NUMBER + 1;
 /// Not 0 if the process has ever had a child.
 pub(crate) const HAS_HAD_CHILDREN: usize = SAVED_TIMEOUT + 1;
-/// One byte for each descriptor, with a bit for each [`Direction`].
+/// One byte for each descriptor, with a bit for each [`Operation`].
 pub(crate) const DESCRIPTORS: usize = HAS_HAD_CHILDREN + 1;
 pub(crate) const RECORDS: usize = DESCRIPTORS + DESCRIPTORS_MAX / 8;
 
@@ -53,6 +56,18 @@ pub(crate) const WAITERS_MAX: usize = PAGE_BYTES / 8 - WAITERS;
 
 pub(crate) const FUTEX_WAKE_PRIVATE: i32 = libc::FUTEX_WAKE | libc::FUTEX_PRIVATE_FLAG;
 
+/// A blocking write to a TCP socket is buffered up to this size. All writes between two stops then fit in the socket's buffer.
+pub(crate) const SHORT_WRITE_BYTES_MAX: u64 = 1024;
+
+/// Which calls are made without a stop.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Buffering {
+    /// Polls, wakeups, and the reads and writes of descriptors that do not block.
+    Basic,
+    /// Also short writes to blocking sockets, common socket options, and the calls with which programs look for their files.
+    Extended,
+}
+
 /// A thread that waits for the private futex at an address.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Waiter {
@@ -61,18 +76,23 @@ pub(crate) enum Waiter {
     Urgent(u64),
 }
 
+/// What a thread may do with a descriptor without a stop.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Direction {
+pub(crate) enum Operation {
     Read = 1,
     Write = 2,
     /// Only for a file whose end nobody can wait for.
     Close = 4,
+    /// Only for a TCP socket whose peer has room for much more.
+    ShortWrite = 8,
+    /// `SO_ERROR`, and the options that programs set on each new connection. Only for a TCP socket that is connected.
+    Options = 16,
 }
 
 /// The descriptors of one process whose reads or writes are buffered.
 #[derive(Debug)]
 pub(crate) struct Descriptors {
-    directions: Box<[u8; DESCRIPTORS_MAX]>,
+    operations: Box<[u8; DESCRIPTORS_MAX]>,
     /// They hold only for this version.
     version: DescriptorsVersion,
     is_published: bool,
@@ -84,6 +104,8 @@ pub(crate) struct Record {
     pub(crate) call: Call,
     pub(crate) result: i64,
     pub(crate) instruction_pointer: u64,
+    /// Its position among the records of a stop.
+    pub(crate) index: usize,
 }
 
 /// The simulation's side of the buffer of one host.
@@ -96,32 +118,39 @@ pub(crate) struct Buffer {
 
 impl Descriptors {
     pub(crate) fn new() -> Self {
-        Self { directions: Box::new([0; _]), version: DescriptorsVersion::default(), is_published: false }
+        Self { operations: Box::new([0; _]), version: DescriptorsVersion::default(), is_published: false }
     }
 
-    pub(crate) fn add(&mut self, number: i32, direction: Direction, version: DescriptorsVersion) {
+    pub(crate) fn add(&mut self, number: i32, operation: Operation, version: DescriptorsVersion) {
         self.keep_only(version);
-        if let Some(directions) = self.directions.get_mut(number as usize)
-            && *directions & direction as u8 == 0
+        if let Some(operations) = self.operations.get_mut(number as usize)
+            && *operations & operation as u8 == 0
         {
-            *directions |= direction as u8;
+            *operations |= operation as u8;
             self.is_published = false;
         }
     }
 
-    pub(crate) fn has(&self, number: i32, direction: Direction) -> bool {
-        self.directions.get(number as usize).is_some_and(|directions| directions & direction as u8 != 0)
+    pub(crate) fn has(&self, number: i32, operation: Operation) -> bool {
+        self.operations.get(number as usize).is_some_and(|operations| operations & operation as u8 != 0)
     }
 
     pub(crate) fn remove(&mut self, numbers: RangeInclusive<i32>) {
         for number in *numbers.start().max(&0)..=*numbers.end().min(&(DESCRIPTORS_MAX as i32 - 1)) {
-            self.is_published &= std::mem::take(&mut self.directions[number as usize]) == 0;
+            self.is_published &= std::mem::take(&mut self.operations[number as usize]) == 0;
+        }
+    }
+
+    pub(crate) fn revoke(&mut self, number: i32, operation: Operation) {
+        if self.has(number, operation) {
+            self.operations[number as usize] &= !(operation as u8);
+            self.is_published = false;
         }
     }
 
     fn keep_only(&mut self, version: DescriptorsVersion) {
         if self.version != version {
-            self.directions.fill(0);
+            self.operations.fill(0);
             self.version = version;
             self.is_published = false;
         }
@@ -139,7 +168,7 @@ impl Buffer {
     ) {
         descriptors.keep_only(version);
         if self.process != Some(process) || !descriptors.is_published {
-            for (word, bytes) in page[DESCRIPTORS..].iter().zip(descriptors.directions.as_chunks().0) {
+            for (word, bytes) in page[DESCRIPTORS..].iter().zip(descriptors.operations.as_chunks().0) {
                 word.store(u64::from_ne_bytes(*bytes), Relaxed);
             }
             self.process = Some(process);
@@ -158,14 +187,18 @@ impl Buffer {
             return Err(StepError::Obstacle(Obstacle::Overwrite));
         }
         let records = page[RECORDS..].as_chunks::<RECORD_WORDS>().0.iter().take(CALLS_MAX.min(made as usize));
-        Ok(records.map(|words| Record::of(words.each_ref().map(|word| word.load(Relaxed)))).collect())
+        let words = records.map(|words| words.each_ref().map(|word| word.load(Relaxed)));
+        Ok(words.enumerate().map(|(index, words)| Record::of(index, words)).collect())
     }
 }
 
 impl Record {
-    const fn of([number, first, second, third, result, instruction_pointer]: [u64; RECORD_WORDS]) -> Self {
+    const fn of(
+        index: usize,
+        [number, first, second, third, result, instruction_pointer]: [u64; RECORD_WORDS],
+    ) -> Self {
         let call = Call { number, args: [first, second, third, 0, 0, 0] };
-        Self { call, result: result as i64, instruction_pointer }
+        Self { call, result: result as i64, instruction_pointer, index }
     }
 }
 
@@ -178,8 +211,8 @@ pub(crate) fn publish_waiters(page: &[AtomicU64], waiters: impl DoubleEndedItera
             Waiter::Ordinary(address) => address,
             Waiter::Urgent(address) => address | 1,
         };
-        if let Some(word) = page.get(WAITERS + count) {
-            word.store(entry, Relaxed);
+        if count < WAITERS_MAX {
+            page[WAITERS + count].store(entry, Relaxed);
         }
         count += 1;
     }

@@ -4,6 +4,7 @@
 //! is woken. A call that is not listed here or in the seccomp filter ends the simulation, because it might block or differ between runs.
 
 mod ancillary;
+mod buffered_sockets;
 mod changes;
 mod children;
 mod datagrams;
@@ -12,7 +13,7 @@ mod directories;
 mod files;
 mod futex;
 mod locks;
-mod machine;
+pub(crate) mod machine;
 mod open;
 mod polling;
 mod root;
@@ -253,7 +254,7 @@ impl Step<'_> {
     }
 
     /// The simulation's copy of one of the thread's descriptors.
-    fn descriptor(&mut self, number: i32) -> Result<Rc<Descriptor>, StepError> {
+    pub(crate) fn descriptor(&mut self, number: i32) -> Result<Rc<Descriptor>, StepError> {
         if let Some(known) = self.process().descriptors.get(&number) {
             return Ok(Rc::clone(known));
         }

@@ -67,7 +67,7 @@ pub(crate) struct FlagsVersion(u64);
 /// Changes whenever a descriptor of a host may need the simulation's attention again: it may block, or has an error to report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct DescriptorsVersion {
-    pub(crate) flags: FlagsVersion,
+    pub(crate) revocations: u64,
     pub(crate) connection_failures: u64,
 }
 

@@ -49,7 +49,7 @@ const UNTRAPPED: &[Sysno] = &[
 const UNTRAPPED_FCNTL: [i32; 3] = [libc::F_GETFD, libc::F_SETFD, libc::F_GETFL];
 
 /// The calls that a trampoline makes, each with the argument that has its mark.
-const BUFFERED: [(Sysno, u32); 11] = [
+const BUFFERED: [(Sysno, u32); 17] = [
     (Sysno::read, 0),
     (Sysno::write, 0),
     (Sysno::epoll_pwait, 3),
@@ -61,6 +61,12 @@ const BUFFERED: [(Sysno, u32); 11] = [
     (Sysno::writev, 0),
     (Sysno::pread64, 0),
     (Sysno::close, 0),
+    (Sysno::getsockopt, 0),
+    (Sysno::newfstatat, 5),
+    (Sysno::openat, 5),
+    (Sysno::statx, 5),
+    (Sysno::mprotect, 5),
+    (Sysno::sysinfo, 5),
 ];
 
 /// The requests of `ioctl` that do the same.

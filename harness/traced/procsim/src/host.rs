@@ -23,7 +23,8 @@ use clocks::Shift;
 use disks::{FileOp, Filter};
 use rand_chacha::ChaCha8Rng;
 
-use crate::buffered::Buffer;
+use crate::buffered::extended::MachineDevices;
+use crate::buffered::{Buffer, Buffering};
 use crate::calls::FutexQueue;
 use crate::clock::{Clock, Readings};
 use crate::code::coverage::Coverage;
@@ -128,6 +129,7 @@ pub(crate) struct Shared {
     pub(crate) has_complete_procfs: bool,
     /// By how much reads of the clock are slower once a thread has made many without a stop.
     pub(crate) late_read_delay_ns: u64,
+    pub(crate) buffering: Buffering,
 }
 
 pub(crate) struct Host {
@@ -183,6 +185,9 @@ pub(crate) struct Host {
     /// The highest inode number that programs have used, by device.
     last_inodes: BTreeMap<u64, u64>,
     buffer: Buffer,
+    /// How often all its descriptors have had to stop again.
+    revocations: u64,
+    pub(crate) machine_devices: MachineDevices,
     pub(crate) first_role: Role,
     boot: Option<Boot>,
     steps_since_idle: u64,
@@ -249,6 +254,8 @@ impl Host {
             image: None,
             last_inodes: BTreeMap::new(),
             buffer: Buffer::default(),
+            revocations: 0,
+            machine_devices: MachineDevices::default(),
             first_role: Role::Ordinary,
             boot: None,
             steps_since_idle: 0,
@@ -307,7 +314,7 @@ impl Host {
         if self.clock.time_of_day(self.now) != before {
             self.timers.note_clock_step();
             // The next read of a timerfd may have to fail.
-            self.flags_version.advance();
+            self.end_buffering();
         }
         self.timers.check_all_at(self.now);
         for thread in self.threads.values().filter(|thread| thread.progress.clock_deadline.is_some()) {
@@ -399,7 +406,7 @@ impl Host {
 
     pub(crate) const fn descriptors_version(&self) -> DescriptorsVersion {
         DescriptorsVersion {
-            flags: self.flags_version,
+            revocations: self.revocations,
             connection_failures: self.network.broken_connections(),
         }
     }

@@ -56,6 +56,7 @@ mod tracee;
 mod vdso;
 
 pub use crate::calls::signals::Recipients;
+pub use buffered::Buffering;
 pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
 pub use code::files::Binaries;
 pub use code::stalls::{Site, StallId, StalledThread};

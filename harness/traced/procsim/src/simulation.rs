@@ -34,8 +34,8 @@ use crate::time::Time;
 use crate::trace::Trace;
 use crate::tracee::WATCHDOG_PERIOD;
 use crate::{
-    CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, LinkProbe, Obstacle, Profile, Program,
-    Summary, Traffic,
+    Buffering, CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, LinkProbe, Obstacle,
+    Profile, Program, Summary, Traffic,
 };
 
 pub use fork::{Forked, Surroundings};
@@ -111,6 +111,7 @@ impl Simulation {
                 loads_jvm_agent: false,
                 has_complete_procfs: false,
                 late_read_delay_ns: 0,
+                buffering: Buffering::Extended,
             },
             watched_senders: BTreeSet::new(),
             watched_callers: BTreeSet::new(),
@@ -295,7 +296,7 @@ impl Simulation {
     pub fn set_disk_failures(&mut self, host: HostId, failures: Vec<Failure>) -> io::Result<Evidence> {
         let now = self.now;
         // Reads may have to be corrupted.
-        self.host_at_present(host).flags_version.advance();
+        self.host_at_present(host).end_buffering();
         self.disk(host)?.set_failures(failures, now)
     }
 

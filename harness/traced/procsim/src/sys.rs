@@ -213,9 +213,9 @@ pub(crate) fn configure_loopback(socket: impl AsFd, address: Ipv4Addr) -> io::Re
     request(libc::SIOCSIFADDR as _, b"lo:1", &[family_and_port, address.octets()].concat())
 }
 
-/// One page of a file, shared with the programs that map it. They may write to it at any time.
+/// A part of a file, shared with the programs that map it. They may write to it at any time.
 #[derive(Debug)]
-pub(crate) struct SharedPage(NonNull<[AtomicU64; vdso::PAGE_BYTES / 8]>);
+pub(crate) struct SharedPage(NonNull<[AtomicU64; vdso::SHARED_BYTES / 8]>);
 
 impl SharedPage {
     /// `file` must be sealed against shrinking.
@@ -225,7 +225,7 @@ impl SharedPage {
         let address = unsafe {
             libc::mmap(
                 ptr::null_mut(),
-                vdso::PAGE_BYTES,
+                vdso::SHARED_BYTES,
                 protection,
                 libc::MAP_SHARED,
                 file.as_raw_fd(),
@@ -247,7 +247,7 @@ impl SharedPage {
 impl Drop for SharedPage {
     fn drop(&mut self) {
         // SAFETY: no reference to the page outlives `self`.
-        unsafe { libc::munmap(self.0.as_ptr().cast(), vdso::PAGE_BYTES) };
+        unsafe { libc::munmap(self.0.as_ptr().cast(), vdso::SHARED_BYTES) };
     }
 }
 

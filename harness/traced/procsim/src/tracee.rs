@@ -1,6 +1,8 @@
 //! One thread under ptrace: its stops, its registers, its memory, and system calls that are made in its name.
 
+use std::fs::File;
 use std::io::{self, IoSlice, IoSliceMut};
+use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -27,6 +29,9 @@ pub(crate) const SYSCALL_INSTRUCTION: [u8; 2] = [0x0f, 0x05];
 
 /// ptrace reads and writes memory in units of this size.
 const WORD_BYTES: u64 = 8;
+
+/// More code is written faster through `/proc`.
+const POKED_BYTES_MAX: usize = 64;
 
 /// The stop signal of a system call, with `PTRACE_O_TRACESYSGOOD`.
 const SYSCALL_STOP: i32 = libc::SIGTRAP | 0x80;
@@ -435,6 +440,13 @@ impl Tracee {
     /// Replaces code, which is read-only.
     pub(crate) fn write_code(&self, address: u64, code: &[u8]) -> io::Result<()> {
         let end = address + code.len() as u64;
+        // A kernel may refuse to write to code through `/proc`.
+        let write_at_once = || {
+            File::options().write(true).open(format!("/proc/{}/mem", self.tid))?.write_all_at(code, address)
+        };
+        if POKED_BYTES_MAX < code.len() && write_at_once().is_ok() {
+            return Ok(());
+        }
         for start in (address - address % WORD_BYTES..end).step_by(WORD_BYTES as usize) {
             let is_replaced = address <= start && start + WORD_BYTES <= end;
             let before = if is_replaced { 0 } else { ptrace::read(self.tid, start as ptrace::AddressType)? };

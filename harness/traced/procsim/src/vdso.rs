@@ -24,7 +24,10 @@ use crate::tracee::SYSCALL_INSTRUCTION;
 
 pub(crate) const PAGE_BYTES: usize = 4096;
 
-/// Where programs map the image. The shared page follows it, in memory and in the file.
+/// The memory that programs share with the simulation. Only its first page is used by every step.
+pub(crate) const SHARED_BYTES: usize = 3 * PAGE_BYTES;
+
+/// Where programs map the image. The shared pages follow it, in memory and in the file.
 pub(crate) const IMAGE_ADDRESS: u64 = 0x6f00_0000_0000;
 pub(crate) const PAGE_ADDRESS: u64 = IMAGE_ADDRESS + PAGE_BYTES as u64;
 
@@ -85,7 +88,7 @@ impl Vdso {
     pub(crate) fn new() -> io::Result<Self> {
         let mut file = File::from(memfd_create("vdso", MemfdFlags::CLOEXEC | MemfdFlags::ALLOW_SEALING)?);
         file.write_all(&image())?;
-        file.set_len(2 * PAGE_BYTES as u64)?;
+        file.set_len((PAGE_BYTES + SHARED_BYTES) as u64)?;
         fcntl_add_seals(&file, SealFlags::SHRINK | SealFlags::GROW | SealFlags::SEAL)?;
         let file = OwnedFd::from(file);
         Ok(Self { page: SharedPage::map(&file, PAGE_BYTES)?, file, published_ns: 0 })

@@ -20,6 +20,7 @@ use nemesis::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};
+use procsim::Buffering;
 use record::aggregate::time_use::Activity;
 use record::store::RunDirectory;
 use record::store::files::optional;
@@ -124,6 +125,9 @@ impl Simulator {
         if GeneratorVersion::AWAITS_OUTCOMES <= test.generator {
             world.simulation().complete_procfs();
             world.simulation().slow_down_timing_loops();
+        }
+        if test.generator < GeneratorVersion::FEWER_STOPS {
+            world.simulation().set_buffering(Buffering::Basic);
         }
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));

@@ -22,7 +22,7 @@ impl Step<'_> {
 
     /// What the thread may have changed with `call`, and with the untrapped calls that follow it.
     #[cfg_attr(not(test), expect(clippy::enum_glob_use, reason = "it names dozens of calls"))]
-    pub(crate) fn change_by(&mut self, call: Call) -> Change {
+    pub(crate) fn change_by(&self, call: Call) -> Change {
         use Sysno::*;
         if self.host.watches_accesses {
             return Change::Local;
@@ -35,18 +35,18 @@ impl Step<'_> {
                 | getpeername,
             ) => true,
             Some(read | readv | pread64 | recvfrom | recvmsg) => {
-                matches!(self.known_kind(call), Some(Kind::Internet(_) | Kind::File))
+                self.is_internet_socket(call.int(0)) || self.is_plain_file(call.int(0))
             }
             Some(write | writev | sendto | sendmsg | getsockopt | setsockopt) => {
-                matches!(self.known_kind(call), Some(Kind::Internet(_)))
+                self.is_internet_socket(call.int(0))
             }
             _ => false,
         };
         if is_harmless { Change::SocketsAndEpoll } else { Change::Local }
     }
 
-    /// The kind of the descriptor in the first argument of `call`, if the simulation has a copy of it.
-    fn known_kind(&mut self, call: Call) -> Option<&Kind> {
-        Some(&self.process().descriptors.get(&call.int(0))?.kind)
+    fn is_internet_socket(&self, number: i32) -> bool {
+        let known = self.host.processes[&self.thread.process].descriptors.get(&number);
+        known.is_some_and(|descriptor| matches!(descriptor.kind, Kind::Internet(_)))
     }
 }

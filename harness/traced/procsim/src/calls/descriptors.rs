@@ -7,6 +7,7 @@ use rustix::event::PollFlags;
 use syscalls::Sysno;
 
 use super::Handled;
+use crate::buffered::Operation;
 use crate::descriptor::Kind;
 use crate::error::StepError;
 use crate::host::{Host, Outcome, Step, Thread, ThreadId};
@@ -65,7 +66,7 @@ impl Step<'_> {
             libc::F_SETLKW => self.wait_for_record_lock(call),
             libc::F_OFD_SETLKW => self.retry(call.with(1, libc::F_OFD_SETLK as u64), Time::NEVER),
             libc::F_SETFL => {
-                self.host.flags_version.advance();
+                self.note_new_flags(call.int(0))?;
                 if call.int(2) & libc::O_ASYNC == 0 {
                     return Ok(Outcome::Pass);
                 }
@@ -106,6 +107,15 @@ impl Step<'_> {
         handled
     }
 
+    /// The thread is about to wait. If another thread closes its descriptor, that must stop, so that the call gets a duplicate.
+    pub(crate) fn keep_awaited_descriptor(&mut self) {
+        if self.has_extended_buffering()
+            && let Some(number) = awaited_descriptor(self.thread)
+        {
+            self.process().buffered.revoke(number, Operation::Close);
+        }
+    }
+
     /// Gives a duplicate to each call of another thread that waits for one of these descriptors.
     fn prepare_to_close(&mut self, numbers: RangeInclusive<i32>) -> Result<(), StepError> {
         let siblings = self.host.threads.values().filter(|thread| thread.process == self.thread.process);
@@ -131,13 +141,9 @@ impl Step<'_> {
 
     /// The kernel is about to close them, or has done so in a buffered call.
     pub(crate) fn forget_descriptors(&mut self, numbers: RangeInclusive<i32>) {
-        let process = self.process();
         // A descriptor that no call has used yet may be a duplicate of a socket.
-        let is_plain_file = numbers.start() == numbers.end()
-            && process
-                .descriptors
-                .get(numbers.start())
-                .is_some_and(|descriptor| matches!(descriptor.kind, Kind::File));
+        let is_plain_file = numbers.start() == numbers.end() && self.is_plain_file(*numbers.start());
+        let process = self.process();
         if !numbers.is_empty() {
             process.descriptors.extract_if(numbers.clone(), |_, _| true).for_each(drop);
         }
@@ -145,6 +151,15 @@ impl Step<'_> {
         process.buffered.remove(numbers);
         if !is_plain_file {
             self.host.network.note_activity();
+        }
+    }
+
+    /// Whether a descriptor is known to be a file or a directory. The simulation has no copy of one that was opened without a stop.
+    pub(super) fn is_plain_file(&self, number: i32) -> bool {
+        let process = &self.host.processes[&self.thread.process];
+        match process.descriptors.get(&number) {
+            Some(descriptor) => matches!(descriptor.kind, Kind::File),
+            None => self.has_extended_buffering() && process.buffered.has(number, Operation::Close),
         }
     }
 }

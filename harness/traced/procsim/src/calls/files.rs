@@ -11,7 +11,7 @@ use syscalls::Sysno;
 
 use super::streams::total_length;
 use super::{Handled, SUCCESS};
-use crate::buffered::Direction;
+use crate::buffered::Operation;
 use crate::descriptor::{Descriptor, Inode, Kind};
 use crate::disk::{Change, Disk};
 use crate::error::StepError;
@@ -97,7 +97,7 @@ impl Step<'_> {
 
     pub(super) fn read_file(&mut self, call: Call, descriptor: &Descriptor) -> Handled {
         if !self.host.disk.as_ref().is_some_and(|disk| disk.corrupts_reads() && disk.has(descriptor.inode)) {
-            self.buffer_from_now(call.int(0), Direction::Read);
+            self.buffer_from_now(call.int(0), Operation::Read);
             return Ok(Outcome::Pass);
         }
         let result = self.execute(call)?;

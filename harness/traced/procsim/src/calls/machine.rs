@@ -1,5 +1,7 @@
 //! What programs learn about the machine: it has one CPU, 4 GiB of memory, and random bytes that come from the seed.
 
+use std::time::Duration;
+
 use nix::errno::Errno;
 use rand::Rng;
 use syscalls::Sysno;
@@ -7,6 +9,7 @@ use syscalls::Sysno;
 use super::streams::Buffer;
 use super::time::Unit;
 use super::{Handled, SUCCESS};
+use crate::buffered::extended::SYSINFO_WORDS;
 use crate::clock::ClockKind;
 use crate::host::{Outcome, Step};
 use crate::namespaces::STORAGE_BYTES;
@@ -45,19 +48,14 @@ impl Step<'_> {
         let uptime = self.clock(ClockKind::Monotonic);
         let cpu_time = self.clock(ClockKind::CpuTime);
         match call.kind() {
-            Some(Sysno::sysinfo) => {
-                // The load, memory, swap, the number of processes, high memory, and the unit of sizes.
-                let words =
-                    [uptime.as_secs(), 0, 0, 0, MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0, 1, 0, 0, 1];
-                tracee.write_words(call.args[0], &words)?;
-            }
+            Some(Sysno::sysinfo) => tracee.write_words(call.args[0], &system_information(uptime))?,
             Some(Sysno::getrusage) => {
                 let mut usage = [0; size_of::<libc::rusage>() / 8];
                 usage[..2].copy_from_slice(&Unit::Microseconds.words(cpu_time));
                 tracee.write_words(call.args[1], &usage)?;
             }
             Some(Sysno::times) => {
-                let ticks = |time: std::time::Duration| (time.as_nanos() / CLOCK_TICK.as_nanos()) as u64;
+                let ticks = |time: Duration| (time.as_nanos() / CLOCK_TICK.as_nanos()) as u64;
                 if call.args[0] != 0 {
                     tracee.write_words(call.args[0], &[ticks(cpu_time), 0, 0, 0])?;
                 }
@@ -102,4 +100,9 @@ impl Step<'_> {
         self.thread.tracee.write_words(call.args[1], &words)?;
         SUCCESS
     }
+}
+
+/// A `sysinfo`. After the uptime, it has the load, memory, swap, the number of processes, high memory, and the unit of sizes.
+pub(crate) const fn system_information(uptime: Duration) -> [u64; SYSINFO_WORDS] {
+    [uptime.as_secs(), 0, 0, 0, MEMORY_BYTES, FREE_MEMORY_BYTES, 0, 0, 0, 0, 1, 0, 0, 1]
 }

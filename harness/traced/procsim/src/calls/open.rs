@@ -13,13 +13,14 @@ use super::Handled;
 use super::directories::{Name, Symlinks};
 use super::locks::RETRY_INTERVAL;
 use super::synthetic::Contents;
-use crate::buffered::Direction;
-use crate::descriptor::Kind;
+use crate::buffered::Operation;
+use crate::descriptor::{Inode, Kind};
 use crate::devices::Inodes;
-use crate::disk::Change;
+use crate::disk::{Change, Disk};
 use crate::error::StepError;
 use crate::host::{Outcome, Step, Wait};
 use crate::root_inodes::LAYER_DEVICE;
+use crate::software::Software;
 use crate::tracee::Call;
 
 /// Their files show the state of the machine.
@@ -67,13 +68,8 @@ impl Step<'_> {
         if device.is_none() && matches!(descriptor.kind, Kind::Pipe) {
             return self.close_again(number).and(Err(Errno::EACCES.into()));
         }
-        if matches!(descriptor.kind, Kind::File)
-            && (device.is_none() || descriptor.inode.device == LAYER_DEVICE)
-        {
-            self.buffer_from_now(number, Direction::Read);
-            if device.is_none() {
-                self.buffer_from_now(number, Direction::Close);
-            }
+        if matches!(descriptor.kind, Kind::File) {
+            self.buffer_file(number, descriptor.inode);
         }
         let flags = call.int(2);
         let identity = self.host.identity(descriptor.inode);
@@ -87,11 +83,37 @@ impl Step<'_> {
         Ok(Outcome::Return(number.into()))
     }
 
+    /// A trampoline has opened the file whose path is at the beginning of `argument`, or has found that there is none.
+    pub(crate) fn note_buffered_open(&mut self, argument: &[u8], result: i64) -> Result<(), StepError> {
+        if let Ok(number @ 0..) = i32::try_from(result) {
+            self.buffer_from_now(number, Operation::Read);
+            self.buffer_from_now(number, Operation::Close);
+        }
+        self.note_path(argument.split(|byte| *byte == 0).next().unwrap_or_default())
+    }
+
     pub(super) fn note_path(&mut self, path: &[u8]) -> Result<(), StepError> {
         if !self.is_in_root() {
             self.shared.inputs.add(path);
         }
         Ok(self.shared.trace.annotate(|| path.escape_ascii().to_string())?)
+    }
+
+    /// Lets calls on a file that was just opened go without a stop, if the simulation has nothing to add to them.
+    fn buffer_file(&mut self, number: i32, inode: Inode) {
+        let is_of_machine = self.host.devices.find(inode.device).is_none();
+        let is_corrupted = self.host.disk.as_ref().is_some_and(Disk::corrupts_reads);
+        let is_extended = self.has_extended_buffering();
+        if is_of_machine || inode.device == LAYER_DEVICE || is_extended && !is_corrupted {
+            self.buffer_from_now(number, Operation::Read);
+        }
+        if is_of_machine || is_extended {
+            self.buffer_from_now(number, Operation::Close);
+        }
+        // The other hosts must run alike on machines whose files are on other devices.
+        if is_of_machine && self.host.software == Software::Machine {
+            self.host.machine_devices.add(inode.device);
+        }
     }
 
     /// Some synthetic files do not exist on every machine.
@@ -112,8 +134,8 @@ impl Step<'_> {
         let flags = if call.int(2) & libc::O_CLOEXEC == 0 { 0 } else { libc::MFD_CLOEXEC };
         let number = self.execute(Call::new(Sysno::memfd_create, &[call.args[1], flags.into()]))?;
         File::from(self.copy_descriptor(number as i32)?).write_all_at(bytes, 0)?;
-        self.buffer_from_now(number as i32, Direction::Read);
-        self.buffer_from_now(number as i32, Direction::Close);
+        self.buffer_from_now(number as i32, Operation::Read);
+        self.buffer_from_now(number as i32, Operation::Close);
         Ok(Outcome::Return(number))
     }
 

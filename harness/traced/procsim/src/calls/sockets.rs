@@ -63,6 +63,7 @@ impl Step<'_> {
         let flags = if call.kind() == Some(Sysno::accept4) { call.int(3) } else { 0 };
         let number = self.give_socket(&socket, flags)?;
         listener.remove_next(&descriptor.file);
+        self.buffer_connection(number)?;
         if let Some(peer) = socket.peer() {
             self.write_address(call.args[1], call.args[2], socket.family(), peer)?;
         }
@@ -147,7 +148,7 @@ impl Step<'_> {
     pub(super) fn ioctl(&mut self, call: Call) -> Handled {
         let request = call.args[1] as u32;
         if u64::from(request) == libc::FIONBIO {
-            self.host.flags_version.advance();
+            self.note_new_flags(call.int(0))?;
         } else if u64::from(request) == libc::FIOASYNC {
             if self.thread.tracee.read_u32(call.args[2])? != 0 {
                 self.ask_for_sigio(call.int(0))?;

@@ -12,7 +12,7 @@ use syscalls::Sysno;
 
 use super::Handled;
 use super::files::explicit_offset;
-use crate::buffered::Direction;
+use crate::buffered::Operation;
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
 use crate::host::{Event, Outcome, Step, Wait};
@@ -76,8 +76,9 @@ impl Step<'_> {
             Kind::Timer { id, .. } => self.report_cancellation(*id, &descriptor)?,
             Kind::Pipe | Kind::Socket | Kind::Anonymous => {}
         }
+        self.buffer_connection(call.int(0))?;
         if !self.may_block(call, &descriptor)? {
-            self.buffer_if_nonblocking(call, &descriptor, Direction::Read)?;
+            self.buffer_if_nonblocking(call, &descriptor, Operation::Read)?;
             return Ok(Outcome::Pass);
         }
         if call.kind() == Some(Sysno::recvmmsg) {
@@ -171,17 +172,18 @@ impl Step<'_> {
             Kind::Anonymous => {
                 // An event loop that wakes itself.
                 if self.host.threads.is_empty() {
-                    self.buffer_if_nonblocking(call, &descriptor, Direction::Write)?;
+                    self.buffer_if_nonblocking(call, &descriptor, Operation::Write)?;
                 }
                 return Ok(Outcome::Pass);
             }
             Kind::Socket => self.check_destination(call)?,
             Kind::Pipe => {}
         }
+        self.buffer_connection(call.int(0))?;
         if !self.may_block(call, &descriptor)? {
             // A write to a pipe may wake a thread at once, which must get its chance to run.
             if matches!(descriptor.kind, Kind::Internet(_)) {
-                self.buffer_if_nonblocking(call, &descriptor, Direction::Write)?;
+                self.buffer_if_nonblocking(call, &descriptor, Operation::Write)?;
             }
             return if is_changed { self.execute(call).map(Outcome::Return) } else { Ok(Outcome::Pass) };
         }
@@ -194,6 +196,7 @@ impl Step<'_> {
         } else if self.is_ready(&descriptor, PollFlags::OUT)?
             || descriptor.flags(self.host.flags_version)? & OFlags::ACCMODE == OFlags::RDONLY
         {
+            self.buffer_short_writes(call, &descriptor);
             Ok(Outcome::Pass)
         } else if total_length(&buffers) == 0 {
             self.wait_for_descriptor(descriptor, PollFlags::OUT)
@@ -229,6 +232,7 @@ impl Step<'_> {
         descriptor: &Rc<Descriptor>,
         socket: &SocketRef,
     ) -> Result<Option<Outcome>, StepError> {
+        self.end_short_writes(descriptor, socket);
         let written = self.thread.progress.bytes_transferred;
         match socket.phase() {
             // As if `tcp_fastopen` were off.
@@ -262,14 +266,14 @@ impl Step<'_> {
         &mut self,
         call: Call,
         descriptor: &Descriptor,
-        direction: Direction,
+        operation: Operation,
     ) -> Result<(), StepError> {
         let is_settled = match &descriptor.kind {
             Kind::Internet(socket) => socket.phase() == Phase::Connected,
             _ => true,
         };
         if is_settled && descriptor.flags(self.host.flags_version)?.contains(OFlags::NONBLOCK) {
-            self.buffer_from_now(call.int(0), direction);
+            self.buffer_from_now(call.int(0), operation);
         }
         Ok(())
     }

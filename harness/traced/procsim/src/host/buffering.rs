@@ -1,25 +1,72 @@
 //! The part of a step that deals with buffered calls: it rewrites their sites, and accounts for them afterwards.
 
 use std::sync::atomic::Ordering::Relaxed;
+use std::time::Duration;
 
 use syscalls::Sysno;
 
-use super::Step;
+use super::{Host, Step};
+use crate::buffered::extended::{self, Allowed};
 use crate::buffered::trampoline::{self, MAPPING_BYTES, Site};
-use crate::buffered::{Direction, FUTEX_WAKE_PRIVATE, HAS_HAD_CHILDREN, Waiter, publish_waiters};
+use crate::buffered::{
+    Buffering, FUTEX_WAKE_PRIVATE, HAS_HAD_CHILDREN, Operation, Record, Waiter, publish_waiters,
+};
+use crate::calls::machine::system_information;
+use crate::descriptor::Inode;
 use crate::error::StepError;
 use crate::procfs;
 use crate::trace::Entry;
 use crate::tracee::Call;
 
-/// A site is rewritten at this stop. That costs as much as about ten, and most programs end before.
-const STOPS_BEFORE_REWRITING: u32 = 24;
+impl Buffering {
+    /// A site is rewritten at this stop. That costs as much as several, and many sites are not reached again.
+    const fn stops_before_rewriting(self) -> u32 {
+        match self {
+            Self::Basic => 24,
+            Self::Extended => 8,
+        }
+    }
+}
+
+impl Host {
+    /// The next call on each descriptor stops.
+    pub(crate) const fn end_buffering(&mut self) {
+        self.revocations += 1;
+    }
+
+    /// These `operations` stop again on all descriptors of a file.
+    pub(crate) fn revoke(&mut self, inode: Inode, operations: &[Operation]) {
+        for process in self.processes.values_mut() {
+            for (number, _) in process.descriptors.iter().filter(|(_, descriptor)| descriptor.inode == inode)
+            {
+                operations.iter().for_each(|operation| process.buffered.revoke(*number, *operation));
+            }
+        }
+    }
+}
 
 impl Step<'_> {
-    /// From now on, reads or writes of this descriptor need not stop.
-    pub(crate) fn buffer_from_now(&mut self, number: i32, direction: Direction) {
+    /// From now on, this operation on this descriptor need not stop.
+    pub(crate) fn buffer_from_now(&mut self, number: i32, operation: Operation) {
         let version = self.host.descriptors_version();
-        self.process().buffered.add(number, direction, version);
+        self.process().buffered.add(number, operation, version);
+    }
+
+    pub(crate) fn has_extended_buffering(&self) -> bool {
+        self.shared.buffering == Buffering::Extended
+    }
+
+    /// Before a call that may make this descriptor and its duplicates block.
+    pub(crate) fn note_new_flags(&mut self, number: i32) -> Result<(), StepError> {
+        self.host.flags_version.advance();
+        match self.shared.buffering {
+            Buffering::Basic => self.host.end_buffering(),
+            Buffering::Extended => {
+                let inode = self.descriptor(number)?.inode;
+                self.host.revoke(inode, &[Operation::Read, Operation::Write]);
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether it has tried. The thread is then before its call again.
@@ -28,9 +75,10 @@ impl Step<'_> {
             return Ok(false);
         }
         let after_call = self.thread.tracee.return_address();
+        let stops_needed = self.shared.buffering.stops_before_rewriting();
         let stops = self.process().stops_by_site.entry(after_call).or_default();
         *stops = stops.saturating_add(1);
-        if *stops != STOPS_BEFORE_REWRITING {
+        if *stops != stops_needed {
             return Ok(false);
         }
         let code = &self.host.processes[&self.thread.process].code;
@@ -47,8 +95,16 @@ impl Step<'_> {
         Ok(true)
     }
 
-    /// Before the thread is resumed.
-    pub(super) fn allow_buffered_calls(&mut self, count: usize) {
+    /// Before the thread is resumed. Its monotonic clock shows `uptime`.
+    pub(super) fn allow_buffered_calls(&mut self, count: usize, uptime: Duration) {
+        if self.has_extended_buffering() {
+            let allowed = Allowed {
+                changes_protection: !self.process().has_read_only_mapping,
+                machine_devices: self.host.machine_devices,
+                system_information: system_information(uptime),
+            };
+            allowed.publish(self.host.vdso.page());
+        }
         let version = self.host.descriptors_version();
         let id = self.thread.process;
         let process = self.host.processes.get_mut(&id).expect("a thread belongs to a process");
@@ -84,18 +140,35 @@ impl Step<'_> {
             self.host.scheduler.note_buffered_call();
             let change = self.change_by(record.call);
             self.host.scheduler.poll_after(change);
-            match record.call.kind() {
-                Some(Sysno::epoll_pwait | Sysno::epoll_wait | Sysno::poll | Sysno::sched_yield) => continue,
-                Some(Sysno::futex) => {
-                    self.host.wake_private_futex(self.thread.process, record.call.args[0]);
-                    continue;
-                }
-                Some(Sysno::write | Sysno::writev | Sysno::sendto) => self.host.network.note_write(),
-                Some(Sysno::close) => self.forget_descriptors(record.call.int(0)..=record.call.int(0)),
-                _ => self.host.network.note_read(),
-            }
-            self.thread.idle_rounds = 0;
+            self.follow_record(record)?;
         }
+        Ok(())
+    }
+
+    /// Does what the handler of the call would have done beside the kernel.
+    fn follow_record(&mut self, record: Record) -> Result<(), StepError> {
+        let number = record.call.int(0);
+        match record.call.kind() {
+            Some(Sysno::epoll_pwait | Sysno::epoll_wait | Sysno::poll | Sysno::sched_yield) => return Ok(()),
+            Some(Sysno::futex) => {
+                self.host.wake_private_futex(self.thread.process, record.call.args[0]);
+                return Ok(());
+            }
+            Some(Sysno::write | Sysno::writev | Sysno::sendto) => self.note_buffered_write(number),
+            Some(Sysno::close) => self.forget_descriptors(number..=number),
+            Some(Sysno::openat) => {
+                let argument = extended::argument_of(record, self.host.vdso.page());
+                self.note_buffered_open(&argument, record.result)?;
+            }
+            Some(Sysno::setsockopt) if record.result == 0 => {
+                let argument = extended::argument_of(record, self.host.vdso.page());
+                self.set_buffered_option(record.call, &argument)?;
+            }
+            Some(Sysno::newfstatat | Sysno::statx | Sysno::mprotect | Sysno::sysinfo | Sysno::getsockopt) => {
+            }
+            _ => self.host.network.note_read(),
+        }
+        self.thread.idle_rounds = 0;
         Ok(())
     }
 
@@ -109,7 +182,14 @@ impl Step<'_> {
             ) => true,
             Some(Sysno::futex) => call.int(1) == FUTEX_WAKE_PRIVATE,
             Some(Sysno::sched_yield) => true,
-            Some(close) => self.process().buffered.has(call.int(0), Direction::Close),
+            Some(close) => self.process().buffered.has(call.int(0), Operation::Close),
+            Some(Sysno::newfstatat | Sysno::statx | Sysno::sysinfo | Sysno::mprotect) => {
+                self.has_extended_buffering()
+            }
+            Some(Sysno::openat) => self.has_extended_buffering() && call.int(2) & !extended::OPEN_FLAGS == 0,
+            Some(Sysno::getsockopt | Sysno::setsockopt) => {
+                self.process().buffered.has(call.int(0), Operation::Options)
+            }
             _ => self.is_poll_without_children(call),
         }
     }

@@ -14,7 +14,7 @@ use crate::hardware_rng::Code;
 use crate::launch::VDSO_PATH;
 use crate::procfs;
 use crate::tracee::{Call, SYSCALL_INSTRUCTION};
-use crate::vdso::{IMAGE_ADDRESS, PAGE_ADDRESS, PAGE_BYTES};
+use crate::vdso::{IMAGE_ADDRESS, PAGE_ADDRESS, PAGE_BYTES, SHARED_BYTES};
 
 /// The number of random bytes that the kernel gives a program.
 const RANDOM_BYTES: usize = 16;
@@ -134,9 +134,11 @@ impl Step<'_> {
         self.thread.tracee.write(path, VDSO_PATH)?;
         let file = self.inject(regs, Call::new(Sysno::open, &[path, libc::O_RDWR as u64]))?;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u64;
-        for (address, access) in [(IMAGE_ADDRESS, libc::PROT_EXEC), (PAGE_ADDRESS, libc::PROT_WRITE)] {
+        let parts =
+            [(IMAGE_ADDRESS, PAGE_BYTES, libc::PROT_EXEC), (PAGE_ADDRESS, SHARED_BYTES, libc::PROT_WRITE)];
+        for (address, bytes, access) in parts {
             let protection = (libc::PROT_READ | access) as u64;
-            let args = [address, PAGE_BYTES as u64, protection, flags, file, address - IMAGE_ADDRESS];
+            let args = [address, bytes as u64, protection, flags, file, address - IMAGE_ADDRESS];
             self.inject(regs, Call::new(Sysno::mmap, &args))?;
         }
         self.inject(regs, Call::new(Sysno::close, &[file])).map(drop)

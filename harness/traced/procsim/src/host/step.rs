@@ -100,6 +100,7 @@ impl Step<'_> {
         match outcome {
             Outcome::Wait(wait) => {
                 self.thread.progress.has_waited = true;
+                self.keep_awaited_descriptor();
                 if monitor::is_watched(call) {
                     self.need_monitor_until(wait.deadline);
                 }
@@ -353,12 +354,9 @@ impl Step<'_> {
     /// Prepares the shared page before the thread runs.
     fn publish(&mut self, buffered_calls: usize) {
         let clock = self.own_clock();
-        self.host.vdso.publish(
-            clock.monotonic(self.host.now),
-            clock.time_of_day(self.host.now),
-            self.shared.late_read_delay_ns,
-        );
-        self.allow_buffered_calls(buffered_calls);
+        let monotonic = clock.monotonic(self.host.now);
+        self.host.vdso.publish(monotonic, clock.time_of_day(self.host.now), self.shared.late_read_delay_ns);
+        self.allow_buffered_calls(buffered_calls, monotonic);
     }
 
     /// Accounts for what it has done without a stop. `call` is the one with which the step began.

@@ -71,6 +71,8 @@ pub(super) struct Socket {
     pub(super) is_shutting_down: bool,
     /// How often the stack may have made the program's end ready. Every mutable access counts.
     changes: Cell<u64>,
+    /// Whether one of its descriptors may take short writes without a stop.
+    has_short_writes: Cell<bool>,
 }
 
 /// What a program knows of its attempt to connect.
@@ -128,6 +130,7 @@ impl SocketRef {
             options,
             is_shutting_down: false,
             changes: Cell::new(0),
+            has_short_writes: Cell::new(false),
         })))
     }
 
@@ -197,6 +200,20 @@ impl SocketRef {
             State::Stream(stream) => stream.unacknowledged_bytes,
             State::Unconnected | State::Listening(_) | State::Datagrams(_) | State::Closed => 0,
         }
+    }
+
+    /// Whether it is a connection that will send whatever a program can write in several steps.
+    pub(crate) fn has_wide_window(&self) -> bool {
+        matches!(&self.get().state, State::Stream(stream) if stream.has_wide_window())
+    }
+
+    pub(crate) fn note_short_writes(&self) {
+        self.get().has_short_writes.set(true);
+    }
+
+    /// Whether [`Self::note_short_writes`] was called since this was.
+    pub(crate) fn take_short_writes(&self) -> bool {
+        self.get().has_short_writes.take()
     }
 
     /// A UDP socket is never connected in this sense.

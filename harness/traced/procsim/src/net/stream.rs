@@ -119,6 +119,10 @@ impl Stream {
         self.liveness.check(now, path, activity, timeouts)
     }
 
+    pub(super) const fn has_wide_window(&self) -> bool {
+        !self.is_connecting() && WINDOW_BYTES / 2 <= self.window
+    }
+
     pub(super) fn has_backlog(&self) -> bool {
         !self.backlog.is_empty()
     }

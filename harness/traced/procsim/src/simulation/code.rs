@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
-use crate::{Binaries, HostId, Site, StallId, StalledThread};
+use crate::{Binaries, Buffering, HostId, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -37,6 +37,11 @@ impl Simulation {
     /// A program that doubles a loop until the loop takes a microsecond comes to an end. .NET does that at its start.
     pub const fn slow_down_timing_loops(&mut self) {
         self.shared.late_read_delay_ns = crate::vdso::LATE_READ_DELAY_NS;
+    }
+
+    /// It is [`Buffering::Extended`] by default. No program may have been started yet.
+    pub const fn set_buffering(&mut self, buffering: Buffering) {
+        self.shared.buffering = buffering;
     }
 
     /// JVMs under test that start from now on load an agent, so that their threads can be stalled.

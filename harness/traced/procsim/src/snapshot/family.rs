@@ -29,7 +29,7 @@ use crate::procfs::{self, Status};
 use crate::segments::Segments;
 use crate::sys;
 use crate::tracee::{Call, SYSCALL_INSTRUCTION, Tracee};
-use crate::vdso::{IMAGE_ADDRESS, PAGE_ADDRESS, PAGE_BYTES, Vdso};
+use crate::vdso::{IMAGE_ADDRESS, PAGE_ADDRESS, PAGE_BYTES, SHARED_BYTES, Vdso};
 
 /// Linux passes at most 253 descriptors in one message.
 const PASSED_MAX: usize = 250;
@@ -256,7 +256,7 @@ impl Stub {
         make(Sysno::mmap, &[IMAGE_ADDRESS, page, (libc::PROT_READ | libc::PROT_EXEC) as u64, shared, vdso])?;
         make(Sysno::mmap, &[WORKSPACE_ADDRESS, WORKSPACE_BYTES, writable, private, u64::MAX])?;
         let mut script = Script::in_workspace();
-        script.call(Sysno::mmap, &[PAGE_ADDRESS, page, writable, shared, vdso, page]);
+        script.call(Sysno::mmap, &[PAGE_ADDRESS, SHARED_BYTES as u64, writable, shared, vdso, page]);
         script.call(Sysno::madvise, &[WORKSPACE_ADDRESS, WORKSPACE_BYTES, libc::MADV_NOHUGEPAGE as u64]);
         let parked = memory::clear(&mut script, &mappings);
         script.call(Sysno::prctl, &[libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64]);

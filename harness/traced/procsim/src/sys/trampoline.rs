@@ -6,28 +6,69 @@
 //! ```text
 //! if calls_made >= calls_allowed or has_woken: goto unbuffered
 //! match number:
-//!     read, write and their like: if the descriptor is buffered in that direction: make the call, marked
+//!     read, write and their like: if that is buffered for the descriptor: make the call, marked
 //!     close:                      the same, and the descriptor is no longer buffered
 //!     wait4 with WNOHANG:         if the process never had a child: ECHILD
 //!     sched_yield:                if no other thread is runnable: 0
 //!     FUTEX_WAKE_PRIVATE:         0 without a waiter; 1 if one ordinary waiter is to be woken, and set has_woken
 //!     poll, epoll_wait:           make the call without a timeout, marked; unbuffered if the thread has to wait
+//!     getsockopt for SO_ERROR:    if options are buffered for the descriptor: make the call, marked
+//!     setsockopt:                 the same, for four options whose value is valid: 0, and copy the value
+//!     newfstatat, statx:          make the call, marked; unbuffered unless it fails, or newfstatat finds a file of the machine
+//!     openat for reading:         if newfstatat finds nothing, or a file of the machine: make the call, marked, and copy the path
+//!     mprotect, sysinfo:          make the call, marked, and replace what sysinfo says
 //!     anything else:              goto unbuffered
 //! records[calls_made++] = (number, three arguments, result, site)
 //! ```
 //!
-//! A *marked* call has [`buffered::MARK`] in the upper half of an `int` argument. The kernel ignores that half, and the seccomp filter lets
+//! A *marked* call has [`buffered::MARK`] in the upper half of an `int` argument, or of an unused one. The kernel ignores it, and the seccomp filter lets
 //! such a call pass. At `unbuffered`, all argument registers are as the program set them, and it makes the ordinary call, which stops.
 //!
 //! The code uses only `rax`, `rcx` and `r11`, which a `syscall` destroys anyway, and no stack, because those of Go are small. That is why
 //! it is not written in Rust or C.
 
 use std::arch::global_asm;
+use std::mem::offset_of;
 
-use crate::buffered::{self, Direction, trampoline};
+use crate::buffered::{self, Operation, extended, trampoline};
 use crate::vdso;
 
-pub(crate) const TRAMPOLINE_BYTES: usize = 768;
+pub(crate) const TRAMPOLINE_BYTES: usize = 1792;
+
+/// Makes the call in `rax`, which has no sixth argument, with the mark in its place.
+macro_rules! marked_call {
+    () => {
+        "mov [r11 + 8 * {saved_arguments}], r9
+         movabs r9, {mark}
+         syscall
+         movabs r11, {page}
+         mov r9, [r11 + 8 * {saved_arguments}]"
+    };
+}
+
+/// Points `rcx` to the room for the argument of the next record.
+macro_rules! find_room_for_argument {
+    () => {
+        "mov rcx, [r11 + 8 * {calls_made}]
+         and ecx, {calls_max} - 1
+         imul ecx, ecx, 8 * {argument_words}
+         lea rcx, [r11 + 8 * {arguments} + rcx]"
+    };
+}
+
+/// Gives up unless the device in `rcx` is one of the machine.
+macro_rules! require_machine_device {
+    () => {
+        ".irp index, 0, 1, 2, 3
+         cmp rcx, [r11 + 8 * ({machine_devices} + \\index)]
+         je 3f
+         .endr
+         jmp .Lrestore_number
+         3:"
+    };
+}
+
+const _: () = assert!(extended::MACHINE_DEVICES_MAX == 4, "the code compares so many");
 
 global_asm!(
     ".pushsection .rodata.procsim_trampoline, \"a\"",
@@ -56,11 +97,19 @@ global_asm!(
     "je .Lpoll",
     "cmp rax, {wait4}",
     "je .Lwait4",
-    // The calls on the descriptor in `rdi`. `ecx` gets the bit of their direction.
+    ".irp number, {newfstatat}, {statx}, {openat}, {mprotect}, {sysinfo}",
+    "cmp rax, \\number",
+    "je .Lextended",
+    ".endr",
+    // The calls on the descriptor in `rdi`. `ecx` gets the bits of the operations that allow them.
     "cmp rdi, {descriptors_max}",
     "jae .Lunbuffered",
     "cmp rax, {close}",
     "je .Lclose",
+    "cmp rax, {getsockopt}",
+    "je .Lget_option",
+    "cmp rax, {setsockopt}",
+    "je .Lset_option",
     "mov ecx, {reading}",
     ".irp number, {read}, {readv}, {pread64}",
     "cmp rax, \\number",
@@ -69,10 +118,14 @@ global_asm!(
     "cmp rax, {recvfrom}",
     "je .Lmessage",
     "mov ecx, {writing}",
-    ".irp number, {write}, {writev}",
-    "cmp rax, \\number",
+    "cmp rax, {writev}",
     "je .Ltransfer",
-    ".endr",
+    "cmp rdx, {short_write_bytes_max}",
+    "ja .Lwrite",
+    "or ecx, {short_writing}",
+    ".Lwrite:",
+    "cmp rax, {write}",
+    "je .Ltransfer",
     "cmp rax, {sendto}",
     "jne .Lunbuffered",
     // Without an address, and with no flag that needs a handler.
@@ -96,6 +149,136 @@ global_asm!(
     "jz .Lunbuffered",
     "mov byte ptr [r11 + 8 * {descriptors} + rdi], 0",
     "jmp .Lmarked",
+    ".Lget_option:",
+    "cmp esi, {socket_level}",
+    "jne .Lunbuffered",
+    "cmp edx, {socket_error}",
+    "jne .Lunbuffered",
+    "mov ecx, {socket_options}",
+    "jmp .Ltransfer",
+    // The value must be an `int` near the top of the stack, so that reading it cannot fault.
+    ".Lset_option:",
+    "test byte ptr [r11 + 8 * {descriptors} + rdi], {socket_options}",
+    "jz .Lunbuffered",
+    "cmp r8d, 4",
+    "jne .Lunbuffered",
+    "mov rcx, r10",
+    "sub rcx, rsp",
+    "cmp rcx, {stack_distance_max}",
+    "ja .Lunbuffered",
+    "cmp esi, {tcp_level}",
+    "je .Ltcp_option",
+    "cmp esi, {socket_level}",
+    "jne .Lunbuffered",
+    "cmp edx, {keep_alive}",
+    "je .Loption_value",
+    "jmp .Lunbuffered",
+    ".Ltcp_option:",
+    ".irp name, {no_delay}, {keep_idle}, {keep_interval}",
+    "cmp edx, \\name",
+    "je .Loption_value",
+    ".endr",
+    "jmp .Lunbuffered",
+    ".Loption_value:",
+    "mov eax, [r10]",
+    "test eax, eax",
+    "jz .Lrestore_number",
+    "cmp eax, {option_value_max}",
+    "ja .Lrestore_number",
+    find_room_for_argument!(),
+    "mov [rcx], rax",
+    "xor eax, eax",
+    "jmp .Lrecord",
+    ".Lextended:",
+    "cmp qword ptr [r11 + 8 * {is_extended}], 0",
+    "je .Lunbuffered",
+    "cmp rax, {openat}",
+    "je .Lopen",
+    "cmp rax, {mprotect}",
+    "je .Lprotect",
+    marked_call!(),
+    "test rax, rax",
+    "jnz .Lrecord",
+    "cmp qword ptr [r11 + 8 * {saved_number}], {sysinfo}",
+    "je .Lsysinfo",
+    "cmp qword ptr [r11 + 8 * {saved_number}], {newfstatat}",
+    "jne .Lrestore_number",
+    "mov rcx, [rdx]",
+    require_machine_device!(),
+    // Any program of the machine can change the other times of its files.
+    ".irp part, 0, 8",
+    "mov rcx, [rdx + {modified} + \\part]",
+    "mov [rdx + {accessed} + \\part], rcx",
+    "mov [rdx + {changed} + \\part], rcx",
+    ".endr",
+    "jmp .Lrecord",
+    ".Lsysinfo:",
+    "mov rcx, [r11 + 8 * {system_information} + 8 * rax]",
+    "mov [rdi + 8 * rax], rcx",
+    "inc eax",
+    "cmp eax, {sysinfo_words}",
+    "jb .Lsysinfo",
+    "xor eax, eax",
+    "jmp .Lrecord",
+    // The seccomp filter lets the others pass anyway.
+    ".Lprotect:",
+    "test edx, {writable}",
+    "jz .Lunbuffered",
+    "cmp qword ptr [r11 + 8 * {changes_protection}], 0",
+    "je .Lunbuffered",
+    marked_call!(),
+    "jmp .Lrecord",
+    // It looks at the file first, because opening and closing any other file could block, or release a lock.
+    ".Lopen:",
+    "cmp edi, {working_directory}",
+    "jne .Lunbuffered",
+    "test edx, {other_open_flags}",
+    "jnz .Lunbuffered",
+    "mov [r11 + 8 * {saved_arguments} + 8], rdx",
+    "mov [r11 + 8 * {saved_arguments} + 16], r10",
+    "lea rdx, [r11 + 8 * {status}]",
+    "xor r10d, r10d",
+    "mov eax, {newfstatat}",
+    marked_call!(),
+    "mov rdx, [r11 + 8 * {saved_arguments} + 8]",
+    "mov r10, [r11 + 8 * {saved_arguments} + 16]",
+    "cmp rax, -{no_entry}",
+    "je .Lcopy_path",
+    "test rax, rax",
+    "jnz .Lrestore_number",
+    "mov rcx, [r11 + 8 * {status}]",
+    require_machine_device!(),
+    "mov ecx, [r11 + 8 * {status} + {mode}]",
+    "and ecx, {file_type}",
+    "cmp ecx, {regular_file}",
+    "je .Lcopy_path",
+    "cmp ecx, {directory}",
+    "jne .Lrestore_number",
+    ".Lcopy_path:",
+    find_room_for_argument!(),
+    "xor eax, eax",
+    ".Lnext_byte:",
+    "mov r11b, [rsi + rax]",
+    "mov [rcx + rax], r11b",
+    "inc eax",
+    "test r11b, r11b",
+    "movabs r11, {page}",
+    "jz .Lcopied",
+    "cmp eax, 8 * {argument_words}",
+    "jb .Lnext_byte",
+    "jmp .Lrestore_number",
+    // The files of `/proc` and `/sys` may be synthetic.
+    ".Lcopied:",
+    ".irp prefix, {proc_prefix}, {sys_prefix}",
+    "cmp dword ptr [rcx], \\prefix",
+    "je .Lrestore_number",
+    ".endr",
+    "mov eax, {openat}",
+    marked_call!(),
+    "cmp rax, {descriptors_max}",
+    "jae .Lrecord",
+    "mov byte ptr [r11 + 8 * {descriptors} + rax], {reading} | {closing}",
+    "jmp .Lrecord",
     ".Lwait4:",
     "cmp edx, {no_hang}",
     "jne .Lunbuffered",
@@ -192,9 +375,50 @@ global_asm!(
     records = const buffered::RECORDS,
     record_words = const buffered::RECORD_WORDS,
     mark = const (buffered::MARK as u64) << 32,
-    reading = const Direction::Read as u8,
-    writing = const Direction::Write as u8,
-    closing = const Direction::Close as u8,
+    reading = const Operation::Read as u8,
+    writing = const Operation::Write as u8,
+    closing = const Operation::Close as u8,
+    short_writing = const Operation::ShortWrite as u8,
+    socket_options = const Operation::Options as u8,
+    short_write_bytes_max = const buffered::SHORT_WRITE_BYTES_MAX,
+    is_extended = const extended::IS_EXTENDED,
+    changes_protection = const extended::CHANGES_PROTECTION,
+    machine_devices = const extended::MACHINE_DEVICES,
+    system_information = const extended::SYSTEM_INFORMATION,
+    sysinfo_words = const extended::SYSINFO_WORDS,
+    saved_arguments = const extended::SAVED_ARGUMENTS,
+    status = const extended::STATUS,
+    arguments = const extended::ARGUMENTS,
+    argument_words = const extended::ARGUMENT_WORDS,
+    other_open_flags = const !extended::OPEN_FLAGS,
+    option_value_max = const extended::OPTION_VALUE_MAX,
+    stack_distance_max = const extended::STACK_DISTANCE_MAX,
+    proc_prefix = const u32::from_ne_bytes(*b"/pro"),
+    sys_prefix = const u32::from_ne_bytes(*b"/sys"),
+    mode = const offset_of!(libc::stat, st_mode),
+    accessed = const offset_of!(libc::stat, st_atime),
+    modified = const offset_of!(libc::stat, st_mtime),
+    changed = const offset_of!(libc::stat, st_ctime),
+    file_type = const libc::S_IFMT,
+    regular_file = const libc::S_IFREG,
+    directory = const libc::S_IFDIR,
+    working_directory = const libc::AT_FDCWD,
+    no_entry = const libc::ENOENT,
+    writable = const libc::PROT_WRITE,
+    socket_level = const libc::SOL_SOCKET,
+    tcp_level = const libc::IPPROTO_TCP,
+    socket_error = const libc::SO_ERROR,
+    keep_alive = const libc::SO_KEEPALIVE,
+    no_delay = const libc::TCP_NODELAY,
+    keep_idle = const libc::TCP_KEEPIDLE,
+    keep_interval = const libc::TCP_KEEPINTVL,
+    getsockopt = const libc::SYS_getsockopt,
+    setsockopt = const libc::SYS_setsockopt,
+    newfstatat = const libc::SYS_newfstatat,
+    statx = const libc::SYS_statx,
+    openat = const libc::SYS_openat,
+    mprotect = const libc::SYS_mprotect,
+    sysinfo = const libc::SYS_sysinfo,
     has_had_children = const buffered::HAS_HAD_CHILDREN,
     has_woken = const buffered::HAS_WOKEN,
     waiter_count = const buffered::WAITER_COUNT,

@@ -13,6 +13,7 @@ pub(crate) const A: HostId = HostId(0);
 pub(crate) const B: HostId = HostId(1);
 
 static PROBE: LazyLock<PathBuf> = LazyLock::new(|| compile("probe"));
+pub(crate) static BUFFERED: LazyLock<PathBuf> = LazyLock::new(|| compile("buffered"));
 pub(crate) static COMPARED: LazyLock<PathBuf> = LazyLock::new(|| compile("compared"));
 pub(crate) static DEADLINES: LazyLock<PathBuf> = LazyLock::new(|| compile("deadlines"));
 pub(crate) static SOCKETS: LazyLock<PathBuf> = LazyLock::new(|| compile("sockets"));

@@ -1,6 +1,7 @@
 //! Runs small programs in simulations.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod buffered;
 mod cluster;
 mod code;
 mod deadlines;
