@@ -280,6 +280,11 @@ impl Lab {
         disk.set_failures(failures).map_err(LabError::os("mount a disk again"))
     }
 
+    /// How many syncs of programs the disk of `node` has slowed down or stalled. `None` if it has no disk.
+    pub fn delayed_syncs(&self, node: NodeId) -> Option<u64> {
+        Some(self.disks.get(&node)?.delayed_syncs())
+    }
+
     /// Blocks programs at the file operations for which one of `triggers` waits.
     pub fn watch_files(&self, triggers: &[Trigger]) {
         self.disks.values().for_each(|disk| disk.watch(triggers));

@@ -15,6 +15,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_full_disk_has_room_again_while_the_server_runs", || full_disk("real")),
     Test::long("a_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("real")),
     Test::long("a_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("real")),
+    Test::long("a_slow_or_stalled_sync_has_no_effect_on_a_server_that_never_syncs", || no_sync("real")),
     Test::long("bit_rot_is_verified_in_the_files", || bit_rot("real")),
     Test::short("all_clocks_and_file_times_of_a_node_agree", || clocks("real")),
 ];
@@ -24,6 +25,10 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulated_full_disk_has_room_again_while_the_server_runs", || full_disk("sim")),
     Test::long("a_simulated_server_that_repeats_a_failed_fsync_is_found", || repeated_fsync("sim")),
     Test::short("a_simulated_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("sim")),
+    Test::long("a_simulated_slow_or_stalled_sync_has_no_effect_on_a_server_that_never_syncs", || {
+        no_sync("sim")
+    }),
+    Test::long("a_search_drops_stalled_syncs_if_the_server_never_syncs", search_without_sync),
     Test::long("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
     Test::long("the_power_nemesis_aims_at_a_rare_fsync", aiming),
     Test::long("all_simulated_clocks_and_file_times_of_a_node_agree", || clocks("sim")),
@@ -151,6 +156,27 @@ fn stalled_sync(world: &str) {
     let (stalled, others): (Vec<Value>, Vec<Value>) =
         adds.partition(|add| during.contains(&add["t"].as_u64()));
     assert!(world == "real" || stalled.is_empty() && !others.is_empty(), "{stalled:?}");
+}
+
+fn no_sync(world: &str) {
+    for fault in ["slow-sync", "stalled-sync"] {
+        let workdir = Workdir::new();
+        run_with(&workdir, "unsynced", &format!("--world {world}"), &format!("fault = '{fault}'")).exits(2);
+        let fault = &results(&workdir.latest())["faults"][0];
+        assert!(
+            fault["no_effect"] == "no-sync" || world == "real" && fault["skipped"].is_string(),
+            "{fault}"
+        );
+    }
+}
+
+fn search_without_sync() {
+    let workdir = Workdir::new();
+    let search = format!("search {} --nemesis stalled-sync", store(&workdir, "unsynced"));
+    workdir
+        .call(&format!("{search} --time-limit 2s --budget 1h --jobs 1"))
+        .exits(2)
+        .says(&["these faults found nothing to affect in store: stalled-sync"]);
 }
 
 /// The server has no checksums, so the verdict depends on which bits are hit.

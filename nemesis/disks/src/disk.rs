@@ -195,6 +195,11 @@ impl Disk {
         (is_hidden || self.shows(failure)).into()
     }
 
+    /// How many syncs of programs it has slowed down or stalled. Those of [`Disk::test`] are left out.
+    pub fn delayed_syncs(&self) -> u64 {
+        self.shared.lock().delayed_syncs
+    }
+
     fn shows(&self, failure: Failure) -> bool {
         let path = self.test_file(TEST_FILE);
         let number = |done: io::Result<()>| done.err().and_then(|error| error.raw_os_error());

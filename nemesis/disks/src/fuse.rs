@@ -190,6 +190,7 @@ impl FuseAdapter {
             drop(state);
             return answer(self.on(|state| state.sync(&scope)));
         }
+        state.delayed_syncs += u64::from(!state.is_hidden(&scope));
         let path = match &scope {
             SyncScope::File(file, _) | SyncScope::Range(file, _) => state.volume.path(*file),
             SyncScope::Disk => Some(".".to_owned()),

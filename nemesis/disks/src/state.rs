@@ -52,6 +52,8 @@ pub(crate) struct State {
     waiting: u32,
     /// Counts the syncs that have met a stall.
     pub(crate) stalls: u64,
+    /// Counts the syncs of programs that were slowed down or stalled.
+    pub(crate) delayed_syncs: u64,
     pub(crate) file_events: FileEvents,
     /// The entries of the directories that programs are reading.
     listings: BTreeMap<u64, Vec<(OsString, FileId)>>,
@@ -109,6 +111,7 @@ impl Shared {
             releases: 0,
             waiting: 0,
             stalls: 0,
+            delayed_syncs: 0,
             file_events: FileEvents::default(),
             listings: BTreeMap::new(),
             last_listing: 0,
@@ -172,7 +175,7 @@ impl Shared {
     pub(crate) fn await_stall_end(&self, scope: &SyncScope) -> Result<(), Errno> {
         let mut state = self.lock();
         let releases = state.releases;
-        let is_hidden = matches!(scope, SyncScope::File(file, _) if state.volume.is_hidden(*file));
+        let is_hidden = state.is_hidden(scope);
         state.stalls += u64::from(state.is_stalled());
         let waits = |state: &mut State| state.is_stalled() && !is_hidden && state.releases == releases;
         let state = self.changed.wait_while(state, waits).unwrap_or_else(PoisonError::into_inner);
@@ -245,6 +248,11 @@ impl State {
     pub(crate) fn may_sync_a_range(&self, file: FileId) -> bool {
         (self.mapped_files.contains(&file) || self.dsync_files.contains(&file))
             && self.volume.contents(file).is_ok_and(|contents| contents.has_dirty_pages(&(0..u64::MAX)))
+    }
+
+    /// Whether it is the sync of a file that only the owner of the disk knows.
+    pub(crate) fn is_hidden(&self, scope: &SyncScope) -> bool {
+        matches!(scope, SyncScope::File(file, _) if self.volume.is_hidden(*file))
     }
 
     /// How much longer a sync takes now.

@@ -64,6 +64,12 @@ pub trait Cluster {
         None
     }
 
+    /// A number that grows whenever a slow or stalled disk delays a sync of a program on `node`. `None` if this world cannot tell.
+    fn delayed_syncs(&self, node: NodeId) -> Option<u64> {
+        let _ = node;
+        None
+    }
+
     /// Replaces the triggers whose events are reported. Each event also wakes the thread that waits for the world.
     fn watch(&mut self, triggers: Vec<Trigger>) {
         let _ = triggers;

@@ -93,6 +93,11 @@ pub trait Machine {
     /// See [`Cluster::packets_sent`](crate::Cluster::packets_sent).
     fn packet_count(&self, link: Link) -> Option<u64>;
 
+    /// See [`Cluster::delayed_syncs`](crate::Cluster::delayed_syncs).
+    fn delayed_sync_count(&self, _node: NodeId) -> Option<u64> {
+        None
+    }
+
     /// The means to change the members, if the system has an administrator.
     fn membership(&mut self) -> Option<&mut dyn Membership> {
         None

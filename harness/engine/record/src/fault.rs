@@ -83,6 +83,8 @@ pub enum NoEffect {
     NoEvent,
     /// The operator did not complete it. It may have had a part of its effect.
     Incomplete,
+    /// It slowed down or stalled syncs, and no program synced.
+    NoSync,
 }
 
 impl FaultRecord {

@@ -41,7 +41,8 @@ impl GeneratorVersion {
     /// Simulated Go programs see two CPUs only in runs with stalls. A branch can branch again.
     pub const LINUX_LOSSES: Self = Self(8);
 
-    /// Simulated programs look for their files, set common socket options and write to blocking sockets without a stop.
+    /// Simulated programs look for their files, set common socket options and write to blocking sockets without a stop. A slow or stalled
+    /// sync counts only if it has delayed a sync.
     pub const FEWER_STOPS: Self = Self(9);
 
     /// The version of new cases.
@@ -86,6 +87,10 @@ impl GeneratorVersion {
 
     pub(crate) fn branches_twice(self) -> bool {
         Self::LINUX_LOSSES <= self
+    }
+
+    pub(crate) fn counts_delayed_syncs(self) -> bool {
+        Self::FEWER_STOPS <= self
     }
 
     /// The model of the disks, if the schedule names no file system.

@@ -59,6 +59,7 @@ pub struct Faults {
     primary: Option<LatestPrimary>,
     renaming: Renaming,
     renames_triggers: bool,
+    counts_delayed_syncs: bool,
     execution: Execution,
     /// The triggers that the world was given last.
     watched: Vec<Trigger>,
@@ -102,8 +103,15 @@ struct Active {
     family: FaultFamily,
     /// Index of its record.
     record: usize,
-    /// What had been sent over its links when it began, if it affects only links.
-    packets_before: Option<u64>,
+    /// The use of its target when it began, if it has no effect unless the system uses that target.
+    use_before: Option<TargetUse>,
+}
+
+/// How often the system has used what a fault affects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum TargetUse {
+    Packets(u64),
+    Syncs(u64),
 }
 
 /// Who executes a fault.
@@ -130,6 +138,7 @@ impl Faults {
             primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
             renames_triggers: test.generator.renames_triggers(),
+            counts_delayed_syncs: test.generator.counts_delayed_syncs(),
             execution: test.execution(),
             watched: Vec::new(),
             active: BTreeMap::new(),

@@ -39,6 +39,8 @@ pub(crate) struct Disk {
     has_activity: bool,
     /// Whether a file has been synced since the host last sent a reply.
     pub(crate) has_unreported_sync: bool,
+    /// Grows whenever a failure makes a sync wait.
+    pub(crate) delayed_syncs: u64,
 }
 
 /// Whether a change needs room.
@@ -60,6 +62,7 @@ impl Disk {
             old_state: None,
             has_activity: false,
             has_unreported_sync: false,
+            delayed_syncs: 0,
         })
     }
 

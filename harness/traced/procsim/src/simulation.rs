@@ -305,6 +305,11 @@ impl Simulation {
         self.host(host).disk.as_ref().map_or(Evidence::Missing, |disk| disk.test(failure))
     }
 
+    /// A number that grows whenever a failure of a host's disk makes a sync wait. `None` if the host has no disk.
+    pub fn delayed_syncs(&self, host: HostId) -> Option<u64> {
+        Some(self.host(host).disk.as_ref()?.delayed_syncs)
+    }
+
     /// A cheap copy of the state of a host's disk.
     pub fn disk_volume(&self, host: HostId) -> Option<Volume> {
         self.host(host).disk.as_ref().map(Disk::volume)

@@ -432,6 +432,10 @@ impl Machine for TracedCluster {
         Some(self.simulation.packets_sent(from, to))
     }
 
+    fn delayed_sync_count(&self, node: NodeId) -> Option<u64> {
+        self.simulation.delayed_syncs(self.hosts.id(node))
+    }
+
     fn has_sent_datagrams(&self) -> bool {
         let sends_datagrams = |from| {
             self.hosts.nodes().any(|(to, _)| to != from && 0 < self.simulation.traffic(from, to).datagrams)

@@ -49,6 +49,10 @@ impl<M: Machine> crate::Cluster for M {
         self.packet_count(link)
     }
 
+    fn delayed_syncs(&self, node: NodeId) -> Option<u64> {
+        self.delayed_sync_count(node)
+    }
+
     fn watch(&mut self, triggers: Vec<Trigger>) {
         self.desired_state().watch.set(triggers);
         self.on_new_triggers();

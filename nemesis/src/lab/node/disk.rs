@@ -68,6 +68,10 @@ impl NodeDisk {
         self.disk.set_model(model);
     }
 
+    pub(crate) fn delayed_syncs(&self) -> u64 {
+        self.disk.delayed_syncs()
+    }
+
     /// One of the directories that it covers.
     pub(crate) fn directory(&self) -> Option<PathBuf> {
         self.disk.directories().next().map(PathBuf::from)

@@ -107,6 +107,7 @@ impl CoverageGap<'_> {
 const fn in_words(why: NoEffect) -> &'static str {
     match why {
         NoEffect::NoTraffic => "nothing was sent over the affected links",
+        NoEffect::NoSync => "nothing was synced while syncs were slow or stalled",
         NoEffect::NothingDropped => "all unsynced data survived every power loss",
         NoEffect::NoEvent => "the event of its trigger did not happen",
         NoEffect::Incomplete => "the operator's commands did not succeed",

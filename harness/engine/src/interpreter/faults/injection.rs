@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use contract::Pause;
 use histories::journal::{self, FaultEdge};
+use nemesis_policy::disk::Failure;
 use nemesis_policy::{
     Action, ClusterState, Damage, Disturbance, Episode, Event, Fault, FaultFamily, FaultId, Impact, Phase,
     Plan, StalledThread, Target, Trigger, Verification,
@@ -15,7 +16,7 @@ use replication_core::NodeId;
 use serde_json::{Value, json};
 
 use super::quiet_period::QUIET;
-use super::{Active, Executor, FaultContext, Faults, blank};
+use super::{Active, Executor, FaultContext, Faults, TargetUse, blank};
 
 /// Why a fault was skipped in a run of test commands.
 const NO_CLIENTS: &str = "it would only affect clients, and this workload has none";
@@ -113,7 +114,9 @@ impl Faults {
         context.recorder.fault(record.begin_ns, &edge(id, family, Phase::Begin, value, None))?;
         let clients = context.world.cluster().roster().clients;
         let executor = if record.nodes == [clients] { Executor::Clients } else { Executor::World };
-        let packets_before = if executor == Executor::World { packets_sent(&action, context) } else { None };
+        let use_before = if executor == Executor::World { target_use(&action, context) } else { None };
+        let use_before =
+            use_before.filter(|it| self.counts_delayed_syncs || matches!(it, TargetUse::Packets(_)));
         match executor {
             Executor::World => {
                 if let Err(error) = context.world.cluster().inject(id, &action) {
@@ -144,7 +147,7 @@ impl Faults {
         }
         self.records.push(record);
         let record = self.records.len() - 1;
-        self.active.insert(id, Active { action, executor, family, record, packets_before });
+        self.active.insert(id, Active { action, executor, family, record, use_before });
         Ok(())
     }
 
@@ -159,13 +162,18 @@ impl Faults {
         } else if record.repaired_ns.is_none() {
             active.verify_again(id, record, context);
         }
-        let Active { action, executor, family, packets_before, .. } = active;
+        let Active { action, executor, family, use_before, .. } = active;
         if family == FaultFamily::Stall {
             let stalled = context.world.cluster().stalled_thread(id, &action);
             note_stall(record, stalled, context.world.now());
         }
-        if packets_before.is_some() && packets_sent(&action, context) == packets_before {
-            record.no_effect = Some(NoEffect::NoTraffic);
+        if let Some(before) = use_before
+            && target_use(&action, context) == use_before
+        {
+            record.no_effect = Some(match before {
+                TargetUse::Packets(_) => NoEffect::NoTraffic,
+                TargetUse::Syncs(_) => NoEffect::NoSync,
+            });
         }
         match executor {
             Executor::World => context.world.cluster().heal(id, &action)?,
@@ -207,10 +215,16 @@ impl Executor {
     }
 }
 
-/// What has been sent so far over the links of a fault that affects only links.
-fn packets_sent(action: &Action, context: &mut FaultContext<'_>) -> Option<u64> {
+/// The use so far of the target of a fault that affects only links, or only the duration of syncs.
+fn target_use(action: &Action, context: &mut FaultContext<'_>) -> Option<TargetUse> {
+    let cluster = context.world.cluster();
+    if let Action::FailDisk { nodes, failure: Failure::SlowSync { .. } | Failure::StalledSync } = action {
+        let syncs: Option<u64> = nodes.iter().map(|node| cluster.delayed_syncs(*node)).sum();
+        return syncs.map(TargetUse::Syncs);
+    }
     let (Action::Cut(links) | Action::Disturb(Disturbance { links, .. })) = action else { return None };
-    links.iter().map(|link| context.world.cluster().packets_sent(*link)).sum()
+    let packets: Option<u64> = links.iter().map(|link| cluster.packets_sent(*link)).sum();
+    packets.map(TargetUse::Packets)
 }
 
 fn hits_only_clients(action: &Action, clients: NodeId) -> bool {

@@ -337,7 +337,11 @@ impl Step<'_> {
     fn wait_for_sync(&mut self) -> Result<Option<Outcome>, StepError> {
         let delay = self.host.disk.as_ref().map_or(Duration::ZERO, Disk::sync_delay);
         let deadline = self.deadline(|step| Ok(step.host.now + SYNC_TIME + delay))?;
-        if self.host.disk.as_ref().is_some_and(Disk::is_stalled) {
+        let is_stalled = self.host.disk.as_ref().is_some_and(Disk::is_stalled);
+        if let Some(disk) = &mut self.host.disk {
+            disk.delayed_syncs += u64::from(is_stalled || !delay.is_zero());
+        }
+        if is_stalled {
             return Ok(Some(Outcome::Wait(Wait::until(self.host.now + STALL_POLL_INTERVAL))));
         }
         Ok((self.host.now < deadline).then(|| Outcome::Wait(Wait::until(deadline))))

@@ -553,6 +553,10 @@ impl Machine for RealCluster {
         self.lab.packets_sent(link).ok()
     }
 
+    fn delayed_sync_count(&self, node: NodeId) -> Option<u64> {
+        self.lab.delayed_syncs(node)
+    }
+
     fn has_sent_datagrams(&self) -> bool {
         let replicas = &self.roster.replicas;
         let mut links = replicas.iter().flat_map(|&from| replicas.iter().map(move |&to| Link { from, to }));
