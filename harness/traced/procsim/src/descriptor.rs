@@ -28,8 +28,8 @@ pub(crate) struct Descriptor {
     pub(crate) file: OwnedFd,
     pub(crate) inode: Inode,
     pub(crate) kind: Kind,
-    /// Whether it may be an instance of epoll.
-    pub(crate) is_epoll: bool,
+    /// Also true for another anonymous file if `/proc` does not tell its type.
+    pub(crate) may_be_epoll: bool,
     pub(crate) last_answer: Cell<Option<Answer>>,
     /// Its status flags, and the [`FlagsVersion`] at which they were read.
     flags: Cell<Option<(FlagsVersion, OFlags)>>,
@@ -109,8 +109,8 @@ impl Descriptor {
             FileType::Unknown => Kind::Anonymous,
             _ => Kind::File,
         };
-        let is_epoll = matches!(kind, Kind::Anonymous) && may_be_epoll(&file);
-        Self { file, inode, kind, is_epoll, last_answer: Cell::new(None), flags: Cell::new(None) }
+        let may_be_epoll = matches!(kind, Kind::Anonymous) && may_be_epoll(&file);
+        Self { file, inode, kind, may_be_epoll, last_answer: Cell::new(None), flags: Cell::new(None) }
     }
 
     /// A duplicate, after its file has been replaced by one with this `inode`.
@@ -131,7 +131,7 @@ impl Descriptor {
             file: self.file.try_clone()?,
             inode,
             kind,
-            is_epoll: self.is_epoll,
+            may_be_epoll: self.may_be_epoll,
             last_answer: Cell::new(None),
             flags: self.flags.clone(),
         })

@@ -185,7 +185,7 @@ pub(crate) struct Host {
     /// The highest inode number that programs have used, by device.
     last_inodes: BTreeMap<u64, u64>,
     buffer: Buffer,
-    /// How often all its descriptors have had to stop again.
+    /// Counts the calls of [`Host::end_buffering`]. Each one invalidates the tables of buffered descriptors of all processes.
     revocations: u64,
     pub(crate) machine_devices: MachineDevices,
     pub(crate) first_role: Role,

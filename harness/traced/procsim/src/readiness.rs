@@ -88,7 +88,7 @@ impl Changes {
     pub(crate) fn known_events(self, descriptor: &Descriptor, asked: PollFlags) -> Option<PollFlags> {
         let answer = descriptor.last_answer.get().filter(|answer| answer.asked == asked)?;
         // Any step may have taken what was ready.
-        let follows_all_changes = descriptor.is_epoll || !answer.ready.is_empty();
+        let follows_all_changes = descriptor.may_be_epoll || !answer.ready.is_empty();
         let is_host_unchanged =
             if follows_all_changes { answer.changes == self } else { answer.changes.local == self.local };
         (is_host_unchanged && answer.socket_changes == socket_changes(descriptor)).then_some(answer.ready)
@@ -120,29 +120,31 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pipe_is_polled_again_only_after_a_local_change() {
-        let (reader, writer) = io::pipe().unwrap();
-        let pipe = Descriptor::new(reader.into(), |_| None).unwrap();
+    fn a_pipe_is_polled_again_only_after_a_local_change() -> io::Result<()> {
+        let (reader, writer) = io::pipe()?;
+        let pipe = Descriptor::new(reader.into(), |_| None)?;
         let mut changes = Changes::default();
-        assert!(!changes.is_ready(&pipe, PollFlags::IN).unwrap());
+        assert!(!changes.is_ready(&pipe, PollFlags::IN)?);
         changes.note(Change::SocketsAndEpoll);
         assert_eq!(changes.known_events(&pipe, PollFlags::IN), Some(PollFlags::empty()));
         assert_eq!(changes.known_events(&pipe, PollFlags::OUT), None);
 
-        rustix::io::write(&writer, &[0]).unwrap();
+        rustix::io::write(&writer, &[0])?;
         changes.note(Change::Local);
-        assert!(changes.is_ready(&pipe, PollFlags::IN).unwrap());
+        assert!(changes.is_ready(&pipe, PollFlags::IN)?);
         changes.note(Change::SocketsAndEpoll);
         assert_eq!(changes.known_events(&pipe, PollFlags::IN), None);
+        Ok(())
     }
 
     #[test]
-    fn an_epoll_instance_is_polled_again_after_any_change() {
-        let epoll = Descriptor::new(epoll::create(epoll::CreateFlags::CLOEXEC).unwrap(), |_| None).unwrap();
+    fn an_epoll_instance_is_polled_again_after_any_change() -> io::Result<()> {
+        let epoll = Descriptor::new(epoll::create(epoll::CreateFlags::CLOEXEC)?, |_| None)?;
         let mut changes = Changes::default();
-        assert!(!changes.is_ready(&epoll, PollFlags::IN).unwrap());
+        assert!(!changes.is_ready(&epoll, PollFlags::IN)?);
         assert_eq!(changes.known_events(&epoll, PollFlags::IN), Some(PollFlags::empty()));
         changes.note(Change::SocketsAndEpoll);
         assert_eq!(changes.known_events(&epoll, PollFlags::IN), None);
+        Ok(())
     }
 }

@@ -65,6 +65,7 @@ const TESTS: &[(&str, fn())] = &[
     ("the_file_that_was_written_last_is_truncated", the_file_that_was_written_last_is_truncated),
     ("bit_rot_changes_stored_data_and_spares_preallocated_zeros", bit_rot_changes_stored_data),
     ("a_stalled_sync_ends_with_the_failure", a_stalled_sync_ends_with_the_failure),
+    ("only_delayed_syncs_of_programs_are_counted", syncs::only_delayed_syncs_of_programs_are_counted),
     ("each_failure_is_seen_when_it_is_there", each_failure_is_seen_when_it_is_there),
     ("a_slow_sync_can_be_given_up", a_slow_sync_can_be_given_up),
     (

@@ -5,7 +5,7 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use disks::{CallForwarder, PAGE_BYTES};
+use disks::{CallForwarder, Evidence, Failure, PAGE_BYTES};
 use nix::fcntl::{FallocateFlags, fallocate};
 
 use super::mapping::{self, After};
@@ -96,4 +96,17 @@ pub(crate) fn run() -> Option<ExitCode> {
         _ => fallocate(&file, FallocateFlags::FALLOC_FL_COLLAPSE_RANGE, 0, PAGE as i64).unwrap(),
     }
     Some(ExitCode::SUCCESS)
+}
+
+pub(super) fn only_delayed_syncs_of_programs_are_counted() {
+    let machine = Machine::new();
+    let file = File::create(machine.path("file")).expect("the disk works");
+    file.sync_all().expect("the disk works");
+    machine.disk.set_failures(vec![Failure::StalledSync]);
+    assert_eq!(machine.disk.test(Failure::StalledSync), Evidence::Seen);
+    assert_eq!(machine.disk.delayed_syncs(), 0);
+
+    machine.disk.set_failures(vec![Failure::SlowSync { ms: 1 }]);
+    file.sync_all().expect("a slow sync succeeds");
+    assert_eq!(machine.disk.delayed_syncs(), 1);
 }

@@ -71,7 +71,7 @@ impl MachineDevices {
     }
 }
 
-/// The room into which the trampoline has copied the path or the value of `record`.
+/// The slot into which the trampoline has copied the path or the value of `record`.
 pub(crate) fn argument_of(record: Record, page: &[AtomicU64]) -> Vec<u8> {
     let words = &page[ARGUMENTS + record.index * ARGUMENT_WORDS..][..ARGUMENT_WORDS];
     words.iter().flat_map(|word| word.load(Relaxed).to_ne_bytes()).collect()

@@ -209,7 +209,7 @@ impl Step<'_> {
 
     /// Moves up to `capacity` events of `epoll` to `address`, and returns their number.
     fn give_events(&self, epoll: &Descriptor, address: u64, capacity: usize) -> Result<usize, Errno> {
-        if !epoll.is_epoll || capacity == 0 {
+        if !epoll.may_be_epoll || capacity == 0 {
             return Err(Errno::EINVAL);
         }
         let changes = self.host.scheduler.changes;

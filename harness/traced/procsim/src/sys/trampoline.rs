@@ -46,8 +46,8 @@ macro_rules! marked_call {
     };
 }
 
-/// Points `rcx` to the room for the argument of the next record.
-macro_rules! find_room_for_argument {
+/// Points `rcx` to the slot for the argument of the next record.
+macro_rules! find_argument_slot {
     () => {
         "mov rcx, [r11 + 8 * {calls_made}]
          and ecx, {calls_max} - 1
@@ -185,7 +185,7 @@ global_asm!(
     "jz .Lrestore_number",
     "cmp eax, {option_value_max}",
     "ja .Lrestore_number",
-    find_room_for_argument!(),
+    find_argument_slot!(),
     "mov [rcx], rax",
     "xor eax, eax",
     "jmp .Lrecord",
@@ -255,7 +255,7 @@ global_asm!(
     "cmp ecx, {directory}",
     "jne .Lrestore_number",
     ".Lcopy_path:",
-    find_room_for_argument!(),
+    find_argument_slot!(),
     "xor eax, eax",
     ".Lnext_byte:",
     "mov r11b, [rsi + rax]",

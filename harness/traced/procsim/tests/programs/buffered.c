@@ -110,16 +110,21 @@ static void frequent_options(void) {
     say("%s\n", strerror(get(SOL_SOCKET, SO_ERROR)));
 }
 
-static void *write_late(void *unused) { return usleep(50000), write(server, "late", 4), unused; }
+static pthread_mutex_t may_write = PTHREAD_MUTEX_INITIALIZER;
 
+static void *write_late(void *unused) { return pthread_mutex_lock(&may_write), usleep(50000), write(server, "late", 4), unused; }
+
+/* No call between the last fcntl and the read may stop, or the read might stop for another reason than the new flags. */
 static void blocking_again(void) {
     pthread_t writer;
     connect_pair();
-    pthread_create(&writer, NULL, sched_yield, NULL), pthread_join(writer, NULL);
+    int duplicate = dup(client);
+    pthread_mutex_lock(&may_write);
+    pthread_create(&writer, NULL, write_late, NULL);
     fcntl(client, F_SETFL, O_NONBLOCK);
     for (int round = 0; round < ROUNDS; round++) read(client, buffer, 4);
-    fcntl(dup(client), F_SETFL, 0);
-    pthread_create(&writer, NULL, write_late, NULL);
+    fcntl(duplicate, F_SETFL, 0);
+    pthread_mutex_unlock(&may_write);
     report("read", read(client, buffer, 4));
 }
 
