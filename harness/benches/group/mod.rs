@@ -6,6 +6,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use contract::client::ObjectSet;
 use contract::{Addresses, Client, ClientsConfig, Locks, NodeConfig, NodeOptions, Object, System};
 use histories::Process;
 use nemesis::Roster;
@@ -106,6 +107,7 @@ impl Group {
             locks: Locks::Returned,
             maelstrom_schema: None,
             hung_after: None,
+            mixed_objects: ObjectSet::EMPTY,
         };
         let clients = self.system.as_processes().unwrap().clients(&self.roster, &self.addresses, config);
         (0..count).map(Process).map(move |process| (process, clients.open(process)))

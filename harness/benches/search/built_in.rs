@@ -6,6 +6,7 @@ use std::net::ToSocketAddrs;
 use std::path::Path;
 use std::process::ExitCode;
 
+use contract::client::ObjectSet;
 use contract::{Addresses, ClientsConfig, Locks, Object, System};
 use histories::{Function, Invocation, Outcome, Process};
 use serde::Deserialize;
@@ -98,6 +99,7 @@ async fn answer_questions(system: &dyn System) -> io::Result<()> {
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
+        mixed_objects: ObjectSet::EMPTY,
     };
     let clients = system.as_processes().expect("it runs as processes").clients(&roster, &addresses, config);
     // Servers tell clients apart by their process, so no two programs may use the same.

@@ -12,6 +12,7 @@ use record::finding::{Catalog, Entry, Finding, Ledger, Observation, RetestVerdic
 use serde::{Deserialize, Serialize};
 use trials::config::consistency::Consistency;
 use trials::finding::localize;
+use trials::workload::mix;
 
 use crate::plan::{Cell, Goals, Plan};
 
@@ -121,6 +122,7 @@ fn note(plan: &Plan, shard: &Shard, catalog: &mut Catalog) -> Vec<Option<Entry>>
 /// A cell for the retest of `finding`. `None` if no search could find it, because the user has narrowed the search.
 fn cell_for(finding: &Finding, goals: &Goals) -> Option<usize> {
     let workload = finding.setting("workload-file").or(finding.setting("workload")).map(PathBuf::from)?;
+    let workloads = Vec::from_iter(mix::names_in(workload.file_stem()?.to_str()?));
     let consistency =
         finding.test.get("consistency").map_or(Ok(Consistency::default()), Consistency::deserialize).ok()?;
     let is_of_system = |cell: &&Cell| {
@@ -149,7 +151,7 @@ fn cell_for(finding: &Finding, goals: &Goals) -> Option<usize> {
         has_faults
             && has_nodes
             && is_of_system(&cell)
-            && workload.file_stem() == Some(cell.workload.as_ref())
+            && mix::names_in(&cell.workload).any(|name| workloads.contains(&name))
             && cell.settings.consistency == consistency
     };
     let cells = goals.cells.iter().enumerate().filter(|(_, cell)| fits(cell));

@@ -63,7 +63,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// program on a busy machine. After that the harness has failed.
 const OPERATION_TIME_MAX: Duration = Duration::from_secs(120);
 
-/// The object that is written after the last fault.
+/// The object that is written after the last fault. In a mix, its key has a prefix.
 pub const LAST_KEY: &str = "after-faults";
 
 /// Executes a run in a world.

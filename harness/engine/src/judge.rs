@@ -132,7 +132,7 @@ pub fn analyze(recorded: Recorded<'_>, history: &History, checking: &Checking<'_
 fn analyze_history(criteria: &Criteria, history: &History, checking: &Checking<'_>) -> Results {
     let mut results = Results::default();
     let mut checks =
-        checkers::check(criteria, criteria.checkers(), history, WorldKind::Real, checking, &mut results);
+        checkers::check(criteria, Criteria::checkers, history, WorldKind::Real, checking, &mut results);
     checks.push(convergence::check(of_recorded_copies(history)));
     results.count(history);
     conclude(checks, &mut results);
@@ -166,7 +166,7 @@ fn analyze_run(
     if !(observations.has_malformed_reply && needs_final_reads) {
         checks.extend(checkers::check(
             &criteria,
-            criteria.workload_checkers(),
+            Criteria::workload_checkers,
             history,
             test.world,
             checking,

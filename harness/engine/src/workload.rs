@@ -11,6 +11,7 @@ mod elements;
 mod keys;
 pub mod lock;
 mod log;
+pub mod mix;
 mod params;
 mod protected;
 mod queue;
@@ -28,6 +29,7 @@ use nemesis_policy::UnknownName;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr, VariantArray};
 
+use custom::WorkloadChoice;
 pub use definition::{Attempt, Defaults, Definition, Recovered};
 use keys::Keys;
 pub use params::{Params, WorkloadSettings};

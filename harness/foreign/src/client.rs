@@ -164,10 +164,15 @@ impl Clients for ExternalClients {
         let clients = processes.map(|process| self.client(Purpose::WarmUp, self.node_of(process)));
         let clients = clients.collect();
         let within = self.pool.manifest.starts_within.0;
+        let offers = self.pool.manifest.offers.as_deref();
         if self.config.object == Object::Own {
-            return Box::pin(warm_up::await_starts(clients, within));
+            return Box::pin(async move {
+                warm_up::await_starts(clients, within).await?;
+                let open_client = || self.client(Purpose::WarmUp, self.node_of(Process(0)));
+                warm_up::warm_up_mix(open_client, self.config.mixed_objects, offers, within).await
+            });
         }
-        Box::pin(warm_up::warm_up(clients, self.config.object, self.pool.manifest.offers.as_deref(), within))
+        Box::pin(warm_up::warm_up(clients, self.config.object, offers, within))
     }
 }
 
@@ -222,8 +227,8 @@ impl ExternalClient {
         let is_new = !program.has_read;
         let is_read = timeout(READ_TIMEOUT, program.ask(self.question(invocation).as_bytes())).await;
         is_read.unwrap_or_else(|_| Err("the client does not read its standard input".to_owned()))?;
-        let Some(line) = self.await_answer(&mut program, waits_in(invocation, self.all.config.object)).await
-        else {
+        let object = self.all.config.object_of(invocation);
+        let Some(line) = self.await_answer(&mut program, waits_in(invocation, object)).await else {
             // An older program may hang for the same reason as the watched one.
             if is_new {
                 self.all.pool.hangs().note_failure(self.node);
@@ -233,8 +238,8 @@ impl ExternalClient {
             self.all.pool.await_late_answer(program, may_be_watched.then_some(invocation));
             return Err("timeout".to_owned());
         };
-        let Reply { outcome, node } = answer::read(&line?, self.asked, invocation, self.all.config.object)
-            .map_err(|error| error.to_string())?;
+        let Reply { outcome, node } =
+            answer::read(&line?, self.asked, invocation, object).map_err(|error| error.to_string())?;
         self.note_outcome(invocation, &outcome);
         self.answered_by = node.map_or(Some(self.node), |name| self.all.node_called(&name));
         if matches!(&outcome, Outcome::Fail { error, .. } if is_node_failure(error))
@@ -255,7 +260,8 @@ impl ExternalClient {
     }
 
     fn note_outcome(&self, invocation: &Invocation, outcome: &Outcome) {
-        let ClientsConfig { object, hung_after: Some(recovery), .. } = self.all.config else { return };
+        let Some(recovery) = self.all.config.hung_after else { return };
+        let object = self.all.config.object_of(invocation);
         match outcome {
             Outcome::Ok(_) => self.all.pool.hangs().note_success(self.node, invocation, object, recovery),
             Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
@@ -264,8 +270,8 @@ impl ExternalClient {
     }
 
     /// One line of a program's standard input.
-    fn question(&self, Invocation { process, f, key, value }: &Invocation) -> String {
-        let ClientsConfig { object, isolation, .. } = self.all.config;
+    fn question(&self, invocation @ Invocation { process, f, key, value }: &Invocation) -> String {
+        let object = self.all.config.object_of(invocation);
         // An operation of a custom workload is called what the workload calls it.
         let (f, key) = if object == Object::Own { (&*key.0, "") } else { (f.name(), &*key.0) };
         let ip = self.all.pool.addresses.0[&self.node].ip();
@@ -276,7 +282,7 @@ impl ExternalClient {
         if self.purpose == Purpose::Alone {
             request["alone"] = json!(true);
         }
-        if let Some(isolation) = isolation {
+        if let Some(isolation) = self.all.config.isolation {
             request["isolation"] = json!(isolation);
         }
         format!("{request}\n")

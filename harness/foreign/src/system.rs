@@ -131,6 +131,10 @@ impl System for ExternalSystem {
         }
     }
 
+    fn lists_its_operations(&self) -> bool {
+        self.package.manifest.offered().is_some()
+    }
+
     fn offered_workload_files(&self) -> Vec<&str> {
         self.package.manifest.offered_workload_files()
     }

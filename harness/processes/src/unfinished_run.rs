@@ -56,12 +56,15 @@ pub fn anomalies_in(
     should_continue: &(dyn Fn() -> bool + Sync),
 ) -> BTreeSet<AnomalyKind> {
     let limits = Limits { may_go_on: should_continue, ..Limits::default() };
-    let checkers = test.criteria().workload_checkers();
-    let anomalies = checkers.iter().flat_map(|checker| match checker.check(history, &limits).verdict {
-        Verdict::Invalid(anomalies) => anomalies,
-        Verdict::Valid | Verdict::Unknown(_) => Vec::new(),
-    });
-    anomalies.map(|anomaly| anomaly.kind).collect()
+    let mut kinds = BTreeSet::new();
+    for workload in test.criteria().by_workload(history) {
+        for checker in workload.criteria.workload_checkers() {
+            if let Verdict::Invalid(anomalies) = checker.check(&workload.history, &limits).verdict {
+                kinds.extend(anomalies.iter().map(|anomaly| anomaly.kind));
+            }
+        }
+    }
+    kinds
 }
 
 /// The history in the complete lines of `journal`, as if the run had stopped `at` this time.

@@ -42,6 +42,7 @@ mod machines;
 mod maelstrom;
 mod maelstrom_protocol;
 mod marks;
+mod mix;
 mod needs;
 mod operated_raft;
 mod operator;

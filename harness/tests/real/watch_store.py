@@ -1,4 +1,4 @@
-"""A store with watches and leases, and its client. Usage: watch_store.py serve FLAW | watch_store.py client IP"""
+"""A store with watches, leases and a few kinds of objects, and its client. Usage: watch_store.py serve FLAW | watch_store.py client IP"""
 
 import json
 import socket
@@ -12,6 +12,20 @@ PORT = 7000
 lock = threading.Lock()
 changes: list[list[Any]] = []
 deadlines: dict[str, float] = {}
+objects: dict[str, Any] = {}
+
+
+def use_object(f: str, key: str, value: Any, flaw: str) -> dict[str, Any]:
+    """The reply to an operation of a built-in workload."""
+    if f == "write":
+        objects[key] = value
+    elif f in ("append", "add"):
+        objects.setdefault(key, []).append(value)
+    elif f == "inc":
+        objects[key] = objects.get(key, 0) + (2 * value if flaw == "counts-twice" else value)
+    elif f != "read":
+        return {"fail": "not-offered"}
+    return {"ok": objects.get(key) if f == "read" else None}
 
 
 class Session(socketserver.StreamRequestHandler):
@@ -24,8 +38,12 @@ class Session(socketserver.StreamRequestHandler):
         for line in self.rfile:
             request = json.loads(line)
             with lock:
-                result = self.perform(request["f"], request["value"], sys.argv[2])
-            self.wfile.write(json.dumps({"ok": result}).encode() + b"\n")
+                if request["object"] == "own":
+                    reply = {"ok": self.perform(request["f"], request["value"], sys.argv[2])}
+                else:
+                    reply = use_object(request["f"], request["key"], request["value"], sys.argv[2])
+                line = json.dumps(reply).encode()
+            self.wfile.write(line + b"\n")
 
     def perform(self, f: str, value: Any, flaw: str) -> Any:
         if f in ("put", "delete"):

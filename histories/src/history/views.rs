@@ -6,15 +6,47 @@ use std::sync::Arc;
 use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
-use super::History;
 use super::builder::transactions::join;
-use super::row::{NO_KEY, StoredOutcome};
+use super::row::{NO_KEY, StoredOutcome, Tables};
+use super::{FOREVER, History, Operation};
 use crate::journal::Index;
 use crate::micro_op::{Kind, MicroOp, key_name};
 use crate::op::{Function, Key};
 use crate::values::{Datum, Item, Symbol};
 
 impl History {
+    /// The history of the operations for which `keep` holds. Each keeps its [`Index`], so an anomaly of the result names operations of
+    /// this history.
+    #[must_use]
+    pub fn only(&self, keep: impl Fn(&Operation<'_>) -> bool) -> Self {
+        let mut tables = Tables::clone(&self.tables);
+        tables.take_keys();
+        let mut rows = Vec::new();
+        for (operation, row) in self.operations().iter().zip(self.rows.iter()).filter(|(it, _)| keep(it)) {
+            let mut row = *row;
+            row.key = tables.key(operation.key);
+            tables.count(row.key);
+            rows.push(row);
+        }
+
+        // Checkers expect the events to be numbered without gaps.
+        let numbers = rows.iter().flat_map(|row| [row.order.call, row.order.ret]);
+        let mut events = Vec::from_iter(numbers.filter(|number| *number != FOREVER));
+        events.sort_unstable();
+        for number in rows.iter_mut().flat_map(|row| [&mut row.order.call, &mut row.order.ret]) {
+            if let Ok(position) = events.binary_search(number) {
+                *number = u32::try_from(position).expect("events are limited to EVENTS_MAX");
+            }
+        }
+        Self {
+            len: rows.len(),
+            has_unknown: rows.iter().any(|row| row.value == Item::UNKNOWN),
+            rows: Arc::new(rows),
+            tables: Arc::new(tables),
+            ..self.clone()
+        }
+    }
+
     /// All operations as transactions on one object. The key under which a run files a transaction names no object.
     pub(crate) fn as_transactions(&self) -> Self {
         let mut joined = self.clone();
@@ -138,4 +170,42 @@ fn root(parents: &mut [usize], mut number: usize) -> usize {
         number = parents[number];
     }
     number
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::history::Time;
+    use crate::{Checker, Function, History, Limits, Linearizable, ModelName, Outcome, Verdict};
+
+    #[test]
+    fn a_register_and_a_list_in_one_history_are_judged_as_if_each_were_alone() {
+        let operations = [
+            (Function::Read, "empty list", json!(null), json!([])),
+            (Function::Write, "register", json!(1), json!(1)),
+            (Function::Append, "list", json!("a"), json!("a")),
+            (Function::Write, "register", json!(2), json!(2)),
+            (Function::Read, "list", json!(null), json!(["a"])),
+            (Function::Read, "register", json!(null), json!(1)),
+        ];
+        let mut builder = History::builder();
+        for (time, (f, key, value, answer)) in (0..).step_by(2).zip(operations) {
+            builder.invoke_with(Time(time), 0, f, key, value).unwrap();
+            builder.complete_with(Time(time + 1), 0, Outcome::Ok(answer)).unwrap();
+        }
+        let history = builder.finish();
+        let check = |name: &str, model| {
+            let part = history.only(|operation| operation.key.is_some_and(|key| key.0.ends_with(name)));
+            Linearizable::new(model).check(&part, &Limits::default())
+        };
+
+        let of_lists = check("list", ModelName::Append);
+        assert_eq!((of_lists.verdict, of_lists.checked_keys), (Verdict::Valid, 2));
+        let Verdict::Invalid(anomalies) = check("register", ModelName::Register).verdict else {
+            panic!("the last read is stale");
+        };
+        let stale_read = history.operations().get(5).unwrap().index;
+        assert!(anomalies[0].ops.contains(&stale_read), "{anomalies:?}");
+    }
 }

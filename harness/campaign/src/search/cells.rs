@@ -11,6 +11,7 @@ use trials::config::settings::SettingsError;
 use trials::config::test::{Execution, SystemUnderTest, WorldKind};
 use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
+use trials::workload::mix::{Mix, Part};
 
 use super::fault_set::FaultSet;
 use super::long_runs::LongRun;
@@ -85,7 +86,49 @@ pub(crate) fn workloads(
     };
     all.retain(|workload| weights::of_workload(workload).is_some() && is_promised(workload));
     all.sort_by(|one, other| weight_of(other).total_cmp(&weight_of(one)));
-    Ok(all)
+    // One workload whose operations a client lacks would leave every run of a mix without a verdict.
+    if !system.lists_its_operations() {
+        return Ok(all);
+    }
+    let is_linearizable = |workload: &WorkloadChoice| {
+        let promised = system.consistency_for(workload.kind());
+        promised == Some(Consistency::Linearizable) && given.is_none_or(|it| it == Consistency::Linearizable)
+    };
+    Ok(with_mix(all, is_linearizable))
+}
+
+/// The `workloads`, with one mix in the place of those that can share a run. The main workloads stay alone, because they also run with
+/// other loads and nodes, and so do leases, which need long runs and other faults.
+fn with_mix(
+    workloads: Vec<WorkloadChoice>,
+    is_linearizable: impl Fn(&WorkloadChoice) -> bool,
+) -> Vec<WorkloadChoice> {
+    let mut alone = Vec::new();
+    let mut parts: Vec<Part> = Vec::new();
+    for (rank, workload) in workloads.iter().enumerate() {
+        let may_share = MAIN_WORKLOADS <= rank && is_linearizable(workload) && !has_leases(workload);
+        match Part::of(workload.clone()) {
+            Some(part) if may_share && !parts.iter().any(|other| other.conflicts_with(&part)) => {
+                parts.push(part)
+            }
+            Some(_) | None => alone.push(workload.clone()),
+        }
+    }
+    let Ok(mix) = Mix::of(parts) else { return workloads };
+    alone.insert(MAIN_WORKLOADS, WorkloadChoice::Own((&mix).into()));
+    alone
+}
+
+/// The weight of `workload` after these `earlier` cells.
+fn weight_after(workload: &WorkloadChoice, earlier: &[Cell]) -> f64 {
+    if let Some(mix) = workload.mix() {
+        let alone: f64 = mix.parts().iter().map(|part| weight_after(part.workload(), earlier)).sum();
+        return weights::MIX_FACTOR * alone;
+    }
+    let name = workload.to_string();
+    let repeats_feature = earlier.iter().any(|cell| Feature::of(cell) == Feature::of_workload(&name));
+    let factor = if repeats_feature { weights::SAME_FEATURE_FACTOR } else { 1.0 };
+    factor * weight_of(workload)
 }
 
 fn weight_of(workload: &WorkloadChoice) -> f64 {
@@ -117,9 +160,7 @@ impl Request<'_> {
             let given = Settings { world, ..given.clone() };
             given.template_of(self.system.clone())?;
             let name = workload.to_string();
-            let repeats_feature = cells.iter().any(|cell| Feature::of(cell) == Feature::of_workload(&name));
-            let factor = if repeats_feature { weights::SAME_FEATURE_FACTOR } else { 1.0 };
-            let weight = factor * weight_of(workload);
+            let weight = weight_after(workload, &cells);
             let is_main = rank < MAIN_WORKLOADS;
             for (index, size) in sizes.iter().enumerate().filter(|(index, _)| is_main || *index == 0) {
                 let loads: &[Load] = if is_main && index == 0 && world == WorldKind::Sim {
@@ -329,6 +370,7 @@ impl Request<'_> {
     ) -> Vec<(Settings, f64)> {
         let short = SHORT_TIME + SHORT_DETECTORS * self.system.detector();
         let rate = if given.world == WorldKind::Sim { SIMULATED_RATE } else { REAL_RATE };
+        let rate = workload.mix().map_or(rate, |mix| weights::MIX_FACTOR * rate * mix.parts().len() as f64);
         let has_own_rate = workload.own().is_some_and(|own| own.file().rate.is_some());
         let total: f64 = loads.iter().map(|load| load.weight).sum();
         let mut all: Vec<(Settings, f64)> = Vec::new();

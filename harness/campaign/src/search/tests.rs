@@ -490,6 +490,42 @@ fn every_family_and_every_offered_workload_is_planned() {
 }
 
 #[test]
+fn the_lesser_workloads_share_their_runs_if_the_manifest_lists_its_operations() {
+    let check = |keys: &str, options: &str, expected: &str| {
+        let plan = plan(keys, &format!("world = 'sim'\nnodes = 3\nnemesis = 'pause'\n{options}"));
+        assert_eq!(distinct(&plan, |cell| cell.workload.clone()), expected, "{keys}");
+    };
+    let offers = "offers = ['read', 'write', 'append', 'add', 'inc', 'acquire', 'release']";
+    check(offers, "", "append register set+lock+counter");
+    let files = "workloads = ['watch', 'watch-progress', 'lease', 'kafka']";
+    check(
+        &format!("{offers}\n{files}"),
+        "",
+        "append kafka lease register set+lock+watch+counter watch-progress",
+    );
+    check(offers, "workload = 'append,register,set,lock'", "append lock register set");
+    check("offers = ['read', 'write', 'append', 'add']", "", "append register set");
+    check(&format!("{offers}\nconsistency = 'eventual'"), "", "append counter register set");
+    check("", "", "append counter kv lock queue register set");
+}
+
+#[test]
+fn a_mix_takes_half_the_time_of_its_workloads_and_gives_each_half_its_rate() {
+    let share_and_rate = |workloads: &str| {
+        let plan = plan(
+            "",
+            &format!("world = 'sim'\nnodes = 3\nnemesis = 'pause'\nworkload = 'append,register,{workloads}'"),
+        );
+        let (main, others): (Vec<&Cell>, Vec<&Cell>) =
+            plan.goals.cells.iter().partition(|cell| matches!(&*cell.workload, "append" | "register"));
+        let weight = |cells: &[&Cell]| cells.iter().map(|cell| cell.weight).sum::<f64>();
+        ((100.0 * weight(&others) / weight(&main)).round(), others[0].settings.rate.unwrap().get())
+    };
+    assert_eq!(share_and_rate("set,lock,queue"), (50.0, 20.0));
+    assert_eq!(share_and_rate("set+lock+queue"), (25.0, 30.0));
+}
+
+#[test]
 fn each_workload_needs_a_run_with_a_verdict() {
     let plan = plan("", "workload = 'append,lease'\nnemesis = 'pause'");
     let summary = search(&plan, 40, |cell| (cell.workload == "lease").then_some(Cause::Vacuous));

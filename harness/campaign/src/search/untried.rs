@@ -5,7 +5,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use trials::workload::Workload;
+use trials::workload::{Workload, mix};
 
 use super::fault_set::Member;
 use crate::plan::Cell;
@@ -27,7 +27,13 @@ impl<'a> Feature<'a> {
         Self::of_workload(&cell.workload)
     }
 
+    /// A mix is a feature of its own, unless all its workloads use plain keys.
     pub(super) fn of_workload(name: &'a str) -> Self {
+        let uses_only_keys = mix::names_in(name).all(|part| Self::of_single(part) == Self::Keys);
+        if uses_only_keys { Self::Keys } else { Self::of_single(name) }
+    }
+
+    fn of_single(name: &'a str) -> Self {
         use Workload::{
             Append, Counter, Kv, Lock, Log, LogHigh, LogLow, Own, Queue, Register, Set, Txn, TxnRegister,
             TxnShort,

@@ -21,6 +21,10 @@ pub(super) const USUAL_WEIGHT: f64 = 1.0;
 /// The weight of a workload falls by this factor if an earlier workload uses the same feature of the system.
 pub(super) const SAME_FEATURE_FACTOR: f64 = 0.5;
 
+/// The workloads of a mix share the starts, the faults and the recoveries, which are about half the cost of a run. So each of them runs
+/// with this part of its usual weight, and at this part of its usual rate.
+pub(super) const MIX_FACTOR: f64 = 0.5;
+
 /// The weight of the faults that break leases, in a workload of leases.
 pub(super) const FAULTS_OF_LEASES_WEIGHT: f64 = 25.0;
 

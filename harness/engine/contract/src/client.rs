@@ -8,7 +8,7 @@ use std::time::Duration;
 use histories::{Function, Invocation, Outcome, Process};
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
-use strum::IntoStaticStr;
+use strum::{EnumString, IntoStaticStr, VariantArray};
 
 /// The prefix of the error of an operation whose reply does not fit its request. The rest continues the sentence "the reply ..".
 pub const MALFORMED_REPLY: &str = "malformed-reply: ";
@@ -34,6 +34,8 @@ pub struct ClientsConfig {
     /// Number of clients that run at the same time.
     pub concurrency: u64,
     pub object: Object,
+    /// The objects of the built-in workloads in a mix, whose `object` is [`Object::Own`].
+    pub mixed_objects: ObjectSet,
     /// The flaw to inject, if the clients have it.
     pub flaw: Option<&'static str>,
     /// The isolation level that transactions are to have.
@@ -46,6 +48,12 @@ pub struct ClientsConfig {
 }
 
 impl ClientsConfig {
+    /// The kind of object of `invocation`. In a mix, the key of a built-in operation names it.
+    pub fn object_of(&self, invocation: &Invocation) -> Object {
+        let is_of_mix = self.mixed_objects != ObjectSet::EMPTY && invocation.f != Function::Txn;
+        if is_of_mix { Object::of_mixed_key(&invocation.key.0).unwrap_or(self.object) } else { self.object }
+    }
+
     /// How long the clients live. Only the client that has a lock can release it.
     pub const fn lifetime(&self) -> Lifetime {
         match self.locks {
@@ -93,7 +101,7 @@ impl Lifetime {
 }
 
 /// What kind of object the keys of a workload name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, IntoStaticStr)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumString, IntoStaticStr, VariantArray)]
 #[strum(serialize_all = "kebab-case")]
 pub enum Object {
     /// One value, or none.
@@ -117,6 +125,34 @@ impl Object {
     /// Its name in requests to client programs.
     pub fn name(self) -> &'static str {
         self.into()
+    }
+
+    /// In a mix of workloads, the keys of such objects begin with this.
+    pub fn mixed_key_prefix(self) -> String {
+        format!("{}-", self.name())
+    }
+
+    /// The kind of object that `key` names in a mix of workloads.
+    pub fn of_mixed_key(key: &str) -> Option<Self> {
+        key.split_once('-')?.0.parse().ok()
+    }
+}
+
+/// Some kinds of objects, with one bit for each.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ObjectSet(u16);
+
+impl ObjectSet {
+    pub const EMPTY: Self = Self(0);
+
+    pub fn iter(self) -> impl Iterator<Item = Object> {
+        Object::VARIANTS.iter().copied().filter(move |object| self.0 & (1 << *object as u16) != 0)
+    }
+}
+
+impl FromIterator<Object> for ObjectSet {
+    fn from_iter<T: IntoIterator<Item = Object>>(objects: T) -> Self {
+        Self(objects.into_iter().fold(0, |bits, object| bits | (1 << object as u16)))
     }
 }
 

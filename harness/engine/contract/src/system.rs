@@ -96,6 +96,11 @@ pub trait System: fmt::Debug + Send + Sync {
         self.is_external()
     }
 
+    /// Whether its manifest says which operations its client offers. A client program is otherwise assumed to offer nearly all.
+    fn lists_its_operations(&self) -> bool {
+        false
+    }
+
     /// The shipped workload files whose operations its clients are known to offer, and that `tribunal try` performs unasked.
     fn offered_workload_files(&self) -> Vec<&str> {
         Vec::new()

@@ -328,12 +328,24 @@ impl Results {
     }
 }
 
+impl CheckerResult {
+    /// The name under which a run lists `checker`. In a mix, it begins with the name of the `workload`: `lock/linearizable`.
+    pub fn name_of(checker: &str, workload: Option<&str>) -> String {
+        workload.map_or_else(|| checker.to_owned(), |workload| format!("{workload}/{checker}"))
+    }
+
+    /// The workload that it has judged, if the run is of a mix.
+    pub fn workload(&self) -> Option<&str> {
+        Some(self.name.split_once('/')?.0)
+    }
+}
+
 impl fmt::Display for CheckerResult {
     /// `linearizable: valid, 79 keys in 2.6 ms, certificate verified`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let unit = match self.name.as_str() {
-            ORACLES => "event",
-            RULES => "rule",
+        let unit = match self.name.rsplit('/').next() {
+            Some(ORACLES) => "event",
+            Some(RULES) => "rule",
             _ => "key",
         };
         write!(f, "{}: {}, {}", self.name, self.verdict, counted(self.checked_keys, unit))?;

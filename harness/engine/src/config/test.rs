@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
+use contract::client::ObjectSet;
 use contract::observations::Observations;
 use contract::user_file::ManifestError;
 use contract::{
@@ -36,6 +37,7 @@ use crate::config::field_names;
 use crate::generator::{GeneratorVersion, Load};
 use crate::workload::Workload;
 use crate::workload::custom::{CODE_CONSISTENCIES, CustomWorkload};
+use crate::workload::mix::Mix;
 
 pub use execution::Execution;
 
@@ -303,6 +305,15 @@ impl Test {
         Some(format!("a {workload} history cannot be judged for {consistency} consistency{advice}"))
     }
 
+    /// Says which operation of a workload the system does not offer.
+    fn missing_operation(&self) -> Option<String> {
+        let system = &self.system;
+        self.workloads().iter().find_map(|(workload, _)| {
+            let f = workload.kind().definition().functions.iter().find(|f| !system.offers(**f))?;
+            Some(format!("{system} does not offer `{f}`, which the workload {workload} needs"))
+        })
+    }
+
     /// Why the system cannot run a workload with clients, or one without.
     fn client_refusal(&self) -> Option<String> {
         let system = &self.system;
@@ -337,8 +348,10 @@ impl Test {
             ("reads", format!("{system} {}", UnknownReads::new(name, paths.iter().copied())))
         } else if let Some(message) = self.client_refusal() {
             ("workload", message)
-        } else if let Some(f) = workload.definition().functions.iter().find(|f| !system.offers(**f)) {
-            ("workload", format!("{system} does not offer `{f}`, which the workload {workload} needs"))
+        } else if let Some(message) = self.missing_operation() {
+            ("workload", message)
+        } else if let Some(refusal) = self.mix_refusal() {
+            refusal
         } else if let Some(message) = self.consistency_refusal() {
             ("consistency", message)
         } else if self.own.is_some() != (*workload == Workload::Own) {
@@ -459,6 +472,7 @@ impl Test {
                 isolation: self.level().map(Level::name),
                 concurrency: if self.has_clients() { self.concurrency.get() } else { 0 },
                 object: self.workload.definition().object,
+                mixed_objects: self.mix().map_or(ObjectSet::EMPTY, Mix::objects),
                 flaw,
                 locks: self.locks,
                 maelstrom_schema: self.own.as_ref().and_then(|custom| custom.file().maelstrom_schema()),

@@ -4,13 +4,11 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use histories::{Function, Outcome};
+use histories::Outcome;
 
 use super::Interpreter;
 use super::final_reads::Reads;
-use crate::Test;
 use crate::generator::Generator;
-use crate::workload::Recovered;
 
 /// The fault begins anyway once no client has been answered for this long. The verdict then names the writes that were never read.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -18,8 +16,6 @@ const PATIENCE: Duration = Duration::from_secs(1);
 impl Interpreter<'_> {
     /// Draws nothing from `load` meanwhile. Other faults begin and end as scheduled.
     pub(super) fn read_before_data_loss(&mut self, load: &mut dyn Generator) -> io::Result<()> {
-        let f = read_function(self.test).expect("only such a run holds faults");
-
         // A write that is still open could take effect after the read of its key.
         let mut deadline = self.now() + PATIENCE;
         while self.awaits_clients() && self.now() < deadline {
@@ -27,7 +23,7 @@ impl Interpreter<'_> {
             self.faults.due(&mut self.context)?;
         }
 
-        let mut reads = Reads::of(&self.touched.keys, f);
+        let mut reads = Reads::of_data(self.test, &self.touched.keys);
         let mut readers = BTreeSet::new();
         deadline = self.now() + PATIENCE;
         while !reads.are_answered() && self.now() < deadline && !self.must_stop() {
@@ -48,15 +44,5 @@ impl Interpreter<'_> {
             self.faults.due(&mut self.context)?;
         }
         self.faults.release(&mut self.context)
-    }
-}
-
-/// The operation that shows what an object of `test` holds. `None` for locks, which hold nothing, and for custom workloads.
-pub(super) fn read_function(test: &Test) -> Option<Function> {
-    match test.workload.definition().recovered {
-        _ if !test.has_clients() => None,
-        Recovered::Answers(Function::Acquire) | Recovered::Settled => None,
-        Recovered::Answers(f) => Some(f),
-        Recovered::Level => Some(Function::Read),
     }
 }

@@ -30,7 +30,7 @@ use self::operator::Operations;
 use crate::Case;
 use crate::config::test::Execution;
 use crate::generator::is_read;
-use crate::interpreter::before_data_loss::read_function;
+use crate::interpreter::final_reads::holds_data;
 use crate::interpreter::latest_primary::LatestPrimary;
 
 /// Why a fault was skipped that had not begun when the load ended.
@@ -150,7 +150,8 @@ impl Faults {
             has_triggered: false,
             held: Vec::new(),
             operations: Operations::default(),
-            reads_before_data_loss: test.generator.reads_before_data_loss() && read_function(test).is_some(),
+            reads_before_data_loss: test.generator.reads_before_data_loss()
+                && test.workloads().iter().any(|(workload, _)| holds_data(workload)),
             acknowledgements: Vec::new(),
             clients: test.concurrency.get(),
             has_clients: test.has_clients(),

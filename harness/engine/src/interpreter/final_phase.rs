@@ -35,20 +35,16 @@ impl Interpreter<'_> {
         let definition = self.test.workload.definition();
         // Simulated runs stay as they were recorded.
         let must_accept_writes = self.test.execution().has_processes() && self.excuse().is_none();
-        let write = if must_accept_writes { definition.last_write } else { None };
-        let written = write.map(|attempt| self.write_once(attempt)).transpose()?;
+        let written = if must_accept_writes { self.write_in_each_workload()? } else { None };
         if let Some(generator) = load.session_check(self.test.recovery) {
             // If the system does not answer, the final reads report that.
             self.run_to_end(generator)?;
         }
         let keys = std::mem::take(&mut self.touched).keys;
-        let reads = match definition.recovered {
-            Recovered::Answers(f) => Reads::of(&keys, f),
-            Recovered::Level => Reads::of(&keys, Function::Read),
-            Recovered::Settled => self.settled(
-                self.test.own.as_ref().expect("a test that was checked has the file of its workload").file(),
-            ),
-        };
+        if let Some(custom) = &self.test.own {
+            self.settle(custom.file());
+        }
+        let reads = Reads::after(self.test, &keys);
         let mut healed = self.read_until_consistent(&reads)?;
         let equal_nodes = self.equal_nodes();
         let silent_nodes =
@@ -56,7 +52,11 @@ impl Interpreter<'_> {
         self.final_answers = None;
         self.run_final_generator(load, &mut healed)?;
         let applied_indexes = (definition.recovered == Recovered::Level).then(|| self.await_convergence());
-        let copies = if reads.show_whole_objects() && self.observations.stopped_early.is_none() {
+        let has_whole_objects = !matches!(
+            definition.recovered,
+            Recovered::Answers(Function::Acquire | Function::Txn) | Recovered::Settled
+        );
+        let copies = if has_whole_objects && self.observations.stopped_early.is_none() {
             self.copies(&keys)?
         } else {
             None
@@ -160,16 +160,33 @@ impl Interpreter<'_> {
         Ok(copies)
     }
 
-    /// Waits until a system may have caught up. Returns the last operations of a custom workload.
-    fn settled(&mut self, File { settle, last, .. }: &File) -> Reads {
-        self.sleep(*settle);
-        self.final_answers = Some(FinalAnswers::default());
+    /// Waits until a system may have caught up, and prepares the clients for the last operations of a custom workload.
+    fn settle(&mut self, file: &File) {
+        self.sleep(file.settle);
+        // The final reads of a mix are not meant for every node.
+        self.final_answers = file.mix().is_none().then(FinalAnswers::default);
         self.processes.align().into_iter().for_each(|retired| self.context.world.retire(retired));
-        Reads::by_each(self.processes.size(), last)
     }
 
-    /// Repeats a write until it succeeds, each time with another value. A system can answer reads and never accept a write again.
-    fn write_once(&mut self, Attempt { f, value }: Attempt) -> io::Result<FinalWrite> {
+    /// A system can answer reads and never accept a write again. Returns the first write that it has not accepted, or else the last one.
+    fn write_in_each_workload(&mut self) -> io::Result<Option<FinalWrite>> {
+        let mut last = None;
+        for (workload, _) in self.test.workloads() {
+            let definition = workload.kind().definition();
+            let Some(attempt) = definition.last_write else { continue };
+            let prefix =
+                if self.test.mix().is_some() { definition.object.mixed_key_prefix() } else { String::new() };
+            let write = self.write_once(&(prefix + LAST_KEY), attempt)?;
+            last = Some(write);
+            if !write.accepted {
+                break;
+            }
+        }
+        Ok(last)
+    }
+
+    /// Repeats a write of `key` until it succeeds, each time with another value.
+    fn write_once(&mut self, key: &str, Attempt { f, value }: Attempt) -> io::Result<FinalWrite> {
         let begin = self.now();
         let mut tries = 0;
         let accepted = Cell::new(false);
@@ -181,7 +198,7 @@ impl Interpreter<'_> {
                 && self.processes.busy() == 0
             {
                 tries += 1;
-                self.invoke(Op { f, key: LAST_KEY.into(), value: value(LAST_KEY, tries) }.by(process))?;
+                self.invoke(Op { f, key: key.into(), value: value(key, tries) }.by(process))?;
             }
             self.wait(begin + self.test.recovery, learn)?;
             if !accepted.get() && self.processes.busy() == 0 {

@@ -1,19 +1,21 @@
 //! The operations that show the state of a system after the last fault. One that fails is repeated.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
+use contract::Object;
 use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use serde_json::{Value, json};
 
+use crate::Test;
 use crate::generator::Op;
-use crate::workload::custom::Step;
-use crate::workload::lock;
+use crate::workload::custom::{Step, WorkloadChoice};
+use crate::workload::{Recovered, lock};
 
 /// The final reads that have not been answered yet.
 #[derive(Debug, Clone)]
 pub(crate) struct Reads {
-    f: Function,
     waiting: VecDeque<Read>,
     /// Of locks that were acquired.
     releases: Vec<Invocation>,
@@ -22,43 +24,73 @@ pub(crate) struct Reads {
 
 #[derive(Debug, Clone)]
 struct Read {
+    f: Function,
     key: Key,
     value: Value,
     /// The index of the client that has to do it. `None` if any client may.
     client: Option<u64>,
 }
 
-impl Reads {
-    /// Reads each of `keys` with `f`. A queue is emptied, and a lock is acquired and released.
-    pub(crate) fn of(keys: &[Key], f: Function) -> Self {
-        let value = |key: &Key| if f == Function::Txn { json!([["r", key.0, null]]) } else { Value::Null };
-        Self::new(f, keys.iter().map(|key| Read { key: key.clone(), value: value(key), client: None }))
+impl Read {
+    /// Reads `key` with `f`. A queue is emptied, and a lock is acquired and released.
+    fn of(key: &Key, f: Function) -> Self {
+        let value = if f == Function::Txn { json!([["r", key.0, null]]) } else { Value::Null };
+        Self { f, key: key.clone(), value, client: None }
     }
 
-    /// Each of this many `clients` does all `operations` of a custom workload, in their order.
-    pub(crate) fn by_each(clients: u64, operations: &[Step]) -> Self {
-        let reads = operations.iter().flat_map(|Step { f, value }| {
-            (0..clients).map(|client_index| Read {
+    /// Each of these `clients` does all `operations` of a custom workload, in their order.
+    fn by_each(clients: Range<u64>, operations: &[Step]) -> impl Iterator<Item = Self> {
+        operations.iter().flat_map(move |Step { f, value }| {
+            clients.clone().map(|client_index| Self {
+                f: Function::Txn,
                 key: f.as_str().into(),
                 value: value.clone(),
                 client: Some(client_index),
             })
-        });
-        Self::new(Function::Txn, reads)
+        })
+    }
+}
+
+impl FromIterator<Read> for Reads {
+    fn from_iter<T: IntoIterator<Item = Read>>(reads: T) -> Self {
+        let waiting = VecDeque::from_iter(reads);
+        Self { unanswered: waiting.len(), waiting, releases: Vec::new() }
+    }
+}
+
+impl Reads {
+    /// The final reads of all workloads of `test`, whose operations have used these `keys`.
+    pub(crate) fn after(test: &Test, keys: &[Key]) -> Self {
+        Self::of_workloads(test, keys, |_| true)
     }
 
-    fn new(f: Function, reads: impl Iterator<Item = Read>) -> Self {
-        let waiting: VecDeque<Read> = reads.collect();
-        Self { f, unanswered: waiting.len(), waiting, releases: Vec::new() }
+    /// The same, but only of the objects that hold data.
+    pub(crate) fn of_data(test: &Test, keys: &[Key]) -> Self {
+        Self::of_workloads(test, keys, holds_data)
+    }
+
+    fn of_workloads(test: &Test, keys: &[Key], is_wanted: fn(&WorkloadChoice) -> bool) -> Self {
+        let mut reads = Vec::new();
+        for (workload, clients) in test.workloads().into_iter().filter(|(workload, _)| is_wanted(workload)) {
+            let definition = workload.kind().definition();
+            let is_own =
+                |key: &&Key| test.mix().is_none() || Object::of_mixed_key(&key.0) == Some(definition.object);
+            let keys = keys.iter().filter(is_own);
+            match definition.recovered {
+                Recovered::Answers(f) => reads.extend(keys.map(|key| Read::of(key, f))),
+                Recovered::Level => reads.extend(keys.map(|key| Read::of(key, Function::Read))),
+                Recovered::Settled => {
+                    let custom =
+                        workload.own().expect("a test that was checked has the file of its workload");
+                    reads.extend(Read::by_each(clients, &custom.file().last));
+                }
+            }
+        }
+        Self::from_iter(reads)
     }
 
     pub(crate) const fn are_answered(&self) -> bool {
         self.unanswered == 0
-    }
-
-    /// Whether they return what a replica holds, so that the replicas can be compared.
-    pub(crate) const fn show_whole_objects(&self) -> bool {
-        !matches!(self.f, Function::Acquire | Function::Txn)
     }
 
     pub(crate) fn take_releases(&mut self) -> Vec<Invocation> {
@@ -69,8 +101,8 @@ impl Reads {
     pub(crate) fn take(&mut self, process: Process, client_index: u64) -> Option<Invocation> {
         let next =
             self.waiting.iter().position(|read| read.client.is_none_or(|client| client == client_index))?;
-        let Read { key, value, .. } = self.waiting.remove(next)?;
-        let op = match self.f {
+        let Read { f, key, value, .. } = self.waiting.remove(next)?;
+        let op = match f {
             Function::Acquire => lock::acquire(key, process),
             f => Op { f, key, value },
         };
@@ -83,8 +115,14 @@ impl Reads {
 
     pub(crate) fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
         let Invocation { process, f, key, value } = invocation;
-        // The node of this client may be dead, so any client may repeat it.
-        let again = || Read { key: key.clone(), value: value.clone(), client: None };
+        let is_of_lock = matches!(f, Function::Acquire | Function::Release);
+        // The node of this client may be dead, so any client may repeat it. After a release that timed out, the lock is acquired again.
+        let again = || Read {
+            f: if is_of_lock { Function::Acquire } else { *f },
+            key: key.clone(),
+            value: value.clone(),
+            client: None,
+        };
         match &completion.outcome {
             // The queue may hold more elements.
             Outcome::Ok(value) if *f == Function::Dequeue && !value.is_null() => {
@@ -95,7 +133,7 @@ impl Reads {
             }
             Outcome::Ok(_) => self.unanswered = self.unanswered.saturating_sub(1),
             // A refusal because the lock is held is also an answer.
-            Outcome::Fail { error, .. } if self.f == Function::Acquire && error == PRECONDITION_FAILED => {
+            Outcome::Fail { error, .. } if is_of_lock && error == PRECONDITION_FAILED => {
                 self.unanswered = self.unanswered.saturating_sub(1);
             }
             Outcome::Fail { .. } if *f == Function::Release => self.releases.push(invocation.clone()),
@@ -104,13 +142,22 @@ impl Reads {
     }
 }
 
+/// Whether the final reads of `workload` show what its objects hold. Locks hold nothing, and only a custom workload knows its objects.
+pub(super) fn holds_data(workload: &WorkloadChoice) -> bool {
+    !matches!(
+        workload.kind().definition().recovered,
+        Recovered::Answers(Function::Acquire) | Recovered::Settled
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn each_client_does_every_last_operation_with_its_own_argument() {
-        let mut reads = Reads::by_each(2, &["a", "b"].map(|it| Step { f: "poll".into(), value: json!(it) }));
+        let last = ["a", "b"].map(|it| Step { f: "poll".into(), value: json!(it) });
+        let mut reads = Reads::from_iter(Read::by_each(0..2, &last));
         for client_index in [1, 0] {
             let taken = std::iter::from_fn(|| reads.take(Process(client_index + 2), client_index));
             assert_eq!(taken.map(|read| read.value).collect::<Vec<Value>>(), ["a", "b"]);

@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use contract::Object;
 use contract::observations::{
     ExitReason, FinalPhase, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask, UnexpectedExit,
 };
@@ -262,8 +263,10 @@ fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Res
         if others(operation) { operation.key } else { None }
     });
     let client = client.map(|(client, outage)| (format!("client {client}"), outage));
-    let noun = if test.own.is_some() { "operation" } else { "key" };
-    let key = key.map(|(key, outage)| (format!("{noun} {key}"), outage));
+    let key = key.map(|(key, outage)| {
+        let is_name = test.own.is_some() && Object::of_mixed_key(&key.0).is_none();
+        (format!("{} {key}", if is_name { "operation" } else { "key" }), outage)
+    });
     for (name, outage) in client.into_iter().chain(key) {
         let known = results.longest_alone.as_ref().map_or(results.longest_unavailable_ns, |alone| alone.ns);
         if known.saturating_add(NOTABLE_NS) < outage.length_ns() {
@@ -274,7 +277,7 @@ fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Res
 
 /// Whether it belongs to the last write, which is judged by itself. Nothing else is tried at that time.
 fn is_last_write(operation: &Operation<'_>) -> bool {
-    operation.key.is_some_and(|key| *key.0 == *LAST_KEY)
+    operation.key.is_some_and(|key| key.0.ends_with(LAST_KEY))
 }
 
 /// An outage of one kind of operation is reported if it was longer by this than that of all.

@@ -13,25 +13,40 @@ use super::budget::Budget;
 use super::{Check, Checking, Finished, busy, doubtful};
 use crate::config::test::WorldKind;
 use crate::judge::run_log::RunLog;
-use crate::workload::criteria::{Checked, Criteria};
+use crate::workload::criteria::{Checked, Criteria, WorkloadHistory};
 use crate::workload::custom::Rules;
 
-/// Runs the `checkers` of `criteria`. Verifies their certificates and adds them to `results`.
+/// Runs the `checkers` of each workload of `criteria`. Verifies their certificates and adds them to `results`.
 pub(super) fn check(
     criteria: &Criteria,
-    mut checkers: Vec<Box<dyn Checker>>,
+    checkers: fn(&Criteria) -> Vec<Box<dyn Checker>>,
     history: &History,
     world: WorldKind,
     checking: &Checking<'_>,
     results: &mut Results,
 ) -> Vec<Check> {
     let mut checks = Vec::new();
-    if let Some(Finished { checker: name, verdict }) = checking.finished {
-        checkers.retain(|checker| checker.name() != name);
+    if let Some(Finished { verdict, .. }) = checking.finished {
         let cause =
             if matches!(verdict, Verdict::Unknown(_)) { Cause::CheckerLimit } else { Cause::Violation };
         checks.push(Check { verdict: verdict.clone(), cause });
     }
+    for workload in criteria.by_workload(history) {
+        let mut checkers = checkers(&workload.criteria);
+        checkers
+            .retain(|checker| checking.finished.is_none_or(|finished| finished.checker != checker.name()));
+        checks.extend(check_workload(&workload, checkers, world, checking, results));
+    }
+    checks
+}
+
+fn check_workload(
+    WorkloadHistory { name: part, criteria, history }: &WorkloadHistory<'_>,
+    checkers: Vec<Box<dyn Checker>>,
+    world: WorldKind,
+    checking: &Checking<'_>,
+    results: &mut Results,
+) -> Vec<Check> {
     let run = |checker: Box<dyn Checker>| {
         let budget = Budget::of(world, checking.interrupted);
         let lasts = || budget.lasts();
@@ -46,7 +61,8 @@ pub(super) fn check(
             (_, Verdict::Unknown(reason)) => (Verdict::Unknown(reason), budget.cause()),
             (_, decided @ (Verdict::Valid | Verdict::Invalid(_))) => (decided, Cause::Violation),
         };
-        if certificate {
+        // The file of certificates has one model.
+        if certificate && part.is_none() {
             results.certificates.append(&mut report.certificates);
         }
         let (named_anomalies, details) = match (&criteria.own, &verdict) {
@@ -59,7 +75,7 @@ pub(super) fn check(
             _ => Default::default(),
         };
         results.checkers.push(CheckerResult {
-            name: report.name.to_owned(),
+            name: CheckerResult::name_of(report.name, part.as_deref()),
             verdict: VerdictKind::from(&verdict),
             ms: budget.ms(),
             checked_keys: report.checked_keys,
@@ -70,8 +86,7 @@ pub(super) fn check(
         });
         Check { verdict, cause }
     };
-    checks.extend(checkers.into_iter().map(run));
-    checks
+    checkers.into_iter().map(run).collect()
 }
 
 /// What the oracles found in the nodes' event logs.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nemesis_policy::{Episode, FaultId};
 use record::aggregate::failure::Failure;
-use record::results::Results;
+use record::results::{Results, VerdictKind};
 use replication_core::NodeId;
 
 use super::reduction::{AFTER_SHOWN, load_until, with_faults};
@@ -44,6 +44,17 @@ impl Evidence<'_> {
         let story = stories
             .find(|story| story.own_findings().any(|finding| self.failure.kinds.contains(&finding.kind)));
         story.into_iter().flat_map(|story| &story.fault_ids).copied().map(FaultId).collect()
+    }
+
+    /// The workloads of the mix of `case` that a checker has found invalid, or all of them if the failure is not in the history.
+    pub(super) fn suspected_workloads(self, case: &Case) -> Vec<String> {
+        let Some(mix) = case.test.mix() else { return Vec::new() };
+        let is_invalid = |name: &String| {
+            let mut invalid = self.results.checkers.iter().filter(|it| it.verdict == VerdictKind::Invalid);
+            invalid.any(|checker| checker.workload() == Some(name))
+        };
+        let (invalid, others): (Vec<String>, Vec<String>) = mix.names().into_iter().partition(is_invalid);
+        if invalid.is_empty() { others } else { invalid }
     }
 
     /// The faults of `case`: the suspects and then the others, each from the last to the first.

@@ -79,6 +79,8 @@ enum Step {
     OnlyNode(FaultId, NodeId),
     PausesOf(Duration),
     FaultOf(FaultId, Duration),
+    /// Only this workload of a mix.
+    OnlyWorkload(String),
     Clients(u64),
     OneKey,
     LowRate,
@@ -196,7 +198,8 @@ fn fewer_faults(case: &Case, evidence: Evidence<'_>) -> Vec<Candidate> {
 /// The steps that keep all faults.
 fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     let episodes = case.schedule.episodes();
-    let mut steps = vec![Step::OnlyKills];
+    let mut steps = Vec::from_iter(evidence.suspected_workloads(case).into_iter().map(Step::OnlyWorkload));
+    steps.push(Step::OnlyKills);
     for Episode { id, fault, .. } in episodes {
         let nodes = evidence.nodes(*id);
         if 1 < nodes.len() && !matches!(fault.family(), FaultFamily::Partition | FaultFamily::Membership) {
@@ -205,9 +208,12 @@ fn simpler(case: &Case, evidence: Evidence<'_>) -> Vec<Step> {
     }
     steps.extend(pauses::shorter(case).map(Step::PausesOf));
     let clients = case.test.concurrency.get();
-    steps.extend(
-        [1, 2, clients / 2].into_iter().filter(|fewer| (1..clients).contains(fewer)).map(Step::Clients),
-    );
+    // With fewer clients, a workload of a mix might have none that writes.
+    if case.test.mix().is_none() {
+        steps.extend(
+            [1, 2, clients / 2].into_iter().filter(|fewer| (1..clients).contains(fewer)).map(Step::Clients),
+        );
+    }
     steps.extend([Step::OneKey, Step::LowRate, Step::SteadyLoad]);
     for Episode { id, from, until, triggers, .. } in episodes {
         let half = Duration::from_millis((*until - *from).as_millis() as u64 / 2);
@@ -240,6 +246,7 @@ impl Step {
             })?,
             Self::PausesOf(pause) => pauses::limit(case, *pause)?,
             Self::FaultOf(id, length) => with_fault(case, *id, |fault| fault.until = fault.from + *length)?,
+            Self::OnlyWorkload(name) => Case { test: case.test.with_only(name)?, ..case.clone() },
             Self::Clients(clients) => with_test(case, |test| test.concurrency = Count::new(*clients)),
             Self::OneKey => with_test(case, |test| test.keys = Count::new(1)),
             Self::LowRate => with_test(case, |test| test.rate = Rate::new(test.rate.get().min(RATE_MIN))),

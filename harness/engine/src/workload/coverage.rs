@@ -78,7 +78,7 @@ fn of_file(custom: &CustomWorkload, history: &History) -> Vec<Gap> {
 
 /// The operations that the generator drew and the final reads, without the write that only shows whether the system has recovered.
 fn operations(history: &History) -> impl Iterator<Item = Operation<'_>> + Clone {
-    history.operations().iter().filter(|operation| operation.key.is_none_or(|key| *key.0 != *LAST_KEY))
+    history.operations().iter().filter(|operation| operation.key.is_none_or(|key| !key.0.ends_with(LAST_KEY)))
 }
 
 /// The same, of one function.

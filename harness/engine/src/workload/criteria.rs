@@ -1,6 +1,7 @@
 //! What the history of a run is judged by. `run` takes it from its test and `check` from the header of the journal, so both use the same
 //! checkers. Reading it neither looks up the system under test nor executes a command.
 
+use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use contract::{Delivery, Object};
@@ -18,6 +19,7 @@ use crate::generator::GeneratorVersion;
 use crate::workload::Workload;
 use crate::workload::coverage::{self, Coverage};
 use crate::workload::custom::CustomWorkload;
+use crate::workload::mix::Part;
 
 /// The settings of a run that decide the verdict on its history.
 #[derive(Debug, Clone)]
@@ -29,6 +31,16 @@ pub struct Criteria {
     pub delivery: Delivery,
     /// Whether a valid run must have exercised its workload.
     pub needs_coverage: bool,
+}
+
+/// The operations of one workload of a run, and what they are judged by.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct WorkloadHistory<'a> {
+    /// The name of the workload, if the run has several.
+    pub name: Option<String>,
+    pub criteria: Criteria,
+    pub history: Cow<'a, History>,
 }
 
 /// The result of one checker.
@@ -92,6 +104,29 @@ impl Criteria {
         Ok(Some(Self { workload, own: custom, consistency, delivery, needs_coverage }))
     }
 
+    /// The `history` of a run, divided by its workloads. Only a mix has several, and only its parts have checkers that can accept a
+    /// history.
+    #[must_use]
+    pub fn by_workload<'a>(&self, history: &'a History) -> Vec<WorkloadHistory<'a>> {
+        let Some(mix) = self.own.as_ref().and_then(|custom| custom.file().mix()) else {
+            return vec![WorkloadHistory {
+                name: None,
+                criteria: self.clone(),
+                history: Cow::Borrowed(history),
+            }];
+        };
+        let of_part = |part: &Part| WorkloadHistory {
+            name: Some(part.workload().to_string()),
+            criteria: Self {
+                workload: part.workload().kind(),
+                own: part.workload().own().cloned(),
+                ..self.clone()
+            },
+            history: Cow::Owned(part.history_in(history)),
+        };
+        mix.parts().iter().map(of_part).collect()
+    }
+
     /// Every checker that judges the history. The first one decides the consistency itself.
     #[must_use]
     pub fn checkers(&self) -> Vec<Box<dyn Checker>> {
@@ -108,7 +143,16 @@ impl Criteria {
     /// What `history` did not exercise of the workload.
     #[must_use]
     pub fn gaps(&self, history: &History) -> Vec<Gap> {
-        coverage::gaps(self.workload, self.own.as_ref(), history)
+        let mut gaps = Vec::new();
+        for WorkloadHistory { name, criteria, history } in self.by_workload(history) {
+            for mut gap in coverage::gaps(criteria.workload, criteria.own.as_ref(), &history) {
+                if let Some(name) = &name {
+                    gap.situation = format!("{} in the workload {name}", gap.situation);
+                }
+                gaps.push(gap);
+            }
+        }
+        gaps
     }
 
     /// Runs one of the [checkers](Self::checkers), and verifies its certificates.

@@ -26,12 +26,13 @@ use std::{fmt, io};
 use contract::Object;
 use contract::test_commands::COMMANDS_WORKLOAD;
 use contract::user_file::{ManifestError, is_manifest};
-use histories::ModelName;
+use histories::{ModelName, plain};
 use nemesis_policy::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
 use self::kafka::Sizes;
 use crate::config::consistency::Consistency;
+use crate::workload::mix::{self, Mix, MixGenerator};
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};
 
@@ -58,7 +59,10 @@ pub(crate) const CUSTOM: Definition = Definition {
     generator: |settings, rng| {
         let params = settings.params();
         let sizes = Sizes::of(&params);
-        let workload = params.custom.expect("a test that was checked has the file of its workload");
+        let workload = params.custom.clone().expect("a test that was checked has the file of its workload");
+        if let Some(mix) = workload.file().mix() {
+            return Box::new(MixGenerator::new(mix, &params, rng));
+        }
         match workload.code() {
             Some(code) => code.generator(rng),
             None => Box::new(CustomGenerator::with_sizes(workload, params.seed, sizes, rng)),
@@ -112,6 +116,12 @@ impl CustomWorkload {
         Some(Self::of_text(Path::new(file), text.to_owned()).expect("shipped workloads can be read"))
     }
 
+    /// The shipped workload or the mix called `name`.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Self::shipped(name).or_else(|| Some(Self::from(&Mix::of_names(mix::names_in(name)).ok()?)))
+    }
+
     /// The shipped workload that has no clients.
     #[must_use]
     pub fn of_commands() -> Self {
@@ -141,8 +151,13 @@ impl CustomWorkload {
         self.0.code.is_some()
     }
 
-    /// Whether it was chosen by its name. The path of a file that was loaded is absolute.
-    fn is_shipped(&self) -> bool {
+    /// Whether it is a mix that was chosen by its name.
+    fn is_named_mix(&self) -> bool {
+        self.file().mix().is_some() && self.0.path.is_relative()
+    }
+
+    /// Whether it was chosen by the name of a shipped workload. The path of a file that was loaded is absolute.
+    pub(super) fn is_shipped(&self) -> bool {
         Shipped::all().any(|shipped| self.0.path == Path::new(shipped.files[0].0))
     }
 
@@ -216,6 +231,17 @@ pub enum NoWorkload {
 }
 
 impl WorkloadChoice {
+    /// The built-in or shipped workload called `name`. `log` is both, and means the built-in one.
+    pub(super) fn single(name: &str) -> Option<Self> {
+        name.parse().ok().map(Self::Known).or_else(|| CustomWorkload::shipped(name).map(Self::Own))
+    }
+
+    /// Its workloads, if it is a mix.
+    #[must_use]
+    pub fn mix(&self) -> Option<&Mix> {
+        self.own()?.file().mix()
+    }
+
     /// What kind of workload it is.
     #[must_use]
     pub const fn kind(&self) -> Workload {
@@ -239,7 +265,7 @@ impl WorkloadChoice {
     pub fn argument(&self) -> String {
         match self {
             Self::Known(workload) => workload.to_string(),
-            Self::Own(custom) if custom.is_shipped() => custom.name(),
+            Self::Own(custom) if custom.is_shipped() || custom.is_named_mix() => custom.name(),
             Self::Own(custom) => custom.0.path.display().to_string(),
         }
     }
@@ -252,10 +278,12 @@ impl FromStr for WorkloadChoice {
         if is_manifest(name) {
             return Ok(Self::Own(CustomWorkload::load(Path::new(name))?));
         }
-        // `log` is both built in and shipped as a file.
-        let chosen =
-            name.parse().ok().map(Self::Known).or_else(|| CustomWorkload::shipped(name).map(Self::Own));
-        chosen.ok_or_else(|| {
+        if name.contains(mix::SEPARATOR) {
+            let refused = |message| ManifestError { file: plain(name), line: None, message };
+            let mix = Mix::of_names(mix::names_in(name)).map_err(|error| refused(error.to_string()))?;
+            return Ok(Self::Own(CustomWorkload::from(&mix)));
+        }
+        Self::single(name).ok_or_else(|| {
             let built_in = Workload::ALL.iter().map(|workload| workload.name());
             let shipped = Shipped::all().map(|it| it.name).filter(|name| name.parse::<Workload>().is_err());
             UnknownName::new("workload", name, built_in.chain(shipped)).into()

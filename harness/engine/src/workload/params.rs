@@ -32,3 +32,9 @@ pub struct Params {
     pub offers_cas: bool,
     pub custom: Option<CustomWorkload>,
 }
+
+impl WorkloadSettings for Params {
+    fn params(&self) -> Params {
+        self.clone()
+    }
+}

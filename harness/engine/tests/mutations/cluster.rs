@@ -56,15 +56,15 @@ impl<'a> FaultyCluster<'a> {
         }
     }
 
-    /// Each node has two clients, so one of them writes.
+    /// Each node has two clients of each workload, so one of them writes.
     fn node_of(&self, process: Process) -> NodeId {
-        self.roster.replicas[(process.0 % self.config.concurrency / 2) as usize]
+        self.roster.replicas[(process.0 % self.config.concurrency / 2) as usize % self.roster.replicas.len()]
     }
 
     fn request(&self, invocation: &Invocation) -> Request {
         let Invocation { process, f, key, value } = invocation;
-        let (service, operation, key) = match self.config.object {
-            Object::Own => (self.subject.test.workload_name(), key.to_string(), String::new()),
+        let (service, operation, key) = match self.config.object_of(invocation) {
+            Object::Own => (self.subject.service_of(&key.0), key.to_string(), String::new()),
             object => (object.name().to_owned(), f.name().to_owned(), key.to_string()),
         };
         let value = match (self.subject.protocol, self.config.object) {
@@ -113,7 +113,7 @@ impl<'a> FaultyCluster<'a> {
     /// What the real clients make of `reply`. `Err` if they cannot tell which node answered.
     fn parse(&self, invocation: &Invocation, reply: &str) -> Result<Outcome, String> {
         if self.subject.protocol == Protocol::Client {
-            return Ok(answer::read(reply.as_bytes(), 1, invocation, self.config.object)
+            return Ok(answer::read(reply.as_bytes(), 1, invocation, self.config.object_of(invocation))
                 .map_err(|error| error.to_string())?
                 .outcome);
         }
@@ -133,6 +133,7 @@ impl World for FaultyCluster<'_> {
         let request = self.request(invocation);
         let is_affected = |mutation: &&Mutation| {
             mutation.operation == request.operation
+                && self.subject.faulty_service.as_ref().is_none_or(|service| *service == request.service)
                 && (mutation.scope == Scope::AllNodes || node == self.subject.faulty_node())
         };
         let misbehavior = self.mutation.filter(is_affected).map(|mutation| mutation.lie);

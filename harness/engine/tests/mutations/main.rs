@@ -12,6 +12,8 @@ mod subject;
 mod survivors;
 mod wire;
 
+use std::collections::BTreeSet;
+
 use record::results::VerdictKind;
 
 use self::misbehavior::{Misbehavior, Mutation, Scope};
@@ -63,6 +65,50 @@ fn a_node_that_refuses_one_kind_of_operation_is_named() {
             assert!(names_it || is_hardly_asked, "{subject}, {mutation}: {:?}", results.not_exercised);
         }
     }
+}
+
+#[test]
+fn a_mix_of_all_workloads_is_valid_with_a_correct_store_and_exercises_each() {
+    let mix = Subject::all().iter().find_map(Subject::in_mix).expect("some can be mixed");
+    let results = mix.run(None, Spelling::Plain);
+    assert_eq!(results.verdict, VerdictKind::Valid, "{:?}", results.reason);
+    assert_eq!(Vec::from_iter(results.not_exercised.iter().map(ToString::to_string)), [""; 0]);
+    let judged = BTreeSet::from_iter(results.checkers.iter().filter_map(|checker| checker.workload()));
+    assert_eq!(judged.len(), 9, "{judged:?}");
+}
+
+#[test]
+#[ignore = "long"]
+fn a_lie_that_a_workload_notices_alone_is_noticed_in_a_mix_and_blamed_on_that_workload() {
+    let mut missed = Vec::new();
+    let mut noticed = 0;
+    for alone in Subject::all() {
+        let Some(mix) = alone.in_mix() else { continue };
+        let mutations = Mutation::all(&alone.operations(), alone.protocol);
+        for mutation in mutations.iter().filter(|mutation| mutation.scope == Scope::AllNodes) {
+            let expected = alone.run(Some(mutation), Spelling::Plain).verdict;
+            if expected == VerdictKind::Valid {
+                continue;
+            }
+            let mut results = mix.run(Some(mutation), Spelling::Plain);
+            if results.verdict == VerdictKind::Valid {
+                results = mix.longer().run(Some(mutation), Spelling::Plain);
+            }
+            let invalid = results.checkers.iter().filter(|checker| checker.verdict == VerdictKind::Invalid);
+            let name = alone.test.workload_name();
+            let blames_another = invalid.clone().any(|checker| checker.workload() != Some(&name));
+            if [expected, VerdictKind::Invalid].contains(&results.verdict) && !blames_another {
+                noticed += 1;
+            } else {
+                missed.push(format!(
+                    "{alone}: {mutation}: {} instead of {expected}: {:?}",
+                    results.verdict, results.reason
+                ));
+            }
+        }
+    }
+    println!("{noticed} lies");
+    assert!(0 < noticed && missed.is_empty(), "{}", missed.join("\n"));
 }
 
 /// The misbehaviors that leave a run valid are exactly those in the reference.

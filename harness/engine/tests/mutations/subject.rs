@@ -36,13 +36,17 @@ use engine::{Case, Test};
 
 const CLIENT: &str = "client = 'none'\noffers = ['read', 'write', 'cas', 'append', 'add', 'enqueue', 'dequeue', 'inc', \
                       'acquire', 'release', 'get', 'put', 'txn']";
+const MIX: &str = "register+append+set+queue+counter+lock+kv+watch+lease";
 const MAELSTROM: &str = "protocol = 'maelstrom'\navailability = 0";
 
+#[derive(Clone)]
 pub(super) struct Subject {
     pub(super) test: Test,
     pub(super) protocol: Protocol,
+    /// The only service of the store that lies. Without one, all do.
+    pub(super) faulty_service: Option<String>,
     /// It has the manifest.
-    directory: Rc<TempDir>,
+    _directory: Rc<TempDir>,
 }
 
 /// The nodes keep no logs.
@@ -74,7 +78,12 @@ impl Subject {
                 built_in.chain(files.map(|custom| (Workload::Own, Some(custom.clone()))))
             {
                 let test = Test { own: custom, ..small_test(system.clone(), workload) };
-                subjects.push(Self { test, protocol, directory: Rc::clone(&directory) });
+                subjects.push(Self {
+                    test,
+                    protocol,
+                    faulty_service: None,
+                    _directory: Rc::clone(&directory),
+                });
             }
         }
         let by_clients = subjects.iter().filter(|subject| subject.protocol == Protocol::Client).count();
@@ -85,7 +94,40 @@ impl Subject {
     /// The same with three times as many operations, and other ones.
     pub(super) fn longer(&self) -> Self {
         let test = Test { seed: 2, time_limit: 3 * self.test.time_limit, ..self.test.clone() };
-        Self { test, protocol: self.protocol, directory: Rc::clone(&self.directory) }
+        Self { test, ..self.clone() }
+    }
+
+    /// The same in a mix with all other workloads that can be mixed. Each has the clients and the rate of this one, and the store lies
+    /// only to this one. `None` if it is not among them.
+    pub(super) fn in_mix(&self) -> Option<Self> {
+        let mix = CustomWorkload::named(MIX).expect("these can be mixed");
+        let names = mix.file().mix().expect("it is a mix").names();
+        let name = self.test.workload_name();
+        if self.protocol != Protocol::Client || !names.contains(&name) {
+            return None;
+        }
+        let test = Test {
+            workload: Workload::Own,
+            own: Some(mix),
+            concurrency: Count::new(self.test.concurrency.get() * names.len() as u64),
+            rate: Rate::new(self.test.rate.get() * names.len() as f64),
+            ..self.test.clone()
+        };
+        let service = if self.test.own.is_some() {
+            name
+        } else {
+            self.test.workload.definition().object.name().to_owned()
+        };
+        Some(Self { test, faulty_service: Some(service), ..self.clone() })
+    }
+
+    /// The service of the store that performs the `operation` of a workload file.
+    pub(super) fn service_of(&self, operation: &str) -> String {
+        match operation {
+            _ if self.test.mix().is_none() => self.test.workload_name(),
+            "grant" | "renew" | "exists" => "lease".to_owned(),
+            _ => "watch".to_owned(),
+        }
     }
 
     /// The name in the reference. A workload file has its ending, because `log` is also built in.

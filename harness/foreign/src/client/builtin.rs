@@ -188,7 +188,12 @@ impl Clients for BuiltinClients {
     fn warm_up<'a>(&'a self) -> Pin<Box<dyn Future<Output = Result<(), String>> + 'a>> {
         let Shared { config, offers, starts_within, .. } = &*self.shared;
         if config.object == Object::Own {
-            return Box::pin(self.client_of(Process(0)).await_connection());
+            return Box::pin(async move {
+                let open_client = || self.client_of(Process(0));
+                open_client().await_connection().await?;
+                warm_up::warm_up_mix(open_client, config.mixed_objects, offers.as_deref(), *starts_within)
+                    .await
+            });
         }
         let clients = (0..config.concurrency).map(|number| self.client_of(Process(number))).collect();
         Box::pin(warm_up::warm_up(clients, config.object, offers.as_deref(), *starts_within))
@@ -198,7 +203,7 @@ impl Clients for BuiltinClients {
 impl Client for BuiltinClient {
     fn invoke<'a>(&'a mut self, invocation: &'a Invocation) -> Pin<Box<dyn Future<Output = Outcome> + 'a>> {
         Box::pin(async move {
-            let object = self.shared.config.object;
+            let object = self.shared.config.object_of(invocation);
             match self.perform(Operation::of(invocation, object), invocation).await {
                 Ok(value) => answer::success(value, invocation, object),
                 Err(outcome) => outcome,
@@ -266,7 +271,7 @@ impl BuiltinClient {
             self.session.disconnect();
         }
         let mut attempt = Attempt::new(&shared, invocation, number, self.node, self.scope);
-        let limit = shared.timeout + waits_in(invocation, shared.config.object);
+        let limit = shared.timeout + waits_in(invocation, attempt.object());
         let result = shared.within(limit, self.session.perform(operation, &mut attempt)).await;
         self.answered_by = attempt.answered_by;
         let fail = |error: &str, saw| Err(Outcome::Fail { error: error.to_owned(), saw });

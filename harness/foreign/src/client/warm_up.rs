@@ -4,9 +4,9 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use contract::client::NODE_UNAVAILABLE;
+use contract::client::{NODE_UNAVAILABLE, ObjectSet};
 use contract::{Client, Object};
-use histories::{Function, Invocation, Outcome, Process, plain};
+use histories::{Function, Invocation, Key, Outcome, Process, plain};
 use regex_lite::Regex;
 use replication::NodeId;
 use serde_json::{Value, json};
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 
 use super::{ExternalClient, NOT_OFFERED, is_node_failure};
 
-/// Prefix of the key that the warm-up uses, followed by the kind of object. No workload uses such keys.
+/// The key that the warm-up uses has this word and the kind of object. No workload uses such keys.
 const KEY: &str = "rehearsal";
 
 /// Time between two attempts.
@@ -78,6 +78,31 @@ pub(super) async fn warm_up<C: Warming>(
     offers: Option<&[Function]>,
     within: Duration,
 ) -> Result<(), String> {
+    let key = format!("{KEY}-{}", object.name());
+    try_operations(clients, object, key.as_str().into(), offers, within).await
+}
+
+/// Lets a new client try the operations of each of the `objects` of a mix.
+pub(super) async fn warm_up_mix<C: Warming>(
+    open_client: impl Fn() -> C,
+    objects: ObjectSet,
+    offers: Option<&[Function]>,
+    within: Duration,
+) -> Result<(), String> {
+    for object in objects.iter() {
+        let key = object.mixed_key_prefix() + KEY;
+        try_operations(vec![open_client()], object, key.as_str().into(), offers, within).await?;
+    }
+    Ok(())
+}
+
+async fn try_operations<C: Warming>(
+    clients: Vec<C>,
+    object: Object,
+    key: Key,
+    offers: Option<&[Function]>,
+    within: Duration,
+) -> Result<(), String> {
     let read = (Function::Read, Value::Null);
     let (look, operations): (_, &[(Function, Value)]) = match object {
         Object::Register => (read, &[(Function::Write, json!(1)), (Function::Cas, json!([1, 2]))]),
@@ -100,9 +125,10 @@ pub(super) async fn warm_up<C: Warming>(
     let give_up = Instant::now() + within;
     let reading = |mut client: C| {
         let look = look.clone();
-        tokio::task::spawn_local(async move {
-            attempt(&mut client, object, &look, give_up).await.map(|()| client)
-        })
+        let key = key.clone();
+        tokio::task::spawn_local(
+            async move { attempt(&mut client, key, &look, give_up).await.map(|()| client) },
+        )
     };
     let mut ready = Vec::new();
     for client in clients.into_iter().map(reading).collect::<Vec<_>>() {
@@ -110,7 +136,7 @@ pub(super) async fn warm_up<C: Warming>(
     }
     if let Some(client) = ready.first_mut() {
         for operation in operations.iter().filter(|(f, _)| offers.is_none_or(|offers| offers.contains(f))) {
-            attempt(client, object, operation, give_up).await?;
+            attempt(client, key.clone(), operation, give_up).await?;
         }
     }
     Ok(())
@@ -156,11 +182,10 @@ async fn await_start(client: &mut ExternalClient) -> Result<(), String> {
 /// Repeats an operation until it is answered.
 async fn attempt(
     client: &mut impl Warming,
-    object: Object,
+    key: Key,
     (f, value): &(Function, Value),
     give_up: Instant,
 ) -> Result<(), String> {
-    let key = format!("{KEY}-{}", object.name()).as_str().into();
     let invocation = Invocation { process: Process(0), f: *f, key, value: value.clone() };
     loop {
         let node = client.node();

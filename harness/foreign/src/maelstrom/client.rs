@@ -58,7 +58,8 @@ impl Client for MaelstromClient {
 
 impl MaelstromClient {
     async fn ask(&self, invocation: &Invocation) -> Outcome {
-        let MaelstromClients { ref router, config: ClientsConfig { object, .. }, timeout, .. } = self.all;
+        let MaelstromClients { ref router, config, timeout, .. } = self.all;
+        let object = config.object_of(invocation);
         if object == Object::Own && &*invocation.key.0 == BROADCAST {
             router.send_topology(timeout).await;
         }
@@ -69,7 +70,7 @@ impl MaelstromClient {
         };
         match question.answer(Instant::now() + timeout).await {
             Some(reply) => match json::parse(reply.body.get().as_bytes()) {
-                Ok(answer) => outcome(self.all.config, invocation, &body(answer)),
+                Ok(answer) => outcome(ClientsConfig { object, ..config }, invocation, &body(answer)),
                 Err(error) => crate::reply::malformed(&format!("cannot be read: {error}")),
             },
             None => Outcome::Info { error: "timeout".to_owned() },

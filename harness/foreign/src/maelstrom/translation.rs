@@ -144,6 +144,8 @@ fn text(value: &Value) -> String {
 mod tests {
     use histories::Process;
 
+    use contract::client::ObjectSet;
+
     use super::*;
 
     /// An operation becomes `request`, and `answer` becomes `outcome`.
@@ -169,6 +171,7 @@ mod tests {
             locks,
             maelstrom_schema,
             hung_after: None,
+            mixed_objects: ObjectSet::EMPTY,
         }
     }
 

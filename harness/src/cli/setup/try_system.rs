@@ -118,11 +118,7 @@ impl TryInsideArgs {
 
     /// Returns the built-in workloads whose operations have worked.
     fn try_out(&self, system: &SystemUnderTest) -> Result<Vec<Workload>, CliError> {
-        let load = |file: &Path| match file.to_str().and_then(CustomWorkload::shipped) {
-            Some(shipped) => Ok(shipped),
-            None => CustomWorkload::load(file),
-        };
-        let custom = self.workload.as_deref().map(load).transpose().map_err(CliError::arguments)?;
+        let custom = self.workload.as_deref().map(custom_workload).transpose()?;
         let objects =
             if custom.is_some() { vec![(Object::Own, Vec::new())] } else { objects(|f| system.offers(f)) };
         let object = objects.first().map_or(Object::Register, |(object, _)| *object);
@@ -265,4 +261,16 @@ fn of_copies(copies: &ReplicaStates) -> String {
         None if copies.agree() => "can be read individually, and agree".to_owned(),
         None => "differ".to_owned(),
     }
+}
+
+/// The shipped workload called `file`, or else the workload in that file.
+fn custom_workload(file: &Path) -> Result<CustomWorkload, CliError> {
+    let named = file.to_str().and_then(CustomWorkload::named);
+    let custom = named.map_or_else(|| CustomWorkload::load(file), Ok).map_err(CliError::arguments)?;
+    if custom.file().mix().is_some() {
+        return Err(CliError::arguments(
+            "a mix has no operations of its own; without --workload, `tribunal try` performs those of its workloads",
+        ));
+    }
+    Ok(custom)
 }

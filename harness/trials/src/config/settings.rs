@@ -33,6 +33,7 @@ use crate::config::test::{
     families,
 };
 use crate::generator::Load;
+use crate::workload::Workload;
 use crate::workload::custom::{NoWorkload, WorkloadChoice};
 use crate::{Registry, SystemName, Test};
 
@@ -346,18 +347,23 @@ impl Settings {
         let own_rate = custom.and_then(|custom| custom.file().rate).map(Rate::new);
         let defaults = Test::new(system, workload.kind(), self.world);
         let nodes = self.nodes.unwrap_or(defaults.nodes);
-        let per_node = Concurrency::PerNode(workload.kind().definition().defaults.clients_per_node);
+        let usual_clients = match workload.mix() {
+            Some(mix) => Concurrency::Clients(mix.default_clients(nodes.get())),
+            None => Concurrency::PerNode(workload.kind().definition().defaults.clients_per_node),
+        };
+        let mixes_queue = workload.mix().is_some_and(|mix| mix.has(Workload::Queue));
+        let usual_delivery = if mixes_queue { defaults.system.delivery() } else { defaults.delivery };
         Ok(Test {
             own: custom.cloned(),
             system_commit: defaults.system.commit(),
             consistency: self.consistency,
-            delivery: self.delivery.unwrap_or(defaults.delivery),
+            delivery: self.delivery.unwrap_or(usual_delivery),
             nemesis: nemeses.names().into_iter().map(str::to_owned).collect(),
             flaw: self.flaw.clone(),
             reads: self.reads.clone(),
             nodes,
             reserve: swarm::reserve(nemeses),
-            concurrency: self.concurrency.unwrap_or(per_node).of(nodes)?,
+            concurrency: self.concurrency.unwrap_or(usual_clients).of(nodes)?,
             rate: self.rate.or(own_rate).unwrap_or(defaults.rate),
             load: self.load.unwrap_or_default(),
             time_limit: self.time_limit.unwrap_or(defaults.time_limit),
@@ -397,7 +403,7 @@ impl Settings {
             nemeses: unless(schedule_given),
             nemesis_interval: unless(self.nemesis_interval.is_some()),
             nodes: unless(self.nodes.is_some() || preset || schedule_given),
-            concurrency: unless(self.concurrency.is_some() || preset),
+            concurrency: unless(self.concurrency.is_some() || preset || workload.mix().is_some()),
             rate: unless(self.rate.is_some() || preset),
             load: unless(self.load.is_some() || self.rate.is_some() || preset),
             keys: unless(self.keys.is_some() || self.ops_per_key.is_some()),

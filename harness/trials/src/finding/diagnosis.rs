@@ -34,6 +34,7 @@ use super::file::{case_of, schedule_text, settings};
 use super::variations::template_of;
 use crate::judge::analyzed_run::rewrite_page;
 use crate::shrink::{Attempts, End, Shrinker, exact_schedule};
+use crate::workload::custom::CustomWorkload;
 use crate::{Case, Registry, StoredRun, Test};
 
 /// The most smaller cases that are tried.
@@ -234,7 +235,13 @@ impl<'a> Investigation<'a> {
         let smaller = match &attempts.failed {
             Some(run) => {
                 let Case { test, schedule } = Case::load(run, registry)?;
-                Case { test: test.with(case.test.system, case.test.own), schedule }
+                // The copies in the directory of the run will be removed.
+                let own = if test.own == case.test.own {
+                    case.test.own
+                } else {
+                    test.own.as_ref().and_then(|part| CustomWorkload::shipped(&part.name()))
+                };
+                Case { test: test.with(case.test.system, own), schedule }
             }
             None if case.test.execution().has_processes() || time.is_zero() => return Ok(()),
             None => shrunk.case,

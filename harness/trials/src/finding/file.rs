@@ -93,7 +93,7 @@ pub(super) fn case_of(
         }
         (None, None) => registry.installed(&stored.system).map_err(io::Error::other)?,
     };
-    let load = |path: &Path| match path.to_str().and_then(CustomWorkload::shipped) {
+    let load = |path: &Path| match path.to_str().and_then(CustomWorkload::named) {
         Some(shipped) => Ok(shipped),
         None => CustomWorkload::load(&find(path)?).map_err(io::Error::other),
     };
@@ -128,7 +128,12 @@ pub(super) fn settings(test: &Test, workload: Option<&str>) -> io::Result<Map<St
         }
         (None, _) => SystemName::from(test.system.name()),
     };
-    let own = test.own.as_ref().map(|own| workload.map_or_else(|| original_of(own, test), PathBuf::from));
+    let own = test.own.as_ref().map(|own| {
+        // A shrunk test may have only one workload of the mix that was given.
+        let given =
+            workload.map(PathBuf::from).filter(|given| given.file_stem() == Some(own.name().as_ref()));
+        given.unwrap_or_else(|| original_of(own, test))
+    });
     let stored = Test { origin: None, ..test.clone().with(system, own) };
     Ok(serde_json::from_value(serde_json::to_value(stored)?)?)
 }
@@ -146,6 +151,6 @@ fn original_of(copy: &CustomWorkload, test: &Test) -> PathBuf {
     let name = path.file_name().unwrap_or_default();
     let beside_manifest = test.origin.as_ref().map(|manifest| manifest.with_file_name(name));
     let mut candidates = checkout::find(Path::new(name)).into_iter().chain(beside_manifest);
-    let shipped = || CustomWorkload::shipped(&copy.name()).map(|shipped| shipped.name().into());
+    let shipped = || CustomWorkload::named(&copy.name()).map(|shipped| shipped.name().into());
     candidates.find(|file| CustomWorkload::load(file).is_ok()).or_else(shipped).unwrap_or(path)
 }

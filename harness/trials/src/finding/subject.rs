@@ -9,6 +9,7 @@ use record::store::{RunDirectory, files};
 use super::checkout::current_manifest;
 use super::file::{self, case_of, case_with};
 use crate::config::test::{COMMIT, SystemUnderTest};
+use crate::workload::custom::CustomWorkload;
 use crate::{Case, Registry, Test};
 
 /// The names of a saved subject's finding, and of its recorded run.
@@ -64,9 +65,16 @@ impl Subject {
         })
     }
 
-    /// The same with the system and the workload of `test`, which need not be in a checkout.
+    /// The same with the system and the workload file of `test`, which need not be in a checkout.
     pub fn in_test(finding: &Finding, test: &Test) -> io::Result<Self> {
-        let mut case = case_with(finding, test.system.clone(), test.own.clone())?;
+        let workload = finding.setting("workload-file").and_then(|file| {
+            // Either of the two may be a mix that includes the workload of the other.
+            let name = Path::new(file).file_stem()?.to_str()?;
+            let is_same = |own: &&CustomWorkload| own.name() == name;
+            let same = test.own.as_ref().filter(is_same).cloned();
+            same.or_else(|| CustomWorkload::named(name)).or_else(|| test.own.clone())
+        });
+        let mut case = case_with(finding, test.system.clone(), workload)?;
         case.test.origin.clone_from(&test.origin);
         Ok(Self { case, origin: Origin::Finding(finding.clone().into()) })
     }

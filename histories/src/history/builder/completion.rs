@@ -89,21 +89,25 @@ impl Completion<'_> {
 
     /// An array that is written, or read from a register, is one value.
     fn join_arrays(&mut self) {
-        let is_register = self.rows.iter().any(|row| matches!(row.f, Function::Write | Function::Cas));
+        let writes = self.rows.iter().filter(|row| matches!(row.f, Function::Write | Function::Cas));
+        let written: HashSet<u32, FxBuildHasher> = writes.map(|row| row.key).collect();
+        // If other keys are lists or sets, a key that is only read may be one of those.
+        let has_collections = self.rows.iter().any(|row| matches!(row.f, Function::Append | Function::Add));
+        let is_register = |key| if has_collections { written.contains(&key) } else { !written.is_empty() };
         for row_index in 0..self.rows.len() {
-            let Row { f, value, .. } = self.rows[row_index];
+            let Row { f, key, value, .. } = self.rows[row_index];
             if f.takes_value() {
                 self.rows[row_index].value = self.values.joined(value);
             }
             let is_whole =
-                matches!(f, Function::Dequeue | Function::Pop) || f == Function::Read && is_register;
+                matches!(f, Function::Dequeue | Function::Pop) || f == Function::Read && is_register(key);
             if let (true, StoredOutcome::Ok(answer)) = (is_whole, self.rows[row_index].outcome()) {
                 let answer = StoredOutcome::Ok(self.values.joined(answer));
                 let end = self.rows[row_index].end;
                 self.rows[row_index].complete(end, answer);
             }
         }
-        if is_register {
+        if !written.is_empty() {
             for (_, saw) in &mut self.tables.failures {
                 *saw = saw.map(|saw| self.values.joined(saw));
             }

@@ -302,7 +302,14 @@ fn sample(run: &Run) -> Vec<OperationId> {
 
 /// How far the answers about the first keys with findings can be explained. The keys that the story is about come first.
 fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTreeMap<&'a str, Explained> {
-    let Some(model) = ModelName::of(&run.history) else { return BTreeMap::new() };
+    let is_mix = run.results.checkers.iter().any(|checker| checker.workload().is_some());
+    let model_of = |key: &str| {
+        if is_mix {
+            ModelName::of(&run.history.only(|operation| operation.key.is_some_and(|own| *own.0 == *key)))
+        } else {
+            ModelName::of(&run.history)
+        }
+    };
     let index = |id: &OperationId| shown.binary_search(id).ok();
     let steps = AtomicU64::new(0);
     let should_continue =
@@ -318,6 +325,7 @@ fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTree
         }
         let is_new = tried.insert(key);
         if is_new
+            && let Some(model) = model_of(key)
             && let Some(Explanation { order, stuck }) = Explanation::of(&run.history, model, key, &limits)
         {
             let order = order.iter().filter_map(index).collect();

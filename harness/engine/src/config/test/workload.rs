@@ -1,15 +1,18 @@
 //! What a test passes to its workload: the parameters of the generator, and the criteria for the history.
 
 use std::fmt::Display;
+use std::ops::Range;
 
 use contract::rng::{Purpose, stream};
 use histories::Function;
-use record::text::quantity::Count;
+use record::text::quantity::{Count, Rate};
 
 use super::Test;
 use crate::generator::{self, Load, Pacing, Until};
 use crate::workload::criteria::Criteria;
-use crate::workload::{Params, WorkloadSettings};
+use crate::workload::custom::WorkloadChoice;
+use crate::workload::mix::{Mix, Part};
+use crate::workload::{Params, Workload, WorkloadSettings};
 
 impl Test {
     /// The operations of its workload, at its rate, until its time limit.
@@ -21,6 +24,40 @@ impl Test {
         let operations = (self.workload.definition().generator)(self, stream(seed, Purpose::Operations));
         generator::paced(operations, Pacing { load, rate, time_limit, grace: recovery, seed })
     }
+
+    /// The same test with only the workload of its mix that is called `name`, and with that workload's share of the clients and the rate.
+    pub(crate) fn with_only(&self, name: &str) -> Option<Self> {
+        let parts = self.workloads();
+        let (workload, clients) = parts.iter().find(|(workload, _)| workload.to_string() == name)?;
+        Some(Self {
+            workload: workload.kind(),
+            own: workload.own().cloned(),
+            concurrency: Count::new(clients.end - clients.start),
+            rate: Rate::new(self.rate.get() / parts.len() as f64),
+            ..self.clone()
+        })
+    }
+
+    /// Why its mix cannot run with these settings, and the option that has to change.
+    pub(super) fn mix_refusal(&self) -> Option<(&'static str, String)> {
+        let mix = self.mix()?;
+        let system = &self.system;
+        let parts = mix.parts().len() as u64;
+        if !system.is_external() || system.is_embedded() {
+            Some(("workload", format!("{system} has no manifest, which a mix of workloads needs")))
+        } else if !self.consistency.is_usual() {
+            Some(("consistency", "a mix of workloads can be judged only for linearizability".to_owned()))
+        } else if system.consistency_for(Workload::Own).is_none() {
+            Some((
+                "workload",
+                format!("a mix is judged for linearizability, which {system} does not promise"),
+            ))
+        } else if self.concurrency.get() < parts {
+            Some(("concurrency", format!("a mix of {parts} workloads needs at least {parts} clients")))
+        } else {
+            None
+        }
+    }
 }
 
 impl<S: Display> Test<S> {
@@ -28,6 +65,27 @@ impl<S: Display> Test<S> {
     #[must_use]
     pub fn has_clients(&self) -> bool {
         self.own.as_ref().is_none_or(|custom| custom.file().has_clients())
+    }
+
+    /// Its workloads, if it has several.
+    #[must_use]
+    pub fn mix(&self) -> Option<&Mix> {
+        self.own.as_ref()?.file().mix()
+    }
+
+    /// Its workload or those of its mix, each with the indexes of its clients.
+    pub(crate) fn workloads(&self) -> Vec<(WorkloadChoice, Range<u64>)> {
+        let clients = self.concurrency.get();
+        match self.mix() {
+            Some(mix) => {
+                let owned = |(part, indexes): (&Part, _)| (part.workload().clone(), indexes);
+                mix.with_clients(clients).map(owned).collect()
+            }
+            None => vec![(
+                self.own.clone().map_or(WorkloadChoice::Known(self.workload), WorkloadChoice::Own),
+                0..clients,
+            )],
+        }
     }
 
     /// Whether its nemesis is `outage`. Its load is then sparse, and no final kill cures what the outage has done.

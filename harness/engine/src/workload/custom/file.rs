@@ -16,6 +16,7 @@ use strum::IntoStaticStr;
 
 use super::rules::model;
 use super::template;
+use crate::workload::mix::Mix;
 
 /// Version of the format.
 const FORMAT: u32 = 1;
@@ -61,6 +62,8 @@ pub struct File {
     pub draw: BTreeMap<String, Choice>,
     #[serde(default)]
     pub rules: Vec<Rule>,
+    /// The workloads that take the place of all operations and rules.
+    mix: Option<Mix>,
 }
 
 /// An operation that clients draw.
@@ -245,6 +248,7 @@ impl File {
             operations: BTreeMap::new(),
             draw: BTreeMap::new(),
             rules: Vec::new(),
+            mix: None,
         }
     }
 
@@ -252,6 +256,12 @@ impl File {
     #[must_use]
     pub const fn has_clients(&self) -> bool {
         self.clients
+    }
+
+    /// Its workloads, if it is a mix.
+    #[must_use]
+    pub const fn mix(&self) -> Option<&Mix> {
+        self.mix.as_ref()
     }
 
     /// Every shell command.
@@ -288,6 +298,10 @@ impl File {
             let Rule::Watch(rule) = rule else { return None };
             Some(rule)
         })
+    }
+
+    pub(crate) fn has_watches(&self) -> bool {
+        self.watch_rule().is_some()
     }
 
     /// Whether it has the rule `lease`.
@@ -327,13 +341,18 @@ impl File {
             return Some(("format".to_owned(), message));
         }
         let needs_clients = self.names().next().is_some() || self.program.is_some() || !self.rules.is_empty();
+        let has_own_settings = !self.clients || !self.settle.is_zero() || self.maelstrom_schema.is_some();
+        if self.mix.is_some() && (needs_clients || has_own_settings) {
+            let message = "the workloads of a mix have their own operations and rules; keep only `mix`, `rate` and `summary`";
+            return Some(("mix".to_owned(), message.to_owned()));
+        }
         if !self.clients && needs_clients {
             return Some((
                 "clients".to_owned(),
                 "without clients there are no operations and no rules".to_owned(),
             ));
         }
-        if self.clients && self.operations.is_empty() && !self.has_generator() {
+        if self.clients && self.operations.is_empty() && !self.has_generator() && self.mix.is_none() {
             let message = "there is no operation, such as [operations.read], and no program that draws them";
             return Some((String::new(), message.to_owned()));
         }
@@ -537,6 +556,8 @@ mod tests {
         );
         check("[[rules]]\nwatch = { allow = ['G0'], forbid = ['G0'] }", "G0 is both allowed and forbidden");
         check("[[rules]]\nlease = { ttl = '1500ms' }", "line 2: expected a whole number of seconds");
+        check("summary = ''\nmix = ['set', 'bank']", "line 2: `bank` cannot be part of a mix");
+        check("mix = ['set', 'lock']\n[operations.read]", "line 1: the workloads of a mix have their own");
         let sum = "[operations.read]\n[[rules]]\nsum = \"read\"";
         check(sum, "line 3: invalid type: string \"read\", expected a table such as { added = ");
     }

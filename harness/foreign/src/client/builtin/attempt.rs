@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use contract::Object;
 use histories::Invocation;
 use replication::NodeId;
 use serde_json::Value;
@@ -67,6 +68,10 @@ impl<'a> Attempt<'a> {
 
     pub(super) fn key(&self) -> &'a str {
         &self.invocation.key.0
+    }
+
+    pub(super) fn object(&self) -> Object {
+        self.shared.config.object_of(self.invocation)
     }
 
     /// To be called before the first byte of a request is sent to `server`.

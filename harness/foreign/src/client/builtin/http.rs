@@ -44,7 +44,7 @@ impl Http {
         attempt: &mut Attempt<'_>,
     ) -> Result<Value, Failure> {
         let servers = &attempt.shared.servers;
-        let object = attempt.shared.config.object;
+        let object = attempt.object();
         let mut server = Server { node: attempt.node, port: self.settings.port.get() };
         let name = match operation {
             Operation::Connect => return self.connection.connect(server, servers).await.map(|_| Value::Null),
@@ -105,12 +105,12 @@ async fn check_alive(server: Server, servers: &Servers) -> Result<(), Failure> {
 
 /// The values of the placeholders for the operation called `name`.
 fn placeholders(name: &str, attempt: &Attempt<'_>) -> Value {
-    let config = attempt.shared.config;
+    let object = attempt.object();
     let value = &attempt.invocation.value;
     json!({
-        "key": if config.object == Object::Own { "" } else { attempt.key() },
+        "key": if object == Object::Own { "" } else { attempt.key() },
         "value": value, "old": value[0], "new": value[1],
-        "object": config.object.name(), "f": name, "isolation": config.isolation,
+        "object": object.name(), "f": name, "isolation": attempt.shared.config.isolation,
         "id": attempt.number, "process": attempt.invocation.process.0,
         "name": attempt.node, "ip": attempt.shared.servers.addresses.0[&attempt.node].ip(),
     })

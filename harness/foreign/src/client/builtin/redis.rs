@@ -40,8 +40,7 @@ impl Redis {
         if let Operation::Custom { name, value } = operation {
             return self.consumer.perform(name, value, &mut self.router, attempt).await;
         }
-        let words =
-            command(operation, attempt.key(), attempt.shared.config.object).ok_or(Failure::NotOffered)?;
+        let words = command(operation, attempt.key(), attempt.object()).ok_or(Failure::NotOffered)?;
         let is_read = matches!(operation, Operation::Read | Operation::Connect);
         let reply =
             self.router.call(&words, if is_read { Access::Reads } else { Access::Writes }, attempt).await?;

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use contract::Locks;
+use contract::client::ObjectSet;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
@@ -97,6 +98,7 @@ fn clients(client: &str, address: SocketAddr, object: Object, timeout: &str) -> 
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
+        mixed_objects: ObjectSet::EMPTY,
     };
     BuiltinClients::new(&manifest, manifest.builtin_client().unwrap().clone(), servers, config)
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
+use contract::client::ObjectSet;
 use contract::{BrokenProgram, ClientsConfig, Locks, Object, ProcessSystem, World};
 use foreign::client::{NOT_OFFERED, is_client_bug, is_node_failure, reason};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
@@ -92,6 +93,7 @@ pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
+        mixed_objects: ObjectSet::EMPTY,
     }
 }
 

@@ -64,7 +64,7 @@ impl FinalPolls {
 
     pub(super) fn new(watchers: &BTreeMap<u64, Watcher>, clients: u64, recovery: Duration) -> Self {
         let mut readers = BTreeMap::new();
-        for (&client, &watcher) in watchers.range(1..) {
+        for (&client, &watcher) in watchers.iter().skip(1) {
             let mut reader = Reader { watcher, ..Reader::default() };
             reader.watcher.close();
             readers.insert(client, reader);
