@@ -240,10 +240,12 @@ fn with_those_around<'a>(
         return (shown, 0);
     };
     let is_proof = |id: OperationId| shown.iter().any(|shown| shown.id == id);
-    // The operations of a user's own workload are about the same thing, whatever their names.
+    // The operations of a user's own workload are about the same thing, whatever their names. A history may also have others.
     let is_own = Narrator::new(history).own_name(&shown[0].operation).is_some();
+    let is_related =
+        |operation: &Operation<'_>| operation.key == key || is_own && operation.f == Function::Txn;
     let mut around: Vec<Shown<'a>> = operations(history)
-        .filter(|(id, operation)| (is_own || operation.key == key) && !is_proof(*id))
+        .filter(|(id, operation)| is_related(operation) && !is_proof(*id))
         .map(|(id, operation)| Shown { id, operation, part: Part::Around })
         .filter(|shown| shown.operation.call <= to && from <= shown.end())
         .collect();
@@ -373,5 +375,26 @@ mod tests {
             ["write 1", "write 2", "read = 2", "read = 1"]
         );
         assert_eq!(scene.hidden, 3);
+    }
+
+    #[test]
+    fn custom_operations_are_drawn_without_the_built_in_ones_between_them() {
+        let operations = [
+            (Function::Txn, "put"),
+            (Function::Add, "set-k1"),
+            (Function::Txn, "watch"),
+            (Function::Txn, "poll"),
+        ];
+        let mut builder = History::builder();
+        for (time, (f, key)) in (0..).step_by(2).zip(operations) {
+            builder.invoke_with(Time(time), 0, f, key, 1.into()).expect("the process is free");
+            builder.complete_with(Time(time + 1), 0, crate::Outcome::Ok(1.into())).expect("it was invoked");
+        }
+        let ops = [0, 6].map(Index).into();
+        let anomaly =
+            Anomaly { kind: AnomalyKind::LostAppend, key: None, ops, sentence: String::new(), at_ns: None };
+        let scene = Scene::of(&builder.finish(), &anomaly, &[]).expect("operations prove it");
+        assert_eq!(Vec::from_iter(scene.rows.iter().map(|row| row.index.0)), [0, 4, 6]);
+        assert_eq!(scene.hidden, 0);
     }
 }

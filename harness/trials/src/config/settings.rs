@@ -52,7 +52,7 @@ pub struct Settings {
     /// System to test: a name (see: tribunal list systems), or the manifest of your own system, such as kv.toml
     #[arg(short, long, help_heading = "System")]
     pub system: SystemName,
-    /// Operations of the clients: a name (see: tribunal list workloads), or the file of a workload of your own, such as bank.toml
+    /// Operations of the clients: a name (see: tribunal list workloads), several joined by +, or the file of a workload of your own, such as bank.toml
     /// [default: commands, for a system without a client]
     #[arg(short, long, default_value = "", hide_default_value = true, help_heading = "Workload")]
     pub workload: String,
