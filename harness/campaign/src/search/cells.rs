@@ -107,7 +107,7 @@ fn with_mix(
     let mut parts: Vec<Part> = Vec::new();
     for (rank, workload) in workloads.iter().enumerate() {
         let may_share = MAIN_WORKLOADS <= rank && is_linearizable(workload) && !has_leases(workload);
-        match Part::of(workload.clone()) {
+        match Part::of(workload) {
             Some(part) if may_share && !parts.iter().any(|other| other.conflicts_with(&part)) => {
                 parts.push(part)
             }
@@ -122,7 +122,7 @@ fn with_mix(
 /// The weight of `workload` after these `earlier` cells.
 fn weight_after(workload: &WorkloadChoice, earlier: &[Cell]) -> f64 {
     if let Some(mix) = workload.mix() {
-        let alone: f64 = mix.parts().iter().map(|part| weight_after(part.workload(), earlier)).sum();
+        let alone: f64 = mix.parts().iter().map(|part| weight_after(&part.workload(), earlier)).sum();
         return weights::MIX_FACTOR * alone;
     }
     let name = workload.to_string();

@@ -115,14 +115,13 @@ impl Criteria {
                 history: Cow::Borrowed(history),
             }];
         };
-        let of_part = |part: &Part| WorkloadHistory {
-            name: Some(part.workload().to_string()),
-            criteria: Self {
-                workload: part.workload().kind(),
-                own: part.workload().own().cloned(),
-                ..self.clone()
-            },
-            history: Cow::Owned(part.history_in(history)),
+        let of_part = |part: &Part| {
+            let workload = part.workload();
+            WorkloadHistory {
+                name: Some(workload.to_string()),
+                criteria: Self { workload: workload.kind(), own: workload.own().cloned(), ..self.clone() },
+                history: Cow::Owned(part.history_in(history)),
+            }
         };
         mix.parts().iter().map(of_part).collect()
     }

@@ -29,7 +29,8 @@ pub struct Mix(Vec<Part>);
 /// One workload of a mix.
 #[derive(Debug, Clone)]
 pub struct Part {
-    workload: WorkloadChoice,
+    /// That of a built-in or shipped workload.
+    name: String,
     target: Target,
 }
 
@@ -61,7 +62,7 @@ impl Mix {
     pub fn of(parts: Vec<Part>) -> Result<Self, MixError> {
         for (index, part) in parts.iter().enumerate() {
             if let Some(earlier) = parts[..index].iter().find(|earlier| earlier.conflicts_with(part)) {
-                return Err(MixError::Conflict(earlier.workload.to_string(), part.workload.to_string()));
+                return Err(MixError::Conflict(earlier.name.clone(), part.name.clone()));
             }
         }
         if parts.len() < 2 { Err(MixError::TooFew) } else { Ok(Self(parts)) }
@@ -70,7 +71,10 @@ impl Mix {
     /// The mix of the built-in or shipped workloads with these `names`.
     pub(super) fn of_names<'a>(names: impl IntoIterator<Item = &'a str>) -> Result<Self, MixError> {
         let part = |name: &str| {
-            WorkloadChoice::single(name).and_then(Part::of).ok_or_else(|| MixError::Unsupported(plain(name)))
+            WorkloadChoice::single(name)
+                .as_ref()
+                .and_then(Part::of)
+                .ok_or_else(|| MixError::Unsupported(plain(name)))
         };
         Self::of(names.into_iter().map(part).collect::<Result<_, _>>()?)
     }
@@ -83,13 +87,13 @@ impl Mix {
     /// The names of its workloads.
     #[must_use]
     pub fn names(&self) -> Vec<String> {
-        self.0.iter().map(|part| part.workload.to_string()).collect()
+        self.0.iter().map(|part| part.name.clone()).collect()
     }
 
     /// Whether one of its workloads is `workload`.
     #[must_use]
     pub fn has(&self, workload: Workload) -> bool {
-        self.0.iter().any(|part| part.workload.kind() == workload)
+        self.0.iter().any(|part| part.name == workload.name())
     }
 
     /// The default number of clients for so many `nodes`.
@@ -120,8 +124,8 @@ impl Part {
     /// `None` if `workload` cannot share a run. Transactions have a consistency of their own, logs have their own cluster, and nothing
     /// tells the operations of most workload files from those of others.
     #[must_use]
-    pub fn of(workload: WorkloadChoice) -> Option<Self> {
-        let target = match &workload {
+    pub fn of(workload: &WorkloadChoice) -> Option<Self> {
+        let target = match workload {
             WorkloadChoice::Known(known) => {
                 let definition = known.definition();
                 let has_plain_objects =
@@ -133,12 +137,12 @@ impl Part {
             WorkloadChoice::Own(custom) if custom.file().has_leases() => Target::Leases,
             WorkloadChoice::Own(_) => return None,
         };
-        Some(Self { workload, target })
+        Some(Self { name: workload.to_string(), target })
     }
 
     #[must_use]
-    pub const fn workload(&self) -> &WorkloadChoice {
-        &self.workload
+    pub fn workload(&self) -> WorkloadChoice {
+        WorkloadChoice::single(&self.name).expect("a part is made of such a workload")
     }
 
     /// Whether the two would use the same keys.

@@ -11,7 +11,7 @@ use super::Test;
 use crate::generator::{self, Load, Pacing, Until};
 use crate::workload::criteria::Criteria;
 use crate::workload::custom::WorkloadChoice;
-use crate::workload::mix::{Mix, Part};
+use crate::workload::mix::Mix;
 use crate::workload::{Params, Workload, WorkloadSettings};
 
 impl Test {
@@ -78,8 +78,7 @@ impl<S: Display> Test<S> {
         let clients = self.concurrency.get();
         match self.mix() {
             Some(mix) => {
-                let owned = |(part, indexes): (&Part, _)| (part.workload().clone(), indexes);
-                mix.with_clients(clients).map(owned).collect()
+                mix.with_clients(clients).map(|(part, indexes)| (part.workload(), indexes)).collect()
             }
             None => vec![(
                 self.own.clone().map_or(WorkloadChoice::Known(self.workload), WorkloadChoice::Own),

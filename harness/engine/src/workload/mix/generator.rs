@@ -37,10 +37,11 @@ struct PrefixedKeys {
 impl MixGenerator {
     pub(crate) fn new(mix: &Mix, params: &Params, mut rng: ChaCha12Rng) -> Self {
         let groups = mix.with_clients(params.clients).map(|(part, client_indexes)| {
-            let definition = part.workload().kind().definition();
-            let params = Params { custom: part.workload().own().cloned(), ..params.clone() };
+            let workload = part.workload();
+            let definition = workload.kind().definition();
+            let params = Params { custom: workload.own().cloned(), ..params.clone() };
             let mut generator = (definition.generator)(&params, ChaCha12Rng::seed_from_u64(rng.random()));
-            if let WorkloadChoice::Known(_) = part.workload() {
+            if let WorkloadChoice::Known(_) = workload {
                 generator =
                     Box::new(PrefixedKeys { inner: generator, prefix: definition.object.mixed_key_prefix() });
             }
