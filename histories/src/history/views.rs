@@ -191,8 +191,8 @@ mod tests {
         ];
         let mut builder = History::builder();
         for (time, (f, key, value, answer)) in (0..).step_by(2).zip(operations) {
-            builder.invoke_with(Time(time), 0, f, key, value).unwrap();
-            builder.complete_with(Time(time + 1), 0, Outcome::Ok(answer)).unwrap();
+            builder.invoke_with(Time(time), 0, f, key, value).expect("the process is free");
+            builder.complete_with(Time(time + 1), 0, Outcome::Ok(answer)).expect("it was invoked");
         }
         let history = builder.finish();
         let check = |name: &str, model| {
@@ -205,7 +205,7 @@ mod tests {
         let Verdict::Invalid(anomalies) = check("register", ModelName::Register).verdict else {
             panic!("the last read is stale");
         };
-        let stale_read = history.operations().get(5).unwrap().index;
+        let stale_read = history.operations().get(5).expect("there are six").index;
         assert!(anomalies[0].ops.contains(&stale_read), "{anomalies:?}");
     }
 }

@@ -86,7 +86,7 @@ pub(crate) fn workloads(
     };
     all.retain(|workload| weights::of_workload(workload).is_some() && is_promised(workload));
     all.sort_by(|one, other| weight_of(other).total_cmp(&weight_of(one)));
-    // One workload whose operations a client lacks would leave every run of a mix without a verdict.
+    // If the client lacked the operations of one workload, the whole mix would not start.
     if !system.lists_its_operations() {
         return Ok(all);
     }

@@ -519,7 +519,10 @@ fn a_mix_takes_half_the_time_of_its_workloads_and_gives_each_half_its_rate() {
         let (main, others): (Vec<&Cell>, Vec<&Cell>) =
             plan.goals.cells.iter().partition(|cell| matches!(&*cell.workload, "append" | "register"));
         let weight = |cells: &[&Cell]| cells.iter().map(|cell| cell.weight).sum::<f64>();
-        ((100.0 * weight(&others) / weight(&main)).round(), others[0].settings.rate.unwrap().get())
+        (
+            (100.0 * weight(&others) / weight(&main)).round(),
+            others[0].settings.rate.expect("a search sets it").get(),
+        )
     };
     assert_eq!(share_and_rate("set,lock,queue"), (50.0, 20.0));
     assert_eq!(share_and_rate("set+lock+queue"), (25.0, 30.0));

@@ -305,15 +305,6 @@ impl Test {
         Some(format!("a {workload} history cannot be judged for {consistency} consistency{advice}"))
     }
 
-    /// Says which operation of a workload the system does not offer.
-    fn missing_operation(&self) -> Option<String> {
-        let system = &self.system;
-        self.workloads().iter().find_map(|(workload, _)| {
-            let f = workload.kind().definition().functions.iter().find(|f| !system.offers(**f))?;
-            Some(format!("{system} does not offer `{f}`, which the workload {workload} needs"))
-        })
-    }
-
     /// Why the system cannot run a workload with clients, or one without.
     fn client_refusal(&self) -> Option<String> {
         let system = &self.system;

@@ -104,8 +104,8 @@ impl Criteria {
         Ok(Some(Self { workload, own: custom, consistency, delivery, needs_coverage }))
     }
 
-    /// The `history` of a run, divided by its workloads. Only a mix has several, and only its parts have checkers that can accept a
-    /// history.
+    /// The `history` of a run, divided by its workloads. Run the checkers of each result: those of a mix itself have no rules, so
+    /// their verdict would be unknown.
     #[must_use]
     pub fn by_workload<'a>(&self, history: &'a History) -> Vec<WorkloadHistory<'a>> {
         let Some(mix) = self.own.as_ref().and_then(|custom| custom.file().mix()) else {

@@ -1,4 +1,4 @@
-//! Several workloads in one run. Each has its own clients and its own keys, and its operations are judged as if it had run alone.
+//! Several workloads in one run. Each has its own clients, its own keys and its own checkers. Availability is judged for the whole run.
 //!
 //! A mix is a custom workload whose file only names the others. The history has their usual operations. The keys of a built-in workload
 //! begin with the name of its object, as in `lock-k1`, so that clients and checkers can tell the workload from the operation.
@@ -29,7 +29,7 @@ pub struct Mix(Vec<Part>);
 /// One workload of a mix.
 #[derive(Debug, Clone)]
 pub struct Part {
-    /// That of a built-in or shipped workload.
+    /// The name of a built-in or shipped workload.
     name: String,
     target: Target,
 }
@@ -198,7 +198,7 @@ mod tests {
     #[test]
     fn only_workloads_with_separate_objects_can_be_mixed() {
         let all = "register+append+set+queue+counter+lock+kv+watch+lease";
-        assert_eq!(CustomWorkload::from(&mix(all).unwrap()).name(), all);
+        assert_eq!(CustomWorkload::from(&mix(all).expect("they can be mixed")).name(), all);
         let check = |name: &str, expected: &str| {
             let error = mix(name).expect_err(name).to_string();
             assert!(error.starts_with(expected), "{error}");
@@ -213,7 +213,7 @@ mod tests {
 
     #[test]
     fn every_client_belongs_to_one_workload_and_every_workload_has_a_client() {
-        let mix = mix("set+lock+watch").unwrap();
+        let mix = mix("set+lock+watch").expect("they can be mixed");
         for clients in 3..=20 {
             let ranges = Vec::from_iter(mix.with_clients(clients).map(|(_, range)| range));
             assert!(ranges.iter().all(|range| !range.is_empty()), "{ranges:?}");

@@ -38,6 +38,15 @@ impl Test {
         })
     }
 
+    /// Says which operation of a workload the system does not offer.
+    pub(super) fn missing_operation(&self) -> Option<String> {
+        let system = &self.system;
+        self.workloads().iter().find_map(|(workload, _)| {
+            let f = workload.kind().definition().functions.iter().find(|f| !system.offers(**f))?;
+            Some(format!("{system} does not offer `{f}`, which the workload {workload} needs"))
+        })
+    }
+
     /// Why its mix cannot run with these settings, and the option that has to change.
     pub(super) fn mix_refusal(&self) -> Option<(&'static str, String)> {
         let mix = self.mix()?;

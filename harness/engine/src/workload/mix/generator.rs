@@ -152,7 +152,11 @@ mod tests {
     /// The clients 0 and 1 use sets, and the clients 2 and 3 use locks.
     fn sets_and_locks() -> MixGenerator {
         let params = Test { concurrency: Count::new(4), ..fixtures::test("rsm") }.params();
-        MixGenerator::new(&Mix::of_names(["set", "lock"]).unwrap(), &params, ChaCha12Rng::seed_from_u64(1))
+        MixGenerator::new(
+            &Mix::of_names(["set", "lock"]).expect("they can be mixed"),
+            &params,
+            ChaCha12Rng::seed_from_u64(1),
+        )
     }
 
     fn op(next: Next) -> Op {
