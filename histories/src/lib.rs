@@ -25,6 +25,7 @@ pub mod proof;
 pub mod recorder;
 pub mod recording;
 pub mod report;
+mod shared_sort;
 pub mod transactions;
 pub mod values;
 pub mod verdict;

@@ -14,6 +14,7 @@ use crate::checker::search::{Budget, Found, search};
 use crate::checker::span::Span;
 use crate::history::OperationId;
 use crate::model::searchable::Searchable;
+use crate::shared_sort::SharedSort;
 
 /// Maximum number of culprits of each kind that are tried.
 const CULPRITS_MAX: usize = 8;
@@ -279,11 +280,11 @@ impl Prefix {
             return None;
         }
         let mut calls = draft.calls.clone();
-        calls.sort_unstable_by_key(|span| span.call);
+        calls.shared_sort_by_key(|span| span.call);
         let Found::Order(_) = search(model, &calls, &[draft.start], budget) else { return None };
 
         calls.push(self.stuck);
-        calls.sort_unstable_by_key(|span| span.call);
+        calls.shared_sort_by_key(|span| span.call);
         let consumers: Vec<Span<u32>> =
             draft.calls.iter().filter_map(|call| self.consumer(model, call)).collect();
         let open = self.open.iter().rev().filter(|span| !span.is_optional());
@@ -291,7 +292,7 @@ impl Prefix {
         let mut helped: Vec<Span<u32>> =
             helpers.filter_map(|&span| relaxed(model, span)).take(HELPERS_MAX).collect();
         helped.extend(&calls);
-        helped.sort_unstable_by_key(|span| span.call);
+        helped.shared_sort_by_key(|span| span.call);
         let Found::Refuted(_) = search(model, &helped, &[draft.start], budget) else { return None };
         let start = (draft.start != model.init()).then_some(draft.start);
         Some(Example { start, calls: calls.iter().map(|span| span.id).collect() })

@@ -10,6 +10,7 @@ use crate::journal::Index;
 use crate::op::Process;
 use crate::report::scene::{Part, Row, Scene, Span};
 use crate::report::text;
+use crate::shared_sort::SharedSort;
 
 /// Maximum number of concurrent calls that are drawn beside a proof.
 const CONCURRENT_SHOWN_MAX: usize = 6;
@@ -266,7 +267,7 @@ impl<M: Model<Input: Debug, Output: Debug, State: Debug>> Explanation<'_, M> {
 
     /// The timeline of these calls. The index of a call takes the place of its process.
     pub(super) fn scene(&self, mut indices: Vec<usize>) -> Scene {
-        indices.sort_by_key(|&index| (self.calls[index].start, index));
+        indices.shared_sort_by_key(|&index| (self.calls[index].start, index));
         let end = |call: &Call<M::Input, M::Output>| call.output.as_ref().map(|_| call.end.max(call.start));
         let calls = indices.iter().map(|&index| &self.calls[index]);
         let times: BTreeSet<u64> = calls.flat_map(|call| [Some(call.start), end(call)]).flatten().collect();

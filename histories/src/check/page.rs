@@ -5,6 +5,7 @@ use std::fmt::Debug;
 
 use super::{Call, Checked, Explanation, Model, Violation, partition};
 use crate::report::scene::{Part, Row, Scene};
+use crate::shared_sort::SharedSort;
 
 const STYLE: &str = include_str!("page.css");
 
@@ -53,7 +54,7 @@ fn history_section<M: Model<Input: Debug, Output: Debug, State: Debug>>(
 ) -> String {
     let calls = explanation.calls;
     let mut indices: Vec<usize> = (0..calls.len()).collect();
-    indices.sort_by_key(|&index| calls[index].start);
+    indices.shared_sort_by_key(|&index| calls[index].start);
     let stuck = explanation.finding().map(|finding| finding.call);
     let center = indices.iter().position(|&index| Some(index) == stuck).unwrap_or(0);
     let first = center.saturating_sub(CALLS_SHOWN_MAX / 2).min(calls.len().saturating_sub(CALLS_SHOWN_MAX));

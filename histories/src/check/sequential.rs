@@ -19,6 +19,7 @@ use crate::checker::Limits;
 use crate::checker::search::GaveUp;
 use crate::checker::solver::{Method, Solver};
 use crate::model::searchable::Searchable;
+use crate::shared_sort::SharedSort;
 use clients::Clients;
 use overwrites::Overwrites;
 use search::{Found, Search, Writes};
@@ -112,7 +113,7 @@ fn violation<I, O, S>(
     evidence: Evidence,
 ) -> Decision<S> {
     let mut proof = named.to_vec();
-    proof.sort_unstable_by_key(|&index| (calls[index].start, index));
+    proof.shared_sort_by_key(|&index| (calls[index].start, index));
     proof.dedup();
     let violation = Violation { call: named[0], proof, states };
     Decision { evidence: Some(evidence), ..Decision::of(Checked::Violation(violation)) }

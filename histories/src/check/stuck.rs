@@ -15,6 +15,7 @@ use crate::checker::search::{Budget, Found, Lookahead, search};
 use crate::checker::span::Span;
 use crate::history::OperationId;
 use crate::model::searchable::Searchable;
+use crate::shared_sort::SharedSort;
 
 /// The work of the attempt to prove a violation with the named calls.
 const PROOF_WORK: u64 = 200_000;
@@ -105,7 +106,7 @@ fn conflicts(
     let budget = &Budget { steps_max: CONFLICT_STEPS_MAX + 4 * prefix.len() as u64, ..*budget };
     let mut latest: Vec<&Span<u32>> =
         prefix.iter().filter(|span| !span.is_optional() && span.id != stuck.id).collect();
-    latest.sort_unstable_by_key(|span| Reverse(span.ret));
+    latest.shared_sort_by_key(|span| Reverse(span.ret));
     for candidate in latest.into_iter().take(CALLS_SEARCHED_MAX) {
         if found.len() == CONFLICTS_MAX || model.is_exhausted() || !(budget.should_continue)() {
             break;

@@ -9,6 +9,7 @@ use super::Phenomenon;
 use super::findings::{Findings, Proof};
 use super::logs::Logs;
 use super::step::{MessageId, StepId};
+use crate::shared_sort::SharedSort;
 use crate::transactions::graph::components::components;
 
 /// The most dependencies of a cycle that its sentence spells out.
@@ -138,7 +139,7 @@ impl Graph {
                 cycles.push((first.from.max(first.to), self.cycle_through(*first, logs, is_inside)));
             }
         }
-        cycles.sort_by_key(|(latest, _)| *latest);
+        cycles.shared_sort_by_key(|(latest, _)| *latest);
         cycles.into_iter().map(|(_, cycle)| cycle).collect()
     }
 

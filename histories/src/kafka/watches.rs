@@ -13,6 +13,7 @@ use super::logs::{Logs, Sighting};
 use super::step::{Action, Location, Notice, StepId, Steps};
 use crate::Process;
 use crate::history::Time;
+use crate::shared_sort::SharedSort;
 
 /// A watch has stalled after this many writes of its process, each followed by a poll without events.
 const STALL_WRITES: usize = 10;
@@ -69,7 +70,7 @@ fn acknowledged(logs: &Logs<'_>) -> Vec<Sighting> {
     let successes = logs.steps.iter().filter(|(_, step)| step.is_ok());
     let mut writes: Vec<Sighting> =
         successes.filter_map(|(id, step)| logs.sighting(step.sent().next()?, id)).collect();
-    writes.sort_by_key(|write| logs.steps[write.by].operation.call);
+    writes.shared_sort_by_key(|write| logs.steps[write.by].operation.call);
     writes
 }
 

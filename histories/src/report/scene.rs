@@ -10,6 +10,7 @@ use crate::checker::narrator::{ITEMS_MAX, Narrator};
 use crate::history::{Clock, Ending, History, Operation, OperationId, Time};
 use crate::journal::Index;
 use crate::op::{Function, Process};
+use crate::shared_sort::SharedSort;
 use crate::values::{Datum, Symbol};
 use crate::verdict::Anomaly;
 
@@ -252,7 +253,7 @@ fn with_those_around<'a>(
     let all = around.len();
     // A refused operation had no effect and saw nothing, so it proves nothing.
     around.retain(|shown| !matches!(shown.operation.ending, Ending::Fail { saw: None, .. }));
-    around.sort_by_key(|shown| Reverse(shown.end()));
+    around.shared_sort_by_key(|shown| Reverse(shown.end()));
     let proof = shown.len();
     for candidate in around {
         if ROWS_MAX <= shown.len() {
@@ -263,7 +264,7 @@ fn with_those_around<'a>(
         }
     }
     let hidden = all - (shown.len() - proof);
-    shown.sort_by_key(|shown| (shown.operation.call, shown.id));
+    shown.shared_sort_by_key(|shown| (shown.operation.call, shown.id));
     (shown, hidden)
 }
 

@@ -8,6 +8,7 @@ use std::fmt;
 
 pub use drawing::{Drawing, DrawnAccess, DrawnTxn, Relevance};
 
+use crate::shared_sort::SharedSort;
 use crate::transactions::finding::{Dependency, Finding, Loss, Proof, Step};
 use crate::transactions::history::{Access, Clock, History, Key, Status, TxnId, Version};
 use crate::transactions::phenomenon::Phenomenon;
@@ -215,7 +216,7 @@ impl<'a> Narrator<'a> {
         ranked.sort_unstable();
         let relevant = ranked.partition_point(|(priority, _)| *priority != Priority::None);
         ranked.truncate(relevant.clamp(ACCESSES_MAX, 2 * ACCESSES_MAX));
-        ranked.sort_unstable_by_key(|(_, position)| *position);
+        ranked.shared_sort_by_key(|(_, position)| *position);
         (ranked.iter().map(|(_, position)| accesses[*position]).collect(), accesses.len() - ranked.len())
     }
 

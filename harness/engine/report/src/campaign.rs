@@ -70,7 +70,7 @@ impl Campaign {
         let mut state = if shards.is_empty() { "planned" } else { "finished" };
         for file in shards.iter().map(|shard| directory.join(shard).join("shard.json")) {
             // A shard that has no file yet has no results.
-            let Ok(shard) = read_json::<Shard>(&file) else { continue };
+            let Ok(shard) = Shard::read(&file) else { continue };
             sum.merge(&shard.sum());
             if !shard.finished && state != "running" {
                 state = if is_recent(&file, now) { "running" } else { "interrupted" };

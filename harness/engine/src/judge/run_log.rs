@@ -98,7 +98,7 @@ impl RunLog {
 
     /// Reads the text of the file.
     pub fn parse(text: &str) -> io::Result<Self> {
-        let log: Self = serde_json::from_str(text)?;
+        let log: Self = serde_json::from_slice(text.as_bytes())?;
         if log.format != FORMAT {
             return Err(io::Error::other(format!(
                 "it has format {}, and this version reads format {FORMAT}",

@@ -90,7 +90,8 @@ impl Worker {
     pub(super) fn answer<A: DeserializeOwned>(&mut self) -> io::Result<A> {
         let mut line = String::new();
         match self.answers.read_line(&mut line) {
-            Ok(_) if line.ends_with('\n') => Ok(serde_json::from_str(&line)?),
+            // Files are parsed from bytes too, so each type needs only one parser.
+            Ok(_) if line.ends_with('\n') => Ok(serde_json::from_slice(line.as_bytes())?),
             Ok(_) | Err(_) => Err(io::Error::other(self.cause_of_death()?)),
         }
     }

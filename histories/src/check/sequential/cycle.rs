@@ -3,6 +3,7 @@
 //! A value with one writer is held during one stretch of an order. If a client writes or reads one such value and later another, the
 //! first stretch comes before the second. A cycle of these is a proof.
 
+use crate::shared_sort::SharedSort;
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 
@@ -38,7 +39,8 @@ pub(super) fn find<'a>(initial: &'a Uses, others: impl Iterator<Item = &'a Uses>
             graph.next(from).is_some_and(|to| graph.differ(from, to) && written(to) <= written(from))
         })
         .collect();
-    steps_back.sort_by_key(|&from| Reverse(written(from).unwrap_or(0) - written(from + 1).unwrap_or(0)));
+    steps_back
+        .shared_sort_by_key(|&from| Reverse(written(from).unwrap_or(0) - written(from + 1).unwrap_or(0)));
     steps_back.truncate(VISITS_MAX / graph.accesses.len().max(1));
     steps_back.into_iter().find_map(|from| {
         let back = if written(from + 1).is_none() { Vec::new() } else { graph.path(from + 1, from)? };
@@ -56,7 +58,7 @@ impl Graph {
             accesses.extend(answered.map(|&call| Access { call, value }));
             written.push(uses.writers.first().map(|writer| writer.start));
         }
-        accesses.sort_unstable_by_key(|access| (access.call.client, access.call.position));
+        accesses.shared_sort_by_key(|access| (access.call.client, access.call.position));
         let mut of_value = vec![Vec::new(); written.len()];
         for (number, access) in accesses.iter().enumerate() {
             of_value[access.value].push(number);

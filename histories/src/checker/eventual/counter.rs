@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Found, LastRead, Object};
 use crate::op::Function;
+use crate::shared_sort::SharedSort;
 use crate::values::{Datum, Symbol};
 use crate::verdict::AnomalyKind;
 
@@ -62,7 +63,7 @@ fn is_sum(object: &Object<'_>, sum: i128, amounts: &BTreeMap<i128, usize>) -> Re
     let [mut less, mut more] =
         [i128::min, i128::max].map(|half| parts.iter().map(|&part| half(part, 0)).sum::<i128>());
     // The largest first, because the smaller ones must then fill what is left.
-    parts.sort_unstable_by_key(|part| std::cmp::Reverse(part.abs()));
+    parts.shared_sort_by_key(|part| std::cmp::Reverse(part.abs()));
     let mut sums = vec![0];
     for part in parts {
         less -= part.min(0);

@@ -6,6 +6,7 @@ use super::changes::Changes;
 use super::{Content, Found, LastRead, Object};
 use crate::history::OperationId;
 use crate::op::Function;
+use crate::shared_sort::SharedSort;
 use crate::values::{Datum, Symbol};
 use crate::verdict::{Anomaly, AnomalyKind};
 
@@ -91,7 +92,7 @@ impl Elements<'_> {
     /// One anomaly for all elements that the last read lacks.
     fn lost(&self) -> Option<Anomaly> {
         let mut lost = self.with(ElementStatus::missing, self.unnamed.removed.possible);
-        lost.sort_unstable_by_key(|(_, fate)| fate.added.last_sure());
+        lost.shared_sort_by_key(|(_, fate)| fate.added.last_sure());
         let named = || lost.iter().take(NAMED_MAX);
         let adds: Vec<OperationId> = named().filter_map(|(_, fate)| fate.added.last_sure()).collect();
         let is_list = self.content == Content::List;

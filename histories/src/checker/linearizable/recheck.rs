@@ -23,6 +23,7 @@ use crate::model::register::Register;
 use crate::model::searchable::{Effect, Reading, ReadsHistory, Searchable};
 use crate::model::set::Set;
 use crate::model::{Mismatch, ModelName};
+use crate::shared_sort::SharedSort;
 use crate::values::{Datum, Symbol};
 use crate::verdict::Anomaly;
 use queue::{Part, Parts};
@@ -170,7 +171,7 @@ impl Recheck<'_> {
     }
 
     fn finds_order<M: Searchable>(&self, model: &mut M, mut spans: Vec<Span<M::Op>>) -> bool {
-        spans.sort_unstable_by_key(|span| span.call);
+        spans.shared_sort_by_key(|span| span.call);
         let deadline = Deadline::of(self.case.solver.limits);
         let budget = Budget {
             memory_bytes_max: self.case.solver.memory_bytes_max,

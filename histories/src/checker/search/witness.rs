@@ -6,6 +6,7 @@ use super::plan::Plan;
 use crate::checker::span::{Necessity, Span};
 use crate::checker::timeline::Edge;
 use crate::model::searchable::{Effect, Searchable};
+use crate::shared_sort::SharedSort;
 
 /// Repeats the choices.
 struct Witness<'a, M: Searchable> {
@@ -54,7 +55,7 @@ pub(super) fn order<M: Searchable>(
     }
     let mut ranked = witness.ranked;
     if !ranked.is_sorted_by_key(|entry| entry.rank) {
-        ranked.sort_by_key(|entry| entry.rank);
+        ranked.shared_sort_by_key(|entry| entry.rank);
     }
     ranked.into_iter().map(|entry| entry.span).collect()
 }

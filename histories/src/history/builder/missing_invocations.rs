@@ -7,6 +7,7 @@ use rustc_hash::FxBuildHasher;
 use crate::history::row::Row;
 use crate::history::{FOREVER, Time};
 use crate::op::Process;
+use crate::shared_sort::SharedSort;
 
 /// Moves the calls of the rows at the indexes `uncalled`, and sorts and numbers all events anew.
 pub(super) fn call_early(rows: &mut [Row], uncalled: &[usize]) {
@@ -35,7 +36,7 @@ pub(super) fn call_early(rows: &mut [Row], uncalled: &[usize]) {
             Side::Return => rows[row_index].order.ret = rank,
         }
     }
-    rows.sort_unstable_by_key(|row| row.order.call);
+    rows.shared_sort_by_key(|row| row.order.call);
     // The times of the calls have to grow with their ranks.
     let mut latest = Time(0);
     for row in rows {

@@ -6,7 +6,8 @@ mod group;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::io;
+use std::path::{Path, PathBuf};
 
 use histories::plain;
 use serde::{Deserialize, Serialize};
@@ -19,6 +20,7 @@ use crate::aggregate::time_use::TimeUse;
 use crate::counted;
 use crate::finding::{Diagnosis, Retested};
 use crate::results::{Gap, VerdictKind};
+use crate::store::files;
 
 pub use self::group::{FailingRun, Group, Shrunk, Symptoms};
 
@@ -150,6 +152,11 @@ pub struct BranchVerdicts {
 }
 
 impl Shard {
+    /// Reads `shard.json`.
+    pub fn read(path: &Path) -> io::Result<Self> {
+        files::read_json(path)
+    }
+
     /// A shard of a plan with this number of cells, before the first run.
     pub fn new(cells: usize) -> Self {
         Self { cells: vec![Counts::default(); cells], ..Self::default() }

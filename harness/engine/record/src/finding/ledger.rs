@@ -7,6 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use fs_err::File;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::{Catalog, Entry, FORMAT};
@@ -42,7 +43,7 @@ impl Ledger {
 
     pub fn read(&self) -> io::Result<Catalog> {
         let path = self.path();
-        let Some(Stored { format, findings }) = files::optional(files::read_json(&path))? else {
+        let Some(Stored { format, findings: IgnoredAny }) = files::optional(files::read_json(&path))? else {
             return Ok(Catalog::default());
         };
         if FORMAT < format {
@@ -51,8 +52,7 @@ impl Ledger {
                 &format_args!("a newer tribunal wrote it, in format {format}"),
             ));
         }
-        let entries: Vec<Entry> =
-            serde_json::from_value(findings).map_err(|error| files::malformed(&path, &error))?;
+        let entries = files::read_json::<Stored<Vec<Entry>>>(&path)?.findings;
         let in_store = |entry: Entry| Entry { run: entry.run.map(|run| self.store.join(run)), ..entry };
         Ok(Catalog(entries.into_iter().map(|entry| (entry.finding.name.clone(), in_store(entry))).collect()))
     }
@@ -65,17 +65,19 @@ impl Ledger {
         drop(lock.file().lock());
         let mut catalog = self.read()?;
         let result = change(&mut catalog);
+        self.write(catalog)?;
+        Ok(result)
+    }
+
+    fn write(&self, catalog: Catalog) -> io::Result<()> {
         // Relative paths survive moving the store.
         let store = fs_err::canonicalize(&self.store)?;
-        let relative = |run: PathBuf| {
-            let run = run.canonicalize().ok()?;
-            Some(run.strip_prefix(&store).unwrap_or(&run).to_owned())
-        };
-        let findings = Vec::from_iter(
-            catalog.0.into_values().map(|entry| Entry { run: entry.run.and_then(relative), ..entry }),
-        );
-        files::write(&self.path(), files::json(&Stored { format: FORMAT, findings })?)?;
-        Ok(result)
+        let mut findings = Vec::from_iter(catalog.0.into_values());
+        for entry in &mut findings {
+            let run = entry.run.take().and_then(|run| run.canonicalize().ok());
+            entry.run = run.map(|run| run.strip_prefix(&store).unwrap_or(&run).to_owned());
+        }
+        files::write(&self.path(), files::json(&Stored { format: FORMAT, findings })?)
     }
 
     fn path(&self) -> PathBuf {

@@ -13,6 +13,7 @@ use crate::checker::span::Span;
 use crate::checker::timeline::{Edge, Timeline};
 use crate::history::OperationId;
 use crate::model::bag::BagOp;
+use crate::shared_sort::SharedSort;
 use crate::values::Symbol;
 use crate::verdict::{Anomaly, AnomalyKind};
 
@@ -62,7 +63,7 @@ impl Evidence<'_> {
             _ => true,
         });
         let mut ops_by_value: Vec<ValueOps> = ops_by_value.into_values().collect();
-        ops_by_value.sort_by_key(|value_ops| value_ops.enqueues.first().copied());
+        ops_by_value.shared_sort_by_key(|value_ops| value_ops.enqueues.first().copied());
         let sentence = match &ops_by_value[..] {
             [first, ..] if ops_by_value.iter().all(ValueOps::is_lost) => self.lost(by, first),
             [value_ops] => self.still_there(by, value_ops),
