@@ -7,7 +7,7 @@ use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::shard::{Group, Symptoms};
 use record::aggregate::symptoms;
 use record::finding::{Finding, Rate, RetestVerdict, Retested};
-use record::results::Results;
+use record::results::{Results, VerdictKind};
 
 use crate::excuse::unexcused;
 use crate::plan::{Cell, Goals};
@@ -17,6 +17,8 @@ use crate::summary::Compared;
 const SHARE_OF_RATE_MIN: f64 = 0.5;
 
 const ATTEMPTS_MIN: u64 = 10;
+
+const NO_RESULTS: &str = "it did not start";
 
 /// A base has the bug of a finding if so many of so many attempts fail there.
 #[derive(Debug, Clone, Copy)]
@@ -52,6 +54,8 @@ pub(crate) struct Comparison {
     pub(crate) repetitions: Compared,
     /// Failures that are neither known nor shown by the base.
     pub(crate) new: BTreeSet<Identity>,
+    /// Why the last run on the base has had no verdict.
+    pub(crate) obstacle: Option<String>,
 }
 
 impl Comparison {
@@ -81,9 +85,12 @@ impl Comparison {
         comparison
     }
 
-    fn count(&mut self, Retested { now, .. }: &Retested) {
-        self.repetitions.runs += now.attempts.max(1);
+    fn count(&mut self, Retested { now, reason, .. }: &Retested) {
+        self.repetitions.runs += now.attempts;
         self.repetitions.failed += now.failed;
+        if now.attempts == 0 {
+            self.obstacle = Some(reason.clone().unwrap_or_else(|| NO_RESULTS.to_owned()));
+        }
     }
 
     /// Retests the run that showed `symptoms` until all of them are excused, or repeats its seed if it was not kept. What the base shows
@@ -118,7 +125,14 @@ impl Comparison {
             if self.new.is_empty() {
                 return;
             }
-            let results = base.repeat(cell, symptoms.run.seed).unwrap_or_default();
+            let results = match base.repeat(cell, symptoms.run.seed) {
+                Some(results) if results.verdict != VerdictKind::Unknown => results,
+                undecided => {
+                    self.obstacle =
+                        undecided.and_then(|results| results.reason).or(Some(NO_RESULTS.to_owned()));
+                    continue;
+                }
+            };
             // The manifest of the base may have another name.
             let shown =
                 symptoms::Symptoms::of(&Results { system: cell.system.clone(), ..results }).identities();

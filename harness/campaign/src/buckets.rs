@@ -1,26 +1,37 @@
 //! Sorts the invalid runs of a shard by their probable cause, so that each cause is diagnosed about once.
 //!
-//! A run joins a bucket if it has the symptom and all the needs of that bucket's finding. Any other run may show another bug, so it opens
-//! a bucket, and waits for its own diagnosis. Several buckets may still turn out to be one finding.
+//! A run joins a bucket if that bucket's finding is the [`Relation::Same`] bug. Any other run may show another
+//! bug, so it opens a bucket, and waits for its own diagnosis. Several buckets may still turn out to be one finding.
 
 use std::path::PathBuf;
 
 use histories::AnomalyKind;
 use record::aggregate::identity::Identity;
 use record::aggregate::shard::{Bucket, Group};
-use record::finding::{Diagnosis, FaultClass, is_wrong_answer};
+use record::finding::{Description, Diagnosis, Doubt, FaultClass, Relation, is_wrong_answer};
 
-/// So many runs with one symptom may wait for a diagnosis. After those, a run waits only if it lacks a fault of each, or has a
-/// stronger one.
+use crate::plan::Plan;
+
+/// Three runs with one symptom may wait for a diagnosis. A further run waits only if it lacks a fault of each, or
+/// has a stronger one.
 const WAITING_MAX: usize = 3;
 
 /// The most buckets of one signature.
 const BUCKETS_MAX: usize = 24;
 
+/// An invalid run, and the one of its failures by which it is sorted.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    identity: &'a Identity,
+    /// A group of one.
+    run: &'a Group,
+    plan: &'a Plan,
+}
+
 /// Adds the `run`, which is a group of one.
-pub(crate) fn add(buckets: &mut Vec<Bucket>, run: Group) {
-    let identity = identity_of(&run, buckets);
-    match position_for(&identity, &run, buckets) {
+pub(crate) fn add(buckets: &mut Vec<Bucket>, run: Group, plan: &Plan) {
+    let identity = identity_of(&run, buckets, plan);
+    match (Candidate { identity: &identity, run: &run, plan }).position_among(buckets) {
         Some(position) => buckets[position].group.absorb(&run),
         None => open(buckets, identity, run, None),
     }
@@ -36,64 +47,47 @@ pub(crate) fn open(
     buckets.push(Bucket { id, identity, group, diagnosis });
 }
 
-/// Lets the bucket `id`, which has just been diagnosed, take the waiting buckets that it explains. Returns their runs.
+/// Lets the bucket `id`, which has just been diagnosed, take the waiting buckets that it explains. Returns their
+/// runs.
 pub(crate) fn take_explained(
     buckets: &mut Vec<Bucket>,
     id: u64,
+    plan: &Plan,
     is_busy: impl Fn(&Bucket) -> bool,
 ) -> Vec<PathBuf> {
     let Some(mut diagnosed) = buckets.iter().find(|bucket| bucket.id == id).cloned() else {
         return Vec::new();
     };
-    let is_explained = |it: &mut Bucket| {
-        it.diagnosis.is_none() && !is_busy(it) && explains(&diagnosed, &it.identity, &it.group)
-    };
-    let explained = Vec::from_iter(buckets.extract_if(.., is_explained));
+    let explained = Vec::from_iter(buckets.extract_if(.., |bucket| {
+        let candidate = Candidate { identity: &bucket.identity, run: &bucket.group, plan };
+        bucket.diagnosis.is_none() && !is_busy(bucket) && candidate.is_explained_by(&diagnosed)
+    }));
     explained.iter().for_each(|bucket| diagnosed.group.absorb(&bucket.group));
     *buckets.iter_mut().find(|bucket| bucket.id == id).expect("it has a diagnosis") = diagnosed;
     explained.iter().flat_map(|bucket| bucket.group.records()).collect()
 }
 
-/// The first failure of `run` that no bucket is about, or else its first failure. The others of another signature are effects of those,
-/// except that an alarm causes no wrong answer.
-fn identity_of(run: &Group, buckets: &[Bucket]) -> Identity {
+/// The failure of `run` that is nearest to its cause. A failure that no bucket is about comes first.
+///
+/// If a run loses an append and then has a stale read, the read is taken for an effect of the loss. That does not
+/// hold if the first failure is only an alarm, or if it is known: the known bug must not hide a new one.
+fn identity_of(run: &Group, buckets: &[Bucket], plan: &Plan) -> Identity {
     let signature = &run.failure.signature;
     let all = Vec::from_iter(run.failure.symptoms.iter().map(|symptom| &symptom.identity));
     let mut causes = Vec::from_iter(all.iter().copied().filter(|identity| identity.signature == *signature));
     if signature.failure() == AnomalyKind::Alarm.name()
-        && let Some(answer) = all.iter().find(|it| is_wrong_answer(it) && it.signature != *signature)
+        && let Some(answer) = all.iter().find(|other| is_wrong_answer(other) && other.signature != *signature)
     {
         causes.insert(0, answer);
     }
+    if let Some(known) = causes.first().and_then(|first| plan.findings.known_with(first)) {
+        let new = plan.failures_beyond(known, signature, &run.failure.symptoms.identities());
+        if !new.is_empty() {
+            causes = Vec::from_iter(all.into_iter().filter(|identity| new.contains(identity)));
+        }
+    }
     let unseen = causes.iter().find(|identity| !buckets.iter().any(|bucket| is_about(bucket, identity)));
     unseen.or(causes.first()).map_or_else(|| signature.clone().into(), |identity| (*identity).clone())
-}
-
-fn position_for(identity: &Identity, run: &Group, buckets: &[Bucket]) -> Option<usize> {
-    if let Some(position) = buckets.iter().position(|bucket| explains(bucket, identity, run)) {
-        return Some(position);
-    }
-    let is_related = |bucket: &Bucket| {
-        bucket.identity.signature == identity.signature
-            && bucket.group.failure.is_known == run.failure.is_known
-    };
-    let is_alike = |bucket: &Bucket| is_related(bucket) && bucket.identity == *identity;
-    let is_waiting = |bucket: &Bucket| is_alike(bucket) && bucket.diagnosis.is_none();
-    let is_full = WAITING_MAX <= buckets.iter().filter(|bucket| is_waiting(bucket)).count();
-    let stands_for_run = |bucket: &Bucket| {
-        let faults = &bucket.group.failure.faults;
-        let may_account_for_run = faults.without_moments().are_met_by(&run.failure.faults)
-            && faults.classes().last() == run.failure.faults.classes().last();
-        is_waiting(bucket) && (*faults == run.failure.faults || (is_full && may_account_for_run))
-    };
-    let is_lost = run.failure.record.is_none() && run.failure.digest.is_none();
-    let has_no_room = BUCKETS_MAX <= buckets.iter().filter(|bucket| is_related(bucket)).count();
-    match buckets.iter().position(stands_for_run) {
-        None if is_lost || has_no_room => {
-            buckets.iter().rposition(is_alike).or_else(|| buckets.iter().rposition(is_related))
-        }
-        position => position,
-    }
 }
 
 fn is_about(bucket: &Bucket, identity: &Identity) -> bool {
@@ -101,18 +95,61 @@ fn is_about(bucket: &Bucket, identity: &Identity) -> bool {
     bucket.identity == *identity || (is_shown && bucket.identity.signature == identity.signature)
 }
 
-/// Whether the finding of `bucket` accounts for the failure `identity` of `run`.
-fn explains(bucket: &Bucket, identity: &Identity, run: &Group) -> bool {
-    let Some(Diagnosis { finding, .. }) = &bucket.diagnosis else { return false };
-    // A race that needs no fault would account for every run, and hide a bug of recovery.
-    let untried = &run.failure.faults.classes() - &bucket.group.failure.faults.classes();
-    let may_hide = finding.needs.is_empty()
-        && is_wrong_answer(identity)
-        && untried.iter().any(|class| FaultClass::Stall < *class);
-    is_about(bucket, identity)
-        && bucket.group.failure.is_known == run.failure.is_known
-        && finding.needs.are_met_by(&run.failure.faults)
-        && !may_hide
+impl Candidate<'_> {
+    /// The bucket that the run joins. `None` if the run needs a diagnosis of its own.
+    fn position_among(self, buckets: &[Bucket]) -> Option<usize> {
+        if let Some(position) = buckets.iter().position(|bucket| self.is_explained_by(bucket)) {
+            return Some(position);
+        }
+        let is_crowded = buckets.iter().filter(|bucket| self.waits_beside(bucket)).count() >= WAITING_MAX;
+        let waiting = buckets.iter().position(|bucket| {
+            let has_same_faults = bucket.group.failure.faults == self.run.failure.faults;
+            self.waits_beside(bucket) && (has_same_faults || (is_crowded && self.has_faults_of(bucket)))
+        });
+        let is_lost = self.run.failure.record.is_none() && self.run.failure.digest.is_none();
+        let has_room = buckets.iter().filter(|bucket| self.has_signature_of(bucket)).count() < BUCKETS_MAX;
+        if waiting.is_some() || (has_room && !is_lost) {
+            return waiting;
+        }
+        let alike = buckets
+            .iter()
+            .rposition(|bucket| self.has_signature_of(bucket) && bucket.identity == *self.identity);
+        alike.or_else(|| buckets.iter().rposition(|bucket| self.has_signature_of(bucket)))
+    }
+
+    fn is_explained_by(self, bucket: &Bucket) -> bool {
+        let Some(Diagnosis { finding, .. }) = &bucket.diagnosis else { return false };
+        let faults = &self.run.failure.faults;
+        let is_same = match Relation::between(finding, Description::of_run(self.identity, faults)) {
+            // The diagnosis has shown that the failure came without the faults of the bucket's own run.
+            Relation::Unsure(Doubt::StrongerFault) => {
+                let untried = &faults.classes() - &bucket.group.failure.faults.classes();
+                untried.iter().all(|class| *class <= FaultClass::Stall)
+            }
+            relation => relation.is_same(),
+        };
+        is_same && self.has_signature_of(bucket)
+    }
+
+    /// Whether the run is of the same manifest and flaw as the bucket, with the same signature.
+    fn has_signature_of(self, bucket: &Bucket) -> bool {
+        let [own, other] =
+            [self.run, &bucket.group].map(|group| &self.plan.goals.cells[group.first().cell].settings);
+        (&own.system, &own.flaw) == (&other.system, &other.flaw)
+            && bucket.identity.signature == self.identity.signature
+            && bucket.group.failure.is_known == self.run.failure.is_known
+    }
+
+    fn waits_beside(self, bucket: &Bucket) -> bool {
+        self.has_signature_of(bucket) && bucket.identity == *self.identity && bucket.diagnosis.is_none()
+    }
+
+    /// Whether the run has all faults of the bucket's first run, and no stronger one.
+    fn has_faults_of(self, bucket: &Bucket) -> bool {
+        let faults = &bucket.group.failure.faults;
+        faults.without_moments().are_met_by(&self.run.failure.faults)
+            && faults.classes().last() == self.run.failure.faults.classes().last()
+    }
 }
 
 #[cfg(test)]
@@ -121,9 +158,14 @@ mod tests {
     use record::aggregate::shard::{FailingRun, Group};
     use record::finding::Need;
     use record::results::VerdictKind;
+    use trials::Settings;
+
+    use crate::plan::{Cell, Goals, Plan};
 
     /// The number of runs in each bucket, after runs with these faults.
     fn check(runs: &[&str], expected: &[u64]) {
+        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
+        let plan = Plan::of_goals(Goals { cells: vec![cell], ..Goals::default() });
         let mut buckets = Vec::new();
         for (seed, faults) in (0..).zip(runs) {
             let mut failure = Outcome::failed("kv", seed, String::new()).failure.unwrap();
@@ -132,7 +174,11 @@ mod tests {
                 .split(',')
                 .map(|fault| Need { fault: fault.to_owned(), at: None, role: None, confirmed: false })
                 .collect();
-            super::add(&mut buckets, Group::of(FailingRun { cell: 0, seed }, VerdictKind::Invalid, failure));
+            super::add(
+                &mut buckets,
+                Group::of(FailingRun { cell: 0, seed }, VerdictKind::Invalid, failure),
+                &plan,
+            );
         }
         assert_eq!(Vec::from_iter(buckets.iter().map(|bucket| bucket.group.count())), expected, "{runs:?}");
     }

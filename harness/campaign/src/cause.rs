@@ -1,43 +1,48 @@
-//! Finds out which signatures have one cause, if no run of them was diagnosed: after an interruption, or in the shards of earlier versions.
+//! Groups the failures that no diagnosis has named: after an interruption, or in the shards of earlier versions.
 //!
-//! A flaw shows clearly in most runs and only in part in others, so its runs can have several signatures. If every run with one signature
-//! also shows the anomaly of another, both count as one failure.
-//!
-//! With 48 runs for each flaw, 54 flaws showed, with 62 signatures and 56 causes. Among the pairs of flaws with different signatures, 262
-//! of 271 stayed apart in a campaign with both flaws.
-//!
-//! In a search, one bug also shows in several workloads, whose runs share no anomaly. So two wrong answers count as one failure if the
-//! smallest faults of one cause the other, too.
+//! A flaw shows clearly in most runs and only in part in others, so its runs can have several signatures. An
+//! anomaly that every run of a signature shows counts as another symptom of that failure. So does a failure whose
+//! smallest faults cause it too.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 
+use record::aggregate::identity::Identity;
 use record::aggregate::shard::Group;
 use record::aggregate::signature::Signature;
+use record::finding::{Description, Needs, Relation};
 
-/// Puts `groups` with one cause together, the one with the most runs first. Those that were reproduced with another one's faults come last.
+/// Puts related `groups` together, the one with the most runs first. A group that was reproduced with the faults of
+/// another one comes last.
 pub(crate) fn by_cause<'a>(groups: impl IntoIterator<Item = &'a Group>) -> Vec<Vec<&'a Group>> {
     let mut causes: Vec<Vec<&Group>> = Vec::new();
     for group in groups {
-        let is_same = |cause: &mut Vec<&Group>| cause.iter().any(|other| have_one_cause(group, other));
-        let same: Vec<Vec<&Group>> = causes.extract_if(.., is_same).collect();
-        causes.push(same.into_iter().flatten().chain([group]).collect());
+        let related = causes.extract_if(.., |cause| cause.iter().any(|other| may_be_same(group, other)));
+        let joined = related.flatten().chain([group]).collect();
+        causes.push(joined);
     }
-    causes.iter_mut().for_each(|cause| {
-        cause.sort_by_key(|group| (same_faults_as(group).is_some(), Reverse(group.count())))
-    });
+    for cause in &mut causes {
+        cause.sort_by_key(|group| (same_faults_as(group).is_some(), Reverse(group.count())));
+    }
     causes
+}
+
+fn may_be_same(first: &Group, second: &Group) -> bool {
+    let symptoms = [first, second].map(|group| Identity::from(group.failure.signature.clone()));
+    let others = [first, second].map(other_symptoms);
+    // Without a diagnosis, nothing is known about the needs.
+    let needs = Needs::default();
+    let [first, second] =
+        [0, 1].map(|side| Description::of_run(&symptoms[side], &needs).with_other_symptoms(&others[side]));
+    Relation::between(first, second).may_be_same()
+}
+
+fn other_symptoms(group: &Group) -> BTreeSet<Identity> {
+    group.always.iter().chain(same_faults_as(group)).cloned().map(Identity::from).collect()
 }
 
 fn same_faults_as(group: &Group) -> Option<&Signature> {
     group.shrunk.as_ref()?.same_faults_as.as_ref()
-}
-
-fn have_one_cause(one: &Group, other: &Group) -> bool {
-    let comes_with = |group: &Group, other: &Group| {
-        let signature = &other.failure.signature;
-        group.always.contains(signature) || same_faults_as(group) == Some(signature)
-    };
-    comes_with(one, other) || comes_with(other, one)
 }
 
 #[cfg(test)]

@@ -100,10 +100,9 @@ impl CampaignDirectory {
         systems: &[SystemUnderTest],
         registry: &Registry,
     ) -> io::Result<BTreeMap<String, Subject>> {
-        let build_of = |name: &str| systems.iter().find(|system| system.name() == name).cloned();
         let mut subjects = BTreeMap::new();
         for name in regressions::list(from)?.into_keys() {
-            let subject = Subject::at(&from.join(&name), build_of, registry)?;
+            let subject = Subject::at(&from.join(&name), |name| only_system(name, systems), registry)?;
             subject.save(&self.regression(&name), registry)?;
             subjects.insert(name, subject);
         }
@@ -186,7 +185,7 @@ impl CampaignDirectory {
 
     /// The results of a shard so far. `None` before the work on it has begun.
     pub fn shard(&self, number: u64) -> io::Result<Option<Shard>> {
-        files::optional(files::read_json(&self.of_shard(number).join("shard.json")))
+        files::optional(Shard::read(&self.of_shard(number).join("shard.json")))
     }
 
     /// Writes the results of a shard of `plan`, with their origin.
@@ -263,5 +262,13 @@ impl Lock {
             Self::System { .. } => Ok(()),
             Self::Claim(claim) => claim.renew(),
         }
+    }
+}
+
+/// The only one of the `systems` with this `name`. Among several, a regression tests its own manifest.
+fn only_system(name: &str, systems: &[SystemUnderTest]) -> Option<SystemUnderTest> {
+    match Vec::from_iter(systems.iter().filter(|system| system.name() == name))[..] {
+        [only] => Some(only.clone()),
+        _ => None,
     }
 }

@@ -43,7 +43,7 @@ pub(crate) enum Job {
     /// Turns a failing run into a finding, and keeps its smallest run.
     Diagnose(DiagnoseOptions),
     /// Says whether a failure is gone, and keeps a run if it is not.
-    Retest { target: RetestTarget, excused: BTreeSet<Identity>, within: Duration },
+    Retest { target: RetestTarget, others: Vec<finding::Finding>, within: Duration },
     /// Runs a system with a flaw until that is found.
     Find(Canary),
 }
@@ -191,7 +191,7 @@ mod tests {
         let run = directory.path().to_owned();
         let retest = Job::Retest {
             target: RetestTarget::Regression(run),
-            excused: BTreeSet::new(),
+            others: Vec::new(),
             within: Duration::from_mins(10),
         };
         assert_eq!(retest.planned(&setup), Duration::from_mins(50));

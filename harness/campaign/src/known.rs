@@ -6,7 +6,7 @@ use histories::AnomalyKind;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use record::aggregate::identity::{Identity, IdentitySet};
+use record::aggregate::identity::{Identity, IdentitySet, RANDOM_WORD};
 use record::aggregate::signature::Signature;
 use record::text::wording;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -40,17 +40,25 @@ impl Known {
         self.until < Timestamp::now().to_zoned(TimeZone::UTC).date()
     }
 
-    /// Adds the failures that it covers to `known`. An alarm may be given with its numbers and punctuation.
+    /// Adds the failures that it covers to `known`. An alarm may be given with its numbers and punctuation, unless
+    /// it has a random word.
     pub(crate) fn add_to(&self, known: &mut IdentitySet) {
         let Some(signature) = &self.signature else { return };
         let identity = |detail| Identity { signature: signature.clone(), detail: Some(detail) };
         match &self.detail {
-            Some(detail) if signature.failure() == AnomalyKind::Alarm.name() => {
+            Some(detail)
+                if signature.failure() == AnomalyKind::Alarm.name() && !detail.contains(RANDOM_WORD) =>
+            {
                 known.identities.insert(identity(wording(detail)))
             }
             Some(detail) => known.identities.insert(identity(detail.clone())),
             None => known.signatures.insert(signature.clone()),
         };
+    }
+
+    /// The name of its finding, which may be written after the system and a slash.
+    pub(crate) fn finding_name(&self) -> Option<&str> {
+        self.finding.as_deref()?.rsplit('/').next()
     }
 
     /// Whether it covers this failure.
@@ -87,8 +95,12 @@ fn read_signature<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<S
     Signature::deserialize(deserializer).map(Signature::renamed).map(Some)
 }
 
+/// TOML has dates with and without quotes.
 fn read_date<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Date, D::Error> {
-    let text = String::deserialize(deserializer)?;
+    let text = match toml::Value::deserialize(deserializer)? {
+        toml::Value::String(text) => text,
+        date => date.to_string(),
+    };
     text.parse().map_err(|_| serde::de::Error::custom(format!("{text:?} is not a date such as 2027-01-31")))
 }
 
@@ -100,6 +112,12 @@ fn write_date<S: Serializer>(date: &Date, serializer: S) -> Result<S::Ok, S::Err
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_date_needs_no_quotes() {
+        let known: Known = toml::from_str("finding = 'a'\nuntil = 2099-01-31").unwrap();
+        assert_eq!(known.until.to_string(), "2099-01-31");
+    }
 
     #[test]
     fn a_signature_of_an_earlier_version_keeps_its_effect() {

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use record::finding::Finding;
 use record::store::{RunDirectory, files};
 use record::text::quoting::path;
 use twox_hash::XxHash64;
@@ -33,6 +34,15 @@ pub fn list(directory: &Path) -> io::Result<BTreeMap<String, String>> {
         }
     }
     Ok(cases)
+}
+
+/// The findings in `directory`, by their files. Whatever cannot be read is left to the retest of that directory.
+pub fn findings_in(directory: &Path) -> BTreeMap<PathBuf, Finding> {
+    let files = fs_err::read_dir(directory).into_iter().flatten().flatten().map(|entry| entry.path());
+    files
+        .filter(|file| is_finding(file))
+        .filter_map(|file| Some((file.clone(), trials::finding::read(&file).ok()?)))
+        .collect()
 }
 
 fn is_finding(path: &Path) -> bool {

@@ -316,25 +316,21 @@ fn broad_excuses(plan: &Plan, total: &Shard) -> Vec<String> {
 
 impl Status {
     fn of_bucket(Bucket { group, diagnosis, .. }: &Bucket, plan: &Plan) -> Self {
-        let entry = diagnosis.as_ref().and_then(|diagnosis| {
-            let excused = plan.findings.excuse_for(&diagnosis.finding)?;
-            // The runs may also show an alarm or an exit that the known finding does not have.
-            let mut shown = group.symptom_sets().into_iter().flat_map(|symptoms| symptoms.identities());
-            let others = plan.goals.known_failures();
-            let is_all = shown.all(|it| {
-                it.detail.is_none()
-                    || excused.symptom == it
-                    || excused.other_symptoms.contains(&it)
-                    || others.contains(&it)
-            });
-            plan.goals.current_known().find(|known| {
-                is_all && known.finding.as_deref().and_then(|it| it.rsplit('/').next()) == Some(&excused.name)
-            })
-        });
-        entry.map_or_else(
-            || Self::of(group, plan),
-            |known| Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
-        )
+        let Some(excuse) =
+            diagnosis.as_ref().and_then(|diagnosis| plan.findings.excuse_for(&diagnosis.finding))
+        else {
+            return Self::of(group, plan);
+        };
+        let sets = group.symptom_sets();
+        let is_all_excused = sets
+            .iter()
+            .all(|set| plan.failures_beyond(excuse, &group.failure.signature, &set.identities()).is_empty());
+        match plan.goals.current_known().find(|known| known.finding_name() == Some(&excuse.name)) {
+            Some(known) if is_all_excused => {
+                Self::Known { issue: known.issue.clone(), until: known.until.to_string() }
+            }
+            Some(_) | None => Self::of(group, plan),
+        }
     }
 
     fn of(group: &Group, plan: &Plan) -> Self {

@@ -54,7 +54,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         return Ok(());
     }
     let Some(setup) = io::stdin().lines().next() else { return Ok(()) };
-    let Setup { cells, origins, known, store, coverage } = serde_json::from_str(&setup?)?;
+    let Setup { cells, origins, known, store, coverage } = serde_json::from_slice(setup?.as_bytes())?;
     let cells = Cells::new(cells, origins, registry);
     let mut worker = Worker {
         registry,
@@ -64,7 +64,7 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         runners: RunnerCache::with_coverage(coverage),
     };
     io::stdin().lines().try_for_each(|line| {
-        let answer = worker.answer(&serde_json::from_str(&line?)?);
+        let answer = worker.answer(&serde_json::from_slice(line?.as_bytes())?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
         send(&mut io::stdout(), &answer)
     })
@@ -97,7 +97,7 @@ impl Worker<'_> {
                 self.keep(&cell.template, *seed, *digest)?
             }
             Job::Diagnose(options) => self.diagnose(options)?,
-            Job::Retest { target, excused, within } => self.retest(target, excused, *within)?,
+            Job::Retest { target, others, within } => self.retest(target, others, *within)?,
             Job::Find(expected) => Answer::Searched(find(expected, self.registry)?),
         };
         if let Answer::Ran(outcome) | Answer::RanAndKept(outcome, _) = &mut answer {

@@ -7,13 +7,11 @@ use clap::Args;
 use foreign::Package;
 use foreign::package::OtherVersions;
 use nemesis::{FaultFamily, Selection};
+use record::finding::checkout::UPGRADES;
 use tempfile::TempDir;
 use trials::{Registry, SystemName};
 
 use crate::cli::CliError;
-
-/// The directory of a store with the combined manifests.
-const DIRECTORY: &str = ".upgrades";
 
 #[derive(Debug, Default, Args)]
 pub(in crate::cli) struct UpgradeArgs {
@@ -49,7 +47,7 @@ impl UpgradeArgs {
                 )));
             }
         };
-        let manifest = save(&package, versions, &store.join(DIRECTORY));
+        let manifest = save(&package, versions, &store.join(UPGRADES));
         Ok(manifest
             .map_err(|error| CliError::arguments(format!("cannot upgrade {system}: {error}")))?
             .as_path()
@@ -68,11 +66,6 @@ pub(super) fn with_upgrades(nemeses: &str) -> String {
     } else {
         format!("{nemeses},{upgrade}")
     }
-}
-
-/// Whether `manifest` is such a copy, which no later fix reaches.
-pub(super) fn is_combined(manifest: &Path) -> bool {
-    manifest.iter().any(|name| name == DIRECTORY)
 }
 
 /// Writes the combined package to a directory in `parent` that is named after its contents. Returns the path of its manifest.

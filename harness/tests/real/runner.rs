@@ -11,8 +11,8 @@ use super::{
     applications, basics, branches, builtin_clients, builtin_processes, cases, causality, cluster,
     combinations, compose, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, findings,
     flaws, foreign, foreign_logs, images, invariants, kafka, library, machines, maelstrom,
-    maelstrom_protocol, mix, operated_raft, operator, ordinary_servers, reactive, roles, runs, scenario,
-    search, series, shop, stale_reads, stalls, test_commands, traced, watches,
+    maelstrom_protocol, mix, operated_raft, operator, ordinary_servers, reactive, retests, roles, runs,
+    scenario, search, series, shop, stale_reads, stalls, test_commands, traced, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -73,6 +73,7 @@ const COMPUTING: &[&[Test]] = &[
     mix::TESTS,
     search::TESTS,
     findings::TESTS,
+    retests::TESTS,
     stalls::TESTS,
     combinations::TESTS,
     causality::TESTS,

@@ -53,6 +53,7 @@ mod program;
 mod python;
 mod reactive;
 mod results;
+mod retests;
 mod roles;
 mod runner;
 mod runs;

@@ -236,3 +236,15 @@ inventory::submit!(engine::DefaultSystems {
     look_up: |name| crate::Registry::standard().look_up(name),
     of_manifest: crate::config::registry::of_manifest,
 });
+
+impl crate::finding::Moments {
+    #[doc(hidden)]
+    #[deprecated(note = "pass the other findings to `Retest::run_beside`")]
+    pub fn beside(
+        subject: &crate::finding::Subject,
+        symptoms: &std::collections::BTreeSet<record::aggregate::identity::Identity>,
+    ) -> Self {
+        let is_shared = subject.finding().is_some_and(|finding| symptoms.contains(&finding.symptom));
+        if is_shared { Self::Same } else { Self::Any }
+    }
+}

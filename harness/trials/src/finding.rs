@@ -4,13 +4,18 @@
 //!   variations of that case fail.
 //! * [`Retest`] runs the same variations on another build, as many as that rate calls for.
 //!
-//! Any change of a program changes all timing after it, so one passing replay says nothing about a fix.
+//! Any change of a program changes all timing after it, so one passing replay says nothing about a fix. Both
+//! take their decisions in `statistics`, from a `sample` of `variations`.
 
 mod checkout;
 mod diagnosis;
 mod experiments;
 mod file;
+mod probes;
+mod promise;
 mod retest;
+mod sample;
+mod statistics;
 mod subject;
 mod variations;
 
@@ -18,6 +23,7 @@ pub use checkout::current_manifest;
 pub use diagnosis::{Diagnosed, Request, diagnose};
 pub use experiments::Resources;
 pub use file::{localize, read, to_toml, write};
+pub use probes::Moments;
+pub use promise::take_build;
 pub use retest::{RETEST_TIME, Retest, first_symptom};
 pub use subject::{Origin, Subject};
-pub use variations::Moments;

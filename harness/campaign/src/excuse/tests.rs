@@ -16,9 +16,8 @@ use trials::Settings;
 
 use super::apply;
 use crate::base::Base;
-use crate::findings::EarlierFindings;
 use crate::known::Known;
-use crate::plan::{Cell, Goals, Plan, Program};
+use crate::plan::{Cell, Goals, Plan};
 use crate::summary::Summary;
 
 const SYSTEMS: [&str; 2] = ["cache", "ledger"];
@@ -64,20 +63,11 @@ impl Campaign {
             issue: None,
             until: jiff::civil::Date::MAX,
         };
-        let plan = Plan {
-            goals: Goals {
-                cells: SYSTEMS.map(cell).into(),
-                known: self.known.iter().map(known).collect(),
-                ..Goals::default()
-            },
-            regressions: Vec::new(),
-            findings: EarlierFindings::default(),
-            id: None,
-            first_seed: 0,
-            shards: 1,
-            program: Program { commit: String::new(), digest: String::new() },
-            commits: BTreeMap::new(),
-        };
+        let plan = Plan::of_goals(Goals {
+            cells: SYSTEMS.map(cell).into(),
+            known: self.known.iter().map(known).collect(),
+            ..Goals::default()
+        });
         let mut shard = Shard::new(SYSTEMS.len());
         for (seed, Run { system, results }) in (0..).zip(&self.runs) {
             let mut outcome = Outcome::of(results, None);

@@ -8,7 +8,7 @@ use record::aggregate::identity::Identity;
 use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
 use record::counted;
-use record::finding::{Diagnosis, Entry, State};
+use record::finding::{Diagnosis, Entry, Finding, Relation, State};
 use record::text::quoting::{path, shell};
 use serde::Serialize;
 
@@ -60,6 +60,12 @@ pub struct Failure {
     /// The same as `not_on_base`, with their details.
     #[serde(skip)]
     new_beside_base: BTreeSet<Identity>,
+    /// Why no run on the base has had a verdict.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    base_without_verdict: Option<String>,
+    /// Why a known finding that has the same symptom does not cover it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    not_known: Option<String>,
 }
 
 /// What the ledger says about the finding of a failure.
@@ -134,6 +140,7 @@ impl Failure {
             status: Status::of_bucket(buckets[0], plan),
             reason: if is_of_first_run { &of_groups.reason } else { &diagnoses[0].evidence.reason }.clone(),
             shrunk,
+            not_known: why_not_known(&diagnoses[0].finding, plan),
             diagnoses,
             ..of_groups
         }
@@ -144,9 +151,10 @@ impl Failure {
         let mut all = Compared::default();
         for index in 0..self.groups.len() {
             let finding = self.diagnoses.get(index).map(|diagnosis| &diagnosis.finding);
-            let Comparison { repetitions, new } =
+            let Comparison { repetitions, new, obstacle } =
                 Comparison::of(&self.groups[index], finding, &plan.goals, base);
             if repetitions.runs == 0 {
+                self.base_without_verdict = obstacle;
                 return;
             }
             if !new.is_empty() {
@@ -173,6 +181,8 @@ impl Failure {
             also: distinct(groups.iter().map(|group| group.failure.signature.clone())).split_off(1),
             details: Detail::all_of(groups),
             new_beside_base: BTreeSet::new(),
+            base_without_verdict: None,
+            not_known: None,
             status: Status::of(group, plan),
             base: None,
             not_on_base: BTreeSet::new(),
@@ -305,6 +315,12 @@ impl Failure {
             }
             facts.push(("base", fact));
         }
+        facts.extend(
+            self.base_without_verdict
+                .iter()
+                .map(|why| ("base", format!("not compared, because it has no verdict: {why}"))),
+        );
+        facts.extend(self.not_known.clone().map(|why| ("not known", why)));
         if matches!(self.status, Status::Old | Status::Known { .. })
             && let Some(undecided) =
                 self.groups.iter().find_map(|group| group.failure.otherwise_unknown.as_ref())
@@ -317,11 +333,7 @@ impl Failure {
                 format!("{sizes}, which the search chose; if the system is not meant for that, use --nodes"),
             ));
         }
-        let own = self.diagnosis().map(|it| &it.finding).filter(|it| it.reduced);
-        let is_open = |other: &&Diagnosis| {
-            !other.finding.reduced && own.is_some_and(|own| !own.needs.are_met_by(&other.finding.needs))
-        };
-        if let Some(other) = self.diagnoses.iter().find(is_open) {
+        if let Some(other) = self.unsure_diagnosis() {
             facts.push((
                 "unsure",
                 format!(
@@ -333,6 +345,14 @@ impl Failure {
         }
         facts.extend(self.facts_of_run());
         facts
+    }
+
+    /// A diagnosis that had too little time to show that its run is of the same bug as the run to look at.
+    fn unsure_diagnosis(&self) -> Option<&Diagnosis> {
+        let finding =
+            self.diagnosis().map(|diagnosis| &diagnosis.finding).filter(|finding| finding.reduced)?;
+        let mut hurried = self.diagnoses.iter().filter(|other| !other.finding.reduced);
+        hurried.find(|other| !Relation::between(finding, &other.finding).is_same())
     }
 
     /// All of these are about one run.
@@ -388,6 +408,14 @@ impl Detail {
         }
         details
     }
+}
+
+fn why_not_known(finding: &Finding, plan: &Plan) -> Option<String> {
+    if plan.findings.excuse_for(finding).is_some() {
+        return None;
+    }
+    let known = plan.findings.known_with(&finding.symptom)?;
+    Some(format!("compared with {}, {}", known.name, Relation::between(known, finding)))
 }
 
 /// The command that makes a run again. No single seed gives a branch.

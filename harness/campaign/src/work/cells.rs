@@ -22,7 +22,7 @@ use super::failures::{Allowance, Pace, Task};
 use crate::buckets;
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
-use crate::plan::{Cell, Goals};
+use crate::plan::{Cell, Goals, Plan};
 use crate::pool::Scheduler;
 use crate::search::Search;
 use crate::search::choice::{self, Progress};
@@ -268,7 +268,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         outcome.failures_mut().for_each(|failure| failure.nemeses = plan.goals.cells[cell].faults.names());
         runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
         while let Some(outcome) = runs.take() {
-            unneeded.extend(add(shard, cell, outcome));
+            unneeded.extend(add(shard, plan, cell, outcome));
         }
         self.under_way -= 1;
         // A search that has left the simulation takes its share of the time along.
@@ -281,7 +281,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     pub(super) fn count_waiting(mut self) {
         for (cell, queue) in &mut self.queues {
             for outcome in queue.runs.take_waiting().into_values() {
-                self.work.unneeded.extend(add(&mut self.work.shard, *cell, outcome));
+                self.work.unneeded.extend(add(&mut self.work.shard, self.work.plan, *cell, outcome));
             }
         }
     }
@@ -333,12 +333,12 @@ impl Scheduler for Cells<'_, '_> {
 }
 
 /// Counts the next run of a `cell`. Returns the directories that may not be needed any more.
-fn add(shard: &mut Shard, cell: usize, outcome: Outcome) -> Vec<PathBuf> {
+fn add(shard: &mut Shard, plan: &Plan, cell: usize, outcome: Outcome) -> Vec<PathBuf> {
     let found = FailingRun { cell, seed: outcome.seed };
     for failure in
         outcome.runs().filter(|run| run.verdict == VerdictKind::Invalid).filter_map(|run| run.failure.clone())
     {
-        buckets::add(&mut shard.buckets, Group::of(found, VerdictKind::Invalid, failure));
+        buckets::add(&mut shard.buckets, Group::of(found, VerdictKind::Invalid, failure), plan);
     }
     shard.add(cell, outcome)
 }

@@ -29,10 +29,10 @@ impl<'a, 'b> Checks<'a, 'b> {
         let shard = &work.shard;
         let regressions = plan.regressions.iter().map(|name| {
             let case = work.directory.regression(name).path().to_owned();
-            let excused = plan.findings.excused.iter().map(|finding| finding.symptom.clone()).collect();
+            let others = plan.findings.excused.clone();
             (
                 Check::Regression(name.clone()),
-                Job::Retest { target: RetestTarget::Regression(case), excused, within: RETEST_TIME },
+                Job::Retest { target: RetestTarget::Regression(case), others, within: RETEST_TIME },
             )
         });
         let canaries = plan.goals.canaries.iter().enumerate();

@@ -9,14 +9,14 @@ use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Bucket, FailingRun, Group, Shard};
 use record::aggregate::time_use::TimeUse;
-use record::finding::is_wrong_answer;
+use record::finding::{FaultClass, Finding, Needs, may_have_one_cause};
 use record::results::{Cause, Results};
 use record::store::RunDirectory;
 
 use super::Work;
 use crate::directory::is_copy_of_workload;
 use crate::job::{Answer, DiagnoseOptions, Diagnosed, Job};
-use crate::plan::Plan;
+use crate::plan::{Cell, Plan};
 use crate::pool::Scheduler;
 use crate::{buckets, findings};
 
@@ -166,8 +166,9 @@ impl Failures {
     fn next_diagnosis(&self, plan: &Plan, shard: &Shard, allowance: Allowance) -> Option<(Step, Job)> {
         let novelty = |bucket: &Bucket| Novelty::of(bucket, shard);
         let is_open = |bucket: &&Bucket| {
-            let awaits_relative =
-                shard.buckets.iter().any(|other| self.is_diagnosing(other) && may_be_related(bucket, other));
+            let awaits_relative = shard.buckets.iter().any(|other| {
+                self.is_diagnosing(other) && may_have_one_cause(&bucket.identity, &other.identity)
+            });
             bucket.diagnosis.is_none()
                 && !self.tried.contains(&Step::Diagnose { bucket: bucket.id })
                 && !awaits_relative
@@ -195,13 +196,13 @@ impl Failures {
 
 impl Novelty {
     fn of(bucket: &Bucket, shard: &Shard) -> Self {
-        let strongest = |it: &Bucket| it.group.failure.faults.classes().pop_last();
-        let earlier = Vec::from_iter(
-            shard.buckets.iter().filter(|it| it.identity == bucket.identity && it.diagnosis.is_some()),
-        );
+        let diagnosed = shard.buckets.iter().filter(|other| other.diagnosis.is_some());
+        let earlier = Vec::from_iter(diagnosed.filter(|other| other.identity == bucket.identity));
         match earlier.len() {
             0 => Self::Symptom,
-            _ if earlier.iter().all(|it| strongest(it) != strongest(bucket)) => Self::Faults,
+            _ if earlier.iter().all(|other| strongest_class(other) != strongest_class(bucket)) => {
+                Self::Faults
+            }
             1..DIAGNOSES_PER_SYMPTOM => Self::Details,
             _ => Self::Unlikely,
         }
@@ -265,11 +266,11 @@ impl Work<'_> {
             all.shrunk = all.shrunk.take().or_else(|| own.shrunk.clone());
             all.shrunk_details.extend(own.shrunk_details.clone());
         }
-        self.unneeded.extend(buckets::take_explained(&mut self.shard.buckets, id, |it| {
-            self.failures.is_diagnosing(it)
+        self.unneeded.extend(buckets::take_explained(&mut self.shard.buckets, id, self.plan, |bucket| {
+            self.failures.is_diagnosing(bucket)
         }));
         if let Some(run) = second_cause.and_then(|outcome| self.add_extra_run(own.first().cell, outcome)) {
-            buckets::add(&mut self.shard.buckets, run);
+            buckets::add(&mut self.shard.buckets, run, self.plan);
         }
         self.write()?;
         // The summary tries this again, and reports any error.
@@ -343,13 +344,40 @@ impl Scheduler for LastFailures<'_, '_> {
     }
 }
 
-/// Whether the finding of one bucket may account for the other.
-fn may_be_related(one: &Bucket, other: &Bucket) -> bool {
-    let [one, other] = [&one.identity, &other.identity];
-    one == other
-        || (one.signature.system() == other.signature.system()
-            && is_wrong_answer(one)
-            && is_wrong_answer(other))
+fn strongest_class(bucket: &Bucket) -> Option<FaultClass> {
+    bucket.group.failure.faults.classes().pop_last()
+}
+
+/// The findings of the system of `cell` under which a new failure may be listed. A known finding is not among
+/// them, because a plain kill causes every bug of recovery, and the excuse would cover them all.
+fn open_findings(cell: &Cell, plan: &Plan, shard: &Shard) -> Vec<Finding> {
+    let mut open = Vec::new();
+    for Bucket { group, diagnosis, .. } in &shard.buckets {
+        let other_cell = &plan.goals.cells[group.first().cell];
+        if other_cell.settings.system == cell.settings.system {
+            open.extend(diagnosis.as_ref().map(|diagnosis| &diagnosis.finding));
+        }
+    }
+    let earlier = plan
+        .findings
+        .open
+        .iter()
+        .filter(|open| plan.goals.cells[open.cell].settings.system == cell.settings.system);
+    open.extend(earlier.map(|open| &open.finding).filter(|finding| !findings::is_fixed(finding, shard)));
+    open.retain(|finding| {
+        finding.setting("flaw") == cell.settings.flaw.as_deref()
+            && plan.findings.excuse_for(finding).is_none()
+    });
+    open.into_iter().cloned().collect()
+}
+
+/// Whether two of the `faults` are of one family, and may still show different bugs, as `reset` and `silence` do.
+/// A search has runs without each family, but hardly any without such a fault.
+fn has_rival_faults(faults: &Needs) -> bool {
+    let faults = Vec::from_iter(faults.iter().filter(|fault| fault.role.is_none()));
+    faults
+        .iter()
+        .any(|fault| faults.iter().any(|other| fault.family() == other.family() && !fault.is_like(other)))
 }
 
 /// `None` if the run of `bucket` has not been kept yet.
@@ -367,21 +395,14 @@ fn diagnose_options(
         (None, false) => TIME_REAL,
     };
     let within_s = plan.goals.shrink.unwrap_or(usual).min(time).as_secs_f64();
-    let diagnosed = shard.buckets.iter().filter_map(|other| Some(&other.diagnosis.as_ref()?.finding));
-    let known =
-        diagnosed.chain(&plan.findings.excused).chain(plan.findings.open.iter().map(|open| &open.finding));
     Some(DiagnoseOptions {
         run: failure.record.clone()?,
         symptom: bucket.identity.clone(),
         workload: Some(cell.settings.workload.clone()).filter(|workload| !is_copy_of_workload(workload)),
-        // A search has runs without those faults anyway.
-        seeks_second_cause: !cell.is_of_search,
+        seeks_second_cause: !cell.is_of_search || has_rival_faults(&failure.faults),
         cpus,
         nemeses: failure.nemeses.clone(),
-        others: known
-            .filter(|it| it.system() == cell.system && it.setting("flaw") == cell.settings.flaw.as_deref())
-            .cloned()
-            .collect(),
+        others: open_findings(cell, plan, shard),
         within_s,
         explain_s: if cell.is_of_search { EXPLAIN_SHARE * within_s } else { 0.0 },
     })

@@ -39,16 +39,9 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
         let rounds = self.to_do.len().div_ceil(self.workers) as u32;
         let open = self.to_do.pop_front()?;
         let within: Duration = self.work.limit(SHARE).saturating_sub(self.work.spent()) / rounds;
-        let excused = self
-            .work
-            .plan
-            .findings
-            .open
-            .iter()
-            .filter(|other| *other != open)
-            .map(|other| other.finding.symptom.clone())
-            .collect();
-        Some((open, Job::Retest { target: RetestTarget::Open(open.clone().into()), excused, within }))
+        let others = self.work.plan.findings.open.iter().filter(|other| *other != open);
+        let others = others.map(|other| other.finding.clone()).collect();
+        Some((open, Job::Retest { target: RetestTarget::Open(open.clone().into()), others, within }))
     }
 
     fn done(&mut self, OpenFinding { finding, cell, .. }: &'b OpenFinding, answer: Answer) -> io::Result<()> {
@@ -77,11 +70,10 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
         if let Some((group, run)) = failing.zip(retested.run.as_ref()) {
             if retested.verdict == RetestVerdict::StillFails {
                 // An earlier search may have had too little time for the diagnosis.
-
                 let diagnosis = finding.is_complete().then(|| Diagnosis::of_run(finding, run)).transpose()?;
                 buckets::open(&mut shard.buckets, finding.symptom.clone(), group, diagnosis);
             } else {
-                buckets::add(&mut shard.buckets, group);
+                buckets::add(&mut shard.buckets, group, self.work.plan);
             }
         }
         shard.retested_findings.insert(finding.name.clone(), retested);

@@ -6,11 +6,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use record::aggregate::failure::Failure;
-use record::aggregate::identity::Identity;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
 use record::counted;
-use record::finding::{Needs, RetestVerdict, Retested};
+use record::finding::{Finding, Needs, RetestVerdict, Retested};
 use record::results::{Cause, Results, VerdictKind};
 use record::store::RunDirectory;
 use record::store::scratch::Scratch;
@@ -82,7 +81,7 @@ impl Worker<'_> {
     pub(super) fn retest(
         &mut self,
         target: &RetestTarget,
-        others: &BTreeSet<Identity>,
+        others: &[Finding],
         time: Duration,
     ) -> io::Result<Answer> {
         let (subject, run) = match target {
@@ -97,20 +96,18 @@ impl Worker<'_> {
                 )
             }
         };
-        let mut excused = self.known.clone();
-        excused.identities.extend(others.iter().cloned());
         let resources = &self.resources(time)?;
         let retest = Retest {
             subject: &subject,
             run_of_finding: run.as_ref(),
-            excused: &excused,
+            excused: &self.known,
             attempts_max: None,
             failures_max: 1,
-            moments: Moments::beside(&subject, others),
+            moments: Moments::Any,
             resources,
             registry: self.registry,
         };
-        let retested = retest.run(|_, _| {})?;
+        let retested = retest.run_beside(others, &mut |_, _| {})?;
         let outcome = match &retested.run {
             Some(run) => self.outcome_of(run)?,
             None => without_run(&retested, &subject.case.test),

@@ -141,3 +141,34 @@ pub(crate) mod in_store {
     #[deprecated(note = "use `record::store::RunDirectory`")]
     pub type RunFolder = crate::store::RunDirectory;
 }
+
+impl crate::finding::Finding {
+    #[doc(hidden)]
+    #[deprecated(note = "use `record::finding::Relation`")]
+    pub fn has_same_cause(&self, other: &Self) -> bool {
+        crate::finding::Relation::between(self, other).may_be_same()
+    }
+}
+
+impl crate::finding::Needs {
+    #[doc(hidden)]
+    #[deprecated(note = "use `record::finding::Relation`")]
+    pub fn differ_from(&self, other: &Self) -> bool {
+        let symptom = crate::aggregate::signature::Signature::new("", "").into();
+        let [first, second] = [self, other].map(|needs| crate::finding::Description::of_run(&symptom, needs));
+        !crate::finding::Relation::between(first, second).may_be_same()
+    }
+}
+
+impl crate::finding::FaultClass {
+    #[doc(hidden)]
+    #[deprecated(note = "use `record::finding::milder_fault`")]
+    pub const fn milder(self) -> Option<Self> {
+        match self {
+            Self::Disk => Some(Self::Power),
+            Self::Power | Self::Upgrade => Some(Self::Kill),
+            Self::Kill | Self::Stall | Self::Membership | Self::Connection => Some(Self::Delay),
+            Self::Delay | Self::Clock | Self::Action => None,
+        }
+    }
+}

@@ -1,26 +1,41 @@
 //! A finding: one bug, described so that it can be recognised in another run and tested in another build.
 //!
-//! A [`Finding`] has the symptom, the [`Needs`] that experiments have left, a small case, and the [`Rate`] at which variations of that
-//! case fail. The [`Catalog`] gives each finding a name and a state, and the [`Ledger`] keeps the catalog in a store.
+//! A failure goes from its run to its name in these steps:
+//!
+//! 1. A run shows [`Symptoms`], and has had some faults: its [`Needs`], none of which is confirmed yet.
+//! 2. `campaign::buckets` adds the run to a bucket whose finding is the [`Relation::Same`] bug. Any other run
+//!    opens a bucket.
+//! 3. `trials::finding::diagnose` turns the first run of a bucket into a [`Finding`]: a small case, the
+//!    [`Rate`] at which its variations fail, and the needs that milder faults cannot replace.
+//! 4. The [`Catalog`] gives the finding the name of a related one, or a new name. The [`Ledger`] stores the
+//!    catalog.
+//! 5. `campaign::findings` excuses the finding if it is the same as a known one.
+//! 6. `trials::finding::Retest` runs the variations on a later build, and may mark the finding as fixed.
+//!
+//! Every step that compares two failures asks [`Relation`].
 
 mod catalog;
+pub mod checkout;
+mod class;
 mod evidence;
 mod ledger;
 mod needs;
+mod relation;
 mod retest;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use histories::AnomalyKind;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 pub use self::catalog::{Catalog, Entry, Observation, State};
+pub use self::class::{FaultClass, milder_fault};
 pub use self::evidence::Evidence;
 pub use self::ledger::Ledger;
-pub use self::needs::{FaultClass, Need, Needs};
+pub use self::needs::{Need, Needs};
+pub use self::relation::{Description, Difference, Doubt, Relation, is_wrong_answer, may_have_one_cause};
 pub use self::retest::{Rate, RetestVerdict, Retested};
 use crate::aggregate::identity::Identity;
 use crate::aggregate::signature::Signature;
@@ -54,7 +69,7 @@ pub struct Finding {
     pub needs: Needs,
     /// How often variations of the case failed on the build with the bug.
     pub rate: Rate,
-    /// The keys of `test.toml`. Its paths are relative to the checkout.
+    /// The keys of `test.toml`, with paths relative to the checkout. `promised` has what the manifest promised.
     pub test: Map<String, Value>,
 }
 
@@ -76,29 +91,9 @@ impl Finding {
         self.test.get(key)?.as_str()
     }
 
-    /// Whether `identity` is one of its symptoms. An alarm says nothing about the wrong answers beside it.
+    /// Whether `identity` is one of its symptoms.
     pub fn shows(&self, identity: &Identity) -> bool {
-        let is_alarm = |it: &Identity| it.signature.failure() == AnomalyKind::Alarm.name();
-        let is_unrelated = |one, other| is_alarm(one) && is_wrong_answer(other);
-        self.symptom == *identity
-            || (self.other_symptoms.contains(identity)
-                && !is_unrelated(&self.symptom, identity)
-                && !is_unrelated(identity, &self.symptom))
-    }
-
-    /// Whether both have a symptom in common, and no experiment has told their needs apart.
-    pub fn has_same_cause(&self, other: &Self) -> bool {
-        // Each workload has its own names for wrong answers. If there was no time to try the faults of one with the other, the faults decide.
-        let is_untried_workload = |one: &Self, other: &Self| {
-            !one.reduced
-                && [one, other].iter().all(|it| is_wrong_answer(&it.symptom))
-                && one.setting("workload") != other.setting("workload")
-                && other.needs.are_met_by(&one.needs)
-        };
-        let has_symptom =
-            self.shows(&other.symptom) || other.shows(&self.symptom) || is_untried_workload(self, other);
-        let is_same_system = self.system() == other.system() && self.setting("flaw") == other.setting("flaw");
-        is_same_system && has_symptom && !self.needs.differ_from(&other.needs)
+        Description::from(self).shows(identity)
     }
 
     /// Orders the descriptions of one bug. The greatest has the most evidence, and is the quickest to retest.
@@ -111,12 +106,18 @@ impl Finding {
         self.reduced && self.exact_schedule.is_none()
     }
 
-    /// Its needs in words.
+    /// `kill`, `at most kill` if that need is not confirmed, or `kill and perhaps partition`.
     pub fn needs_in_words(&self) -> String {
-        if self.reduced || self.needs.is_empty() {
-            self.needs.to_string()
-        } else {
-            format!("at most {}", self.needs.without_moments())
+        if !self.reduced && !self.needs.is_empty() {
+            return format!("at most {}", self.needs.without_moments());
+        }
+        // No experiment can leave the final kill out.
+        let (certain, doubtful): (Vec<Need>, Vec<Need>) =
+            self.needs.iter().cloned().partition(|need| need.confirmed || need.family().is_none());
+        match [certain, doubtful].map(Needs::from_iter) {
+            [certain, doubtful] if doubtful.is_empty() => certain.to_string(),
+            [certain, doubtful] if certain.is_empty() => format!("at most {doubtful}"),
+            [certain, doubtful] => format!("{certain} and perhaps {doubtful}"),
         }
     }
 }
@@ -136,11 +137,6 @@ pub fn is_shown_in(identity: &Identity, results: &Results) -> bool {
     let symptoms = Symptoms::of(results);
     symptoms.has(&Identity { signature: signature.clone(), detail: identity.detail.clone() })
         || (results.anomalies.is_empty() && Signature::of(results) == Some(signature))
-}
-
-/// Alarms, assertions and rules have details, which tell more about their cause than their faults do.
-pub fn is_wrong_answer(identity: &Identity) -> bool {
-    identity.detail.is_none() && identity.signature.failure() != AnomalyKind::Unavailable.name()
 }
 
 #[cfg(test)]

@@ -135,7 +135,7 @@ impl Repeater<'_> {
         let mut command = Command::new(program);
         command.arg("run").args(settings.arguments()).args(["--seed", &seed.to_string()]);
         let output = command.arg("--store").arg(&self.store).arg("--json").output().ok()?;
-        serde_json::from_slice(&output.stdout).ok()
+        Results::parse(&output.stdout).ok()
     }
 }
 

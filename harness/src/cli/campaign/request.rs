@@ -18,7 +18,7 @@ use trials::finding::Subject;
 use trials::{Registry, RunOptions};
 
 use crate::cli::shared_args::{SeedArgs, SharedArgs};
-use crate::cli::{CliError, upgrade};
+use crate::cli::{CliError, project, upgrade};
 
 /// The budget of a campaign that would never end otherwise.
 const BUDGET_DEFAULT: Duration = Duration::from_mins(10);
@@ -129,7 +129,11 @@ impl Request {
         let findings = ledger
             .read()
             .and_then(|catalog| EarlierFindings::of(&goals, committed.collect(), &catalog))
-            .map_err(CliError::arguments)?;
+            .map_err(CliError::arguments)?
+            // A campaign with a file of its own does not depend on the project's file.
+            .beside(
+                project::regressions().iter().flat_map(|kept| regressions::findings_in(kept).into_values()),
+            );
         let (known, regressions): (Vec<String>, Vec<String>) =
             subjects.into_keys().partition(|file| findings.excuses_file(file));
         known.iter().try_for_each(|file| {
@@ -170,10 +174,8 @@ fn copy_regressions(
         return Ok(BTreeMap::new());
     }
     let subjects = to.copy_regressions(from, systems, registry).map_err(CliError::arguments)?;
-    for (name, _) in subjects.iter().filter(|(_, subject)| subject.tests_recorded_copy()) {
-        terminal::print(&format!(
-            "{name} tests its own copy of the system, because this checkout lacks its manifest\n"
-        ))?;
+    for (name, subject) in &subjects {
+        subject.check_manifest(name).map_err(CliError::arguments)?;
     }
     Ok(subjects)
 }

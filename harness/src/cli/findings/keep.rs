@@ -3,10 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use campaign::regressions;
 use clap::Args;
 use record::aggregate::identity::Identity;
 use record::exit_code::{UNKNOWN, VALID};
-use record::finding::{Entry, Finding, Ledger};
+use record::finding::{Entry, Finding, Ledger, Relation};
 use record::results::Results;
 use record::store::RunDirectory;
 use record::text::duration;
@@ -53,7 +54,10 @@ impl KeepArgs {
             None => self.diagnose(&find(&self.store, &self.finding)?, None, registry)?,
         };
         let file = self.output.unwrap_or_else(|| regressions.join(format!("{}.toml", finding.name)));
-        if file.exists() && !finding::read(&file).is_ok_and(|existing| finding.has_same_cause(&existing)) {
+        if file.exists()
+            && !finding::read(&file)
+                .is_ok_and(|existing| Relation::between(&existing, &finding).may_be_same())
+        {
             return Err(CliError::arguments(format!(
                 "{} exists, and is not this finding; choose another --output",
                 path(&file)
@@ -107,8 +111,10 @@ impl KeepArgs {
             finding::diagnose(request, &resources(&self.store, self.budget)?, registry)?.diagnosis;
         diagnosis.finding.name = known.map(|finding| finding.name.clone()).unwrap_or_default();
         finding::localize(&mut diagnosis.finding);
-        let name = Ledger::of(&self.store)
-            .update(|catalog| catalog.describe(&diagnosis, &observation(&case.test)).to_owned())?;
+        let kept = Vec::from_iter(regressions::findings_in(&project::regressions()?).into_values());
+        let name = Ledger::of(&self.store).update(|catalog| {
+            catalog.describe_beside(&diagnosis, &kept, &observation(&case.test)).to_owned()
+        })?;
         Ok(Finding { name, ..diagnosis.finding })
     }
 }

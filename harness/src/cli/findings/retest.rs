@@ -1,5 +1,6 @@
 //! `tribunal retest`: says whether findings are fixed.
 
+use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -9,7 +10,8 @@ use campaign::regressions;
 use clap::Args;
 use record::aggregate::identity::IdentitySet;
 use record::exit_code::{INVALID, VALID, worse};
-use record::finding::{Catalog, Ledger, Rate, RetestVerdict, Retested};
+use record::finding::checkout::is_upgrade_copy;
+use record::finding::{Catalog, Finding, Ledger, Rate, Relation, RetestVerdict, Retested};
 use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::text::duration;
@@ -24,7 +26,7 @@ use trials::{Registry, RunOptions, SystemName};
 use super::{entry_of, observation, resources};
 use crate::cli::output::json::JsonArg;
 use crate::cli::stored::replay::find;
-use crate::cli::{CliError, project, upgrade};
+use crate::cli::{CliError, project};
 
 /// With this exit code, `git bisect run` skips a commit. Any code from 128 on ends it.
 const BISECT_SKIP: u8 = 125;
@@ -72,6 +74,9 @@ struct Report {
     retested: Retested,
 }
 
+/// The findings among the regressions with their files, by their names.
+struct Kept(BTreeMap<String, (PathBuf, Finding)>);
+
 impl RetestArgs {
     pub(in crate::cli) fn of_finding(
         name: String,
@@ -85,19 +90,20 @@ impl RetestArgs {
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
         let regressions = project::regressions()?;
-        let or_file = |name: &String| {
-            if catalog.get(name).is_some() {
-                name.clone()
-            } else {
-                file_of(name, &regressions).unwrap_or_else(|| name.clone())
-            }
-        };
-        let names = if self.findings.is_empty() {
-            self.all(&catalog, &regressions)?
-        } else {
-            self.findings.iter().map(or_file).collect()
-        };
+        let kept = Kept::in_directory(&regressions);
+        let mut names = Vec::new();
+        for name in &self.findings {
+            names.extend(kept.arguments_for(name, &catalog));
+        }
+        if self.findings.is_empty() {
+            names = self.all(&catalog, &regressions, &kept)?;
+        }
         for name in names.iter().filter(|name| catalog.get(name).is_none() && !Path::new(name).is_file()) {
+            if self.bisect && find(&self.store, name).is_err() {
+                return Err(CliError::arguments(format!(
+                    "there is no finding {name:?} in this commit; to bisect commits from before it was kept, copy its file out of the checkout, and name the copy"
+                )));
+            }
             find(&self.store, name)?;
         }
         let reports = self.retest_all(&names, &catalog, registry);
@@ -123,16 +129,16 @@ impl RetestArgs {
     }
 
     /// The regressions, and the open findings that are not among them.
-    fn all(&self, catalog: &Catalog, directory: &Path) -> Result<Vec<String>, CliError> {
-        let kept = if directory.is_dir() {
+    fn all(&self, catalog: &Catalog, directory: &Path, kept: &Kept) -> Result<Vec<String>, CliError> {
+        let cases = if directory.is_dir() {
             regressions::list(directory).map_err(CliError::arguments)?
         } else {
             [].into()
         };
-        let open = catalog.entries().filter(|entry| entry.is_open()).map(|entry| entry.finding.name.clone());
-        let open = open.filter(|name| file_of(name, directory).is_none());
+        let open = catalog.entries().filter(|entry| entry.is_open() && !kept.has(&entry.finding));
+        let open = open.map(|entry| entry.finding.name.clone());
         let all =
-            Vec::from_iter(open.chain(kept.keys().map(|name| directory.join(name).display().to_string())));
+            Vec::from_iter(open.chain(cases.keys().map(|name| directory.join(name).display().to_string())));
         if all.is_empty() {
             return Err(CliError::arguments(format!(
                 "{} has no open finding, and nothing is in {}/",
@@ -161,26 +167,21 @@ impl RetestArgs {
         let mut reports = Vec::new();
         for (name, subject) in names.iter().zip(&subjects) {
             let name = subject.finding().map_or(name, |finding| &finding.name).clone();
-            let run = catalog.get(&name).and_then(|entry| entry.run.as_ref()).map(RunDirectory::open);
-            let others = catalog.entries().filter(|entry| entry.is_open() && entry.finding.name != name);
-            let excused = &IdentitySet {
-                identities: others.map(|entry| entry.finding.symptom.clone()).collect(),
-                ..IdentitySet::default()
-            };
-            let retested = with_progress(Retest {
+            let entry = subject.finding().and_then(|finding| catalog.entry_for(finding));
+            let run = entry.and_then(|entry| entry.run.as_ref()).map(RunDirectory::open);
+            let others = catalog.entries().filter(|other| other.is_open() && Some(*other) != entry);
+            let others = Vec::from_iter(others.map(|other| other.finding.clone()));
+            let retest = Retest {
                 subject,
                 run_of_finding: run.as_ref(),
                 attempts_max: self.attempts,
                 failures_max: self.failures.unwrap_or(1),
-                moments: if self.bisect {
-                    Moments::Same
-                } else {
-                    Moments::beside(subject, &excused.identities)
-                },
-                excused,
+                moments: if self.bisect { Moments::Same } else { Moments::Any },
+                excused: &IdentitySet::default(),
                 resources: &resources,
                 registry,
-            })?;
+            };
+            let retested = with_progress(retest, &others)?;
             // Another build says nothing about the state in this checkout.
             if let Some(finding) = subject.finding()
                 && !self.bisect
@@ -208,13 +209,11 @@ impl RetestArgs {
             None => Subject::at(find(&self.store, name)?.path(), |_| system.clone(), registry),
         };
         let mut subject = subject.map_err(CliError::arguments)?;
-        if subject.tests_recorded_copy() {
-            return Err(CliError::arguments(format!(
-                "this checkout lacks the manifest of {name}; name one with --system"
-            )));
-        }
+        subject
+            .check_manifest(name)
+            .map_err(|error| CliError::arguments(format!("{error}, or use --system")))?;
         if self.system.is_none()
-            && subject.case.test.system.manifest().is_some_and(|path| upgrade::is_combined(&path))
+            && subject.case.test.system.manifest().is_some_and(|path| is_upgrade_copy(&path))
         {
             return Err(CliError::arguments(format!(
                 "{name} has copies of the two versions of an upgrade; name a manifest that has `upgrade` with --system"
@@ -232,15 +231,30 @@ impl RetestArgs {
     }
 }
 
-/// The file among the regressions that has the finding called `name`. A fresh checkout has no store.
-fn file_of(name: &str, directory: &Path) -> Option<String> {
-    let mut files =
-        regressions::list(directory).ok()?.into_keys().map(|file| directory.join(file).display().to_string());
-    files.find(|file| trials::finding::read(Path::new(file)).is_ok_and(|finding| finding.name == name))
+impl Kept {
+    fn in_directory(directory: &Path) -> Self {
+        let findings = regressions::findings_in(directory).into_iter();
+        Self(findings.map(|(file, finding)| (finding.name.clone(), (file, finding))).collect())
+    }
+
+    /// Another clone may have given the same name to another bug.
+    fn has(&self, finding: &Finding) -> bool {
+        self.0.get(&finding.name).is_some_and(|(_, kept)| Relation::between(kept, finding).may_be_same())
+    }
+
+    /// What `name` stands for: a finding of the store, a kept file, or both if they are different bugs.
+    fn arguments_for(&self, name: &str, catalog: &Catalog) -> Vec<String> {
+        let file = self.0.get(name).map(|(file, _)| file.display().to_string());
+        match (catalog.get(name), file) {
+            (Some(entry), Some(file)) if !self.has(&entry.finding) => vec![name.to_owned(), file],
+            (None, Some(file)) => vec![file],
+            (Some(_), _) | (None, None) => vec![name.to_owned()],
+        }
+    }
 }
 
 /// Runs `retest`, and counts its attempts on the terminal.
-pub(in crate::cli) fn with_progress(retest: Retest<'_>) -> io::Result<Retested> {
+pub(in crate::cli) fn with_progress(retest: Retest<'_>, others: &[Finding]) -> io::Result<Retested> {
     let show = |line: &str| {
         if io::stderr().is_terminal() {
             // If the terminal is closed, the retest continues without a progress line.
@@ -248,7 +262,9 @@ pub(in crate::cli) fn with_progress(retest: Retest<'_>) -> io::Result<Retested> 
         }
     };
     show("runs the recorded case");
-    let retested = retest.run(|rate: Rate, needed| show(&format!("{} of {needed} attempts", rate.attempts)));
+    let retested = retest.run_beside(others, &mut |rate: Rate, needed| {
+        show(&format!("{} of {needed} attempts", rate.attempts))
+    });
     show("");
     retested
 }

@@ -29,7 +29,7 @@ use report::terminal;
 use trials::config::fail_fast::FailFast;
 use trials::config::settings::SettingsError;
 use trials::config::test::COMMIT;
-use trials::finding::{Moments, Origin, RETEST_TIME, Retest, Subject, current_manifest};
+use trials::finding::{Moments, Origin, RETEST_TIME, Retest, Subject, current_manifest, take_build};
 use trials::runner::interrupt;
 use trials::runner::progress::NoProgress;
 use trials::runner::sim::{SimRun, SimRunOptions};
@@ -104,7 +104,8 @@ impl ReplayArgs {
             super::restore_environment(&directory)?;
         }
         if let Some(system) = &self.system {
-            case.test.take_system(
+            take_build(
+                &mut case.test,
                 registry.installed(system).map_err(|error| SettingsError::of_system(system, &error))?,
             );
         }
@@ -182,16 +183,19 @@ impl ReplayArgs {
             None => Subject { case, origin: Origin::Run(directory.clone()) },
         };
         let resources = &resources(&self.store, RETEST_TIME)?;
-        let retested = with_progress(Retest {
-            subject,
-            run_of_finding: Some(directory),
-            attempts_max: None,
-            failures_max: 1,
-            moments: Moments::Any,
-            excused: &IdentitySet::default(),
-            resources,
-            registry,
-        })?;
+        let retested = with_progress(
+            Retest {
+                subject,
+                run_of_finding: Some(directory),
+                attempts_max: None,
+                failures_max: 1,
+                moments: Moments::Any,
+                excused: &IdentitySet::default(),
+                resources,
+                registry,
+            },
+            &[],
+        )?;
         terminal::print(&in_words(subject.finding().map_or("the case", |finding| &finding.name), &retested))?;
         Ok(Replayed { exit_code: retested.verdict.exit_code(), retest: Some(retested), ..replayed })
     }
@@ -211,7 +215,10 @@ impl ReplayArgs {
             "the copy that the run has kept".to_owned()
         } else if let Some(origin) = current_manifest(&origin, directory) {
             case.test.origin = Some(origin.clone());
-            case.test.take_system(registry.installed(&origin.as_path().into()).map_err(CliError::arguments)?);
+            take_build(
+                &mut case.test,
+                registry.installed(&origin.as_path().into()).map_err(CliError::arguments)?,
+            );
             format!("{} as it is now; --recorded takes the copy that the run has kept", origin.display())
         } else {
             format!("the copy that the run has kept, because {} is not here", origin.display())

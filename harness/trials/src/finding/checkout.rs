@@ -1,8 +1,8 @@
-//! Paths within the checkout in which a command runs: the nearest directory with `.git`, or else the working directory.
+//! Finds the manifest of a recorded run in this checkout.
 
-use std::env;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
+use record::finding::checkout::{find, root};
 use record::store::RunDirectory;
 
 /// The manifest in this checkout that stands for `origin`, from which `run` was recorded. `None` if there is none.
@@ -27,22 +27,4 @@ pub fn current_manifest(origin: &Path, run: &RunDirectory) -> Option<PathBuf> {
         .filter_map(counterpart)
         .last()
         .or_else(|| origin.is_file().then(|| origin.to_owned()))
-}
-
-/// The way from the checkout to an `absolute` path.
-pub(super) fn relative_to_checkout(absolute: &Path) -> PathBuf {
-    let root = root();
-    let common = absolute.components().zip(root.components()).take_while(|(one, other)| one == other).count();
-    let up = root.components().skip(common).map(|_| Component::ParentDir);
-    up.chain(absolute.components().skip(common)).collect()
-}
-
-/// The file at this path from the checkout, or else from the working directory.
-pub(super) fn find(relative: &Path) -> Option<PathBuf> {
-    [root().join(relative), relative.to_owned()].into_iter().find(|path| path.is_file())?.canonicalize().ok()
-}
-
-fn root() -> PathBuf {
-    let here = env::current_dir().unwrap_or_default();
-    here.ancestors().find(|directory| directory.join(".git").exists()).unwrap_or(&here).to_owned()
 }

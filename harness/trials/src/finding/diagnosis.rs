@@ -1,36 +1,42 @@
 //! Turns a failing run into a finding.
 //!
-//! 1. If the faults of a finding with another symptom cause this failure too, the failure belongs to that finding.
-//! 2. Otherwise the run is shrunk.
-//! 3. [`moment`] finds the file operation at which a crash has to strike, if there is one.
-//! 4. The rate of the variations is measured.
-//! 5. [`necessity`] tries each class of faults with milder ones, often enough for that rate.
-//! 6. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
+//! 1. [`random_words`] finds the words of an error that differ in each run.
+//! 2. If the faults of a finding with another wrong answer cause this one too, the diagnosis ends: one bug shows
+//!    differently in each workload.
+//! 3. Otherwise the run is shrunk.
+//! 4. [`moment`] finds the file operation at which a crash has to strike, if there is one.
+//! 5. The rate of the variations is measured.
+//! 6. [`necessity`] compares that rate with the rate under milder faults.
+//! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
 //!
 //! When the time is up, the finding has what is known by then.
 
 mod file_systems;
 mod moment;
 pub(super) mod necessity;
+mod random_words;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use engine::shrink::with_each_fault;
+use engine::shrink::{with_each_fault, with_faults};
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
 use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
 use record::finding::{
     Diagnosis, Evidence, FORMAT, FaultClass, Finding, Need, Needs, Rate, is_shown_in, is_wrong_answer,
+    may_have_one_cause,
 };
 use record::results::Results;
 use record::store::RunDirectory;
 
-use super::experiments::{Attempt, Experiments, Resources, Sample};
+use super::experiments::{Attempt, Experiments, Resources};
 use super::file::{case_of, schedule_text, settings};
+use super::sample::{Sample, first_failing};
+use super::statistics::{RELIABLE_FAILURES, measure_rate};
 use super::variations::template_of;
 use crate::judge::analyzed_run::rewrite_page;
 use crate::shrink::{Attempts, End, Shrinker, exact_schedule};
@@ -40,22 +46,14 @@ use crate::{Case, Registry, StoredRun, Test};
 /// The most smaller cases that are tried.
 const SHRINK_TRIES_MAX: u64 = 10_000;
 
-/// The shares of the remaining time for the faults of other findings, for shrinking, and for measuring the rate.
+/// The shares of the remaining time that the steps may take.
+const RANDOM_WORDS_SHARE: f64 = 0.3;
 const OTHER_FAULTS_SHARE: f64 = 0.25;
 const SHRINK_SHARE: f64 = 0.45;
 const RATE_SHARE: f64 = 0.6;
 
-/// The faults of another finding get so many attempts.
+/// The attempts with the faults of another finding, and those without the strongest need of this one.
 const OTHER_FAULTS_ATTEMPTS: u64 = 10;
-
-/// The measurement of a rate ends after so many failures or attempts.
-const RATE_FAILURES: u64 = 10;
-const RATE_ATTEMPTS_MAX: u64 = 1_000;
-
-/// With fewer failures than this, the variations may not show the bug again, and the finding also keeps the exact schedule.
-const RELIABLE_FAILURES_MIN: u64 = 3;
-
-/// The run without the faults of its finding gets so many attempts.
 const SECOND_CAUSE_ATTEMPTS: u64 = 5;
 
 #[derive(Debug, Clone, Copy)]
@@ -63,7 +61,7 @@ pub struct Request<'a> {
     pub run: &'a RunDirectory,
     /// One of the run's failures.
     pub symptom: &'a Identity,
-    /// Other findings of the same system.
+    /// Other findings of the same system, under which the failure may be listed.
     pub others: &'a [Finding],
     /// The value of `--workload`, if it is known.
     pub workload: Option<&'a str>,
@@ -85,6 +83,7 @@ pub struct Diagnosed {
 /// What the experiments have shown so far.
 struct Investigation<'a> {
     experiments: Experiments<'a>,
+    symptom: Identity,
     failure: Failure,
     /// The best failing run, and the template of its variations.
     run: Attempt,
@@ -93,8 +92,8 @@ struct Investigation<'a> {
     is_reduced: bool,
     /// The file operation at which a crash has to strike.
     moment: Option<String>,
-    /// The classes of faults without which the failure disappears.
-    confirmed: BTreeSet<FaultClass>,
+    /// The faults without which the failure disappears.
+    confirmed: Vec<Need>,
     other_symptoms: BTreeSet<Identity>,
 }
 
@@ -103,11 +102,12 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
     let original =
         Attempt { case: Case::load(request.run, registry)?, results, directory: Some(request.run.clone()) };
     let mut investigation = Investigation::of(&original, request.symptom, resources)?;
-    let relative = investigation.within(OTHER_FAULTS_SHARE, |it| it.try_faults_of(request, registry))?;
+    investigation.within(RANDOM_WORDS_SHARE, Investigation::find_random_words)?;
+    let relative = investigation
+        .within(OTHER_FAULTS_SHARE, |investigation| investigation.try_faults_of(request.others, registry))?;
     if relative.is_none() {
-        investigation.shrink(request.symptom, resources, registry)?;
+        investigation.shrink(resources, registry)?;
         investigation.try_milder_faults_once()?;
-        investigation.is_reduced |= !investigation.confirmed.is_empty();
         investigation.find_moment(request.others)?;
         investigation.measure()?;
         investigation.confirm_needs()?;
@@ -121,14 +121,15 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
         request.run.link_shrunk(folder)?;
         rewrite_page(folder)?;
     }
-    let mut diagnosis = investigation.conclude(request)?;
+    let mut diagnosis = investigation.conclude(request.workload)?;
     diagnosis.evidence.file_systems = investigation.find_file_systems()?;
     if let Some(other) = relative {
-        diagnosis.finding.needs = other.needs.clone();
+        diagnosis.finding.needs =
+            other.needs.iter().map(|need| Need { confirmed: false, ..need.clone() }).collect();
         diagnosis.finding.other_symptoms.insert(other.symptom.clone());
     }
     let second_cause = if request.seeks_second_cause {
-        investigation.without(&diagnosis.finding.needs, &original)?
+        investigation.find_second_cause(&diagnosis.finding.needs, &original)?
     } else {
         None
     };
@@ -144,7 +145,8 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
 pub(super) fn failure_with(symptom: &Identity, results: &Results) -> io::Result<Failure> {
     let whole = Failure::of(results).ok_or_else(|| io::Error::other("the run is valid"))?;
     let symptoms = Symptoms::of(results);
-    let kinds = BTreeSet::from_iter(symptoms.iter().filter(|it| it.identity == *symptom).map(|it| it.kind));
+    let matching = symptoms.iter().filter(|shown| shown.identity.matches(symptom));
+    let kinds = BTreeSet::from_iter(matching.map(|shown| shown.kind));
     let is_cause = symptom.detail.is_none() && kinds.iter().all(|kind| kind.is_inside());
     Ok(if is_cause { whole } else { Failure { kinds, ..whole } })
 }
@@ -156,11 +158,12 @@ impl<'a> Investigation<'a> {
             experiments: Experiments::new(&run.case, Some(symptom.clone()), resources)?,
             template: template_of(&run.case, &run.results, &failure),
             run: run.clone(),
+            symptom: symptom.clone(),
             failure,
             rate: Rate::default(),
             is_reduced: false,
             moment: None,
-            confirmed: BTreeSet::new(),
+            confirmed: Vec::new(),
             other_symptoms: BTreeSet::new(),
         })
     }
@@ -179,47 +182,58 @@ impl<'a> Investigation<'a> {
         self.run = run;
     }
 
-    /// The first of the other findings whose faults cause this wrong answer too. One bug shows differently in each workload.
+    /// The first of the `others` whose faults cause this wrong answer too.
     fn try_faults_of<'r>(
         &mut self,
-        request: Request<'r>,
+        others: &'r [Finding],
         registry: &Registry,
     ) -> io::Result<Option<&'r Finding>> {
-        let faults = self.faults();
-        let may_be_cause = |other: &&Finding| {
-            let are_wrong_answers = is_wrong_answer(request.symptom) && is_wrong_answer(&other.symptom);
-            // Needing no fault is no evidence of a common cause.
-            let has_faults =
-                other.reduced && !other.needs.is_empty() && other.needs.without_moments().are_met_by(&faults);
-            are_wrong_answers && has_faults && other.symptom != *request.symptom
-        };
-        for other in request.others.iter().filter(may_be_cause) {
-            let own = self.template.test.clone();
-            // This machine may lack the file of the other workload.
-            let Ok(Case { test, schedule }) = case_of(other, Some(own.system.clone()), registry) else {
+        for other in others {
+            let Some(template) = self.with_faults_of(other, registry) else { continue };
+            let Some(run) = first_failing(&template, OTHER_FAULTS_ATTEMPTS, &mut self.experiments)? else {
                 continue;
             };
-            if test.world != own.world {
-                continue;
-            }
-            let Test { nodes, reserve, time_limit, seed, nemesis, .. } = test;
-            let template = Case { test: Test { nodes, reserve, time_limit, seed, nemesis, ..own }, schedule };
-            let sample = self.experiments.sample(&template, until_failure(OTHER_FAULTS_ATTEMPTS))?;
-            if let Some(run) = sample.failing {
+            // A failure that needs no fault shows with the faults of any finding.
+            if let Some(faultless) = with_faults(&run.case, Vec::new())
+                && let Some(run) = self.experiments.reproduce(faultless)?
+            {
                 self.adopt(run);
-                self.is_reduced = true;
-                return Ok(Some(other));
+                return Ok(None);
             }
+            self.adopt(run);
+            self.is_reduced = true;
+            return Ok(Some(other));
         }
         Ok(None)
     }
 
-    fn shrink(&mut self, symptom: &Identity, resources: &Resources, registry: &Registry) -> io::Result<()> {
+    /// This workload with the faults of `other`. `None` if the failure is unlikely to be the bug of `other`.
+    fn with_faults_of(&self, other: &Finding, registry: &Registry) -> Option<Case> {
+        let is_other_answer =
+            may_have_one_cause(&other.symptom, &self.symptom) && !other.symptom.matches(&self.symptom);
+        let has_faults = other.needs.without_moments().are_met_by(&self.run.faults_before(&self.failure));
+        if !is_other_answer || !other.reduced || other.needs.is_empty() || !has_faults {
+            return None;
+        }
+        let this_test = self.template.test.clone();
+        // This machine may lack the file of the other workload.
+        let Case { test, schedule } = case_of(other, Some(this_test.system.clone()), registry).ok()?;
+        let Test { world, nodes, reserve, time_limit, seed, nemesis, .. } = test;
+        let test = Test { nodes, reserve, time_limit, seed, nemesis, ..this_test };
+        (test.world == world).then_some(Case { test, schedule })
+    }
+
+    fn shrink(&mut self, resources: &Resources, registry: &Registry) -> io::Result<()> {
+        let symptom = &self.symptom.clone();
         let Attempt { case, results, directory } = self.run.clone();
         let mut symptoms = Symptoms::of(&results);
         if symptom.detail.is_some() {
-            symptoms.retain(&[symptom.clone()].into());
+            symptoms.narrow_to(symptom);
         }
+        let exact = match &directory {
+            Some(directory) => exact_schedule(&case, directory)?,
+            None => case.schedule.clone(),
+        };
         let time = self.experiments.time_left().mul_f64(SHRINK_SHARE);
         let mut attempts = Attempts {
             signature: Signature::of(&results).filter(|signature| *signature == symptom.signature),
@@ -229,7 +243,7 @@ impl<'a> Investigation<'a> {
         }
         .with_symptoms(symptoms);
         let shrunk = Shrinker::new(&mut attempts, self.failure.clone(), SHRINK_TRIES_MAX)
-            .with_exact_schedule(exact_schedule(&case, &directory.expect("the original run is stored"))?)
+            .with_exact_schedule(exact)
             .shrink_failing(case.clone(), results, |_, _| {})?;
         self.is_reduced = shrunk.end == End::LocalMinimum;
         let smaller = match &attempts.failed {
@@ -253,45 +267,31 @@ impl<'a> Investigation<'a> {
     }
 
     fn measure(&mut self) -> io::Result<()> {
-        let is_enough =
-            |Sample { rate, .. }: &Sample| RATE_FAILURES <= rate.failed || RATE_ATTEMPTS_MAX <= rate.attempts;
-        let sample = self.within(RATE_SHARE, |it| it.experiments.sample(&it.template, is_enough))?;
-        self.rate = sample.rate;
-        self.other_symptoms = sample.others.into_keys().filter(is_wrong_answer).collect();
-        Ok(())
+        self.within(RATE_SHARE, |investigation| {
+            let mut sample = Sample::of(&investigation.template, &mut investigation.experiments);
+            investigation.rate = measure_rate(&mut sample)?;
+            investigation.other_symptoms =
+                sample.end().symptoms.into_iter().filter(is_wrong_answer).collect();
+            Ok(())
+        })
     }
 
-    /// The faults of the best run before its failure.
-    fn faults(&self) -> Needs {
-        let Attempt { case, results, .. } = &self.run;
-        Needs::of_run(
-            results,
-            case.schedule.episodes(),
-            &case.test.roster().layout.roles,
-            self.failure.shown_in(results),
-        )
-    }
-
-    fn conclude(&self, request: Request<'_>) -> io::Result<Diagnosis> {
+    /// `workload` is the value of `--workload`, if it is known.
+    fn conclude(&self, workload: Option<&str>) -> io::Result<Diagnosis> {
         let Attempt { case, results, directory } = &self.run;
         let directory = directory.as_ref().expect("the best run has been stored");
-        let judged = |need: &Need| {
-            let has_moment = need.class() == FaultClass::Stall || need.at == self.moment || !self.is_reduced;
-            let at = if has_moment { need.at.clone() } else { None };
-            Need { at, confirmed: self.confirmed.contains(&need.class()), ..need.clone() }
+        let is_reliable = self.rate.failed >= RELIABLE_FAILURES;
+        let symptoms = Symptoms::of(results);
+        let mut other_symptoms = &self.other_symptoms | &symptoms.identities();
+        other_symptoms.retain(|other| !other.matches(&self.symptom));
+        let headline = match symptoms.iter().find(|shown| shown.identity.matches(&self.symptom)) {
+            Some(shown) => shown.kind.meaning().headline.to_owned(),
+            None => self.symptom.failure(),
         };
-        let faults = self.faults();
-        // Every run ends with the final kill, so it may only have come before the read that showed the failure.
-        let is_needed = |need: &&Need| need.family().is_some() || faults.iter().count() == 1;
-        let is_reliable = RELIABLE_FAILURES_MIN <= self.rate.failed;
-        let mut other_symptoms = &self.other_symptoms | &Symptoms::of(results).identities();
-        other_symptoms.remove(request.symptom);
-        let kind = Symptoms::of(results).iter().find(|it| it.identity == *request.symptom).map(|it| it.kind);
         let finding = Finding {
             format: FORMAT,
             name: String::new(),
-            headline: kind
-                .map_or_else(|| request.symptom.failure(), |kind| kind.meaning().headline.to_owned()),
+            headline,
             reduced: self.is_reduced,
             schedule: schedule_text(&self.template.schedule),
             exact_schedule: if is_reliable {
@@ -299,24 +299,44 @@ impl<'a> Investigation<'a> {
             } else {
                 Some(schedule_text(&exact_schedule(case, directory)?))
             },
-            symptom: request.symptom.clone(),
+            symptom: self.symptom.clone(),
             other_symptoms,
-            needs: faults.iter().filter(is_needed).map(judged).collect(),
+            needs: self.needs(),
             rate: self.rate,
-            test: settings(if is_reliable { &self.template.test } else { &case.test }, request.workload)?,
+            test: settings(if is_reliable { &self.template.test } else { &case.test }, workload)?,
         };
         let stock = case.test.roster().layout.stock;
         let stock_node =
             results.exits.iter().find(|exit| stock.contains(&exit.node)).map(|exit| exit.node.to_string());
         Ok(Diagnosis {
             finding,
-            evidence: Evidence { stock_node, ..Evidence::of(request.symptom, directory, results)? },
+            evidence: Evidence { stock_node, ..Evidence::of(&self.symptom, directory, results)? },
             run: directory.path().to_owned(),
         })
     }
 
+    /// The faults of the best run, with what the experiments have shown about each.
+    fn needs(&self) -> Needs {
+        let faults = self.run.faults_before(&self.failure);
+        let mut needs = Vec::new();
+        for fault in faults.iter() {
+            // Every run ends with the final kill, so it may only have come before the read that showed the failure.
+            if fault.family().is_none() && faults.iter().count() > 1 {
+                continue;
+            }
+            let has_moment =
+                fault.class() == FaultClass::Stall || fault.at == self.moment || !self.is_reduced;
+            needs.push(Need {
+                at: if has_moment { fault.at.clone() } else { None },
+                confirmed: self.confirmed.iter().any(|need| need.is_like(fault)),
+                ..fault.clone()
+            });
+        }
+        needs.into_iter().collect()
+    }
+
     /// A failing run with the faults of the `original`, but without the strongest of these `needs`.
-    fn without(&mut self, needs: &Needs, original: &Attempt) -> io::Result<Option<StoredRun>> {
+    fn find_second_cause(&mut self, needs: &Needs, original: &Attempt) -> io::Result<Option<StoredRun>> {
         let Some(strongest) = needs.iter().filter(|need| need.confirmed).max_by_key(|need| need.class())
         else {
             return Ok(None);
@@ -328,12 +348,7 @@ impl<'a> Investigation<'a> {
             (!strongest.are_met_by(&Needs::from_iter([Need::of(record, None, &roles)]))).then_some(episode)
         });
         let Some(rest) = rest.filter(|rest| rest.schedule.ends() != Duration::ZERO) else { return Ok(None) };
-        let failing = self.experiments.sample(&rest, until_failure(SECOND_CAUSE_ATTEMPTS))?.failing;
+        let failing = first_failing(&rest, SECOND_CAUSE_ATTEMPTS, &mut self.experiments)?;
         failing.map(|run| self.experiments.keep(&run)).transpose()
     }
-}
-
-/// Ends a sample at its first failure, or after so many `attempts`, whether they count or not.
-pub(super) fn until_failure(attempts: u64) -> impl Fn(&Sample) -> bool {
-    move |sample| sample.failing.is_some() || attempts <= sample.rate.attempts + sample.missed
 }

@@ -5,12 +5,12 @@ use std::path::{Path, PathBuf};
 
 use nemesis::Schedule;
 use nemesis::toml_error::{self, TomlError};
-use record::finding::{FORMAT, Finding};
+use record::finding::{FORMAT, Finding, checkout};
 use record::store::files;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::checkout::{self, relative_to_checkout};
+use super::promise::Promise;
 use crate::config::test::{COMMIT, SystemUnderTest};
 use crate::workload::custom::{CustomWorkload, WorkloadChoice};
 use crate::{Case, Registry, SystemName, Test};
@@ -20,6 +20,9 @@ const HEADER: &str =
 
 /// The keys of a test whose values may be paths.
 const PATH_KEYS: [&str; 2] = ["system", "workload-file"];
+
+/// The key of a finding's test that has the [`Promise`] of its manifest.
+const PROMISED: &str = "promised";
 
 /// A name is also that of a file.
 const NAME_BYTES_MAX: usize = 100;
@@ -64,7 +67,7 @@ pub fn to_toml(finding: &Finding) -> io::Result<String> {
 pub fn localize(finding: &mut Finding) {
     for key in PATH_KEYS {
         if let Some(path) = finding.setting(key).map(Path::new).filter(|path| path.is_absolute()) {
-            let relative = relative_to_checkout(path).display().to_string();
+            let relative = checkout::relative_path(path).display().to_string();
             finding.test.insert(key.to_owned(), relative.into());
         }
     }
@@ -80,7 +83,7 @@ pub(super) fn case_of(
     let find = |path: &Path| {
         checkout::find(path).ok_or_else(|| {
             io::Error::other(format!(
-                "{} needs {}, which is not in this checkout",
+                "{} needs {}, which is not in this checkout; if it was renamed, change that path in the finding",
                 finding.name,
                 path.display()
             ))
@@ -109,14 +112,24 @@ pub(super) fn case_with(
 ) -> io::Result<Case> {
     let mut test = Test { commit: COMMIT.to_owned(), ..stored_test(finding)?.with(system.clone(), workload) };
     test.take_system(system);
+    if test.system.is_external() {
+        let promised = finding.test.get(PROMISED).cloned().map(serde_json::from_value).transpose();
+        let promised: Option<Promise> = promised.map_err(|error| malformed_test(finding, &error))?;
+        promised.unwrap_or_else(|| Promise::assumed_for(&test)).update(&mut test);
+    }
     test.check().map_err(io::Error::other)?;
     let schedule = test.parse_schedule(&finding.name, &finding.schedule).map_err(io::Error::other)?;
     Ok(Case { test, schedule })
 }
 
-fn stored_test(finding: &Finding) -> io::Result<Test<SystemName, PathBuf>> {
-    serde_json::from_value(finding.test.clone().into())
-        .map_err(|error| io::Error::other(format!("the test of {}: {error}", finding.name)))
+pub(super) fn stored_test(finding: &Finding) -> io::Result<Test<SystemName, PathBuf>> {
+    let mut keys = finding.test.clone();
+    keys.remove(PROMISED);
+    serde_json::from_value(keys.into()).map_err(|error| malformed_test(finding, &error))
+}
+
+fn malformed_test(finding: &Finding, error: &serde_json::Error) -> io::Error {
+    io::Error::other(format!("the test of {}: {error}", finding.name))
 }
 
 /// The keys of a stored `test`, with the user's files instead of the run's copies. `workload` is the value of `--workload`, if known.
@@ -135,7 +148,11 @@ pub(super) fn settings(test: &Test, workload: Option<&str>) -> io::Result<Map<St
         given.unwrap_or_else(|| original_of(own, test))
     });
     let stored = Test { origin: None, ..test.clone().with(system, own) };
-    Ok(serde_json::from_value(serde_json::to_value(stored)?)?)
+    let Value::Object(mut keys) = serde_json::to_value(stored)? else { unreachable!("a test is a struct") };
+    if test.system.is_external() {
+        keys.insert(PROMISED.to_owned(), serde_json::to_value(Promise::of_system(test))?);
+    }
+    Ok(keys)
 }
 
 /// The text of `schedule` without its comments.

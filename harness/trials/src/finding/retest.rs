@@ -1,8 +1,10 @@
-//! The one rule that says whether a failure is gone. `retest`, regressions, open findings, `--base` and `replay` all use it.
+//! The one rule that says whether a failure is gone. `retest`, regressions, open findings, `--base` and `replay`
+//! all use it.
 //!
 //! 1. The recorded case runs as it is.
 //! 2. If no rate is known, a few variations run, and then the rate is measured on the recorded build.
 //! 3. Variations run until one fails, or until as many have passed as the rate calls for.
+//! 4. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
 
 use std::io;
 use std::time::Duration;
@@ -11,17 +13,21 @@ use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
-use record::finding::{FaultClass, Finding, Need, Rate, RetestVerdict, Retested};
+use record::finding::{Description, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested};
 use record::results::{Cause, Results, VerdictKind};
-use record::store::RunDirectory;
+use record::store::{RunDirectory, files};
 use worlds::host::machine_time;
 
-use super::diagnosis::{Request, diagnose, failure_with, until_failure};
-use super::experiments::{Attempt, Experiments, Resources, Sample};
-
-use super::diagnosis::necessity::with_milder_faults;
+use super::diagnosis::necessity::without_need;
+use super::diagnosis::{Request, diagnose, failure_with};
+use super::experiments::{Attempt, Experiments, Resources};
+use super::file::stored_test;
+use super::probes::{Moments, probes_of};
+use super::promise::Promise;
+use super::sample::{Sample, Seen, first_failing};
+use super::statistics::{Ending, RELIABLE_FAILURES, Tally, find_failure, test_fix};
 use super::subject::{Origin, Subject};
-use super::variations::{Moments, template_of};
+use super::variations::template_of;
 use crate::judge::analyzed_run::rewrite_page;
 use crate::shrink::exact_schedule;
 use crate::{Case, Registry, Test};
@@ -29,20 +35,16 @@ use crate::{Case, Registry, Test};
 /// How long a retest may take, unless a budget says otherwise.
 pub const RETEST_TIME: Duration = Duration::from_mins(10);
 
-/// So many variations run before time is spent on the recorded build. Most bugs that are still there show among them.
+/// Most bugs that are still there show in the first 6 variations, before time is spent on the recorded build.
 const EARLY_ATTEMPTS: u64 = 6;
 
-/// The number of attempts if no rate can be measured.
+/// If no rate can be measured, 30 attempts are made. If the time runs out, 10 must have passed.
 const ATTEMPTS_WITHOUT_RATE: u64 = 30;
-
-/// If the time runs out, so many of them must still have passed.
 const ATTEMPTS_WITHOUT_RATE_MIN: u64 = 10;
 
-/// The share of the time that a measurement on the recorded build may take.
+/// The shares of the remaining time for a diagnosis of the recorded build, and for one of a failing probe.
 const MEASUREMENT_SHARE: f64 = 0.5;
-
-/// A rate with fewer failures than this is measured again, because its uncertainty costs more attempts than a measurement.
-const MEASURED_FAILURES_MIN: u64 = 3;
+const PROBE_DIAGNOSIS_SHARE: f64 = 0.25;
 
 const INTERRUPTED: &str = "the retest was interrupted";
 
@@ -53,9 +55,9 @@ pub struct Retest<'a> {
     pub run_of_finding: Option<&'a RunDirectory>,
     /// Other failures that do not change the verdict.
     pub excused: &'a IdentitySet,
-    /// The retest ends after so many variations, even if it needs more.
+    /// The most variations, even if the rate calls for more.
     pub attempts_max: Option<u64>,
-    /// It ends after so many failures. More than one give a rate that can be compared.
+    /// The most failures. More than one give a rate that can be compared.
     pub failures_max: u64,
     pub moments: Moments,
     pub resources: &'a Resources,
@@ -69,8 +71,10 @@ struct Plan {
     /// `None` for a case without results.
     symptom: Option<Identity>,
     standard: Standard,
-    /// The strongest class of faults that the finding is known to need, unless that only delays something.
-    need: Option<FaultClass>,
+    /// The strongest confirmed need of the finding, unless that only delays something.
+    need: Option<Need>,
+    /// What the case demanded when it failed.
+    promise: Promise,
 }
 
 /// What passing attempts are worth.
@@ -83,98 +87,122 @@ enum Standard {
     Rate(Rate),
 }
 
+/// What the attempts of a retest have shown.
+#[derive(Default)]
+struct Observed {
+    tally: Tally,
+    seen: Seen,
+    /// How long the variations took.
+    took: Duration,
+    probes: Probed,
+}
+
+#[derive(Default)]
+enum Probed {
+    #[default]
+    NoFailure,
+    /// With the change of the probe that has failed.
+    Failed(String),
+    OutOfTime,
+}
+
 impl Retest<'_> {
-    /// `watch` is told the rate so far, and the number of attempts that are needed.
-    pub fn run(self, mut watch: impl FnMut(Rate, u64)) -> io::Result<Retested> {
+    /// [`Self::run_beside`] no other finding.
+    pub fn run(self, watch: impl FnMut(Rate, u64)) -> io::Result<Retested> {
+        self.run_beside(&[], &mut { watch })
+    }
+
+    /// A failure that one of the `others` may account for does not change the verdict. `watch` is told the rate so
+    /// far, and the number of attempts that are needed.
+    pub fn run_beside(self, others: &[Finding], watch: &mut dyn FnMut(Rate, u64)) -> io::Result<Retested> {
         let mut plan = self.plan()?;
-        let mut experiments = Experiments::new(&plan.exact, plan.symptom.clone(), self.resources)?;
+        let experiments = &mut Experiments::new(&plan.exact, plan.symptom.clone(), self.resources)?;
         experiments.excused = self.excused.clone();
-        experiments.moments = self.moments;
-        // However short the time is, the recorded case runs to its end.
-        let until = std::mem::replace(&mut experiments.until, Duration::MAX);
-        let first = experiments.run(plan.exact.clone())?;
-        experiments.until = until;
-        let Some(first) = first else {
-            return Ok(plan.result(RetestVerdict::Unknown, &Sample::default(), Some(INTERRUPTED.to_owned())));
-        };
-        let has_not_started = Outcome::of(&first.results, None).has_not_started();
-        if first.results.cause == Some(Cause::Harness) {
-            return Err(io::Error::other(first.results.reason.unwrap_or_default()));
-        }
-        if (experiments.has_failed(&first) && self.failures_max <= 1)
-            || has_not_started
-            || plan.standard == Standard::OneRun
-        {
-            return plan.conclude(&only(first, &experiments), Duration::ZERO, &mut experiments);
-        }
-        if plan.before().failed < MEASURED_FAILURES_MIN
-            && let Some(recorded) = self.recorded_build()
-        {
-            let sample = experiments.sample(&plan.template, until_failure(EARLY_ATTEMPTS))?;
-            if sample.failing.is_some() {
-                return plan.conclude(&sample, Duration::ZERO, &mut experiments);
-            }
-            self.measure(recorded, &mut plan, &mut experiments)?;
-        }
-        let needed = plan.attempts_needed().min(self.attempts_max.unwrap_or(u64::MAX));
-        let began = machine_time();
-        let mut sample = experiments.sample(&plan.template, |sample| {
-            watch(sample.rate, needed);
-            let has_other_failure =
-                !sample.others.is_empty() && needed <= sample.rate.attempts + sample.missed;
-            let has_failed = sample.failing.is_some() && self.failures_max <= sample.rate.failed.max(1);
-            has_failed || needed <= sample.rate.attempts || has_other_failure
-        })?;
-        if experiments.has_failed(&first) {
-            sample.failing.get_or_insert(first);
-        } else if let Some(other) = experiments.other_failure(&first) {
-            sample.others.entry(other).or_insert(first);
-        } else if plan.standard == Standard::NoFailingBuild
-            && sample.rate.attempts == 0
-            && is_complete(&first.results)
-        {
-            sample.rate.count_pass();
-        }
-        plan.conclude(&sample, machine_time().saturating_sub(began), &mut experiments)
+        experiments.findings =
+            others.iter().filter(|other| self.subject.has_system_of(other)).cloned().collect();
+        let observed = self.observe(&mut plan, experiments, watch)?;
+        plan.conclude(&observed, experiments)
     }
 
     fn plan(self) -> io::Result<Plan> {
         let case = &self.subject.case;
-        let with = |schedule| Case { test: case.test.clone(), schedule };
         let run = match &self.subject.origin {
             Origin::Run(run) => run,
-            Origin::Finding(finding) => {
-                let exact = finding.exact_schedule.as_ref().unwrap_or(&finding.schedule);
-                return Ok(Plan {
-                    exact: with(case.test.parse_schedule(&finding.name, exact).map_err(io::Error::other)?),
-                    template: Case { test: Test { shrunk: true, ..case.test.clone() }, ..case.clone() },
-                    symptom: Some(finding.symptom.clone()),
-                    standard: Standard::Rate(finding.rate),
-                    need: finding
-                        .needs
-                        .iter()
-                        .filter(|need| need.confirmed)
-                        .map(Need::class)
-                        .filter(|class| FaultClass::Stall < *class)
-                        .max(),
-                });
-            }
+            Origin::Finding(finding) => return Plan::of_finding(finding, case),
         };
         let mut plan = Plan {
-            exact: with(exact_schedule(case, run)?),
+            exact: Case { test: case.test.clone(), schedule: exact_schedule(case, run)? },
             template: case.clone(),
             symptom: None,
             standard: Standard::NoFailingBuild,
             need: None,
+            promise: Promise::of_test(&Case::load(run, self.registry)?.test),
         };
-        // The results of very old runs cannot be read.
-        let Ok(results) = Results::read(&run.results()) else { return Ok(plan) };
+        let Some(results) = files::optional(Results::read(&run.results()))? else { return Ok(plan) };
         plan.symptom = first_symptom(&results);
         match &plan.symptom {
             Some(symptom) => plan.template = template_of(case, &results, &failure_with(symptom, &results)?),
             None => plan.standard = Standard::OneRun,
         }
         Ok(plan)
+    }
+
+    fn observe(
+        self,
+        plan: &mut Plan,
+        experiments: &mut Experiments<'_>,
+        watch: &mut dyn FnMut(Rate, u64),
+    ) -> io::Result<Observed> {
+        // However short the time is, the recorded case runs to its end.
+        let until = std::mem::replace(&mut experiments.until, Duration::MAX);
+        let first = experiments.run(plan.exact.clone())?;
+        experiments.until = until;
+        let Some(first) = first else { return Ok(Observed::default()) };
+        if first.results.cause == Some(Cause::Harness) {
+            return Err(io::Error::other(first.results.reason.unwrap_or_default()));
+        }
+        if (experiments.has_failed(&first) && self.failures_max <= 1)
+            || Outcome::of(&first.results, None).has_not_started()
+            || plan.standard == Standard::OneRun
+        {
+            let mut observed = Observed::default();
+            observed.tally.add(observed.seen.add(first, None, experiments));
+            return Ok(observed);
+        }
+        // The uncertainty of a rate with few failures costs more attempts than another measurement.
+        if plan.before().failed < RELIABLE_FAILURES
+            && let Some(recorded) = self.recorded_build()
+        {
+            let mut sample = Sample::of(&plan.template, experiments);
+            let tally = find_failure(&mut sample, EARLY_ATTEMPTS)?;
+            let seen = sample.end();
+            if seen.failing.is_some() {
+                return Ok(Observed { tally, seen, ..Observed::default() });
+            }
+            self.measure(recorded, plan, experiments)?;
+        }
+        let needed = plan.attempts_needed().min(self.attempts_max.unwrap_or(u64::MAX));
+        let began = machine_time();
+        let mut sample = Sample::of(&plan.template, experiments);
+        let mut tally = test_fix(&mut sample, needed, self.failures_max, &mut |rate| watch(rate, needed))?;
+        let mut seen = sample.end();
+        let took = machine_time().saturating_sub(began);
+        let is_only_attempt = plan.standard == Standard::NoFailingBuild && tally.rate.attempts == 0;
+        if is_only_attempt && is_complete(&first.results) {
+            tally.add(Ending::Passed);
+        } else if first.results.verdict == VerdictKind::Invalid {
+            seen.add(first, None, experiments);
+        }
+        let has_passed =
+            seen.failing.is_none() && seen.others.is_empty() && tally.rate.attempts >= plan.attempts_needed();
+        let mut probes = Probed::NoFailure;
+        if has_passed
+            && self.moments == Moments::Any
+            && matches!(plan.standard, Standard::Rate(Rate { failed: 1.., .. }))
+        {
+            probes = self.probe(&plan.template, &mut seen, experiments)?;
+        }
+        Ok(Observed { tally, seen, took, probes })
     }
 
     /// A run whose copy of the system, or whose flaw, is not the one under test.
@@ -196,31 +224,102 @@ impl Retest<'_> {
         experiments: &mut Experiments<'_>,
     ) -> io::Result<()> {
         let case = Case::load(recorded, self.registry)?;
-        let exact = Case { schedule: exact_schedule(&case, recorded)?, ..case.clone() };
-        let mut failing = experiments.run(exact)?.filter(|run| experiments.has_failed(run));
+        let mut failing =
+            experiments.reproduce(Case { schedule: exact_schedule(&case, recorded)?, ..case.clone() })?;
         if failing.is_none() {
-            failing = experiments.sample(&case, until_failure(EARLY_ATTEMPTS))?.failing;
+            failing = first_failing(&case, EARLY_ATTEMPTS, experiments)?;
         }
         let Some(failing) = failing else { return Ok(()) };
         let Some(symptom) = plan.symptom.clone().or_else(|| first_symptom(&failing.results)) else {
             return Ok(());
         };
-        let time = experiments.time_left().mul_f64(MEASUREMENT_SHARE);
-        let resources =
-            Resources { store: experiments.scratch.store.clone(), time, ..self.resources.clone() };
         let run = failing.directory.as_ref().unwrap_or(recorded);
         let request =
             Request { run, symptom: &symptom, others: &[], workload: None, seeks_second_cause: false };
-        let finding: Finding = diagnose(request, &resources, self.registry)?.diagnosis.finding;
+        let resources = experiments.part_of_resources(MEASUREMENT_SHARE);
+        let finding = diagnose(request, &resources, self.registry)?.diagnosis.finding;
         let current = &self.subject.case.test;
         let Case { test, schedule } = Subject::in_test(&finding, current)?.case;
         plan.template = Case { test: Test { flaw: current.flaw.clone(), shrunk: true, ..test }, schedule };
         plan.standard = Standard::Rate(finding.rate);
+        if plan.symptom.is_some() {
+            // The diagnosis may have found random words.
+            experiments.symptom = Some(finding.symptom);
+        }
         Ok(())
+    }
+
+    /// Runs the probes of `template`. A probe that shows the failure is added to what was `seen`.
+    fn probe(
+        self,
+        template: &Case,
+        seen: &mut Seen,
+        experiments: &mut Experiments<'_>,
+    ) -> io::Result<Probed> {
+        let Some(symptom) = experiments.symptom.clone() else { return Ok(Probed::NoFailure) };
+        let probes = probes_of(&experiments.stopping_at_symptom(template));
+        let mut cases = probes.iter().map(|probe| probe.case.clone());
+        let mut doubtful = Vec::new();
+        let mut ended = 0;
+        while let Some(attempt) = experiments.next_ended(&mut cases)? {
+            ended += 1;
+            if !experiments.has_failed(&attempt) {
+                continue;
+            }
+            if !experiments.has_finding_for(&symptom, &attempt) {
+                seen.failing = Some(attempt);
+                break;
+            }
+            doubtful.push(attempt);
+        }
+        experiments.jobs.cancel_all();
+        for attempt in doubtful {
+            if seen.failing.is_none() && !self.shows_other_finding(&attempt, &symptom, experiments)? {
+                seen.failing = Some(attempt);
+            }
+        }
+        let failing_seed = seen.failing.as_ref().map(|attempt| attempt.case.test.seed);
+        Ok(match probes.iter().find(|probe| Some(probe.case.test.seed) == failing_seed) {
+            Some(probe) => Probed::Failed(probe.change.clone()),
+            None if ended < probes.len() || experiments.time_left().is_zero() => Probed::OutOfTime,
+            None => Probed::NoFailure,
+        })
+    }
+
+    /// Whether a diagnosis leaves it possible that a failing `probe` has only hit the bug of another finding.
+    fn shows_other_finding(
+        self,
+        probe: &Attempt,
+        symptom: &Identity,
+        experiments: &Experiments<'_>,
+    ) -> io::Result<bool> {
+        let Some(run) = &probe.directory else { return Ok(true) };
+        let others = &experiments.findings;
+        let request = Request { run, symptom, others, workload: None, seeks_second_cause: false };
+        let resources = experiments.part_of_resources(PROBE_DIAGNOSIS_SHARE);
+        let finding = diagnose(request, &resources, self.registry)?.diagnosis.finding;
+        // The build under test may have another manifest than the findings.
+        let diagnosed = Description::from(&finding).of_any_manifest();
+        Ok(others.iter().any(|other| Relation::between(other, diagnosed).may_be_same()))
     }
 }
 
 impl Plan {
+    fn of_finding(finding: &Finding, case: &Case) -> io::Result<Self> {
+        let exact = finding.exact_schedule.as_ref().unwrap_or(&finding.schedule);
+        let schedule = case.test.parse_schedule(&finding.name, exact).map_err(io::Error::other)?;
+        let strong_needs =
+            finding.needs.iter().filter(|need| need.confirmed && need.class() > FaultClass::Stall);
+        Ok(Self {
+            exact: Case { test: case.test.clone(), schedule },
+            template: Case { test: Test { shrunk: true, ..case.test.clone() }, ..case.clone() },
+            symptom: Some(finding.symptom.clone()),
+            standard: Standard::Rate(finding.rate),
+            need: strong_needs.max_by_key(|need| need.class()).cloned(),
+            promise: Promise::of_test(&stored_test(finding)?),
+        })
+    }
+
     fn before(&self) -> Rate {
         match self.standard {
             Standard::Rate(rate) => rate,
@@ -232,50 +331,60 @@ impl Plan {
         self.before().attempts_needed().unwrap_or(ATTEMPTS_WITHOUT_RATE)
     }
 
-    /// The verdict after a `sample` that `took` so long.
-    fn conclude(
-        &self,
-        sample: &Sample,
-        took: Duration,
-        experiments: &mut Experiments<'_>,
-    ) -> io::Result<Retested> {
-        let failing = sample.failing.iter().map(|run| (RetestVerdict::StillFails, run));
-        if let Some((verdict, attempt)) =
-            failing.chain(sample.others.values().map(|run| (RetestVerdict::OtherFailure, run))).next()
-        {
-            let verdict = if self.has_other_cause(attempt, experiments)? {
-                RetestVerdict::OtherFailure
-            } else {
-                verdict
-            };
-            let run = experiments.keep(attempt)?;
-            rewrite_page(&run.folder)?;
-            let reason = Outcome::of(&run.results, None).failure.map(|failure| failure.reason);
-            return Ok(Retested {
-                run: Some(run.folder.path().to_owned()),
-                ..self.result(verdict, sample, reason)
-            });
+    fn conclude(&self, observed: &Observed, experiments: &mut Experiments<'_>) -> io::Result<Retested> {
+        let Observed { tally, seen, probes, .. } = observed;
+        let mut retested = Retested {
+            verdict: RetestVerdict::Unknown,
+            before: self.before(),
+            now: tally.rate,
+            missed: tally.uncounted(),
+            reason: Promise::of_test(&self.exact.test).change_since(self.promise),
+            run: None,
+        };
+        let Some(attempt) = seen.failing.as_ref().or(seen.others.values().next()) else {
+            match self.why_unknown(observed, experiments) {
+                Some(reason) => retested.reason = Some(reason),
+                None if matches!(self.standard, Standard::Rate(_)) => retested.verdict = RetestVerdict::Fixed,
+                None => retested.verdict = RetestVerdict::Passed,
+            }
+            return Ok(retested);
+        };
+        // The recorded case and the probes count only if they fail.
+        if seen.failing.is_some() && retested.now.failed == 0 {
+            retested.now.count_failure();
         }
-        let made = sample.rate.attempts;
-        let needed = self.attempts_needed();
+        let is_same_bug = seen.failing.is_some() && !self.fails_without_need(attempt, experiments)?;
+        retested.verdict = if is_same_bug { RetestVerdict::StillFails } else { RetestVerdict::OtherFailure };
+        let run = experiments.keep(attempt)?;
+        rewrite_page(&run.folder)?;
+        retested.reason = Outcome::of(&run.results, None).failure.map(|failure| match probes {
+            Probed::Failed(change) => format!("with {change}: {}", failure.reason),
+            Probed::NoFailure | Probed::OutOfTime => failure.reason,
+        });
+        retested.run = Some(run.folder.path().to_owned());
+        Ok(retested)
+    }
 
+    /// Why attempts without any failure do not show that the bug is gone. `None` if they do.
+    fn why_unknown(&self, observed: &Observed, experiments: &Experiments<'_>) -> Option<String> {
+        let Observed { tally, seen, took, probes } = observed;
+        let made = tally.rate.attempts;
+        let needed = self.attempts_needed();
         // A case that is not known to have failed, and cannot be varied, is an ordinary test.
         let is_ordinary_test =
-            self.standard == Standard::OneRun || (self.symptom.is_none() && sample.has_given_up());
+            self.standard == Standard::OneRun || (self.symptom.is_none() && tally.has_given_up());
         let passes_min = if is_ordinary_test { 1 } else { ATTEMPTS_WITHOUT_RATE_MIN };
-        let reason = match (self.standard, &sample.last_miss) {
+        Some(match (self.standard, &seen.last_miss) {
             _ if experiments.is_interrupted() => INTERRUPTED.to_owned(),
-            (Standard::OneRun | Standard::NoFailingBuild, _) if passes_min <= made => {
-                return Ok(self.result(RetestVerdict::Passed, sample, None));
+            _ if matches!(probes, Probed::OutOfTime) => {
+                "the attempts have passed, but the time ran out during the longer cases that follow them"
+                    .to_owned()
             }
-            (Standard::Rate(Rate { failed: 1.., .. }), _) if needed <= made => {
-                return Ok(self.result(RetestVerdict::Fixed, sample, None));
-            }
-            (_, Some(miss)) if made == 0 || sample.has_given_up() => {
-                format!(
-                    "{} did not reach the situation; in the last one, {miss}",
-                    counted(sample.missed, "attempt")
-                )
+            (Standard::OneRun | Standard::NoFailingBuild, _) if made >= passes_min => return None,
+            (Standard::Rate(Rate { failed: 1.., .. }), _) if made >= needed => return None,
+            (_, Some(miss)) if made == 0 || tally.has_given_up() => {
+                let missed = counted(tally.uncounted(), "attempt");
+                format!("{missed} did not reach the situation; in the last one, {miss}")
             }
             (Standard::Rate(Rate { failed: 0, .. }), _) => {
                 "no variation has failed on the build with the bug, so passing ones prove nothing".to_owned()
@@ -285,25 +394,15 @@ impl Plan {
                 "{needed} attempts must pass, which would take about {:.0} s",
                 (took.as_secs_f64() * needed as f64 / made as f64).ceil()
             ),
-        };
-        Ok(self.result(RetestVerdict::Unknown, sample, Some(reason)))
+        })
     }
 
     /// Whether a failing `attempt` also fails without what the finding needs.
-    fn has_other_cause(&self, attempt: &Attempt, experiments: &mut Experiments<'_>) -> io::Result<bool> {
-        let Some(milder) = self.need.and_then(|class| with_milder_faults(&attempt.case, class)) else {
+    fn fails_without_need(&self, attempt: &Attempt, experiments: &mut Experiments<'_>) -> io::Result<bool> {
+        let Some(milder) = self.need.as_ref().and_then(|need| without_need(&attempt.case, need)) else {
             return Ok(false);
         };
-        Ok(experiments.run(milder)?.is_some_and(|run| experiments.has_failed(&run)))
-    }
-
-    fn result(&self, verdict: RetestVerdict, sample: &Sample, reason: Option<String>) -> Retested {
-        let mut now = sample.rate;
-        // The failing attempt may have been one that counts only if it fails.
-        if sample.failing.is_some() && now.failed == 0 {
-            now.count_failure();
-        }
-        Retested { verdict, before: self.before(), now, missed: sample.missed, reason, run: None }
+        Ok(experiments.reproduce(milder)?.is_some())
     }
 }
 
@@ -320,18 +419,4 @@ pub fn first_symptom(results: &Results) -> Option<Identity> {
 fn is_complete(results: &Results) -> bool {
     results.verdict == VerdictKind::Valid
         && !results.faults.iter().any(|fault| fault.is_stall() && fault.skipped.is_some())
-}
-
-/// The sample of a single `attempt`.
-fn only(attempt: Attempt, experiments: &Experiments<'_>) -> Sample {
-    let mut sample = Sample::default();
-    if experiments.has_failed(&attempt) {
-        sample.failing = Some(attempt);
-    } else if attempt.results.verdict == VerdictKind::Valid {
-        sample.rate.count_pass();
-    } else {
-        sample.missed = 1;
-        sample.last_miss = attempt.results.reason;
-    }
-    sample
 }

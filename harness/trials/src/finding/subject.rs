@@ -8,6 +8,7 @@ use record::store::{RunDirectory, files};
 
 use super::checkout::current_manifest;
 use super::file::{self, case_of, case_with};
+use super::promise::take_build;
 use crate::config::test::{COMMIT, SystemUnderTest};
 use crate::workload::custom::CustomWorkload;
 use crate::{Case, Registry, Test};
@@ -46,7 +47,7 @@ impl Subject {
         let manifest = case.test.origin.as_ref().and_then(|origin| current_manifest(origin, &run));
         let in_checkout = || manifest.map(|manifest| registry.installed(&manifest.as_path().into()));
         if let Some(system) = build_of(case.test.system.name()).map(Ok).or_else(in_checkout) {
-            case.test.take_system(system.map_err(io::Error::other)?);
+            take_build(&mut case.test, system.map_err(io::Error::other)?);
             case.test.origin = case.test.system.manifest();
         }
         case.test.system.check_installed().map_err(io::Error::other)?;
@@ -86,10 +87,29 @@ impl Subject {
         }
     }
 
+    /// Whether `other` is a finding of the system whose failure this is.
+    pub(super) fn has_system_of(&self, other: &Finding) -> bool {
+        match &self.origin {
+            Origin::Finding(finding) => finding.is_of_system_of(other),
+            Origin::Run(_) => other.system() == self.case.test.system.name(),
+        }
+    }
+
     /// Whether the checkout lacks the system, so that the run's own copy would be tested.
     pub fn tests_recorded_copy(&self) -> bool {
         matches!((&self.origin, self.case.test.system.manifest()), (Origin::Run(run), Some(manifest)) if manifest.starts_with(run.path()))
             && self.case.test.origin.is_some()
+    }
+
+    /// Refuses a run whose own copy of the system would be tested, because that says nothing about this checkout.
+    pub fn check_manifest(&self, name: &str) -> io::Result<()> {
+        match &self.case.test.origin {
+            Some(manifest) if self.tests_recorded_copy() => Err(io::Error::other(format!(
+                "this checkout lacks the manifest of {name}, {}; if it was renamed, change `manifest` in the run's test.toml",
+                manifest.display()
+            ))),
+            Some(_) | None => Ok(()),
+        }
     }
 
     /// Writes all that another machine needs for the retest to a new `directory`.

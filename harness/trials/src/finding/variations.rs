@@ -1,50 +1,51 @@
 //! Cases around a failing one, with other seeds, times and loads.
 //!
-//! The rate of a finding is measured with the same variations as its retest. So no variation may depend on anything that a rebuild changes.
+//! The rate of a finding is measured with the same variations as its retest. So no variation may depend on
+//! anything that a rebuild changes. Each variation has a start of its own, which decides the first primary and
+//! all that the programs draw when they start, such as the seed of a hash table.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use engine::shrink::{trimmed, with_each_fault, with_faults, with_test};
 use nemesis::fault::Location;
-use nemesis::{Episode, Event, Fault, FaultFamily, FaultId, Target, Trigger, Triggers};
-use rand::seq::IndexedRandom;
+use nemesis::{Episode, Event, Fault, FaultFamily, FaultId, Target};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use record::aggregate::failure::Failure;
-use record::aggregate::identity::Identity;
+use record::fault::{FaultRecord, NoEffect};
+use record::finding::Need;
 use record::results::Results;
 use record::text::quantity::{Count, Rate};
 
-use super::Subject;
 use crate::Case;
-use crate::config::test::{SAME_START_STEP, SEEDS_PER_START};
+use crate::config::test::SEEDS_PER_START;
 
-/// So many variations in a row share a start, and thus a snapshot. The start decides the first primary and how threads are preempted.
-const VARIATIONS_PER_START: u64 = 6;
-
-/// Every second start has at least so many clients.
+/// Every second round of variations has at least 4 clients.
 const CLIENTS_MIN: u64 = 4;
 
-/// A heavy load has so many times the rate, up to a limit.
+/// A heavy load has 4 times the rate, up to 200 operations a second.
 const HEAVY_LOAD_FACTOR: f64 = 4.0;
 const HEAVY_RATE_MAX: f64 = 200.0;
 
-/// Faults are repeated up to so many times, as long as the case has at most so many.
+/// Faults are repeated up to 3 times, as long as the case has at most 12.
 const REPETITIONS_MAX: usize = 3;
 const REPEATED_FAULTS_MAX: usize = 12;
 
 /// The faults begin up to this much later, apart from any stretching.
 const DELAY_MS_MAX: u64 = 500;
 
-/// In a simulation, the load goes on for this long after the time at which the failure showed. It lasts at least the second time.
+/// In a simulation, the load goes on for half a second after the failure showed, and lasts at least a second.
 const AFTER_SHOWN: Duration = Duration::from_millis(500);
 const LOAD_MIN: Duration = Duration::from_secs(1);
 
-/// An attempt has reached the situation if it has had so many of the last faults of the case.
+/// An attempt counts only if it has had the last 3 faults of the case, and the last fault of each kind.
 const DECISIVE_FAULTS: usize = 3;
 
-/// See [`Variations::note_misses`].
+/// How much longer than in the template a fault waits for its file operation or its function.
+pub(super) const PATIENCE_MIN: Duration = Duration::from_secs(1);
+const PATIENCE_MAX: Duration = Duration::from_secs(32);
+
+/// See [`Variations::note_attempt`].
 const MISSES_UNTIL_SIMILAR_FILES: u64 = 2;
 const MISSES_PER_DOUBLING: u64 = 4;
 
@@ -55,7 +56,7 @@ const TURNS: [Variation; 6] = [
     Variation::SameTimes,
     Variation::Stretched,
     Variation::Repeated,
-    Variation::OtherMoments,
+    Variation::RepeatedUnderLoad,
 ];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,113 +68,69 @@ enum Variation {
     Repeated,
     /// More operations on one key hit a narrower window, and reach a higher threshold.
     HeavyLoad,
-    /// Crashes come at other events, in case a fix has only moved the window. Such an attempt counts only if it fails.
-    OtherMoments,
-}
-
-/// At which moments the crashes of the variations strike.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Moments {
-    /// Only where they do in the case. At another event, they might hit another bug with the same symptom.
-    Same,
-    Any,
+    /// Left out if the case has crashes, which are expensive to repeat.
+    RepeatedUnderLoad,
 }
 
 /// An endless series of variations.
 #[derive(Debug)]
 pub(super) struct Variations {
     template: Case,
-    moments: Moments,
     number: u64,
-    /// How much longer than in the template a fault waits for its file operation or its function.
+    misses_in_a_row: u64,
     patience: Duration,
     /// Whether faults no longer wait only for the very files of the template.
     accepts_similar_files: bool,
-    /// The seeds of the variations with [`Variation::OtherMoments`].
-    uncounted: BTreeSet<u64>,
 }
 
-impl Moments {
-    /// The moments for a retest of `subject`, if the other open findings have these `symptoms`.
-    pub fn beside(subject: &Subject, symptoms: &BTreeSet<Identity>) -> Self {
-        if subject.finding().is_some_and(|finding| symptoms.contains(&finding.symptom)) {
-            Self::Same
-        } else {
-            Self::Any
+impl Iterator for Variations {
+    type Item = Case;
+
+    fn next(&mut self) -> Option<Case> {
+        let variation = TURNS[self.number as usize % TURNS.len()];
+        let round = self.number / TURNS.len() as u64;
+        self.number += 1;
+        let mut case = with_own_start(&self.template, self.number);
+        if round % 2 == 1 {
+            case.test.concurrency = Count::new(case.test.concurrency.get().max(CLIENTS_MIN));
         }
+        // A reactive nemesis draws other faults for each seed.
+        if case.schedule.reactive_nemeses().is_some() {
+            return Some(case);
+        }
+        if variation == Variation::RepeatedUnderLoad && has_crash(&case) {
+            return self.next();
+        }
+        Some(self.vary(&case, variation).unwrap_or(case))
     }
 }
 
 impl Variations {
-    const PATIENCE_MIN: Duration = Duration::from_secs(1);
-    const PATIENCE_MAX: Duration = Duration::from_secs(32);
-
-    pub(super) fn of(template: &Case, moments: Moments) -> Self {
-        Self {
-            template: template.clone(),
-            moments,
-            number: 0,
-            patience: Self::PATIENCE_MIN,
-            accepts_similar_files: false,
-            uncounted: BTreeSet::new(),
-        }
-    }
-
-    pub(super) fn next_case(&mut self) -> Case {
-        let variation = TURNS[self.number as usize % TURNS.len()];
-        let start = self.number / VARIATIONS_PER_START;
-        self.number += 1;
-        let case = with_test(&self.template, |test| {
-            test.seed = test.seed.wrapping_add(self.number * SAME_START_STEP + start * SEEDS_PER_START);
-            if start % 2 == 1 {
-                test.concurrency = Count::new(test.concurrency.get().max(CLIENTS_MIN));
-            }
-        });
-        // A reactive nemesis draws other faults for each seed.
-        if case.schedule.reactive_nemeses().is_some() {
-            return case;
-        }
-        if variation == Variation::OtherMoments && has_crash(&case) {
-            if self.moments == Moments::Same {
-                return self.next_case();
-            }
-            self.uncounted.insert(case.test.seed);
-        }
-        self.vary(&case, variation).unwrap_or(case)
-    }
-
-    pub(super) fn is_counted(&self, attempt: &Case) -> bool {
-        !self.uncounted.contains(&attempt.test.seed)
+    pub(super) const fn of(template: Case) -> Self {
+        Self { template, number: 0, misses_in_a_row: 0, patience: PATIENCE_MIN, accepts_similar_files: false }
     }
 
     /// Why an `attempt` with these `results` has not reached the situation of the template.
     pub(super) fn what_was_missed(&self, attempt: &Case, results: &Results) -> Option<String> {
-        let kind = |episode: &Episode| (episode.fault, episode.triggers.on.as_ref().map(|on| on.event));
-        for decisive in self.template.schedule.episodes().iter().rev().take(DECISIVE_FAULTS) {
-            let is_copy = |id: u64| {
-                attempt.schedule.episodes().iter().any(|it| it.id.0 == id && kind(it) == kind(decisive))
-            };
-            if !results.injected().any(|fault| is_copy(fault.id)) {
-                let why = results
-                    .faults
-                    .iter()
-                    .find(|fault| is_copy(fault.id))
-                    .and_then(|fault| fault.skipped.as_deref());
-                return Some(format!(
-                    "{} was skipped: {}",
-                    decisive.fault,
-                    why.unwrap_or("the run had ended")
-                ));
+        for decisive in decisive_faults(&self.template) {
+            let copies = attempt.schedule.episodes().iter().filter(|episode| is_copy(episode, decisive));
+            let ids = Vec::from_iter(copies.map(|episode| episode.id.0));
+            let records = Vec::from_iter(results.faults.iter().filter(|record| ids.contains(&record.id)));
+            if records.iter().all(|record| why_without_effect(record).is_some()) {
+                let why = records.first().and_then(|record| why_without_effect(record));
+                let why = why.unwrap_or_else(|| "was skipped: the run had ended".to_owned());
+                return Some(format!("{} {why}", decisive.fault));
             }
         }
         None
     }
 
-    /// Reacts to so many attempts in a row that have missed the situation. A file may have been renamed, or an event become rarer.
-    pub(super) fn note_misses(&mut self, in_a_row: u64) {
-        self.accepts_similar_files |= MISSES_UNTIL_SIMILAR_FILES <= in_a_row;
-        if in_a_row.is_multiple_of(MISSES_PER_DOUBLING) {
-            self.patience = (2 * self.patience).min(Self::PATIENCE_MAX);
+    /// Adapts to attempts that miss the situation: a file may have been renamed, or an event become rarer.
+    pub(super) fn note_attempt(&mut self, has_missed: bool) {
+        self.misses_in_a_row = if has_missed { self.misses_in_a_row + 1 } else { 0 };
+        self.accepts_similar_files |= self.misses_in_a_row >= MISSES_UNTIL_SIMILAR_FILES;
+        if has_missed && self.misses_in_a_row.is_multiple_of(MISSES_PER_DOUBLING) {
+            self.patience = (2 * self.patience).min(PATIENCE_MAX);
         }
     }
 
@@ -184,14 +141,15 @@ impl Variations {
         let case = self.with_patience(case)?;
         let case = if self.accepts_similar_files { with_similar_files(&case)? } else { case };
         let delayed = retimed(&case, |at| at + delay)?;
+        let repetitions =
+            (REPEATED_FAULTS_MAX / case.schedule.episodes().len().max(1)).clamp(1, REPETITIONS_MAX);
         let varied = match variation {
             Variation::SameTimes => case,
             Variation::Delayed => delayed,
             Variation::Stretched => with_similar_files(&retimed(&delayed, |at| at.mul_f64(stretch))?)?,
-            Variation::Repeated => with_similar_files(&repeated(&delayed)?)?,
+            Variation::Repeated => with_similar_files(&repeated(&delayed, repetitions as u32)?)?,
             Variation::HeavyLoad => with_heavy_load(&delayed),
-            Variation::OtherMoments if has_crash(&case) => with_other_moments(&repeated(&delayed)?, rng)?,
-            Variation::OtherMoments => with_heavy_load(&repeated(&delayed)?),
+            Variation::RepeatedUnderLoad => with_heavy_load(&repeated(&delayed, repetitions as u32)?),
         };
         // The seed of a fault may choose its node, on which the other faults depend.
         let keeps_seeds = rng.random_bool(0.5);
@@ -208,7 +166,7 @@ impl Variations {
             if episode.waits_for_file() || episode.waits_for(Event::Reply) {
                 episode.until += self.patience;
             } else if is_alone && episode.fault.family() == FaultFamily::Stall {
-                episode.until += self.patience - Self::PATIENCE_MIN;
+                episode.until += self.patience - PATIENCE_MIN;
             }
             Some(episode)
         })?;
@@ -247,7 +205,45 @@ pub(super) fn template_of(case: &Case, results: &Results, failure: &Failure) -> 
     portable.unwrap_or(case)
 }
 
-fn has_crash(case: &Case) -> bool {
+/// `case` with the seed and the start of its variation with this `number`.
+pub(super) fn with_own_start(case: &Case, number: u64) -> Case {
+    with_test(case, |test| test.seed = test.seed.wrapping_add(number * SEEDS_PER_START))
+}
+
+fn decisive_faults(template: &Case) -> Vec<&Episode> {
+    let mut decisive: Vec<&Episode> = Vec::new();
+    for episode in template.schedule.episodes().iter().rev() {
+        let need = Need::of_fault(episode.fault);
+        let is_new_kind = !decisive.iter().any(|later| Need::of_fault(later.fault).is_like(&need));
+        if decisive.len() < DECISIVE_FAULTS || is_new_kind {
+            decisive.push(episode);
+        }
+    }
+    decisive
+}
+
+fn is_copy(episode: &Episode, original: &Episode) -> bool {
+    let [event, original_event] =
+        [episode, original].map(|episode| episode.triggers.on.as_ref().map(|on| on.event));
+    episode.fault == original.fault && event == original_event
+}
+
+/// Completes a sentence that begins with the name of the fault. `None` if the fault has touched the system.
+fn why_without_effect(record: &FaultRecord) -> Option<String> {
+    if let Some(why) = &record.skipped {
+        return Some(format!("was skipped: {why}"));
+    }
+    let why = match record.no_effect? {
+        NoEffect::NoTraffic => "met no traffic",
+        NoEffect::NothingDropped => "dropped none of the unsynced data",
+        NoEffect::NoEvent => "waited for an event that did not happen",
+        NoEffect::Incomplete => "did not complete",
+        NoEffect::NoSync => "delayed no sync",
+    };
+    Some(why.to_owned())
+}
+
+pub(super) fn has_crash(case: &Case) -> bool {
     case.test.execution().has_processes()
         && case.schedule.episodes().iter().any(|episode| episode.fault.is_crash())
 }
@@ -261,25 +257,32 @@ fn retimed(case: &Case, time: impl Fn(Duration) -> Duration) -> Option<Case> {
     Some(with_test(&moved, |test| test.time_limit = rounded(test.time_limit)))
 }
 
-fn repeated(case: &Case) -> Option<Case> {
+/// The time from the first fault to the end of the load.
+pub(super) fn period_of(case: &Case) -> Duration {
+    case.test
+        .time_limit
+        .saturating_sub(case.schedule.episodes().first().map_or(Duration::ZERO, |first| first.from))
+}
+
+/// `case` with `count` rounds of its faults.
+pub(super) fn repeated(case: &Case, count: u32) -> Option<Case> {
     let episodes = case.schedule.episodes();
-    let count = (REPEATED_FAULTS_MAX / episodes.len().max(1)).clamp(1, REPETITIONS_MAX) as u32;
-    let period =
-        case.test.time_limit.saturating_sub(episodes.first().map_or(Duration::ZERO, |first| first.from));
+    let period = period_of(case);
     let last_id = episodes.iter().map(|episode| episode.id.0).max().unwrap_or(0);
-    let copies = |round: u32| {
-        episodes.iter().map(move |episode| Episode {
+    let mut copies = Vec::new();
+    for round in 0..count {
+        copies.extend(episodes.iter().map(|episode| Episode {
             id: FaultId(episode.id.0.saturating_add(u64::from(round) * last_id)),
             from: episode.from + round * period,
             until: episode.until + round * period,
             ..episode.clone()
-        })
-    };
-    let longer = with_faults(case, (0..count).flat_map(copies).collect())?;
+        }));
+    }
+    let longer = with_faults(case, copies)?;
     Some(with_test(&longer, |test| test.time_limit += (count - 1) * period))
 }
 
-fn with_heavy_load(case: &Case) -> Case {
+pub(super) fn with_heavy_load(case: &Case) -> Case {
     with_test(case, |test| {
         test.rate = Rate::new((HEAVY_LOAD_FACTOR * test.rate.get()).min(HEAVY_RATE_MAX).max(test.rate.get()));
         test.keys = Count::new(1);
@@ -287,32 +290,11 @@ fn with_heavy_load(case: &Case) -> Case {
 }
 
 /// A fix often writes `state.tmp` where the bug wrote `state`.
-fn with_similar_files(case: &Case) -> Option<Case> {
+pub(super) fn with_similar_files(case: &Case) -> Option<Case> {
     with_each_fault(case, |mut episode| {
         if let Some(on) = episode.triggers.on.as_mut().filter(|on| on.event.is_of_file()) {
             on.detail = format!("*{}*", on.detail.trim_matches('*'));
         }
         Some(episode)
-    })
-}
-
-fn with_other_moments(case: &Case, rng: &mut ChaCha8Rng) -> Option<Case> {
-    let mut moments = vec![Trigger::next_write()];
-    if case.test.execution().has_snapshots() || case.schedule.needs_disks() {
-        moments.extend([Event::FileWrite, Event::FileSync, Event::FileRename].map(Trigger::next));
-    }
-    with_each_fault(case, |episode| {
-        if !episode.fault.is_crash() {
-            return Some(episode);
-        }
-        let on = Trigger { count: rng.random_range(1..=2), ..moments.choose(rng)?.clone() };
-        let lasts = episode.triggers.lasts.unwrap_or(episode.until - episode.from);
-        let has_no_node = episode.target == Target::ThatNode && !on.event.is_of_file();
-        Some(Episode {
-            target: if has_no_node { Target::One } else { episode.target.clone() },
-            until: episode.until + Variations::PATIENCE_MIN,
-            triggers: Triggers { on: Some(on), lasts: Some(lasts), off: None },
-            ..episode
-        })
     })
 }

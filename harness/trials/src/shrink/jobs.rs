@@ -50,7 +50,7 @@ impl Jobs {
         self.pool.len() - self.cancelled < self.count_max
     }
 
-    pub(super) const fn is_idle(&self) -> bool {
+    pub(crate) const fn is_idle(&self) -> bool {
         self.pool.len() == self.cancelled
     }
 

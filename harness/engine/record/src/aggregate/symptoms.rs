@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use histories::{Anomaly, AnomalyKind, plain};
 use serde::{Deserialize, Serialize};
 
-use crate::aggregate::identity::{Identity, IdentitySet};
+use crate::aggregate::identity::{Identity, IdentitySet, details_match};
 use crate::aggregate::signature::Signature;
 use crate::results::{AnomalyDetail, NodeExit, Results};
 use crate::text::wording;
@@ -90,6 +90,12 @@ impl Symptoms {
         self.0.retain(|symptom| identities.contains(&symptom.identity));
     }
 
+    /// Keeps only the failures that match `pattern`, under that identity.
+    pub fn narrow_to(&mut self, pattern: &Identity) {
+        self.0.retain(|symptom| pattern.matches(&symptom.identity));
+        self.0.iter_mut().for_each(|symptom| symptom.identity = pattern.clone());
+    }
+
     /// Whether one of its failures of this `kind` is among the `other` ones too. Those may be of a system with another name.
     pub fn recurs_in(&self, kind: AnomalyKind, other: &Self) -> bool {
         let details = |symptoms: &Self| -> Vec<Option<String>> {
@@ -105,7 +111,10 @@ fn is_same(recorded: Option<&str>, later: Option<&str>) -> bool {
     let is_status_of = |status: Option<&str>, exit: Option<&str>| {
         status == exit.and_then(|exit| exit.split(BEFORE_MESSAGE).next())
     };
-    recorded.is_none() || recorded == later || is_status_of(recorded, later) || is_status_of(later, recorded)
+    recorded.is_none()
+        || details_match(recorded, later)
+        || is_status_of(recorded, later)
+        || is_status_of(later, recorded)
 }
 
 fn details(results: &Results) -> Vec<AnomalyDetail> {

@@ -1,13 +1,13 @@
 //! Gives each bug one name, and follows its state.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use twox_hash::XxHash64;
 
-use super::{Diagnosis, Evidence, Finding, RetestVerdict, Retested};
+use super::{Diagnosis, Evidence, FaultClass, Finding, Need, Relation, RetestVerdict, Retested, checkout};
 
 /// The findings that are known, by their names.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -55,20 +55,33 @@ impl Catalog {
         self.0.get(name).filter(|entry| entry.finding.system() == system)
     }
 
-    /// Notes that a bug has shown. If the catalog has no finding with the same cause, the bug gets the name of one of the `committed`
-    /// findings, or else a new name.
+    /// [`Self::note_failure_beside`] no known finding.
     pub fn note_failure(
         &mut self,
         diagnosis: &Diagnosis,
         committed: &[Finding],
         observation: &Observation,
     ) -> &Entry {
+        self.note_failure_beside(diagnosis, committed, &[], observation)
+    }
+
+    /// Notes that a bug has shown. The bug gets the name of a related finding in the catalog or among the
+    /// `committed` ones, or else a new name. The `known` findings excuse failures, so they never change.
+    pub fn note_failure_beside(
+        &mut self,
+        diagnosis: &Diagnosis,
+        committed: &[Finding],
+        known: &[Finding],
+        observation: &Observation,
+    ) -> &Entry {
         let Diagnosis { finding, evidence, run } = diagnosis;
-        let name = self.name_of(finding, committed);
+        let name = self.name_of(finding, committed, known);
         let named = Finding { name: name.clone(), ..finding.clone() };
         let began_ms = observation.began.as_millisecond();
+        let is_committed = committed.iter().chain(known).any(|earlier| earlier.name == name);
+        let is_known = known.iter().any(|known| known.name == name);
         let entry = self.0.entry(name).or_insert_with(|| Entry {
-            state: if committed.iter().any(|it| it.name == named.name) { State::Ongoing } else { State::New },
+            state: if is_committed { State::Ongoing } else { State::New },
             since: observation.label(),
             tested_ms: began_ms,
             run: None,
@@ -78,45 +91,53 @@ impl Catalog {
         if began_ms < entry.tested_ms {
             return entry;
         }
-        match entry.state {
-            State::New if entry.tested_ms < began_ms => entry.state = State::Ongoing,
-            State::Fixed => {
-                entry.state = State::Back;
-                entry.since = observation.label();
-                // The old case no longer fails.
-                entry.finding = named.clone();
-            }
-            State::New | State::Ongoing | State::Back => {}
-        }
-        entry.tested_ms = began_ms;
-        let mut symptoms = entry.finding.other_symptoms.clone();
-        if finding.reduced && finding.symptom != entry.finding.symptom {
-            symptoms.insert(finding.symptom.clone());
-        }
-        let is_same_case =
-            (&finding.schedule, &finding.test) == (&entry.finding.schedule, &entry.finding.test);
-        if is_same_case
-            || (finding.symptom == entry.finding.symptom && entry.finding.quality() < finding.quality())
-        {
+        let is_same_case = finding.schedule == entry.finding.schedule && finding.test == entry.finding.test;
+        // The case of a fixed finding no longer fails.
+        let is_better = entry.state == State::Fixed || describes_better(finding, &entry.finding);
+        if is_same_case || (is_better && !is_known) {
             entry.finding = named;
             entry.evidence = evidence.clone();
             entry.run = Some(run.clone());
         }
-        entry.finding.other_symptoms.extend(symptoms);
+        match entry.state {
+            State::New if began_ms > entry.tested_ms => entry.state = State::Ongoing,
+            State::Fixed => {
+                entry.state = State::Back;
+                entry.since = observation.label();
+            }
+            State::New | State::Ongoing | State::Back => {}
+        }
+        entry.tested_ms = began_ms;
         entry
     }
 
-    /// Adds the `diagnosis` of a recorded run, and returns its name. Such a run does not change the state of a known finding.
+    /// [`Self::describe_beside`] no committed finding.
     pub fn describe(&mut self, diagnosis: &Diagnosis, observation: &Observation) -> &str {
-        let name = self.name_of(&diagnosis.finding, &[]);
+        self.describe_beside(diagnosis, &[], observation)
+    }
+
+    /// Adds the `diagnosis` of a recorded run, and returns its name. Such a run does not change the state of a
+    /// finding.
+    pub fn describe_beside(
+        &mut self,
+        diagnosis: &Diagnosis,
+        committed: &[Finding],
+        observation: &Observation,
+    ) -> &str {
+        let name = self.name_of(&diagnosis.finding, committed, &[]);
         let before = self.0.get(&name).cloned();
-        self.note_failure(diagnosis, &[], observation);
+        self.note_failure(diagnosis, committed, observation);
         let entry = self.0.get_mut(&name).expect("it has just been noted");
         if let Some(Entry { state, since, .. }) = before {
             entry.state = state;
             entry.since = since;
         }
         &entry.finding.name
+    }
+
+    /// The entry of `finding`. An entry with the same name may be of another bug, if another clone has named it.
+    pub fn entry_for(&self, finding: &Finding) -> Option<&Entry> {
+        self.0.get(&finding.name).filter(|entry| Relation::between(&entry.finding, finding).may_be_same())
     }
 
     /// Notes that the finding called `name` is fixed, if the catalog has it.
@@ -132,47 +153,56 @@ impl Catalog {
 
     /// Notes the result of a retest of `finding`. Its failing run may be on another machine.
     pub fn note_retest(&mut self, finding: &Finding, retested: &Retested, observation: &Observation) {
-        match (retested.verdict, &retested.run) {
-            (RetestVerdict::Fixed, _) => self.note_fix(&finding.name, observation),
-            (RetestVerdict::StillFails, Some(run)) => {
-                let without_evidence = |_| Diagnosis {
-                    finding: finding.clone(),
-                    evidence: Evidence::default(),
-                    run: run.clone(),
-                };
-                let diagnosis = Diagnosis::of_run(finding, run).unwrap_or_else(without_evidence);
-                self.note_failure(&diagnosis, std::slice::from_ref(finding), observation);
-            }
-            (
-                RetestVerdict::StillFails
-                | RetestVerdict::Passed
-                | RetestVerdict::OtherFailure
-                | RetestVerdict::Unknown,
-                _,
-            ) => {}
+        if retested.verdict == RetestVerdict::Fixed && self.entry_for(finding).is_some() {
+            self.note_fix(&finding.name, observation);
+        }
+        if retested.verdict == RetestVerdict::StillFails
+            && let Some(run) = &retested.run
+        {
+            let diagnosis = Diagnosis::of_run(finding, run).unwrap_or_else(|_| Diagnosis {
+                finding: finding.clone(),
+                evidence: Evidence::default(),
+                run: run.clone(),
+            });
+            self.note_failure(&diagnosis, std::slice::from_ref(finding), observation);
         }
     }
 
-    fn name_of(&self, finding: &Finding, committed: &[Finding]) -> String {
-        let of_files = committed.iter().filter(|known| !self.0.contains_key(&known.name));
-        let known = Vec::from_iter(self.entries().map(|entry| &entry.finding).chain(of_files));
-        let likeness = |known: &&&Finding| {
-            let is_open = self.0.get(&known.name).is_none_or(Entry::is_open);
-            (
-                known.name == finding.name,
-                known.needs.are_met_by(&finding.needs),
-                known.symptom == finding.symptom,
-                is_open,
-            )
-        };
-        if let Some(same) = known.iter().filter(|known| finding.has_same_cause(known)).max_by_key(likeness) {
-            return same.name.clone();
+    fn name_of(&self, finding: &Finding, committed: &[Finding], known: &[Finding]) -> String {
+        // The first description with each name counts.
+        let mut earlier: BTreeMap<&str, &Finding> = BTreeMap::new();
+        for other in known.iter().chain(self.entries().map(|entry| &entry.finding)).chain(committed) {
+            earlier.entry(&other.name).or_insert(other);
         }
-        let is_free = |name: &String| !name.is_empty() && known.iter().all(|known| known.name != *name);
-        let mut names =
-            [finding.name.clone()].into_iter().chain((0..).map(|attempt| proposed_name(finding, attempt)));
-        names.find(is_free).expect("there is no last proposal")
+        let mut related = Vec::new();
+        for (&name, &other) in &earlier {
+            let relation = Relation::between(other, finding);
+            let is_open = self.0.get(name).is_none_or(Entry::is_open);
+            let is_known = known.iter().any(|known| known.name == name);
+            let has_name = name == finding.name;
+            let accepts_doubt = has_name || (is_open && !is_known);
+            if relation.is_same() || (accepts_doubt && relation.may_be_same()) {
+                let has_symptom = other.symptom == finding.symptom;
+                related.push(((has_name, relation.is_same(), has_symptom, is_open), name));
+            }
+        }
+        if let Some((_, name)) = related.into_iter().max() {
+            return name.to_owned();
+        }
+        let proposals = (0..).map(|attempt| proposed_name(finding, attempt));
+        let mut names = [finding.name.clone()].into_iter().chain(proposals);
+        names
+            .find(|name| !name.is_empty() && !earlier.contains_key(name.as_str()))
+            .expect("proposals never end")
     }
+}
+
+/// Whether `finding` should replace the `stored` description. Needs that experiments have left are replaced
+/// only by the same needs.
+fn describes_better(finding: &Finding, stored: &Finding) -> bool {
+    finding.symptom.matches(&stored.symptom)
+        && finding.quality() > stored.quality()
+        && (!stored.is_complete() || Relation::between(stored, finding).is_same())
 }
 
 impl Entry {
@@ -197,16 +227,22 @@ impl Observation {
     }
 }
 
-/// The first proposal depends only on what every search finds alike, so that other stores choose it too.
+/// The first proposal depends only on what every search finds alike, so that other stores choose the same
+/// name. That excludes the moment of a crash, which a short diagnosis does not find.
 fn proposed_name(finding: &Finding, attempt: u64) -> String {
-    let strongest = finding.needs.classes().pop_last();
-    let mut text = format!("{} {:?} {strongest:?}", finding.symptom, finding.setting("flaw"));
-    if 0 < attempt {
+    let strongest = finding.needs.iter().max_by_key(|need| need.class());
+    let mut text =
+        format!("{} {:?} {:?}", finding.symptom, finding.setting("flaw"), strongest.map(Need::class));
+    if let Some(need) = strongest {
+        if matches!(need.class(), FaultClass::Action | FaultClass::Connection | FaultClass::Disk) {
+            text += &need.fault;
+        }
+        text.extend(need.role.as_deref());
+    }
+    text.extend(finding.setting("system").map(Path::new).and_then(checkout::directory_of));
+    if attempt > 0 {
         text += &finding.needs.to_string();
     }
-    format!(
-        "{}-{:04x}",
-        finding.symptom.signature.failure(),
-        XxHash64::oneshot(attempt, text.as_bytes()) as u16
-    )
+    let hash = XxHash64::oneshot(attempt, text.as_bytes()) as u16;
+    format!("{}-{hash:04x}", finding.symptom.signature.failure())
 }

@@ -39,7 +39,7 @@ impl Evidence {
     /// The evidence for the failure `identity` in a `run` with these `results`.
     pub fn of(identity: &Identity, run: &RunDirectory, results: &Results) -> io::Result<Self> {
         let symptoms = Symptoms::of(results);
-        let symptom = symptoms.iter().find(|symptom| symptom.identity == *identity);
+        let symptom = symptoms.iter().find(|symptom| symptom.identity.matches(identity));
         let mut stories = results.story.iter().flat_map(|story| story.with_others());
         let story = stories
             .find(|story| story.own_findings().any(|finding| Some(finding.kind) == symptom.map(|it| it.kind)))

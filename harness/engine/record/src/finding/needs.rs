@@ -2,18 +2,23 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
+use std::sync::LazyLock;
 use std::time::Duration;
 
-use nemesis_policy::fault::{DataLoss, ProcessEffect};
 use nemesis_policy::layout::Role;
 use nemesis_policy::{Episode, Fault, FaultFamily, Trigger};
 use serde::{Deserialize, Serialize};
 
+use super::class::{FaultClass, milder_fault};
 use crate::fault::{FINAL_KILL, FaultRecord};
 use crate::results::Results;
 
 /// Stands for the role of the replicas.
 const MAIN_ROLE: &str = "main";
+
+/// The faults of these families reach different code, so a need names the fault and not its family.
+const NAMED_BY_FAULT: [FaultFamily; 4] =
+    [FaultFamily::Action, FaultFamily::Connection, FaultFamily::Disk, FaultFamily::Resource];
 
 /// The faults that a failure needs, or all faults that a run had before its failure.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,47 +28,36 @@ pub struct Needs(BTreeSet<Need>);
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Need {
-    /// The name of a family, of an action, of a disk fault, or of the final kill.
+    /// The name of a family, of a single fault, or of the final kill.
     pub fault: String,
     /// The function of a stall, or the file operation at which a crash strikes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at: Option<String>,
-    /// The role whose nodes crash, in a system with several roles. `None` if that is not known, or if they have different roles.
+    /// The role whose nodes crash, in a system with several roles. `None` if the role is not known, or if the
+    /// nodes have different roles.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
-    /// Whether the failure has disappeared in an experiment with milder faults.
+    /// Whether the failure has disappeared with a milder fault, in more attempts than chance explains.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub confirmed: bool,
 }
 
-/// Faults that can stand in for each other, the mildest class first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum FaultClass {
-    /// A node or its messages are late: partitions, pauses, disturbed packets, and slow disks and CPUs.
-    Delay,
-    Stall,
-    Connection,
-    Clock,
-    Kill,
-    Power,
-    /// A disk returns errors or wrong data.
-    Disk,
-    Membership,
-    Upgrade,
-    Action,
-}
-
 impl Needs {
-    /// The faults of a run that began `until` its failure. Only the `episodes` of its schedule tell at which file operation.
+    /// The faults of a run that began `until` its failure. Only the `episodes` of its schedule tell at which
+    /// file operation a crash struck.
     pub fn of_run(results: &Results, episodes: &[Episode], roles: &[Role], until: Option<Duration>) -> Self {
-        let is_in_time = |fault: &&FaultRecord| match until {
-            Some(until) => Duration::from_nanos(fault.begin_ns) <= until,
-            None => !fault.is_final(),
-        };
-        let need = |fault: &FaultRecord| {
-            Need::of(fault, episodes.iter().find(|episode| episode.id.0 == fault.id), roles)
-        };
-        results.applied_faults().filter(is_in_time).map(need).collect()
+        let mut needs = BTreeSet::new();
+        for record in results.applied_faults() {
+            let is_in_time = match until {
+                Some(until) => Duration::from_nanos(record.begin_ns) <= until,
+                None => !record.is_final(),
+            };
+            if is_in_time {
+                let episode = episodes.iter().find(|episode| episode.id.0 == record.id);
+                needs.insert(Need::of(record, episode, roles));
+            }
+        }
+        Self(needs)
     }
 
     pub fn iter(&self) -> impl Iterator<Item = &Need> {
@@ -85,56 +79,15 @@ impl Needs {
 
     /// Whether a run with these `faults` had all of these needs, at the same moments.
     pub fn are_met_by(&self, faults: &Self) -> bool {
-        self.iter().all(|need| {
-            faults.iter().any(|fault| {
-                let is_crash = (need.class(), fault.class()) == (FaultClass::Kill, FaultClass::Power)
-                    && need.may_have_role_of(fault);
-                (need.is_like(fault) || is_crash) && (need.at.is_none() || need.at == fault.at)
-            })
-        })
-    }
-
-    /// Whether one failure occurs without something that the other needs.
-    pub fn differ_from(&self, other: &Self) -> bool {
-        let have_common_fault = self.iter().any(|own| other.iter().any(|need| own.is_like(need)));
-        let are_unrelated = !have_common_fault
-            && !self.iter().all(|need| other.includes(need))
-            && !other.iter().all(|need| self.includes(need));
-        are_unrelated || self.is_beyond(other) || other.is_beyond(self)
-    }
-
-    /// Whether a confirmed need is missing from `other`, or is at another moment there.
-    fn is_beyond(&self, other: &Self) -> bool {
-        self.iter().filter(|need| need.confirmed).any(|need| {
-            let [own, others] = [self, other].map(|needs| needs.moments_of(need.class()));
-            let is_elsewhere = !own.is_empty() && !others.is_empty() && own.is_disjoint(&others);
-            // A stall only makes an interleaving likely that can also occur by itself.
-            is_elsewhere || (need.class() != FaultClass::Stall && !other.includes(need))
-        })
-    }
-
-    fn moments_of(&self, class: FaultClass) -> BTreeSet<&String> {
-        self.iter()
-            .filter(|need| need.confirmed && need.class() == class)
-            .filter_map(|need| need.at.as_ref())
-            .collect()
-    }
-
-    /// Whether one of these faults does all that `need` does.
-    fn includes(&self, need: &Need) -> bool {
-        let milder = |own: &Need| std::iter::successors(own.class().milder(), |class| class.milder());
-        self.iter().any(|own| {
-            own.is_like(need)
-                || (own.may_have_role_of(need) && milder(own).any(|class| class == need.class()))
-        })
+        self.iter().all(|need| need.is_met_by(faults))
     }
 }
 
 impl Need {
-    /// What a fault of a run has provided. `roles` are those of the system beside its main one.
+    /// What a fault of a run has provided. `roles` are the roles of the system beside its main one.
     pub fn of(record: &FaultRecord, episode: Option<&Episode>, roles: &[Role]) -> Self {
-        let has_own_name = record.is_final()
-            || [FaultFamily::Action, FaultFamily::Disk].into_iter().any(|family| record.belongs_to(family));
+        let has_own_name =
+            record.is_final() || NAMED_BY_FAULT.into_iter().any(|family| record.belongs_to(family));
         let operation =
             episode.and_then(|episode| episode.triggers.on.as_ref()).filter(|on| on.event.is_of_file());
         let at = match operation {
@@ -151,24 +104,70 @@ impl Need {
         }
     }
 
+    /// What `fault` provides at any moment and on any node.
+    pub fn of_fault(fault: Fault) -> Self {
+        let family = fault.family();
+        let name = match family {
+            FaultFamily::Action => fault.to_string(),
+            _ if NAMED_BY_FAULT.contains(&family) => fault.name().to_owned(),
+            _ => family.to_string(),
+        };
+        Self { fault: name, at: None, role: None, confirmed: false }
+    }
+
     /// `None` for the final kill, which every run has, and for a name that only a later version knows.
     pub fn family(&self) -> Option<FaultFamily> {
-        let named = FaultFamily::ALL.iter().copied().find(|family| family.name() == self.fault);
-        named.or_else(|| Some(self.fault.parse::<Fault>().ok()?.family()))
+        self.example().map(Fault::family)
     }
 
     pub fn class(&self) -> FaultClass {
-        match self.family() {
-            Some(FaultFamily::Disk) => self.fault.parse().map_or(FaultClass::Disk, FaultClass::of),
-            Some(family) => FaultClass::of_family(family),
-            None => FaultClass::Kill,
+        self.example().map_or(FaultClass::Kill, FaultClass::of)
+    }
+
+    /// Whether either fault can stand in for the other. A pause can stand in for a partition, and a read-only
+    /// disk for a full one, but neither one action for another nor a reset for a silent connection.
+    pub fn is_like(&self, other: &Self) -> bool {
+        let is_of_named_family = self.family() == other.family()
+            && (self.named_family().is_some() || other.named_family().is_some());
+        let has_same_effects = match self.class() {
+            FaultClass::Action | FaultClass::Connection => false,
+            FaultClass::Disk => self.example().map(Fault::effects) == other.example().map(Fault::effects),
+            class => class == other.class(),
+        };
+        (self.fault == other.fault || is_of_named_family || has_same_effects) && self.may_have_role_of(other)
+    }
+
+    /// Whether one of `faults` is this fault at the same moment. A power loss also counts as a kill.
+    pub(super) fn is_met_by(&self, faults: &Needs) -> bool {
+        faults.iter().any(|fault| {
+            let is_crash = self.class() == FaultClass::Kill && fault.class() == FaultClass::Power;
+            let is_same_fault = self.is_like(fault) || (is_crash && self.may_have_role_of(fault));
+            is_same_fault && (self.at.is_none() || self.at == fault.at)
+        })
+    }
+
+    /// Whether one of `faults` has all effects of this fault, and perhaps more.
+    pub(super) fn is_part_of(&self, faults: &Needs) -> bool {
+        faults.iter().any(|fault| self.is_like(fault) || fault.milder().any(|part| self.is_like(&part)))
+    }
+
+    fn milder(&self) -> impl Iterator<Item = Self> {
+        let faults =
+            std::iter::successors(Some(self.example().unwrap_or(Fault::Kill)), |fault| milder_fault(*fault));
+        faults.skip(1).map(|fault| Self { role: self.role.clone(), ..Self::of_fault(fault) })
+    }
+
+    /// The fault with this name, or the first fault of the family with this name.
+    fn example(&self) -> Option<Fault> {
+        static FAULTS: LazyLock<Vec<Fault>> = LazyLock::new(Fault::all);
+        match self.named_family() {
+            Some(family) => FAULTS.iter().copied().find(|fault| fault.family() == family),
+            None => self.fault.parse().ok(),
         }
     }
 
-    fn is_like(&self, other: &Self) -> bool {
-        let is_same_fault = self.fault == other.fault
-            || (self.class() == other.class() && self.class() != FaultClass::Action);
-        is_same_fault && self.may_have_role_of(other)
+    fn named_family(&self) -> Option<FaultFamily> {
+        FaultFamily::ALL.iter().copied().find(|family| family.name() == self.fault)
     }
 
     fn may_have_role_of(&self, other: &Self) -> bool {
@@ -176,54 +175,18 @@ impl Need {
     }
 }
 
-/// A crash of a worker and a crash of its database show different bugs. Faults of the network affect both ends, so they have no role.
+/// A crash of a worker and a crash of its database show different bugs. Faults of the network affect both
+/// ends, so they have no role.
 fn crashed_role(record: &FaultRecord, roles: &[Role]) -> Option<String> {
     if roles.is_empty() || !record.is_kill() || record.is_final() {
         return None;
     }
-    let role_of =
-        |node| roles.iter().find(|role| role.nodes.contains(node)).map_or(MAIN_ROLE, |role| &role.name);
-    let first = role_of(record.nodes.first()?);
-    record.nodes.iter().all(|node| role_of(node) == first).then(|| first.to_owned())
-}
-
-impl FaultClass {
-    pub fn of(fault: Fault) -> Self {
-        let effects = fault.effects();
-        match Self::of_family(fault.family()) {
-            Self::Disk if (effects.process, effects.loss) == (ProcessEffect::Runs, DataLoss::Nothing) => {
-                Self::Delay
-            }
-            class => class,
-        }
+    let mut names = BTreeSet::new();
+    for node in &record.nodes {
+        names
+            .insert(roles.iter().find(|role| role.nodes.contains(node)).map_or(MAIN_ROLE, |role| &role.name));
     }
-
-    const fn of_family(family: FaultFamily) -> Self {
-        match family {
-            FaultFamily::Partition | FaultFamily::Pause | FaultFamily::Packet | FaultFamily::Resource => {
-                Self::Delay
-            }
-            FaultFamily::Stall => Self::Stall,
-            FaultFamily::Connection => Self::Connection,
-            FaultFamily::Clock => Self::Clock,
-            FaultFamily::Kill => Self::Kill,
-            FaultFamily::Power => Self::Power,
-            FaultFamily::Disk => Self::Disk,
-            FaultFamily::Membership => Self::Membership,
-            FaultFamily::Upgrade => Self::Upgrade,
-            FaultFamily::Action => Self::Action,
-        }
-    }
-
-    /// The class whose effects these faults have too, besides their own.
-    pub const fn milder(self) -> Option<Self> {
-        match self {
-            Self::Disk => Some(Self::Power),
-            Self::Power | Self::Upgrade => Some(Self::Kill),
-            Self::Kill | Self::Stall | Self::Membership | Self::Connection => Some(Self::Delay),
-            Self::Delay | Self::Clock | Self::Action => None,
-        }
-    }
+    if names.len() == 1 { names.pop_first().map(str::to_owned) } else { None }
 }
 
 impl FromIterator<Need> for Needs {

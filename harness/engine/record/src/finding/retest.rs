@@ -8,15 +8,12 @@ use serde::{Deserialize, Serialize};
 use crate::counted;
 use crate::exit_code::{INVALID, UNKNOWN, VALID};
 
-/// A retest makes at least so many attempts, so that it has several of each kind of variation.
+/// A retest makes at least 30 attempts, so that it has several of each kind of variation.
 const ATTEMPTS_MIN: u64 = 30;
 
-/// The attempts of a retest would fail so often at the old rate. A bug that has become five times rarer then fails three times on
-/// average, and escapes with a probability of 5 %.
-const EXPECTED_FAILURES: f64 = 15.0;
-
-/// If nothing has changed, this is the greatest probability that all failures fall on the attempts before the change.
-const SIGNIFICANCE: f64 = 0.01;
+/// A bug that has become five times rarer passes all attempts of a retest with this probability at most.
+const RARER_FACTOR: f64 = 5.0;
+const ESCAPE_PROBABILITY: f64 = 0.04;
 
 /// How many attempts have failed, of those that reached the situation of a finding.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -53,13 +50,15 @@ pub enum RetestVerdict {
 
 impl Rate {
     /// How many attempts must pass until a bug with this rate counts as fixed. `None` if no attempt has failed.
+    ///
+    /// The rate is only an estimate. If `k` of `m` attempts have failed, `n` further attempts all pass with the
+    /// probability `(1 + n / m)^-k`. For a rarer bug, `m` counts [`RARER_FACTOR`] times.
     pub fn attempts_needed(self) -> Option<u64> {
         if self.failed == 0 {
             return None;
         }
-        let for_rarer_bug = EXPECTED_FAILURES / self.share();
-        let for_significance = self.attempts as f64 * (SIGNIFICANCE.powf(-1.0 / self.failed as f64) - 1.0);
-        Some(ATTEMPTS_MIN.max(for_rarer_bug.max(for_significance).round() as u64))
+        let per_attempt = RARER_FACTOR * (ESCAPE_PROBABILITY.powf(-1.0 / self.failed as f64) - 1.0);
+        Some(ATTEMPTS_MIN.max((self.attempts as f64 * per_attempt).ceil() as u64))
     }
 
     /// From 0 to 1.

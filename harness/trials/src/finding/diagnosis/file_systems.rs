@@ -8,8 +8,9 @@ use std::io;
 use nemesis::LinuxFileSystem;
 use record::results::Results;
 
-use super::{Investigation, until_failure};
+use super::Investigation;
 use crate::Case;
+use crate::finding::sample::first_failing;
 
 /// A file system gets so many attempts besides the exact case.
 const ATTEMPTS: u64 = 4;
@@ -22,20 +23,20 @@ impl Investigation<'_> {
             if found.contains(&file_system) {
                 continue;
             }
-            let on = |case: &Case| Case {
-                test: case.test.clone(),
-                schedule: case.schedule.clone().on(Some(file_system.into())),
-            };
-            let mut failing =
-                self.experiments.run(on(&self.run.case))?.filter(|run| self.experiments.has_failed(run));
-            if failing.is_none() {
-                failing = self.experiments.sample(&on(&self.template), until_failure(ATTEMPTS))?.failing;
+            let has_failed = self.experiments.reproduce(on(file_system, &self.run.case))?.is_some()
+                || first_failing(&on(file_system, &self.template), ATTEMPTS, &mut self.experiments)?
+                    .is_some();
+            if has_failed {
+                found.push(file_system);
             }
-            found.extend(failing.map(|_| file_system));
         }
         found.sort();
         Ok(Some(found))
     }
+}
+
+fn on(file_system: LinuxFileSystem, case: &Case) -> Case {
+    Case { test: case.test.clone(), schedule: case.schedule.clone().on(Some(file_system.into())) }
 }
 
 /// The file systems that can produce all losses of data in a run. `None` if there was no such loss.

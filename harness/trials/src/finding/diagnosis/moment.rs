@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use engine::shrink::{file_operation, with_each_fault, with_test};
 use nemesis::{Episode, Event, Fault, FaultId, Target, Trigger, Triggers};
-use record::finding::{FaultClass, Finding, Rate};
+use record::finding::{FaultClass, Finding};
 
 use super::Investigation;
 use crate::Case;
-use crate::finding::experiments::{Attempt, Sample};
+use crate::finding::experiments::Attempt;
+use crate::finding::sample::Sample;
+use crate::finding::statistics::is_reliable;
 use crate::finding::variations::template_of;
 
 /// With more faults than this, a failure is not one of a single window.
@@ -30,10 +32,6 @@ const NEXT_OPERATION_WITHIN: Duration = Duration::from_millis(250);
 /// The shortest time for which a node is down.
 const DOWNTIME_MIN: Duration = Duration::from_millis(1);
 
-/// Each moment gets so many attempts, and is reliable if so many fail.
-const ATTEMPTS: u64 = 5;
-const FAILURES_MIN: u64 = 3;
-
 /// The last crash before a failure, as it happened.
 struct Crash {
     /// With its nodes, and with the times at which it began and ended.
@@ -48,10 +46,7 @@ impl Investigation<'_> {
     pub(super) fn find_moment(&mut self, others: &[Finding]) -> io::Result<()> {
         let Some(crash) = Crash::of(&self.template, &self.run) else { return Ok(()) };
         let Some(untied) = crash.replaced_in(&self.template, &crash.episode) else { return Ok(()) };
-        let at_any_time = self.rate_of(&untied)?;
-        if let Some(run) = at_any_time.failing
-            && FAILURES_MIN <= at_any_time.rate.failed
-        {
+        if let Some(run) = self.reliable_failure(&untied)? {
             // A crash right after an acknowledgement also hits a narrower window, and no fix can remove that event.
             if crash.holder.is_some() || self.template.schedule.episodes().iter().any(Episode::waits_for_file)
             {
@@ -69,8 +64,7 @@ impl Investigation<'_> {
             else {
                 continue;
             };
-            let Rate { failed, .. } = self.rate_of(&template)?.rate;
-            if FAILURES_MIN <= failed {
+            if self.reliable_failure(&template)?.is_some() {
                 self.template = template;
                 self.run = run;
                 self.moment = Some(operation.to_string());
@@ -80,12 +74,10 @@ impl Investigation<'_> {
         Ok(())
     }
 
-    fn rate_of(&mut self, template: &Case) -> io::Result<Sample> {
-        self.experiments.sample(template, |Sample { rate, missed, .. }| {
-            FAILURES_MIN <= rate.failed
-                || ATTEMPTS - FAILURES_MIN < rate.attempts - rate.failed
-                || 4 * ATTEMPTS <= *missed
-        })
+    /// A failing variation of `template`, if most variations fail.
+    fn reliable_failure(&mut self, template: &Case) -> io::Result<Option<Attempt>> {
+        let mut sample = Sample::of(template, &mut self.experiments);
+        Ok(if is_reliable(&mut sample)? { sample.end().failing } else { None })
     }
 
     fn operations_beside(&mut self, crash: &Crash, others: &[Finding]) -> io::Result<Vec<Trigger>> {
@@ -138,11 +130,13 @@ impl Investigation<'_> {
 impl Crash {
     fn of(template: &Case, run: &Attempt) -> Option<Self> {
         let episodes = template.schedule.episodes();
-        if FAULTS_MAX < episodes.len() || !template.test.execution().has_processes() {
+        if episodes.len() > FAULTS_MAX || !template.test.execution().has_processes() {
             return None;
         }
-        let episode =
-            episodes.iter().filter(|it| it.fault.is_crash()).max_by_key(|it| it.waits_for_file())?;
+        let episode = episodes
+            .iter()
+            .filter(|episode| episode.fault.is_crash())
+            .max_by_key(|crash| crash.waits_for_file())?;
         let record = run.results.injected().find(|fault| fault.id == episode.id.0)?;
         let holder = run.results.injected().find(|other| {
             let holds = other.is_stall() || (other.effects().stops_node() && !other.is_kill());

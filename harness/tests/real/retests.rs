@@ -1,0 +1,140 @@
+//! Changes that look like a fix and are none, and failures that look like a known one. The servers are scripts.
+
+use super::program::{Ended, Workdir};
+use super::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    Test::long("a_limit_that_was_only_raised_is_not_fixed", raised_limit),
+    Test::long("an_action_that_no_longer_completes_proves_no_fix", broken_action),
+    Test::long("each_attempt_draws_anew_what_a_program_draws_at_its_start", own_starts),
+    Test::long("a_retest_follows_what_the_manifest_promises_today", changed_promise),
+    Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
+    Test::long("a_base_that_does_not_start_is_not_compared", base_without_start),
+    Test::long("a_regression_whose_manifest_was_renamed_names_the_missing_file", renamed_manifest),
+    Test::long("a_search_of_another_manifest_closes_no_finding", other_manifest),
+];
+
+const KILL: &str = "fault = 'kill', from = '0.3s', until = '0.4s'";
+
+/// Fails in its second start.
+const SECOND_START_FAILS: &str = "[ -e started ] && echo ALARM corrupt; touch started";
+
+/// Writes the manifest of a server that runs `script` when it starts, with these further `keys`.
+fn describe(workdir: &Workdir, file: &str, script: &str, keys: &str) {
+    let run = toml::Value::from(format!("{script}; echo up; exec sleep 100000"));
+    let manifest = format!(
+        "nodes = 1\nrun = {run}\nready = 'grep -q up {{log}}'\ntests.ok = 'true'\nalarms = ['ALARM']\n{keys}"
+    );
+    workdir.write(file, manifest);
+}
+
+fn run(workdir: &Workdir, fault: &str, options: &str) -> Ended {
+    workdir.write("faults.toml", format!("fault = [{{ {fault} }}]"));
+    workdir.run(&format!("-s kv.toml --world sim -c 1 -r 2 --time-limit 1s --schedule faults.toml {options}"))
+}
+
+/// A directory in which the failure of a server with this `script` is kept as `regressions/bug.toml`.
+fn with_finding(script: &str, keys: &str, fault: &str) -> Workdir {
+    let workdir = Workdir::new();
+    describe(&workdir, "kv.toml", script, keys);
+    run(&workdir, fault, "--seed 1").exits(1);
+    workdir.call("keep --output regressions/bug.toml").exits(0);
+    workdir
+}
+
+fn raised_limit() {
+    let restarts =
+        |limit| format!("echo >>starts; [ $(wc -l <starts) -gt {limit} ] && echo ALARM too many starts");
+    let workdir = with_finding(&restarts(1), "", KILL);
+    describe(&workdir, "kv.toml", &restarts(20), "");
+    workdir.call("retest").exits(1).says(&["NOT FIXED", "rounds of its faults"]);
+    describe(&workdir, "kv.toml", "true", "");
+    workdir.call("retest").exits(0).says(&["FIXED"]);
+
+    let downtime = |limit| {
+        format!(
+            "now=$(date +%s%3N); [ -e first ] || echo $now >first; [ $((now - $(cat first))) -gt {limit} ] && [ ! -e again ] && echo ALARM expired; [ $now = $(cat first) ] || touch again"
+        )
+    };
+    let workdir = with_finding(&downtime(300), "", "fault = 'kill', from = '0.1s', until = '0.9s'");
+    describe(&workdir, "kv.toml", &downtime(6_000), "");
+    workdir.call("retest").exits(1).says(&["NOT FIXED"]);
+}
+
+fn broken_action() {
+    let script = "(until [ -e compacted ]; do sleep 0.1; done; echo ALARM corrupt) & true";
+    let fault = "fault = 'action.compact', from = '0.2s', until = '0.5s'";
+    let workdir = with_finding(script, "actions.compact = 'touch compacted'", fault);
+    describe(&workdir, "kv.toml", script, "actions.compact = 'false'");
+    workdir.call("retest").exits(2).says(&["UNKNOWN", "did not complete"]);
+}
+
+/// One start in eight fails. Five starts would miss that in half of the retests.
+fn own_starts() {
+    let workdir = with_finding("echo ALARM collision", "", KILL);
+    for skipped in 1..=6 {
+        let script = format!(
+            "[ -e drawn ] || od -An -N{skipped} -tu1 /dev/urandom >drawn; [ $(awk '{{ print $NF }}' drawn) -lt 32 ] && echo ALARM collision"
+        );
+        describe(&workdir, "kv.toml", &script, "");
+        workdir.call("retest").exits(1).says(&["NOT FIXED"]);
+    }
+}
+
+fn changed_promise() {
+    let workdir = with_finding(SECOND_START_FAILS, "recovers-within = '12s'", KILL);
+    describe(&workdir, "kv.toml", "true", "recovers-within = '30s'");
+    workdir.call("retest").exits(0).says(&["FIXED", "now promises a recovery within 30s instead of 12s"]);
+    // An option is not a promise of the manifest.
+    let kept = workdir.read("regressions/bug.toml");
+    workdir.write("regressions/bug.toml", kept.replacen("recovery-s = 12.0", "recovery-s = 15.0", 1));
+    workdir.call("retest regressions/bug.toml").exits(0).omits(&["now promises"]);
+}
+
+fn random_name() {
+    let script = "[ -e started ] && { echo error: cannot open journal.$(od -An -N6 -tx1 /dev/urandom | tr 0-9 g-p | tr -d ' ') >&2; exit 1; }; touch started";
+    let workdir = with_finding(script, "", KILL);
+    run(&workdir, KILL, "--seed 17").exits(1);
+    workdir.call("keep --output regressions/bug.toml").exits(0);
+    assert_eq!(workdir.call("findings --json").json().as_array().map(Vec::len), Some(1));
+    assert!(workdir.read("regressions/bug.toml").contains("cannot open journal <random>"));
+    workdir.call("retest").exits(1).says(&["NOT FIXED"]);
+}
+
+fn base_without_start() {
+    let workdir = Workdir::new();
+    describe(&workdir, "kv.toml", SECOND_START_FAILS, "");
+    describe(&workdir, "base/kv.toml", "exit 127", "");
+    run(&workdir, KILL, "--seed 1 --runs 1 --base base/kv.toml")
+        .exits(1)
+        .says(&["not compared"])
+        .omits(&["failed on the base"]);
+}
+
+fn renamed_manifest() {
+    let workdir = Workdir::new();
+    describe(&workdir, "kv.toml", SECOND_START_FAILS, "");
+    run(&workdir, KILL, "--seed 1").exits(1);
+    workdir.write("regressions/README.md", "");
+    std::fs::rename(workdir.latest(), workdir.path("regressions/corrupt"))
+        .expect("both are in one directory");
+    std::fs::remove_file(workdir.path("kv.toml")).expect("it was written");
+    describe(&workdir, "store.toml", "true", "");
+    workdir.write("ci.toml", "regressions = 'regressions'");
+    workdir.call("campaign ci.toml").exits(254).says(&["lacks the manifest of corrupt", "kv.toml"]);
+    let test = workdir.read("regressions/corrupt/test.toml");
+    let renamed = test.lines().map(|line| {
+        if line.starts_with("manifest =") { line.replace("kv.toml", "store.toml") } else { line.to_owned() }
+    });
+    workdir.write("regressions/corrupt/test.toml", Vec::from_iter(renamed).join("\n"));
+    workdir.call("campaign ci.toml").exits(0);
+}
+
+fn other_manifest() {
+    let workdir = with_finding(SECOND_START_FAILS, "", KILL);
+    describe(&workdir, "release/kv.toml", "true", "");
+    let cell = "[[cells]]\nsystem = 'release/kv.toml'\nworld = 'sim'\nschedule = 'faults.toml'\nruns = 1\ntime-limit = '1s'";
+    workdir.write("ci.toml", format!("regressions = 'regressions'\n{cell}"));
+    workdir.call("campaign ci.toml --seed 1").says(&["valid; it failed in"]);
+    workdir.call("findings").omits(&["fixed since"]);
+}
