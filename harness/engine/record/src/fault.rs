@@ -6,7 +6,7 @@ mod text;
 use std::sync::LazyLock;
 
 use nemesis_policy::fault::ACTION_PREFIX;
-use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
+use nemesis_policy::fault::FunctionName;
 use nemesis_policy::{Action, Fault, FaultFamily, Impact, NodeLoss};
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
@@ -54,6 +54,9 @@ pub struct FaultRecord {
     /// The same as data, for partitions and clocks.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub impact: Option<Impact>,
+    /// The function in which a stall has held its thread, if the program has symbols.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub function: Option<String>,
     /// What its power loss did to the files of each node.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<NodeLoss>,
@@ -191,9 +194,7 @@ impl FaultRecord {
 
     /// The function in which a stall has held its thread. `None` if the program has no symbols.
     pub fn stalled_function(&self) -> Option<FunctionName> {
-        // Stored runs have the function only in this field, and a stable type gets no new field.
-        let (function, _source_line) = self.resolved.rsplit_once(" (")?;
-        if self.is_stall() && function != UNNAMED_FUNCTION { FunctionName::of(function) } else { None }
+        FunctionName::of(self.function.as_deref()?)
     }
 
     /// Whether it is the kill at the end of every run.
@@ -226,7 +227,11 @@ pub mod with_actions {
     /// Reads faults with their field `action`.
     pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<FaultRecord>, D::Error> {
         let stored = Vec::<Stored>::deserialize(deserializer)?;
-        Ok(stored.into_iter().map(|Stored { fault, action }| FaultRecord { action, ..fault }).collect())
+        let mut faults = Vec::from_iter(
+            stored.into_iter().map(|Stored { fault, action }| FaultRecord { action, ..fault }),
+        );
+        faults.iter_mut().for_each(FaultRecord::complete_stall);
+        Ok(faults)
     }
 }
 

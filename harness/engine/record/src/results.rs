@@ -206,6 +206,9 @@ pub struct PartialOutage {
 #[serde(default)]
 pub struct CheckerResult {
     pub name: String,
+    /// The workload that it has judged, if the run is of a mix.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub verdict: VerdictKind,
     /// How long it took, in milliseconds.
     pub ms: f64,
@@ -336,17 +339,19 @@ impl CheckerResult {
 
     /// The workload that it has judged, if the run is of a mix.
     pub fn workload(&self) -> Option<&str> {
-        Some(self.name.split_once('/')?.0)
+        self.workload.as_deref()
     }
 }
 
 impl fmt::Display for CheckerResult {
     /// `linearizable: valid, 79 keys in 2.6 ms, certificate verified`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let unit = match self.name.rsplit('/').next() {
-            Some(ORACLES) => "event",
-            Some(RULES) => "rule",
-            _ => "key",
+        let unit = if self.name == ORACLES {
+            "event"
+        } else if self.name == Self::name_of(RULES, self.workload()) {
+            "rule"
+        } else {
+            "key"
         };
         write!(f, "{}: {}, {}", self.name, self.verdict, counted(self.checked_keys, unit))?;
         // Simulated runs are judged without a clock.

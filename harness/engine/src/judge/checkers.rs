@@ -76,6 +76,7 @@ fn check_workload(
         };
         results.checkers.push(CheckerResult {
             name: CheckerResult::name_of(report.name, part.as_deref()),
+            workload: part.clone(),
             verdict: VerdictKind::from(&verdict),
             ms: budget.ms(),
             checked_keys: report.checked_keys,

@@ -66,6 +66,8 @@ pub struct StalledThread {
     pub site: Site,
     /// Its function and its line, as far as the program tells.
     pub place: String,
+    /// `None` if the program has no symbols.
+    pub function: Option<FunctionName>,
 }
 
 pub(super) fn plan(site: Option<Site>, target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {

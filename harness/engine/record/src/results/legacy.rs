@@ -1,10 +1,12 @@
 //! Results of earlier versions, and journals, have some facts only as sentences. They are turned into data here, once, when a file is read.
 
 use histories::{Anomaly, AnomalyKind};
+use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
 use nemesis_policy::{Effect, Family, Impact};
 use replication_core::NodeId;
 
 use super::{InvolvedNodes, NodeExit, Results};
+use crate::fault::FaultRecord;
 
 impl Results {
     pub(super) fn complete_from_sentences(&mut self) {
@@ -12,6 +14,10 @@ impl Results {
             self.faults.iter_mut().filter(|fault| fault.is_of(Family::Partition) && fault.impact.is_none())
         {
             fault.impact = impact(&fault.resolved);
+        }
+        self.faults.iter_mut().for_each(FaultRecord::complete_stall);
+        for checker in self.checkers.iter_mut().filter(|checker| checker.workload.is_none()) {
+            checker.workload = checker.name.split_once('/').map(|(workload, _)| workload.to_owned());
         }
         if self.exits.is_empty() {
             let departed = self.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::Departed);
@@ -34,6 +40,19 @@ impl Results {
         let is_node = |word: &&str| is_replica(word) || self.faults.iter().any(|fault| fault.hits(word));
         let words = anomaly.sentence.split(|char: char| !char.is_alphanumeric());
         InvolvedNodes::of(anomaly, words.filter(is_node).filter_map(|name| name.parse().ok()))
+    }
+}
+
+impl FaultRecord {
+    /// Reads the function of a stall from `main.add (kv/store.go:12)`.
+    pub(crate) fn complete_stall(&mut self) {
+        if self.is_stall()
+            && self.function.is_none()
+            && let Some((function, _source_line)) = self.resolved.rsplit_once(" (")
+            && function != UNNAMED_FUNCTION
+        {
+            self.function = FunctionName::of(function).map(|function| function.as_str().to_owned());
+        }
     }
 }
 
@@ -92,6 +111,22 @@ mod tests {
             message: None,
         };
         assert_eq!(results.exits, [exit]);
+    }
+
+    #[test]
+    fn the_function_of_a_stall_and_the_workload_of_a_checker_are_read_from_older_files() {
+        let text = r#"{
+            "faults": [
+                {"family": "stall", "resolved": "main.(*Store).add (kv/store.go:12)"},
+                {"family": "stall", "resolved": "a function without a name (kv+0x12)"},
+                {"family": "stall", "resolved": "other words (kv.c:3)", "function": "append"},
+                {"family": "kill", "resolved": "n1 was primary (view 3)"}],
+            "checkers": [{"name": "lock/linearizable"}, {"name": "oracles"}]
+        }"#;
+        let results = Results::parse(text.as_bytes()).unwrap();
+        let functions = Vec::from_iter(results.faults.iter().map(|fault| fault.function.as_deref()));
+        assert_eq!(functions, [Some("main.Store.add"), None, Some("append"), None]);
+        assert_eq!([0, 1].map(|index| results.checkers[index].workload()), [Some("lock"), None]);
     }
 
     #[test]

@@ -249,13 +249,14 @@ fn hits_only_clients(action: &Action, clients: NodeId) -> bool {
 
 /// A stall that ends `now` has begun only when a thread reached its site.
 fn note_stall(record: &mut FaultRecord, stalled: Option<StalledThread>, now: Duration) {
-    let Some(StalledThread { age, site, place }) = stalled else {
+    let Some(StalledThread { age, site, place, function }) = stalled else {
         record.begin_ns = nanos(now);
         return;
     };
     record.begin_ns = record.begin_ns.max(nanos(now.saturating_sub(age)));
     record.fault = Fault::Stall(Some(site)).to_string();
     record.resolved = place;
+    record.function = function.map(|function| function.as_str().to_owned());
 }
 
 /// Records what the beginning or the end of a fault has just done to disks.

@@ -134,7 +134,8 @@ impl Step<'_> {
     fn reach_location(&mut self, jvm: &Jvm, method: u64, location: u64) -> Handled {
         let method = jvm.classes.read_method(&self.thread.tracee, method)?;
         let offset = u16::try_from(location).map_err(|_| Errno::EINVAL)?;
-        Ok(match self.reach_site(method.site(offset), Place::Known(method.place(offset))) {
+        let place = Place::Known { function: method.function(), place: method.place(offset) };
+        Ok(match self.reach_site(method.site(offset), place) {
             AfterTrap::IsStalled => Outcome::Yield(0),
             AfterTrap::GoesOn | AfterTrap::NotOurs => Outcome::Return(0),
         })

@@ -85,7 +85,10 @@ pub struct StalledThread {
 pub(super) enum Place {
     /// Its tables are read only when the place is asked for.
     In(Rc<Binary>),
-    Known(String),
+    Known {
+        function: String,
+        place: String,
+    },
 }
 
 /// The stalls of one host.
@@ -116,11 +119,19 @@ struct Round {
 }
 
 impl StalledThread {
+    /// `None` if its program has no symbols.
+    pub fn function(&self) -> Option<FunctionName> {
+        match &self.place {
+            Place::In(binary) => FunctionName::of(&binary.own_source(self.site.address).function?),
+            Place::Known { function, .. } => FunctionName::of(function),
+        }
+    }
+
     /// Where it is, such as `main.add (kv/store.go:12)`, as far as its program tells.
     pub fn place(&self) -> String {
         let source = match &self.place {
             Place::In(binary) => binary.own_source(self.site.address),
-            Place::Known(place) => return place.clone(),
+            Place::Known { place, .. } => return place.clone(),
         };
         let function = source.function.unwrap_or_else(|| UNNAMED_FUNCTION.to_owned());
         match source.line {

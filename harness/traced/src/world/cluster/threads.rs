@@ -37,6 +37,7 @@ impl Threads for TracedCluster {
     fn stalled_thread(&self, id: FaultId, node: NodeId) -> Option<StalledThread> {
         let thread = self.simulation.stalled_thread(self.hosts.id(node), StallId(id.0))?;
         Some(StalledThread {
+            function: thread.function(),
             age: self.simulation.now().saturating_sub(thread.since),
             site: thread
                 .site

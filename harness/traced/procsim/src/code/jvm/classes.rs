@@ -151,12 +151,16 @@ impl Method<'_> {
 
     /// As in a stack trace: `kv.Store.add (Store.java:12)`.
     pub(super) fn place(&self, offset: u16) -> String {
-        let function = format!("{}.{}", self.class.name.replace('/', "."), self.name);
+        let function = self.function();
         let line = self.lines.iter().filter(|(start, _)| *start <= offset.into()).max();
         match (&self.class.source_file, line) {
             (Some(file), Some((_, number))) => format!("{function} ({file}:{number})"),
             _ => format!("{function} ({})", self.site(offset)),
         }
+    }
+
+    pub(super) fn function(&self) -> String {
+        format!("{}.{}", self.class.name.replace('/', "."), self.name)
     }
 }
 
