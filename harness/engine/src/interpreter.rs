@@ -119,12 +119,12 @@ impl<'run> Interpreter<'run> {
             displaced: test.system.manifest().map(|_| DisplacedClients::default()),
             lock_holders: BTreeSet::new(),
             last_written: None,
-            observations: Observations::default(),
+            observations: Observations { choices: case.schedule.choices(), ..Observations::default() },
             undelivered: Vec::new(),
             final_answers: None,
             events: Events::if_needed(test),
-            sparse: SparseLoad::if_needed(test),
-            sparse_commands: SparseLoad::if_needed(test),
+            sparse: SparseLoad::if_needed(case),
+            sparse_commands: SparseLoad::if_needed(case),
             anomalies: None,
             commands: None,
         }
@@ -183,7 +183,7 @@ impl<'run> Interpreter<'run> {
         }
         self.load(load)?;
         self.observations.load = self.now();
-        if self.sparse.is_some() {
+        if self.test.has_outage() {
             self.await_backoff()?;
         }
         self.await_operator()?;

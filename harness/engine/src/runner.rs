@@ -79,7 +79,7 @@ pub fn execute_with_commands<'a>(
     let FaultContext { world, recorder } = context;
     world
         .cluster()
-        .set_disk_model(case.schedule.file_system().map_or(case.test.generator.disk_model(), DiskModel::Of));
+        .set_disk_model(case.choices().file_system.map_or(case.test.generator.disk_model(), DiskModel::Of));
     let recorder: &mut dyn Recorder =
         if case.test.generator.orders_ties() { &mut Ordered::new(recorder) } else { recorder };
     // It may now be borrowed only for as long as that recorder.

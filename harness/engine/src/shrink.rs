@@ -4,8 +4,9 @@
 //! Each reduction proposes smaller cases, the largest steps first. The first case that still fails is kept. When no proposal fails any
 //! more, the case is a local minimum. (After Zeller and Hildebrandt, *Simplifying and isolating failure-inducing input*, 2002.)
 //!
-//! A simulated attempt takes milliseconds and is deterministic, so every reduction is tried. A real attempt takes seconds and can pass by
-//! chance, so `real` tries likely cases first.
+//! An attempt with a Rust protocol takes milliseconds and is deterministic, so every reduction is tried. An
+//! attempt with processes, real or simulated, takes seconds and can pass by chance, so `of_processes` tries
+//! likely cases first.
 
 mod evidence;
 mod of_processes;

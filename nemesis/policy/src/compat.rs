@@ -148,3 +148,15 @@ impl crate::reactive::Reactive {
         self.offer_if(occurrences, now, |_| true)
     }
 }
+
+impl crate::reactive::Focus {
+    #[doc(hidden)]
+    #[deprecated(note = "use `RunChoices::resolve`")]
+    pub const fn of(seed: u64) -> Option<Self> {
+        match seed % 4 {
+            1 => Some(Self::BareQuorum),
+            3 => Some(Self::Any),
+            _ => None,
+        }
+    }
+}

@@ -1,4 +1,5 @@
-//! The nemesis of real runs: it draws each fault during the run, in reaction to what the system does.
+//! The nemesis of processes, real or simulated: it draws each fault during the run, in reaction to what the
+//! system does.
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
 //! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`], [`stalls`] and
@@ -19,13 +20,13 @@ use replication_core::NodeId;
 use self::offers::{Offers, TrunkOffers};
 use self::script::Script;
 use self::windows::Moment;
-use crate::OUTAGE;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
 use crate::profile::Selection;
 use crate::roster::Roster;
 use crate::schedule::{DrawError, Interruption, Schedule};
 use crate::trigger::{Occurrence, Trigger};
+use crate::{OUTAGE, ResolvedChoices, RunChoices};
 
 mod callers;
 mod elections;
@@ -112,9 +113,15 @@ pub struct Reactive {
 }
 
 impl Reactive {
-    /// A nemesis before the start of the load.
+    /// A nemesis before the start of the load, for a case that states no choices.
     pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
-        let script = Script::new(config);
+        let choices = RunChoices::default().resolve(config.seed, &config.nemeses.names());
+        Self::with_choices(config, choices)
+    }
+
+    /// The same for a case with these `choices`. It offers branches only after [`Reactive::with_focus`].
+    pub fn with_choices(config: ReactiveConfig, choices: ResolvedChoices) -> Result<Self, DrawError> {
+        let script = Script::new(config, choices);
         let scenarios: Pin<Box<dyn Future<Output = ()>>> = if script.config().nemeses.has(OUTAGE) {
             Box::pin(outage::run(script.clone()))
         } else {

@@ -17,7 +17,7 @@ use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::{Target, list};
 use crate::trigger::{Spot, Visibility};
-use crate::{FileSystem, OUTAGE};
+use crate::{FileSystem, OUTAGE, Pacing, RunChoices};
 
 mod branch;
 mod draw;
@@ -36,8 +36,8 @@ pub struct Schedule {
     reactive: Selection,
     /// In the order of their times.
     branches: Vec<Branch>,
-    /// `None` for the default of the case's generator.
-    file_system: Option<FileSystem>,
+    /// Only a reactive schedule states `branching` or `outage`.
+    choices: RunChoices,
 }
 
 /// An episode that cannot be part of a schedule, and why.
@@ -101,7 +101,7 @@ impl Schedule {
         let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.cadence == Cadence::Apart);
         Ok(can_react.then(|| Self {
             reactive: Selection::of(nemeses.nemeses().iter().copied()),
-            file_system: nemeses.file_system(),
+            choices: RunChoices { file_system: nemeses.file_system(), ..RunChoices::default() },
             ..Self::default()
         }))
     }
@@ -113,12 +113,38 @@ impl Schedule {
 
     /// The file system of its power losses, if it names one.
     pub const fn file_system(&self) -> Option<FileSystem> {
-        self.file_system
+        self.choices.file_system
     }
 
     /// The same on `file_system`, if that is given.
     pub fn on(self, file_system: Option<FileSystem>) -> Self {
-        Self { file_system: file_system.or(self.file_system), ..self }
+        self.with_choices(RunChoices { file_system, ..RunChoices::default() })
+    }
+
+    /// The choices that it states.
+    pub const fn choices(&self) -> RunChoices {
+        self.choices
+    }
+
+    /// The same with the stated `choices` in the place of its own. A list of faults takes neither `branching`
+    /// nor `outage`, because those only tell a reactive nemesis what to draw.
+    pub fn with_choices(self, choices: RunChoices) -> Self {
+        let mut choices = choices.or(self.choices);
+        if self.reactive_nemeses().is_none() {
+            choices.branching = None;
+            choices.outage = None;
+        }
+        Self { choices, ..self }
+    }
+
+    /// The same with this `start` of simulated processes, whatever the seed is.
+    pub fn with_start(self, start: u32) -> Self {
+        self.with_choices(RunChoices { start: Some(start), ..RunChoices::default() })
+    }
+
+    /// The same with this `load`, whatever the nemeses are.
+    pub fn with_load(self, load: Pacing) -> Self {
+        self.with_choices(RunChoices { load: Some(load), ..RunChoices::default() })
     }
 
     /// The same up to `branch`, which replaces the branches that are not earlier.

@@ -173,6 +173,9 @@ pub struct Observations {
     /// A schedule that repeats them, if they were drawn during the run.
     #[serde(skip)]
     pub drawn: Option<nemesis_policy::Schedule>,
+    /// The choices that the schedule has stated.
+    #[serde(skip_serializing_if = "nemesis_policy::RunChoices::is_empty")]
+    pub choices: nemesis_policy::RunChoices,
     #[serde(rename = "departures")]
     pub unexpected_exits: Vec<UnexpectedExit>,
     /// Times in which the machine was too busy, in their order.

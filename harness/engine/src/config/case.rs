@@ -6,7 +6,7 @@ use std::io;
 
 use contract::system::ONLY_NEW_VERSION;
 use jiff::Timestamp;
-use nemesis_policy::{FaultFamily, Schedule, Selection};
+use nemesis_policy::{FaultFamily, ResolvedChoices, RunChoices, Schedule, Selection};
 use record::store::files;
 use record::store::{RunDirectory, Store};
 
@@ -21,6 +21,19 @@ pub struct Case {
 }
 
 impl Case {
+    /// What its run does beyond its test: the choices that its schedule states, and those that follow from
+    /// its seed.
+    #[must_use]
+    pub fn choices(&self) -> ResolvedChoices {
+        self.schedule.choices().resolve(self.test.seed, &self.test.nemesis)
+    }
+
+    /// The same case with the stated `choices` in the place of its own.
+    #[must_use]
+    pub fn with_choices(self, choices: RunChoices) -> Self {
+        Self { schedule: self.schedule.with_choices(choices), ..self }
+    }
+
     /// Writes the case to the directory of a new run in `store`.
     ///
     /// # Errors

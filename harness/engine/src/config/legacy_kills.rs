@@ -27,7 +27,8 @@ impl KilledNodes {
     pub(crate) fn in_schedule(&self, schedule: Schedule, roster: &Roster) -> Schedule {
         let episodes = schedule.episodes().iter().filter_map(|episode| self.in_episode(episode)).collect();
         // Nodes that are recorded but do not exist here cannot be hit: then the schedule stays as it is.
-        Schedule::new(episodes, roster).unwrap_or(schedule)
+        let choices = schedule.choices();
+        Schedule::new(episodes, roster).unwrap_or(schedule).with_choices(choices)
     }
 
     /// `None` if the fault was skipped.

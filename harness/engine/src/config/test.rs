@@ -72,10 +72,10 @@ pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 const TRACED_RATE_MAX: f64 = 50.0;
 
 /// See [`Test::start_seed`].
-pub const SAME_START_STEP: u64 = 1_000_000;
+pub const SAME_START_STEP: u64 = nemesis_policy::run_choices::SAME_START_STEP;
 
 /// Runs with the same start also share what their programs have drawn until then, such as the first election timeouts.
-pub const SEEDS_PER_START: u64 = 16;
+pub const SEEDS_PER_START: u64 = nemesis_policy::run_choices::SEEDS_PER_START;
 
 /// The settings of a run. Together with a schedule of faults they make a [`crate::config::case::Case`].
 ///
@@ -273,11 +273,12 @@ impl Test {
         Execution::of(self.world, &*self.system)
     }
 
-    /// The seed with which simulated processes start. Neighbouring seeds share it, and so do those that differ by a multiple of
-    /// [`SAME_START_STEP`], so that their runs can begin with one snapshot.
+    /// The seed with which simulated processes start, unless the schedule states another. Neighbouring seeds
+    /// share it, and so do those that differ by a multiple of [`SAME_START_STEP`], so that their runs can
+    /// begin with one snapshot.
     #[must_use]
     pub const fn start_seed(&self) -> u64 {
-        self.seed % SAME_START_STEP / SEEDS_PER_START
+        nemesis_policy::RunChoices::start_of(self.seed)
     }
 
     /// Replaces the system under test with another build.

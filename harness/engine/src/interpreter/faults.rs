@@ -18,8 +18,8 @@ use contract::{Pause, World};
 use histories::{Function, Recorder};
 use nemesis_policy::trigger::WRITE;
 use nemesis_policy::{
-    Action, Agenda, Episode, Event, Fault, FaultFamily, FaultId, FileSystem, Occurrence, Phase, Reactive,
-    Renaming, Schedule, Target, Trigger,
+    Action, Agenda, Episode, Event, Fault, FaultFamily, FaultId, Occurrence, Phase, Reactive, Renaming,
+    RunChoices, Schedule, Target, Trigger,
 };
 use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
 use record::text::duration::nanos;
@@ -53,7 +53,7 @@ pub struct Faults {
     reactive: Option<Reactive>,
     /// What `reactive` has drawn, once the load is over.
     drawn: Option<Schedule>,
-    file_system: Option<FileSystem>,
+    choices: RunChoices,
     branches: Branches,
     /// `None` in runs that do not need to know it.
     primary: Option<LatestPrimary>,
@@ -124,16 +124,16 @@ enum Executor {
 
 impl Faults {
     /// The faults of a case, before the first one.
-    pub(crate) fn new(Case { test, schedule }: &Case) -> Self {
+    pub(crate) fn new(case @ Case { test, schedule }: &Case) -> Self {
         let last_id = schedule.episodes().iter().map(|episode| episode.id).max().unwrap_or(FaultId(0));
         let has_roles =
             schedule.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
         let has_processes_and_faults = test.execution().has_processes() && !schedule.families().is_empty();
         Self {
             agenda: Agenda::new(schedule),
-            reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(test, nemeses)),
+            reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(case, nemeses)),
             drawn: None,
-            file_system: schedule.file_system(),
+            choices: schedule.choices(),
             branches: Branches::of(schedule),
             primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
@@ -340,7 +340,7 @@ impl Faults {
 
     /// A schedule that repeats the faults, if they were drawn during the load.
     pub(crate) fn take_drawn(&mut self) -> Option<Schedule> {
-        self.drawn.take().map(|drawn| drawn.on(self.file_system))
+        self.drawn.take().map(|drawn| drawn.with_choices(self.choices))
     }
 
     /// Whether an event has begun a fault.

@@ -1,12 +1,14 @@
-//! The load of a run with an outage. It has its full rate when something has just changed, and thins out from then on. So an hour has
-//! hardly more operations than a minute, and the system is also idle for long periods.
+//! A sparse load, which is the default of an outage. It has its full rate when something has just changed,
+//! and thins out from then on. So an hour has hardly more operations than a minute, and the system is also
+//! idle for long periods.
 
 use std::io;
 use std::time::Duration;
 
+use nemesis_policy::Pacing;
+
 use super::Interpreter;
-use crate::backoff;
-use crate::config::test::Test;
+use crate::{Case, backoff};
 
 /// The time until the next operation is the time since the last change, divided by this.
 const DIVISOR_WHILE_SERVED: u32 = 6;
@@ -26,8 +28,9 @@ pub(super) struct SparseLoad {
 }
 
 impl SparseLoad {
-    pub(super) fn if_needed(test: &Test) -> Option<Self> {
-        test.has_outage().then(|| Self {
+    pub(super) fn if_needed(case: &Case) -> Option<Self> {
+        let test = &case.test;
+        (case.choices().load == Pacing::Sparse).then(|| Self {
             gap_min: Duration::try_from_secs_f64(1.0 / test.rate.get())
                 .unwrap_or(test.time_limit)
                 .min(test.time_limit),

@@ -21,7 +21,7 @@ impl Interpreter<'_> {
     pub(super) fn poll_commands(&mut self) -> io::Result<()> {
         let now = self.now();
         let Some(commands) = &mut self.commands else { return Ok(()) };
-        if self.sparse_commands.is_some() && 0 < self.faults.active_count() {
+        if self.test.has_outage() && self.faults.active_count() > 0 {
             commands.note_outage(self.context.world);
         }
         commands.poll(self.context.world);

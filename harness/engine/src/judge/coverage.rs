@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use histories::Operation;
 use histories::history::{Ending, PRECONDITION_FAILED};
+use nemesis_policy::Pacing;
 use record::OperationNaming;
 use record::results::{Cause, Gap, Results};
 use replication_core::NodeId;
@@ -61,7 +62,8 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     // Time in which the workload itself let clients rest is not planned for operations.
     let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
     let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
-    let planned = if test.has_outage() { planned.min(SPARSE_OPERATIONS) } else { planned };
+    let is_sparse = observations.choices.resolve(test.seed, &test.nemesis).load == Pacing::Sparse;
+    let planned = if is_sparse { planned.min(SPARSE_OPERATIONS) } else { planned };
     let load =
         history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
     let answered = load.filter(is_answered).count();

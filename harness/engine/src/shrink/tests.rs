@@ -2,7 +2,7 @@ use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
 use nemesis_policy::schedule::Branch;
-use nemesis_policy::{Episode, Fault, FaultId, Schedule, Shape, Target, Triggers};
+use nemesis_policy::{Episode, Fault, FaultId, Pacing, Schedule, Shape, Target, Triggers};
 use record::fault::FaultRecord;
 use record::results::Cause;
 use record::text::duration::nanos;
@@ -54,6 +54,19 @@ fn shrink(world: WorldKind, faults: &[&str], calls_max: u64) -> Option<Shrunk> {
     Shrinker::new(&mut FailsOnOverlap(calls_max), failure, 5_000)
         .shrink(&Case { test, schedule }, |_, _| {})
         .unwrap()
+}
+
+#[test]
+fn a_shrunk_case_keeps_its_choices() {
+    let test = Test { concurrency: Count::new(9), time_limit: LOAD, ..fixtures::test("pb") };
+    let faults = [Fault::Pause, Fault::Kill, Fault::Partition(Shape::One)];
+    let episodes = (1..).zip(faults).map(|(id, fault)| episode(id, fault, [1_000, 3_000])).collect();
+    let schedule = Schedule::new(episodes, &test.roster()).unwrap().with_start(7).with_load(Pacing::Sparse);
+    let case = Case { test, schedule };
+    let failure = Failure { cause: Cause::Violation, kinds: [].into() };
+    let shrunk = Shrinker::new(&mut FailsOnOverlap(5_000), failure, 5_000).shrink(&case, |_, _| {});
+    let schedule = shrunk.unwrap().unwrap().case.schedule;
+    assert_eq!((schedule.episodes().len(), schedule.choices()), (2, case.schedule.choices()));
 }
 
 #[test]

@@ -79,7 +79,7 @@ impl StartSettings {
         Self {
             skips_old_version: case.skips_old_version(),
             test: Test {
-                seed: test.start_seed(),
+                seed: case.choices().start,
                 // Where the system came from is nothing that a program may see.
                 origin: Some(PathBuf::new()),
                 system_commit: None,
@@ -229,14 +229,14 @@ impl Simulator {
 }
 
 /// With two CPUs, other goroutines run while one is stalled. With one, a program makes far fewer system calls.
-fn cpus_of_go(Case { test, schedule }: &Case) -> u8 {
+fn cpus_of_go(case @ Case { test, schedule }: &Case) -> u8 {
     let has_two = if GeneratorVersion::LINUX_LOSSES <= test.generator {
         // The names keep the number the same while a case is shrunk.
         test.nemesis.iter().any(|name| name == FaultFamily::Stall.name())
             || schedule.families().contains(&FaultFamily::Stall)
     } else {
         GeneratorVersion::STALLS <= test.generator
-            && !(test.start_seed() + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN)
+            && !(case.choices().start + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN)
     };
     if has_two { 2 } else { 1 }
 }

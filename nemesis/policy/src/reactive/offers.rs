@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::script::Script;
-use super::windows::{Activity, FOCUS_PERIOD, Focus, Moment, Seen};
+use super::windows::{Activity, Focus, Moment, Seen};
 use super::{ReactiveConfig, interruptions};
 use crate::schedule::Interruption;
 
@@ -73,11 +73,12 @@ impl TrunkOffers {
         is_wanted: impl FnOnce(&str) -> bool,
     ) -> Option<Interruption> {
         let ReactiveConfig { seed, time_limit, .. } = *script.config();
+        let turn = script.choices().focus_turn;
         let others_down = script.down_nodes().iter().filter(|node| **node != moment.node).count();
         let is_in_focus = match script.focus()? {
             Focus::BareQuorum => 0 < others_down && moment.activity == Activity::Restarting,
             Focus::Any => {
-                let part = (seed / FOCUS_PERIOD % u64::from(FIRST_HALF_PARTS)) as u32;
+                let part = (turn % u64::from(FIRST_HALF_PARTS)) as u32;
                 moment.activity == Activity::Undisturbed || time_limit / 2 * part / FIRST_HALF_PARTS <= now
             }
         };
@@ -93,7 +94,6 @@ impl TrunkOffers {
             return None;
         }
         // Otherwise no run would get beyond the first moments of a long recovery.
-        let turn = seed / FOCUS_PERIOD;
         let stride = STRIDES[(turn % STRIDES.len() as u64) as usize];
         let is_left_to_others = !(script.windows().offered_count() + turn).is_multiple_of(stride);
         if moment.activity == Activity::Restarting && is_left_to_others {

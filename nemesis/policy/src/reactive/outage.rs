@@ -9,9 +9,6 @@ use replication_core::NodeId;
 use super::script::Script;
 use crate::fault::{ConnectionFault, Fault, Shape};
 
-/// Consecutive seeds take the faults in turn, and begin again after so many.
-const TURNS: u64 = 16;
-
 /// So many of the first turns have the longest outage, because a short search gets no further.
 const LONGEST_TURNS: usize = 3;
 
@@ -36,7 +33,7 @@ pub(super) async fn run(script: Script) {
     let time_left = || end.saturating_sub(script.now());
     script.sleep(script.scaled(script.window().start, 1.0..=2.0)).await;
 
-    let turn = (config.seed % TURNS) as usize;
+    let turn = script.choices().outage;
     if LONGEST_TURNS <= turn && script.one_in(2) {
         let quiet_max = time_left().mul_f64(0.8);
         let before_timer = script.pick(&timers_within(&script, quiet_max)).map(|timer| timer - TIMER_MARGIN);

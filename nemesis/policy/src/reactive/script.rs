@@ -19,6 +19,7 @@ use super::recording::{Mark, Recording, StartCondition};
 use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::KILL_CALLERS;
+use crate::ResolvedChoices;
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
 use crate::episode::FaultId;
@@ -39,6 +40,7 @@ pub(super) struct Script(Rc<Shared>);
 #[derive(Debug)]
 struct Shared {
     config: ReactiveConfig,
+    choices: ResolvedChoices,
     rng: RefCell<ChaCha8Rng>,
     observed: RefCell<Observed>,
     failover: RefCell<FailoverTime>,
@@ -89,6 +91,10 @@ pub(super) struct Injected {
 impl Script {
     pub(super) fn config(&self) -> &ReactiveConfig {
         &self.0.config
+    }
+
+    pub(super) fn choices(&self) -> ResolvedChoices {
+        self.0.choices
     }
 
     pub(super) fn rng(&self) -> RefMut<'_, ChaCha8Rng> {
@@ -319,7 +325,7 @@ impl Script {
 
 /// The interface of [`super::Reactive`].
 impl Script {
-    pub(super) fn new(config: ReactiveConfig) -> Self {
+    pub(super) fn new(config: ReactiveConfig, choices: ResolvedChoices) -> Self {
         let Range { start: begin, end } = window(config.time_limit);
         Self(Rc::new(Shared {
             rng: RefCell::new(ChaCha8Rng::seed_from_u64(config.seed)),
@@ -331,6 +337,7 @@ impl Script {
             windows: RefCell::default(),
             control: RefCell::default(),
             config,
+            choices,
         }))
     }
 

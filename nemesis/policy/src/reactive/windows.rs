@@ -28,9 +28,6 @@ const FILE_OPERATIONS_MAX: usize = 1_024;
 /// The length of the window of a new state.
 const NEW_STATE_LENGTH: Duration = Duration::from_millis(200);
 
-/// Seeds that differ by this have the same [`Focus`].
-pub(super) const FOCUS_PERIOD: u64 = 4;
-
 /// Which moments of a run are offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -138,17 +135,6 @@ impl Moment {
             since: *since,
             node: Some(*node),
         })
-    }
-}
-
-impl Focus {
-    /// That of the run with this seed. Every second run has none, and no branches.
-    pub const fn of(seed: u64) -> Option<Self> {
-        match seed % FOCUS_PERIOD {
-            1 => Some(Self::BareQuorum),
-            3 => Some(Self::Any),
-            _ => None,
-        }
     }
 }
 

@@ -11,7 +11,6 @@ use toml::Spanned;
 use self::branches::{RawBranch, WrittenBranch};
 use super::repetition::Repetition;
 use super::{EpisodeError, Problem, Schedule};
-use crate::FileSystem;
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::Fault;
 use crate::profile::{Selection, SelectionError};
@@ -20,6 +19,7 @@ use crate::span::Span;
 use crate::target::Target;
 use crate::toml_error::TomlError;
 use crate::trigger::Trigger;
+use crate::{Branching, FileSystem, Pacing, RunChoices};
 
 /// The version of the file format. In the first version, `kill` hits only nodes that the system claims to continue without. The third has
 /// `reactive` and `primary`, and the fourth has branches.
@@ -63,6 +63,10 @@ struct RawFile {
     reactive: Option<Spanned<String>>,
     #[serde(rename = "file-system")]
     file_system: Option<FileSystem>,
+    branching: Option<Spanned<Branching>>,
+    start: Option<u32>,
+    outage: Option<Spanned<u8>>,
+    load: Option<Pacing>,
     #[serde(default)]
     fault: Vec<Spanned<RawEpisode>>,
     #[serde(default)]
@@ -117,9 +121,9 @@ impl Schedule {
         let mut raw: RawFile = toml::from_str(text).map_err(|error| at.syntax(&error))?;
         check_format(raw.format.as_ref(), &at)?;
         let branches = std::mem::take(&mut raw.branch);
-        let file_system = raw.file_system;
+        let choices = raw.choices(&at)?;
         branches.into_iter().try_fold(
-            Self::without_branches(raw, roster, &at)?.on(file_system),
+            Self::without_branches(raw, roster, &at)?.with_choices(choices),
             |schedule, raw| {
                 let start = raw.span().start;
                 let wrong = |problem| at.error(Some(start), None, format!("`branch`: {problem}"));
@@ -153,6 +157,29 @@ impl Schedule {
     }
 }
 
+impl RawFile {
+    fn choices(&self, at: &SourcePosition<'_>) -> Result<RunChoices, ScheduleError> {
+        let keys_of_reactive = [
+            ("branching", self.branching.as_ref().map(Spanned::span)),
+            ("outage", self.outage.as_ref().map(Spanned::span)),
+        ];
+        for (key, span) in keys_of_reactive {
+            if let Some(span) = span
+                && self.reactive.is_none()
+            {
+                return Err(at.error(Some(span.start), None, format!("`{key}` needs `reactive`")));
+            }
+        }
+        Ok(RunChoices {
+            file_system: self.file_system,
+            branching: self.branching.clone().map(Spanned::into_inner),
+            start: self.start,
+            outage: self.outage.clone().map(Spanned::into_inner),
+            load: self.load,
+        })
+    }
+}
+
 impl fmt::Display for Schedule {
     /// The file that [`Schedule::parse`] reads back.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -169,12 +196,30 @@ impl fmt::Display for Schedule {
             Some(nemeses) => write!(f, "{REACTIVE_HEADER}\nformat = {format}\nreactive = \"{nemeses}\"\n")?,
             None => write!(f, "{HEADER}\nformat = {format}\n")?,
         }
-        if let Some(file_system) = self.file_system {
-            writeln!(f, "file-system = \"{file_system}\"")?;
-        }
+        write_choices(self.choices, f)?;
         self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))?;
         self.branches.iter().try_for_each(|branch| write!(f, "\n{}", WrittenBranch(branch)))
     }
+}
+
+fn write_choices(choices: RunChoices, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    let RunChoices { file_system, branching, start, outage, load } = choices;
+    if let Some(file_system) = file_system {
+        writeln!(f, "file-system = \"{file_system}\"")?;
+    }
+    if let Some(branching) = branching {
+        writeln!(f, "branching = \"{branching}\"")?;
+    }
+    if let Some(start) = start {
+        writeln!(f, "start = {start}")?;
+    }
+    if let Some(outage) = outage {
+        writeln!(f, "outage = {outage}")?;
+    }
+    if let Some(load) = load {
+        writeln!(f, "load = \"{load}\"")?;
+    }
+    Ok(())
 }
 
 struct Written<'a>(&'a Episode);

@@ -96,7 +96,7 @@ impl<S: Display> Test<S> {
         }
     }
 
-    /// Whether its nemesis is `outage`. Its load is then sparse, and no final kill cures what the outage has done.
+    /// Whether its nemesis is `outage`. No final kill then cures what the outage has done.
     #[must_use]
     pub fn has_outage(&self) -> bool {
         self.nemesis.iter().any(|name| name == nemesis_policy::OUTAGE)

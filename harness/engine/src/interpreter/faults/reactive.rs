@@ -3,13 +3,13 @@
 use std::io;
 use std::time::Duration;
 
-use nemesis_policy::reactive::{Command, Focus, LastCopy, ReactiveConfig, Snapshot};
+use nemesis_policy::reactive::{Command, LastCopy, ReactiveConfig, Snapshot};
 use nemesis_policy::{Action, FaultFamily, FaultId, OUTAGE, Reactive, Selection, Verification};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 
 use super::{Active, FaultContext, Faults};
-use crate::Test;
+use crate::Case;
 
 /// Why a reactive nemesis has no fault in a run.
 const NO_TARGET: &str = "the nemesis found nothing to affect before the load was over";
@@ -83,7 +83,9 @@ impl Faults {
     }
 }
 
-pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
+pub(super) fn nemesis_of(case: &Case, nemeses: &Selection) -> Reactive {
+    let test = &case.test;
+    let choices = case.choices();
     let config = ReactiveConfig {
         nemeses: nemeses.clone(),
         roster: test.roster(),
@@ -95,12 +97,12 @@ pub(super) fn nemesis_of(test: &Test, nemeses: &Selection) -> Reactive {
         // A manifest with `durable = false` is promised that.
         last_copy: if test.system.manifest().is_some() { LastCopy::Spared } else { LastCopy::Risked },
     };
-    let nemesis =
-        Reactive::new(config).expect("the nemeses of a reactive schedule can affect the system of its test");
+    let nemesis = Reactive::with_choices(config, choices)
+        .expect("the nemeses of a reactive schedule can affect the system of its test");
     let nemesis =
         if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
     let nemesis = if test.generator.branches_twice() { nemesis.with_second_branches() } else { nemesis };
-    match Focus::of(test.seed) {
+    match choices.focus {
         Some(focus) if test.execution().has_snapshots() && !nemeses.has(OUTAGE) => nemesis.with_focus(focus),
         Some(_) | None => nemesis,
     }

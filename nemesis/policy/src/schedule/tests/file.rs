@@ -169,6 +169,22 @@ fn fields_that_are_left_out_have_defaults() {
 }
 
 #[test]
+fn choices_are_written_only_if_they_are_stated() {
+    let keys =
+        "file-system = \"xfs\"\nbranching = \"any-moment\"\nstart = 7\noutage = 2\nload = \"sparse\"\n";
+    let reactive = parse(&format!("reactive = \"outage\"\n{keys}")).unwrap();
+    assert!(reactive.to_string().ends_with(keys), "{reactive}");
+    let listed = Schedule::default().with_choices(reactive.choices());
+    assert!(
+        listed.to_string().ends_with("format = 2\nfile-system = \"xfs\"\nstart = 7\nload = \"sparse\"\n")
+    );
+    assert_eq!(parse(&listed.to_string()), Ok(listed));
+    assert!(Schedule::default().to_string().ends_with("format = 2\n"));
+    let error = Schedule::parse("faults.toml", keys, &roster()).unwrap_err();
+    assert_eq!(error.to_string(), "faults.toml, line 2: `branching` needs `reactive`");
+}
+
+#[test]
 fn kill_means_what_it_meant_when_the_file_was_written() {
     let check = |begin: &str, expected: Fault| {
         let schedule = parse(&format!("{begin}\n{}", with("fault = \"kill\""))).unwrap();
