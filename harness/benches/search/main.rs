@@ -41,6 +41,9 @@ struct Options {
     /// With --series: give `tribunal search` only the system, instead of giving a series the options of the case
     #[arg(long, requires = "series")]
     without_hints: bool,
+    /// With --without-hints: a TOML file that overrides weights and rules of the search
+    #[arg(long, requires = "without_hints")]
+    policy: Option<PathBuf>,
     /// With --series: also shrink each failing run
     #[arg(long, requires = "series")]
     shrink: bool,

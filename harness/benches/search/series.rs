@@ -173,6 +173,7 @@ fn command(case: &Case, seed: u64, options: &Options, store: &Path) -> Option<Co
     if options.without_hints {
         // A short budget would not show the first minutes of a usual search, because diagnoses come first in its second half.
         command.args(["search", "--budget", &format!("{}s", options.seconds.max(DEFAULT_BUDGET_S))]);
+        command.env("TRIBUNAL_SEARCH_POLICY", options.policy.clone().unwrap_or_default());
     } else {
         command.args(["run", "--world", "sim", "--runs", "1000000"]).args(case.options.split(' '));
     }

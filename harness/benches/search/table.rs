@@ -120,8 +120,12 @@ fn conditions(options: &Options) -> Result<String, Box<dyn Error>> {
     } else {
         "A series with the hints of each case"
     };
+    let policy = match &options.policy {
+        Some(file) => format!(" Its policy:\n\n```toml\n{}\n```", fs_err::read_to_string(file)?.trim()),
+        None => String::new(),
+    };
     Ok(format!(
-        "{command}, by {} on {} CPUs ({}).",
+        "{command}, by {} on {} CPUs ({}).{policy}",
         version.trim(),
         processors(),
         model.unwrap_or("model unknown")

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use contract::FlawNote;
 use contract::user_file::describes_system;
-use nemesis_policy::FileSystem;
+use nemesis_policy::{Branching, FileSystem};
 use record::text::duration;
 use record::text::quantity::weight;
 use serde::de::Error;
@@ -30,6 +30,7 @@ use crate::known::Known;
 use crate::plan::{Cell, Goals};
 use crate::search;
 use crate::search::machine::Faults;
+use crate::search::policy::Policy;
 
 pub use error::{FileError, Location};
 
@@ -88,6 +89,9 @@ pub struct CampaignFile {
     /// `None` if the campaign was given by options.
     #[serde(skip)]
     source: Option<Source>,
+    /// The policy of its searches.
+    #[serde(skip)]
+    pub policy: Policy,
 }
 
 /// Combinations to run: every system with every workload.
@@ -108,6 +112,9 @@ pub struct CellEntry {
     /// Whether the settings that are not given here are chosen by a search.
     pub search: bool,
     pub file_system: Option<FileSystem>,
+    /// Only `tribunal run` sets it.
+    #[serde(skip)]
+    pub branching: Option<Branching>,
     /// Further options of `tribunal run`.
     #[serde(flatten)]
     pub options: Table,
@@ -175,9 +182,10 @@ impl CampaignFile {
         }
         let canaries = Goals::of_canaries(self.canaries.clone(), registry);
         let mut goals = Goals { budget, shrink, fail_fast, real_runs, known: self.known.clone(), ..canaries };
+        goals.policy = self.policy.clone();
         for (number, entry) in self.entries().iter().enumerate() {
             let systems = entry.systems(registry).map_err(|error| self.refuse(number, error))?;
-            let cells = entry.cells(&systems).map_err(|error| self.refuse(number, error))?;
+            let cells = entry.cells(&systems, &self.policy).map_err(|error| self.refuse(number, error))?;
             goals
                 .cells
                 .extend(cells.into_iter().map(|cell| Cell { entry: entry.search.then_some(number), ..cell }));
@@ -208,7 +216,8 @@ impl CampaignFile {
         let mut cases = Vec::new();
         for (number, entry) in self.entries().iter().enumerate() {
             let systems = entry.systems(registry).map_err(|error| self.refuse(number, error))?;
-            let mut cells = entry.cells(&systems).map_err(|error| self.refuse(number, error))?;
+            let mut cells =
+                entry.cells(&systems, &self.policy).map_err(|error| self.refuse(number, error))?;
             // One case for each set of faults shows whether the settings of a search are right. `fit_to_machine` checks what it needs.
             let mut seen = BTreeSet::new();
             let world = entry.world.unwrap_or(WorldKind::Sim);
@@ -294,6 +303,7 @@ impl Default for CellEntry {
             runs: None,
             search: false,
             file_system: None,
+            branching: None,
             options,
         }
     }
@@ -333,14 +343,14 @@ impl CellEntry {
     }
 
     /// A cell for each of the `systems` with each workload.
-    fn cells(&self, systems: &[SystemUnderTest]) -> Result<Vec<Cell>, SettingsError> {
+    fn cells(&self, systems: &[SystemUnderTest], policy: &Policy) -> Result<Vec<Cell>, SettingsError> {
         if !WEIGHTS.contains(&self.weight) {
             let reason = format!("\"weight\" must be from {} to {}", WEIGHTS.start(), WEIGHTS.end());
             return Err(SettingsError::new("weight", &reason));
         }
         let mut cells = Vec::new();
         for system in systems {
-            cells.extend(if self.search { self.search_of(system)? } else { self.cells_of(system)? });
+            cells.extend(if self.search { self.search_of(system, policy)? } else { self.cells_of(system)? });
         }
         cells.iter_mut().for_each(|cell| cell.adopt_file_system(self.file_system));
         let parts = if self.search { systems.len() } else { cells.len() };
@@ -351,21 +361,22 @@ impl CellEntry {
     fn cells_of(&self, system: &SystemUnderTest) -> Result<Vec<Cell>, SettingsError> {
         let offered = || Workload::offered_by(&**system).map(WorkloadChoice::Known).collect();
         let cell = |(workload, settings): (WorkloadChoice, Settings)| {
-            Cell::new(system.name().to_owned(), workload.to_string(), 1.0, self.runs, settings)
+            let cell = Cell::new(system.name().to_owned(), workload.to_string(), 1.0, self.runs, settings);
+            Cell { choices: self.branching.into(), ..cell }
         };
         Ok(self.workloads(system, offered)?.into_iter().map(cell).collect())
     }
 
-    fn search_of(&self, system: &SystemUnderTest) -> Result<Vec<Cell>, SettingsError> {
+    fn search_of(&self, system: &SystemUnderTest, policy: &Policy) -> Result<Vec<Cell>, SettingsError> {
         let fixed = [("runs", self.runs.is_some()), ("schedule", self.options.contains_key("schedule"))];
         if let Some((option, _)) = fixed.into_iter().find(|(_, is_given)| *is_given) {
             return Err(SettingsError::new(option, &format!("a search chooses its {option} itself")));
         }
         let given = self.options.get("consistency").map(|name| Settings::default().with("consistency", name));
         let consistency = given.transpose()?.map(|settings| settings.consistency);
-        let usual = search::cells::workloads(system, consistency)?;
+        let usual = search::cells::workloads(system, consistency, policy)?;
         let workloads = self.workloads(system, || usual)?;
-        search::cells::Request { system, workloads, has_chosen_world: self.world.is_some() }.cells()
+        search::cells::Request { system, workloads, has_chosen_world: self.world.is_some(), policy }.cells()
     }
 
     /// The workloads that are named, or else the `usual` ones, each with its settings.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use nemesis_policy::RunChoices;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
@@ -82,6 +83,7 @@ pub(crate) struct SeedOptions {
     pub is_kept: bool,
     /// Whether a run that has tested too little stays. Otherwise another seed is tried in its place.
     pub may_be_vacuous: bool,
+    pub choices: RunChoices,
 }
 
 /// What a worker answers.

@@ -40,6 +40,7 @@ pub mod worker_main;
 
 pub use directory::CampaignDirectory;
 pub use plan::Plan;
+pub use search::policy::Policy;
 pub use summary::Summary;
 
 #[doc(hidden)]

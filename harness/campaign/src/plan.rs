@@ -6,7 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use nemesis_policy::FileSystem;
+use nemesis_policy::{FileSystem, RunChoices};
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
@@ -20,7 +20,9 @@ use crate::findings::EarlierFindings;
 use crate::known::Known;
 use crate::search::fault_set::FaultSet;
 use crate::search::long_runs::LongRun;
+use crate::search::policy::Policy;
 use crate::search::seeds;
+use crate::search::untried::Feature;
 
 /// What a campaign is to do.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -54,6 +56,9 @@ pub struct Goals {
     /// Whether the diagnoses go on after the budget. An excuse must not cover a run whose cause is not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub completes_diagnoses: bool,
+    /// The policy of its searches.
+    #[serde(default, skip_serializing_if = "Policy::is_default")]
+    pub policy: Policy,
 }
 
 /// Runs that differ in their seed only.
@@ -78,6 +83,10 @@ pub struct Cell {
     /// What the machine lacks to run it. Its search then does without it.
     pub(crate) obstacle: Option<String>,
     pub(crate) long_run: Option<LongRun>,
+    /// What its workload uses of the system. Only a search tells the features apart.
+    pub(crate) feature: Feature,
+    /// What its runs do beyond their settings.
+    pub(crate) choices: RunChoices,
     /// A copy of `settings.nemesis`.
     #[doc(hidden)]
     pub nemesis: String,
@@ -112,6 +121,10 @@ struct StoredCell {
     obstacle: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     long_run: Option<LongRun>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    feature: Option<Feature>,
+    #[serde(default, skip_serializing_if = "RunChoices::is_empty")]
+    choices: RunChoices,
 }
 
 /// A campaign as it was planned.
@@ -183,7 +196,7 @@ impl Goals {
     /// Lets a search stop the first run with each kind of violation. A broken system may take minutes to get through the final checks.
     /// Such a run has no verdict if a base excuses its failure, so there must be none.
     pub fn stop_at_new_violations(&mut self) {
-        self.stops_at_new_violations = self.has_search();
+        self.stops_at_new_violations = self.has_search() && self.policy.rules.stop_at_new_violations;
     }
 
     /// Turns off `fail-fast`, because it is not clear until the end which failures count. Returns whether it was on.
@@ -253,6 +266,8 @@ impl Cell {
         settings: Settings,
     ) -> Self {
         Self {
+            feature: Feature::Other(workload.clone()),
+            choices: RunChoices::default(),
             system,
             workload,
             weight,
@@ -297,8 +312,18 @@ impl Cell {
 
     /// The command that runs the case of `seed`.
     pub(crate) fn command(&self, seed: u64) -> String {
-        let options: Vec<String> = self.settings.arguments().iter().map(shell).collect();
+        let options: Vec<String> =
+            self.settings.arguments().iter().chain(&self.choice_arguments()).map(shell).collect();
         format!("tribunal run {} --seed {seed}", options.join(" "))
+    }
+
+    /// The options of `tribunal run` that its runs need beyond their settings.
+    pub fn choice_arguments(&self) -> Vec<String> {
+        self.choices
+            .branching
+            .iter()
+            .flat_map(|branching| ["--branching".to_owned(), branching.to_string()])
+            .collect()
     }
 }
 
@@ -315,6 +340,8 @@ impl From<Cell> for StoredCell {
             entry,
             obstacle,
             long_run,
+            feature,
+            choices,
             ..
         }: Cell,
     ) -> Self {
@@ -332,6 +359,8 @@ impl From<Cell> for StoredCell {
             entry,
             obstacle,
             long_run,
+            feature: is_of_search.then_some(feature),
+            choices,
         }
     }
 }
@@ -352,6 +381,8 @@ impl TryFrom<StoredCell> for Cell {
             entry,
             obstacle,
             long_run,
+            feature,
+            choices,
             ..
         }: StoredCell,
     ) -> Result<Self, Self::Error> {
@@ -372,6 +403,8 @@ impl TryFrom<StoredCell> for Cell {
             entry,
             obstacle,
             long_run,
+            feature: feature.unwrap_or_else(|| Feature::Other(workload.clone())),
+            choices,
             ..Self::new(system, workload, weight, runs, settings)
         })
     }

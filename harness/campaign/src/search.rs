@@ -1,19 +1,20 @@
-//! A search: many small cells of one system, which differ in their workload, their faults, their nodes and their load.
+//! A search: many small cells of one system, which differ in their workload, faults, nodes and load.
 //!
-//! This is its whole policy:
+//! The [`policy`] has the weights, and can switch off each rule. The steps are:
 //!
-//! 1. [`weights`] lists the workloads and the sets of faults, and [`cells`] combines them into the cells of the plan. A set with `upgrade`
-//!    begins with the old version of a system, and every other set runs the new version.
+//! 1. [`weights`] lists the workloads and the sets of faults, and [`cells`] combines them into the cells of
+//!    the plan. A set with `upgrade` begins with the old version of a system, and all others with the new one.
 //! 2. [`machine`] marks the cells that this machine cannot run.
-//! 3. There are more cells than any budget can try, so [`choice`] decides which one runs next, and [`seeds`] gives it a seed.
-//!    What is [`untried`] comes first, and [`long_runs`] have a share of their own.
-//! 4. Within a run, `nemesis_policy::reactive` chooses the faults and offers moments for branches. `traced::explore` branches at the
-//!    moments that are rarest in the `SearchMemory`.
+//! 3. There are more cells than any budget can try, so [`choice`] decides from their [`usage`] which one runs
+//!    next, and [`seeds`] gives it a seed. What is [`untried`] comes first. [`long_runs`] have their own share.
+//! 4. Within a run, `nemesis_policy::reactive` chooses the faults and offers moments for branches.
+//!    `traced::explore` branches at the moments that are rarest in the `SearchMemory`.
 //! 5. If the simulation cannot run the system, [`fallback`] replaces the simulated cells by real ones.
-//! 6. The search can be valid only if each of its [`Subject`]s has had a run with a verdict, in the world in which the search has ended.
+//! 6. The search can be valid only if each of its [`Subject`]s has had a run with a verdict, in the world in
+//!    which the search has ended.
 //!
-//! All of this follows from the plan and the results of the shard, so a search can be continued like any other campaign. It then forgets
-//! only the `SearchMemory`.
+//! All of this follows from the plan and the results of the shard, so a search can be continued like any
+//! other campaign. It then forgets only the `SearchMemory`.
 
 pub(crate) mod cells;
 pub(crate) mod choice;
@@ -21,8 +22,10 @@ mod fallback;
 pub(crate) mod fault_set;
 pub(crate) mod long_runs;
 pub(crate) mod machine;
+pub(crate) mod policy;
 pub(crate) mod seeds;
-mod untried;
+pub(crate) mod untried;
+mod usage;
 mod weights;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -39,7 +42,7 @@ use self::long_runs::LongRun;
 use crate::plan::{Cell, Plan};
 use crate::table::distinct;
 
-/// A nemesis that may find no target is given up after so many runs, if none of them has had its faults.
+/// A nemesis that may find no target is given up after this many runs without its faults.
 const IDLE_RUNS_MAX: u64 = 3;
 
 /// The search of one system. Cells are named by their indexes in the plan.
@@ -72,7 +75,8 @@ pub(crate) struct Start<'a> {
     nodes: Option<u64>,
 }
 
-/// What a cell needs in order to start, beyond what the first one does. A start that fails can take as long as many runs.
+/// What a cell needs to start, beyond what the first cell needs. A failing start can cost as much as many
+/// runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Precondition<'a> {
     Workload(&'a str),
@@ -97,15 +101,15 @@ impl Search {
         let can_fall_back = !simulated.is_empty() && real.iter().any(is_possible);
         let fallback = if can_fall_back { Fallback::of(&simulated, plan, shard) } else { None };
         let is_real = simulated.is_empty() || fallback.is_some();
-        let (own_world, mut other_world) = if is_real { (real, simulated) } else { (simulated, real) };
+        let (current_world, mut other_world) = if is_real { (real, simulated) } else { (simulated, real) };
         other_world.retain(is_possible);
-        let (cells, impossible): (Vec<usize>, Vec<usize>) = own_world.into_iter().partition(is_possible);
+        let (cells, impossible): (Vec<usize>, Vec<usize>) = current_world.into_iter().partition(is_possible);
         let given_up = without_start(&cells, plan, shard);
         let idle = idle_nemeses(&cells, plan, shard);
         Self { cells, other_world, impossible, given_up, fallback, idle }
     }
 
-    /// The cells whose runs count. A system need not start with a number of nodes that only the search has chosen.
+    /// The cells whose runs count. A system need not start with a size that only the search has chosen.
     pub(crate) fn counted_cells(&self, plan: &Plan) -> Vec<usize> {
         let counts = |cell: &usize| {
             !self.has_given_up(*cell)
@@ -114,7 +118,8 @@ impl Search {
         self.cells.iter().copied().filter(counts).collect()
     }
 
-    /// The cells that are worth further runs. A cell with an idle nemesis stays only if no set without one combines its other nemeses.
+    /// The cells that are worth further runs. If `stall` is idle, `stall,kill` is dropped, because another
+    /// set has `kill`. But `stall,clock,pause` stays if no other set combines `clock` and `pause`.
     pub(crate) fn useful_cells(&self, plan: &Plan) -> impl Iterator<Item = usize> {
         let has_idle = |faults: &FaultSet| faults.members().any(|nemesis| self.idle.contains(&nemesis));
         let ordinary =
@@ -127,7 +132,7 @@ impl Search {
                 return true;
             }
             let others = FaultSet::from_iter(faults.members().filter(|nemesis| !self.idle.contains(nemesis)));
-            0 < others.members().len() && !without_idle.iter().any(|set| others.is_subset(set))
+            others.members().len() > 0 && !without_idle.iter().any(|set| others.is_subset(set))
         })
     }
 
@@ -135,7 +140,7 @@ impl Search {
         Precondition::of(&plan.goals.cells[cell], &plan.goals.cells[self.cells[0]])
     }
 
-    /// `5 nodes`, if all `cells` are of this search and have a number of nodes that neither the manifest nor the user has named.
+    /// `5 nodes`, if all `cells` are of this search, and have sizes that only the search has chosen.
     pub(crate) fn chosen_sizes(&self, cells: &[usize], plan: &Plan) -> Option<String> {
         let sizes = distinct(cells.iter().map(|cell| self.precondition_of(*cell, plan)));
         let are_chosen = cells.iter().all(|cell| self.cells.contains(cell))
@@ -168,7 +173,7 @@ impl Search {
         distinct(all.filter(|subject| !self.idle.iter().any(|idle| *subject == Subject::Nemesis(*idle))))
     }
 
-    /// How many nemeses no run has begun with. `begun` gives the number of runs of a cell, or `None` if the cell cannot run now.
+    /// How many nemeses no run has begun with. `begun` counts the runs of a cell that can run now.
     pub(crate) fn untried_nemeses(&self, plan: &Plan, begun: impl Fn(usize) -> Option<u64>) -> usize {
         let mut runs: BTreeMap<Member, u64> = BTreeMap::new();
         for cell in self.useful_cells(plan).filter(|cell| plan.goals.cells[*cell].long_run.is_none()) {
@@ -183,10 +188,10 @@ impl Search {
     /// The subjects that no run with a verdict has tested.
     pub(crate) fn untested<'a>(&self, plan: &'a Plan, shard: &Shard) -> Vec<Subject<'a>> {
         let mut tested = BTreeSet::new();
-        for &cell in self.cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
+        for &cell in self.cells.iter().filter(|cell| shard.cells[**cell].runs > 0) {
             let counts = &shard.cells[cell];
             tested.extend(Subject::all_of(&plan.goals.cells[cell]).filter(|subject| match subject {
-                Subject::Nemesis(nemesis) => 0 < injections(counts, *nemesis).with_verdict,
+                Subject::Nemesis(nemesis) => injections(counts, *nemesis).with_verdict > 0,
                 Subject::Workload(_) => counts.unknown < counts.runs,
             }));
         }
@@ -195,25 +200,21 @@ impl Search {
 
     /// The number of runs with `subject` that have ended without a verdict.
     pub(crate) fn undecided_runs(&self, subject: Subject<'_>, plan: &Plan, shard: &Shard) -> u64 {
-        let has_subject =
-            |cell: &&usize| Subject::all_of(&plan.goals.cells[**cell]).any(|own| own == subject);
-        self.cells.iter().filter(has_subject).map(|cell| shard.cells[*cell].unknown).sum()
+        self.cells
+            .iter()
+            .filter(|cell| subject.is_in(&plan.goals.cells[**cell]))
+            .map(|cell| shard.cells[*cell].unknown)
+            .sum()
     }
 
-    /// The nemeses whose runs with a verdict have all failed, and that a smaller set could still test. Those failures may hide others.
+    /// The nemeses whose runs with a verdict have all failed, and that a smaller set could still test. For
+    /// example, a failure of `action,power` may hide what `action` would show.
     pub(crate) fn hidden_nemeses(&self, plan: &Plan, shard: &Shard) -> Vec<Member> {
         let ordinary = self.useful_cells(plan).map(|cell| (&plan.goals.cells[cell], &shard.cells[cell]));
         let ordinary = Vec::from_iter(ordinary.filter(|(cell, _)| cell.long_run.is_none()));
-        let is_hidden = |nemesis: &Member| {
-            let own = ordinary.iter().filter(|(cell, _)| cell.faults.contains(*nemesis));
-            let size_min = own.clone().map(|(cell, _)| cell.faults.members().len()).min();
-            let mut with_verdict = own.filter(|(_, counts)| counts.unknown < counts.runs).peekable();
-            with_verdict.peek().is_some()
-                && with_verdict
-                    .all(|(cell, counts)| counts.valid == 0 && size_min < Some(cell.faults.members().len()))
-        };
-        let nemeses = distinct(ordinary.iter().flat_map(|(cell, _)| cell.faults.members()));
-        nemeses.into_iter().filter(|nemesis| !self.idle.contains(nemesis) && is_hidden(nemesis)).collect()
+        let mut nemeses = distinct(ordinary.iter().flat_map(|(cell, _)| cell.faults.members()));
+        nemeses.retain(|nemesis| !self.idle.contains(nemesis) && is_hidden(*nemesis, &ordinary));
+        nemeses
     }
 
     /// What the search has left out, in sentences.
@@ -231,7 +232,7 @@ impl Search {
             missing
                 .entry(obstacle.as_deref().unwrap_or_default())
                 .or_default()
-                .extend(faults.members().filter(is_missing).map(|it| it.name));
+                .extend(faults.members().filter(is_missing).map(|nemesis| nemesis.name));
         }
         for (obstacle, names) in missing {
             sentences.push(format!(
@@ -250,7 +251,7 @@ impl Search {
         }
         let kinds = |cell: usize| cells[cell].long_run;
         let tried = BTreeSet::from_iter(
-            self.open_cells().filter(|cell| 0 < shard.cells[*cell].runs).filter_map(kinds),
+            self.open_cells().filter(|cell| shard.cells[*cell].runs > 0).filter_map(kinds),
         );
         let untried = Vec::from_iter(
             distinct(self.open_cells().filter_map(kinds))
@@ -270,6 +271,10 @@ impl Search {
 }
 
 impl<'a> Subject<'a> {
+    fn is_in(self, cell: &Cell) -> bool {
+        Subject::all_of(cell).any(|subject| subject == self)
+    }
+
     fn all_of(cell: &'a Cell) -> impl Iterator<Item = Self> {
         let needed = if cell.long_run.is_some() { None } else { Some(cell.faults.members()) };
         needed.into_iter().flatten().map(Self::Nemesis).chain([Self::Workload(&cell.workload)])
@@ -298,6 +303,16 @@ impl<'a> Precondition<'a> {
     }
 }
 
+/// See [`Search::hidden_nemeses`].
+fn is_hidden(nemesis: Member, cells: &[(&Cell, &Counts)]) -> bool {
+    let with_nemesis = cells.iter().filter(|(cell, _)| cell.faults.contains(nemesis));
+    let size_min = with_nemesis.clone().map(|(cell, _)| cell.faults.members().len()).min();
+    let mut with_verdict = with_nemesis.filter(|(_, counts)| counts.unknown < counts.runs).peekable();
+    with_verdict.peek().is_some()
+        && with_verdict
+            .all(|(cell, counts)| counts.valid == 0 && Some(cell.faults.members().len()) > size_min)
+}
+
 /// The runs among `counts` in which `nemesis` has touched the system.
 fn injections(counts: &Counts, nemesis: Member) -> Injections {
     if let Some(injections) = &counts.injections {
@@ -313,19 +328,19 @@ fn injections(counts: &Counts, nemesis: Member) -> Injections {
 fn idle_nemeses(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<Member> {
     let mut runs: BTreeMap<Member, u64> = BTreeMap::new();
     let mut injected = BTreeSet::new();
-    for &cell in cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
+    for &cell in cells.iter().filter(|cell| shard.cells[**cell].runs > 0) {
         let counts = &shard.cells[cell];
         for nemesis in plan.goals.cells[cell].faults.members() {
             // An invalid run may have stopped before its first fault.
             *runs.entry(nemesis).or_default() +=
                 counts.runs.saturating_sub(counts.not_started + counts.invalid);
-            if 0 < injections(counts, nemesis).runs {
+            if injections(counts, nemesis).runs > 0 {
                 injected.insert(nemesis);
             }
         }
     }
     runs.retain(|nemesis, runs| {
-        weights::may_find_no_target(nemesis.family) && IDLE_RUNS_MAX <= *runs && !injected.contains(nemesis)
+        weights::may_find_no_target(nemesis.family) && *runs >= IDLE_RUNS_MAX && !injected.contains(nemesis)
     });
     runs.into_keys().collect()
 }
@@ -335,7 +350,7 @@ fn without_start(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<usize> {
     let precondition_of =
         |cell: &usize| Precondition::of(&plan.goals.cells[*cell], &plan.goals.cells[cells[0]]);
     let mut has_held: BTreeMap<Precondition<'_>, bool> = BTreeMap::new();
-    for cell in cells.iter().filter(|cell| 0 < shard.cells[**cell].runs) {
+    for cell in cells.iter().filter(|cell| shard.cells[**cell].runs > 0) {
         let Counts { runs, not_started, .. } = shard.cells[*cell];
         *has_held.entry(precondition_of(cell)).or_default() |= not_started < runs;
     }

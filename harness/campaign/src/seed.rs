@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 
+use nemesis_policy::RunChoices;
 use record::aggregate::outcome::Outcome;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
@@ -29,12 +30,15 @@ pub(crate) struct SeedRun {
 pub(crate) fn run(
     template: &CaseTemplate,
     seed: u64,
+    choices: RunChoices,
     redrawn_max: u32,
     mut execute: impl FnMut(&Case) -> io::Result<Explored>,
 ) -> io::Result<SeedRun> {
     let mut redrawn = 0;
     loop {
-        let case = template.case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?;
+        let case = template
+            .case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?
+            .with_choices(choices);
         let explored = execute(&case)?;
         let outcome = Outcome { redrawn, ..outcome_of(&explored)? };
         let shows_nothing = outcome.cause() == Some(Cause::Vacuous)

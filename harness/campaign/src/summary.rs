@@ -165,6 +165,7 @@ impl Summary {
         }
         let mut warnings = broad_excuses(&plan, &total);
         warnings.extend(searches.iter().flat_map(|search| search.omissions(&plan, &total)));
+        warnings.extend(plan.goals.policy.warning());
         warnings.extend(failures.iter().filter_map(|failure| failure.advice_to_shrink(&plan)));
         let has_failed =
             |name: &String| failures.iter().flat_map(|it| &it.finding).any(|it| it.name == *name);

@@ -228,6 +228,7 @@ impl MaelstromArgs {
                 target: None,
                 shared: SharedArgs::default(),
                 settings: test.settings(&files, consistency)?,
+                branching: None,
                 runs: Some(test.runs),
                 how: WorkOptions { jobs: None, progress: test.progress },
                 store: test.store.clone(),

@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use campaign::file::{CampaignFile, CellEntry};
 use campaign::series::Series;
 use clap::Args;
+use nemesis::Branching;
 use record::store::{CAMPAIGNS, Store};
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
@@ -44,6 +45,9 @@ pub struct RunArgs {
     pub(super) settings: Settings,
     #[command(flatten)]
     pub(super) shared: SharedArgs,
+    /// Where simulated processes branch: never, always, bare-quorum or any-moment [default: odd seeds branch]
+    #[arg(long, value_name = "WHERE", value_parser = Branching::parse, help_heading = "Faults")]
+    pub(super) branching: Option<Branching>,
     /// Number of runs, each with the next seed [default: 1, or as many as fit --budget]
     #[arg(long, alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Option<Count<RUNS_MAX>>,
@@ -82,7 +86,13 @@ impl RunArgs {
             self.settings.workload = template.test.workload_name();
         }
         // An error in the settings is reported once, not by each run.
-        template.case(template.test.seed, 0)?;
+        let case = template.case(template.test.seed, 0)?;
+        let can_branch = case.test.execution().has_snapshots() && case.schedule.reactive_nemeses().is_some();
+        if self.branching.is_some_and(|branching| branching != Branching::Never) && !can_branch {
+            return Err(CliError::arguments(
+                "--branching needs simulated processes, and a nemesis that chooses its faults during the run",
+            ));
+        }
         if self.shared.budget.is_some() || self.shared.regressions.is_some() || self.results.needs_campaign()
         {
             // A cell has another default.
@@ -93,8 +103,15 @@ impl RunArgs {
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
         let mut console = Console::new(ProgressDisplay::new(options.progress), self.form(count));
         let jobs = self.how.jobs.map(Count::size);
-        let series =
-            Series { template, settings: self.settings, count, jobs, store: Store::at(self.store), options };
+        let series = Series {
+            template,
+            settings: self.settings,
+            choices: self.branching.into(),
+            count,
+            jobs,
+            store: Store::at(self.store),
+            options,
+        };
         let totals = series.run(&mut console).map_err(|error| simulation_hint::add_to(error, &series))?;
         if 1 < count {
             console.conclude(&totals)?;
@@ -104,7 +121,8 @@ impl RunArgs {
 
     fn into_campaign(self, registry: &Registry) -> Result<LocalCampaign, CliError> {
         let runs = self.runs.map(Count::get).or(self.shared.budget.is_none().then_some(1));
-        let file = CampaignFile::of(CellEntry::of_run(&self.settings, runs).map_err(CliError::arguments)?);
+        let entry = CellEntry::of_run(&self.settings, runs).map_err(CliError::arguments)?;
+        let file = CampaignFile::of(CellEntry { branching: self.branching, ..entry });
         let seeds = SeedArgs { seed: self.settings.seed, fail_fast: self.settings.fail_fast };
         let mut what = Request::new(file, self.shared, seeds, &self.store, registry)?;
         what.real_jobs = Some(self.how.jobs.map_or(1, Count::size));

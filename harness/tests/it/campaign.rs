@@ -469,3 +469,36 @@ fn a_search_finds_a_flaw_and_says_which_faults_it_needs() {
     home.run("campaign search.toml --budget 1h --seed 1").prints(1, &["  needs     ", "pb all"]);
     home.run("search --system pb --rate 0").complains(254, &["rate"]);
 }
+
+#[test]
+fn a_file_in_the_environment_overrides_the_policy_of_a_search() {
+    let home = Home::with(&[
+        ("ci.toml", "cells = [{ search = true, system = 'pb', workload = 'append,set' }]"),
+        ("policy.toml", "workloads.set = 50"),
+        ("wrong.toml", "workloads.set = 0"),
+    ]);
+    let plan_with = |policy: &str| {
+        let mut command = home.command("campaign plan ci.toml --seed 1 --shards 1 --directory plan");
+        Ended::of(command.env("TRIBUNAL_SEARCH_POLICY", policy))
+    };
+    plan_with("wrong.toml")
+        .complains(254, &["TRIBUNAL_SEARCH_POLICY names wrong.toml: line 1: a weight must be"]);
+    plan_with("missing.toml").complains(254, &["TRIBUNAL_SEARCH_POLICY names missing.toml"]);
+    plan_with("policy.toml").prints(0, &[]);
+    let goals = &home.json("plan/plan.json")["goals"];
+    assert_eq!(goals["policy"]["workloads"]["set"], 50.0);
+    let weight = |workload: &str| {
+        items(&goals["cells"])
+            .find(|cell| cell["workload"] == workload)
+            .and_then(|cell| cell["weight"].as_f64())
+    };
+    assert!(weight("set") > weight("append"));
+}
+
+#[test]
+fn branching_is_refused_for_runs_that_cannot_branch() {
+    let home = Home::new();
+    let run = "run pb --world sim --workload append --nemesis kill --branching";
+    home.run(&format!("{run} always")).complains(254, &["--branching needs simulated processes"]);
+    assert!(home.run(&format!("{run} alway")).err.contains("did you mean \"always\""));
+}

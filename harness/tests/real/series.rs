@@ -19,6 +19,8 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_killed_series_leaves_no_process", killed_series),
     Test::long("a_series_that_is_killed_while_it_copies_sockets_leaves_no_process", killed_among_sockets),
     Test::long("a_search_makes_no_branch_after_one_with_a_new_failure", new_failure_in_search),
+    Test::long("a_series_branches_as_it_is_asked_to_whatever_its_seeds", stated_branching),
+    Test::long("a_schedule_decides_the_start_and_the_load_whatever_the_seed", stated_start_and_load),
 ];
 
 /// With `kill`, seed 3 has a branch that leaves the file `tmp` behind.
@@ -186,4 +188,36 @@ fn new_failure_in_search() {
     };
     assert!(Some(1) < branches(&cell, 0));
     assert_eq!(branches(&cell.replace("runs = 1", "search = true"), 1), Some(1));
+}
+
+/// By default, only the first of the two seeds branches.
+fn stated_branching() {
+    let workdir = system("echo a >> state; sync state");
+    let branches = |options: &str| {
+        workdir.call(&format!("run {KILLS} --budget 1h {options}")).exits(0);
+        workdir.json("store/campaigns/latest/summary.json")["total"]["cells"][0]["branches"].as_u64()
+    };
+    assert_eq!(branches("--branching never"), Some(0));
+    assert!(branches("--branching any-moment") > branches(""));
+}
+
+fn stated_start_and_load() {
+    let workdir = system("echo drawn $(od -An -N8 -tx8 /dev/urandom)");
+    let run = |seed: u64, schedule: &str| {
+        workdir.write("faults.toml", schedule);
+        let options = "--system kv.toml --world sim --time-limit 20s --rate 2 --schedule faults.toml";
+        workdir.call(&format!("run {options} --seed {seed}")).exits(0);
+        assert!(workdir.read("store/latest/schedule.toml").contains(schedule));
+        workdir.read("store/latest/n1/stdout.log")
+    };
+    let of_third_start = run(32, "");
+    assert_ne!(run(0, ""), of_third_start);
+    assert_eq!(run(0, "start = 2"), of_third_start);
+    let commands = |schedule: &str| {
+        run(0, schedule);
+        workdir.json("store/latest/run-log.json")["observed"]["commands"]["runs"]
+            .as_array()
+            .map_or(0, Vec::len)
+    };
+    assert!(2 * commands("load = \"sparse\"") < commands(""));
 }

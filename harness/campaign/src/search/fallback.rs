@@ -9,7 +9,7 @@ use record::results::Cause;
 use super::without_start;
 use crate::plan::Plan;
 
-/// The first simulated run may take this share of the budget, and at least as long as so many real runs.
+/// The first simulated run may take this share of the budget, and at least as long as this many real runs.
 const FIRST_RUN_SHARE: f64 = 0.4;
 const FIRST_RUN_LENGTHS: u32 = 3;
 
@@ -26,13 +26,14 @@ pub(super) enum Fallback {
 }
 
 impl Fallback {
-    /// `None` as long as the `simulated` cells of a search are worth further runs. There is at least one cell.
+    /// `None` as long as the `simulated` cells of a search are worth further runs. There is at least one
+    /// cell.
     pub(super) fn of(simulated: &[usize], plan: &Plan, shard: &Shard) -> Option<Self> {
         if let Some(obstacle) = &plan.goals.cells[simulated[0]].obstacle {
             return Some(Self::Unsupported(obstacle.clone()));
         }
-        let is_own = |group: &&Group| group.runs.keys().any(|cell| simulated.contains(cell));
-        let mut failures = shard.failures.values().filter(is_own).map(|group| &group.failure);
+        let is_simulated = |group: &&Group| group.runs.keys().any(|cell| simulated.contains(cell));
+        let mut failures = shard.failures.values().filter(is_simulated).map(|group| &group.failure);
         if let Some(failure) = failures.clone().find(|failure| failure.cause == Cause::Unsupported) {
             return Some(Self::Unsupported(failure.reason.clone()));
         }
@@ -40,7 +41,7 @@ impl Fallback {
         simulated
             .iter()
             .map(|cell| &shard.cells[*cell])
-            .filter(|counts| 0 < counts.runs)
+            .filter(|counts| counts.runs > 0)
             .for_each(|counts| sum.merge(counts));
         if sum.runs == 0 {
             return shard.is_simulation_stuck.then_some(Self::TooSlow);
@@ -52,7 +53,7 @@ impl Fallback {
         }
         let length = plan.goals.cells[simulated[0]].settings.time_limit.unwrap_or_default();
         let length_s = (sum.length_s / sum.runs as f64).max(length.as_secs_f64());
-        (SLOWDOWN_MAX * length_s < sum.cpu_s / (sum.runs + sum.branches) as f64).then_some(Self::TooSlow)
+        (sum.cpu_s / (sum.runs + sum.branches) as f64 > SLOWDOWN_MAX * length_s).then_some(Self::TooSlow)
     }
 }
 

@@ -17,10 +17,16 @@ pub(crate) struct Member {
 }
 
 impl FaultSet {
-    /// The set that a plan has stored as `text`. Older plans have `all` for a built-in system, which does not say what that system gets.
+    /// The set that a plan has stored as `text`. Older plans have `all` for a built-in system, which does not
+    /// say what that system gets.
     pub(crate) fn stored(text: &str) -> Self {
         let named = text.split(',').filter(|name| name.trim() != Selection::ALL);
         Self::from(&Vec::from_iter(named).join(",").parse().unwrap_or_default())
+    }
+
+    /// The set of the nemeses with these `names`. It ignores names that are not in the catalogue.
+    pub(crate) fn of_names(names: &BTreeSet<String>) -> Self {
+        names.iter().filter_map(|name| Member::named(name)).collect()
     }
 
     pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = Member> + Clone {
@@ -39,8 +45,14 @@ impl FaultSet {
         self.0 == [member.into()]
     }
 
-    pub(crate) fn is_subset(&self, other: &Self) -> bool {
-        self.members().all(|member| other.contains(member))
+    pub(crate) fn is_subset(&self, superset: &Self) -> bool {
+        self.members().all(|member| superset.contains(member))
+    }
+}
+
+impl Member {
+    pub(crate) fn named(name: &str) -> Option<Self> {
+        FaultSet::from(&name.parse::<Selection>().ok()?).members().next()
     }
 }
 

@@ -1,16 +1,18 @@
 //! Runs that take far longer than the others: outages, and loads that write thousands of records.
 //!
-//! One of them can cost as much as a short search. So each kind gets a share of the CPU time that has been spent, a run begins only when
-//! that share pays for it, and a search can be valid without any.
+//! One such run can cost as much as a short search. So each kind gets a share of the CPU time that has been
+//! spent, a run begins only when that share pays for it, and a search can be valid without any.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::choice::Progress;
+use crate::plan::Cell;
 
-/// Until one has been measured, a second of an outage is taken to cost this part of a second of an ordinary run, and an operation of a bulk
-/// load this part of an ordinary one. Most of the cost of an ordinary run is that of its restarts.
+/// Until a long run has been measured, a second of an outage and an operation of a bulk load are taken to
+/// cost these parts of an ordinary second and operation. Most of the cost of an ordinary run is in its
+/// restarts.
 const IDLE_COST: f64 = 0.1;
 const BULK_COST: f64 = 0.2;
 
@@ -51,6 +53,15 @@ impl LongRun {
         }
     }
 
+    /// What the cost of a run of `cell` grows with: seconds for an outage, and operations for a bulk load.
+    fn size_of(self, cell: &Cell) -> f64 {
+        let length_s = cell.settings.time_limit.unwrap_or_default().as_secs_f64();
+        match self {
+            Self::Outage => length_s,
+            Self::Bulk => length_s * cell.settings.rate.map_or(self.rate(), |rate| rate.get()),
+        }
+    }
+
     pub(super) const fn in_words(self) -> &'static str {
         match self {
             Self::Outage => "long outages",
@@ -59,49 +70,49 @@ impl LongRun {
     }
 }
 
-/// The one of the `long` cells whose turn it is, beside these `ordinary` ones.
+/// The cell among the `long` ones whose turn it is, beside these `ordinary` ones.
+///
+/// For example, a cell with a share of 10 % whose run costs 20 s first runs after 100 s of CPU time.
 pub(super) fn due(long: &[usize], ordinary: &[usize], progress: &Progress<'_>) -> Option<usize> {
     let Progress { plan, shard, begun, spent, .. } = *progress;
-    let all = || long.iter().chain(ordinary).copied();
-    let total_weight: f64 = all().map(|cell| plan.goals.cells[cell].weight).sum();
-    let spent_s: f64 = all().map(|cell| shard.cells[cell].cpu_s).sum();
+    let total_weight: f64 = long.iter().chain(ordinary).map(|cell| plan.goals.cells[*cell].weight).sum();
+    let spent_s: f64 = long.iter().chain(ordinary).map(|cell| shard.cells[*cell].cpu_s).sum();
     let left_s = plan.goals.budget.unwrap_or(Duration::MAX).saturating_sub(spent).as_secs_f64();
-    let due_s = |&cell: &usize| {
-        let cost_s = cost_s(cell, long, ordinary, progress).filter(|cost_s| *cost_s < left_s)?;
-        let share =
-            plan.goals.cells[cell].weight / total_weight / (1.0 + begun(cell) as f64 / RUNS_UNTIL_HALF_SHARE);
-        Some(((begun(cell) as f64 + PAID_IN_ADVANCE) * cost_s / share, cell))
-    };
-    let next = long.iter().filter_map(due_s).min_by(|one, other| one.0.total_cmp(&other.0));
+    let mut turns = Vec::new();
+    for &cell in long {
+        if let Some(cost_s) = cost_s(cell, long, ordinary, progress)
+            && cost_s < left_s
+        {
+            let runs = begun(cell) as f64;
+            let share = plan.goals.cells[cell].weight / total_weight / (1.0 + runs / RUNS_UNTIL_HALF_SHARE);
+            turns.push(((runs + PAID_IN_ADVANCE) * cost_s / share, cell));
+        }
+    }
+    let next = turns.into_iter().min_by(|left, right| left.0.total_cmp(&right.0));
     if ordinary.is_empty() {
         return next.map(|(_, cell)| cell).or(long.first().copied());
     }
     next.filter(|(due_s, _)| *due_s <= spent_s).map(|(_, cell)| cell)
 }
 
-/// The expected CPU time of a run of `cell`. `None` before any run has ended.
-fn cost_s(
-    cell: usize,
-    long: &[usize],
-    ordinary: &[usize],
-    Progress { plan, shard, .. }: &Progress<'_>,
-) -> Option<f64> {
-    let cells = &plan.goals.cells;
+/// The expected CPU time of a run of `cell`, from the most similar runs. `None` before any run has ended.
+fn cost_s(cell: usize, long: &[usize], ordinary: &[usize], progress: &Progress<'_>) -> Option<f64> {
+    let cells = &progress.plan.goals.cells;
     let kind = cells[cell].long_run?;
-    let size = |cell: usize| {
-        let settings = &cells[cell].settings;
-        let length_s = settings.time_limit.unwrap_or_default().as_secs_f64();
-        match kind {
-            LongRun::Outage => length_s,
-            LongRun::Bulk => length_s * settings.rate.map_or(kind.rate(), |rate| rate.get()),
-        }
-    };
-    let scaled_from = |others: &[usize]| {
-        let cpu_s: f64 = others.iter().map(|other| shard.cells[*other].cpu_s).sum();
-        let done: f64 = others.iter().map(|other| shard.cells[*other].runs as f64 * size(*other)).sum();
-        (0.0 < cpu_s).then(|| cpu_s / done * size(cell))
-    };
-    let of_kind = Vec::from_iter(long.iter().copied().filter(|other| cells[*other].long_run == Some(kind)));
+    let size = kind.size_of(&cells[cell]);
+    let of_kind = Vec::from_iter(long.iter().copied().filter(|index| cells[*index].long_run == Some(kind)));
+    let measured = unit_cost_s(kind, &[cell], progress).or_else(|| unit_cost_s(kind, &of_kind, progress));
+    if let Some(unit_cost_s) = measured {
+        return Some(unit_cost_s * size);
+    }
     let discount = if kind == LongRun::Outage { IDLE_COST } else { BULK_COST };
-    scaled_from(&[cell]).or_else(|| scaled_from(&of_kind)).or_else(|| Some(discount * scaled_from(ordinary)?))
+    Some(discount * (unit_cost_s(kind, ordinary, progress)? * size))
+}
+
+/// The CPU time that the runs of `cells` have taken for each unit of [`LongRun::size_of`].
+fn unit_cost_s(kind: LongRun, cells: &[usize], Progress { plan, shard, .. }: &Progress<'_>) -> Option<f64> {
+    let cpu_s: f64 = cells.iter().map(|cell| shard.cells[*cell].cpu_s).sum();
+    let sizes =
+        cells.iter().map(|cell| shard.cells[*cell].runs as f64 * kind.size_of(&plan.goals.cells[*cell]));
+    (cpu_s > 0.0).then(|| cpu_s / sizes.sum::<f64>())
 }

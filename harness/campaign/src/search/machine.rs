@@ -24,7 +24,8 @@ struct Needs {
     clocks: bool,
 }
 
-/// Sets the obstacle of each of the `cells` of one search. Fails if no world is left in which the search can do what it was asked to.
+/// Sets the obstacle of each of the `cells` of one search. Fails if no world is left in which the search
+/// can do what it was asked to.
 pub(crate) fn fit(cells: &mut [Cell], faults: Faults, registry: &Registry) -> io::Result<()> {
     let system = registry.installed(&cells[0].settings.system).map_err(io::Error::other)?;
     let mut obstacles = BTreeMap::new();
@@ -41,7 +42,7 @@ pub(crate) fn fit(cells: &mut [Cell], faults: Faults, registry: &Registry) -> io
         cell.obstacle.clone_from(obstacles.entry(needs).or_insert_with(check));
     }
     if faults == Faults::Named {
-        for world in cells.chunk_by_mut(|one, next| one.settings.world == next.settings.world) {
+        for world in cells.chunk_by_mut(|left, right| left.settings.world == right.settings.world) {
             let obstacle = world.iter().find_map(|cell| cell.obstacle.clone());
             world.iter_mut().for_each(|cell| cell.obstacle.clone_from(&obstacle));
         }

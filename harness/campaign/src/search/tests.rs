@@ -12,18 +12,25 @@ use trials::Registry;
 use trials::config::test::{SAME_START_STEP, SEEDS_PER_START};
 
 use super::*;
-use crate::Summary;
 use crate::file::CampaignFile;
 use crate::findings::EarlierFindings;
 use crate::plan::Program;
+use crate::{Policy, Summary};
 
 /// The plan of a search of a system with these `keys` in its manifest, and these `options` in its cell.
 fn plan_with_long_runs(keys: &str, options: &str) -> Plan {
+    plan_with_policy(keys, options, "")
+}
+
+/// The same with these keys of its `policy`.
+fn plan_with_policy(keys: &str, options: &str, policy: &str) -> Plan {
     let directory = tempfile::tempdir().unwrap();
     std::fs::write(directory.path().join("kv.toml"), format!("run = 'a'\nclient = 'b'\n{keys}")).unwrap();
     let file = directory.path().join("search.toml");
     std::fs::write(&file, format!("[[cells]]\nsearch = true\nsystem = 'kv.toml'\n{options}")).unwrap();
-    let goals = CampaignFile::read(&file).unwrap().goals(&Registry::standard()).unwrap();
+    let mut file = CampaignFile::read(&file).unwrap();
+    file.policy = Policy::parse(policy).unwrap();
+    let goals = file.goals(&Registry::standard()).unwrap();
     let program = Program { commit: String::new(), digest: String::new() };
     let commits = BTreeMap::new();
     Plan {
@@ -288,13 +295,15 @@ fn the_cells_of_a_workload_share_a_start_that_no_other_has() {
     assert_eq!(starts, [("append".to_owned(), 1), ("register".to_owned(), 2)].into());
 }
 
-/// Where the first 40 runs of the first cell with this set of faults branch. No two of them have the same seed.
+/// Where the first 40 runs of the first cell with this set of faults branch. No two of them have the same
+/// seed.
 fn foci(plan: &Plan, set: &str) -> [usize; 3] {
     let cell = plan.goals.cells.iter().position(|cell| cell.settings.nemesis == set);
     let cell = cell.expect("a search has this set");
     let seeds = BTreeSet::from_iter((0..40).map(|index| plan.seed_in(cell, 0, index)));
+    let choices = plan.goals.cells[cell].choices;
     [None, Some(Focus::Any), Some(Focus::BareQuorum)]
-        .map(|focus| seeds.iter().filter(|seed| Focus::of(**seed) == focus).count())
+        .map(|focus| seeds.iter().filter(|seed| choices.resolve(**seed, &[set]).focus == focus).count())
 }
 
 #[test]
@@ -416,7 +425,8 @@ fn the_other_faults_of_a_set_are_tried_without_a_power_loss_that_always_fails() 
     assert!(0 < runs_with(&summary, |cell| has(cell, "packet")));
 }
 
-/// A shard in which the same failure has shown once with each of these `sets` of faults. Each run is named after its set.
+/// A shard in which the same failure has shown once with each of these `sets` of faults. Each run is named
+/// after its set.
 fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
     let mut shard = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
     for set in sets {
@@ -688,4 +698,40 @@ fn a_larger_budget_is_not_advised_for_a_fault_whose_many_runs_were_all_unknown()
     let [few, many] = [3, 120].map(|runs| search(&plan, runs, with_kill).unfulfilled.remove(0).result);
     assert!(few.contains("kill; raise `budget`"), "{few}");
     assert!(many.contains("kill; see with `tribunal run` why"), "{many}");
+}
+
+#[test]
+fn the_command_of_a_cell_asks_for_its_branches() {
+    let plan = plan("", "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'kill,pause'");
+    let command =
+        |set: &str| plan.goals.cells.iter().find(|cell| cell.settings.nemesis == set).unwrap().command(8);
+    assert!(command("kill").ends_with(" --branching bare-quorum --seed 8"), "{}", command("kill"));
+    assert!(!command("kill,pause").contains("--branching"));
+}
+
+#[test]
+fn a_policy_changes_the_cells_and_is_stored_only_if_it_is_not_the_default() {
+    let options = "world = 'sim'\nworkload = 'append'\nnemesis = 'partition'";
+    let [usual, changed] = ["", "rules = { five-nodes = false, long-and-fast-loads = false }"]
+        .map(|policy| plan_with_policy("", options, policy));
+    assert_eq!([&usual, &changed].map(|plan| plan.goals.cells.len()), [4, 1]);
+    let [usual_text, changed_text] = [&usual, &changed].map(|plan| serde_json::to_string(plan).unwrap());
+    assert!(!usual_text.contains("\"policy\""));
+    assert_eq!(serde_json::from_str::<Plan>(&changed_text).unwrap(), changed);
+    assert_eq!(
+        search(&changed, 1, |_| None).warnings,
+        [
+            "the search did not follow the default policy: rules.long-and-fast-loads = false, rules.five-nodes = false"
+        ]
+    );
+}
+
+#[test]
+fn a_policy_changes_which_cells_run() {
+    let options = "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'kill,clock'";
+    let runs_of_clock = |policy: &str| {
+        let summary = search(&plan_with_policy("", options, policy), 20, |_| None);
+        runs_with(&summary, |cell| cell.faults.is_only(FaultFamily::Clock))
+    };
+    assert!(runs_of_clock("fault-sets.clock = 40") > 2 * runs_of_clock(""));
 }

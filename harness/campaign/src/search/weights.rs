@@ -1,43 +1,20 @@
-//! The workloads and the sets of faults of a search, with their shares of the CPU time.
+//! The workloads and the sets of faults of a search, with the weights that the policy gives them.
 //!
-//! The matches are exhaustive, and a family that no set names gets a set of its own. So nothing new can be left out by mistake.
+//! The matches are exhaustive, and a family that no set names gets a set of its own. So nothing new can be
+//! left out by mistake.
 
 use nemesis_policy::FaultFamily::{
     self, Action, Clock, Connection, Disk, Kill, Membership, Packet, Partition, Pause, Power, Resource,
     Stall, Upgrade,
 };
-use nemesis_policy::Selection;
 use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
 
 use super::fault_set::{FaultSet, Member};
+use super::policy::{FaultSetWeights, WorkloadWeights};
 
 /// The smallest set that has all scenarios of elections.
 pub(super) const ELECTION_FAULTS: [FaultFamily; 5] = [Partition, Pause, Kill, Packet, Power];
-
-/// The weight of a workload or a family for which there is no reason to choose another.
-pub(super) const USUAL_WEIGHT: f64 = 1.0;
-
-/// The weight of a workload falls by this factor if an earlier workload uses the same feature of the system.
-pub(super) const SAME_FEATURE_FACTOR: f64 = 0.5;
-
-/// The workloads of a mix share the starts, the faults and the recoveries, which are about half the cost of a run. So each of them runs
-/// with this part of its usual weight, and at this part of its usual rate.
-pub(super) const MIX_FACTOR: f64 = 0.5;
-
-/// The weight of the faults that break leases, in a workload of leases.
-pub(super) const FAULTS_OF_LEASES_WEIGHT: f64 = 25.0;
-
-/// The weight of `kill-callers`, in a system of several services.
-pub(super) const CALLERS_WEIGHT: f64 = 6.0;
-
-/// The weight of broken connections for a simulated protocol, beside 1 for all other faults.
-pub(super) const CONNECTIONS_OF_PROTOCOL_WEIGHT: f64 = 0.05;
-
-/// The shares of the time for long runs. An application often gives up during an outage of another service, and peers rarely do.
-pub(super) const OUTAGE_SHARE_OF_APPLICATION: f64 = 0.4;
-pub(super) const OUTAGE_SHARE: f64 = 0.1;
-pub(super) const BULK_SHARE: f64 = 0.06;
 
 #[derive(Debug, Clone)]
 pub(super) struct WeightedSet {
@@ -56,60 +33,70 @@ pub(super) enum Scope {
     Group,
 }
 
-/// `None` for a workload that runs only if the user names it.
-pub(super) fn of_workload(workload: &WorkloadChoice) -> Option<f64> {
-    match workload.kind() {
-        Workload::Append => Some(5.0),
-        Workload::Register => Some(3.0),
-        Workload::Txn => Some(2.0),
-        Workload::Set | Workload::Lock => Some(1.5),
-        Workload::Own if has_leases(workload) => Some(1.5),
-        Workload::Own | Workload::TxnShort | Workload::Queue => Some(USUAL_WEIGHT),
-        Workload::Counter | Workload::Kv | Workload::TxnRegister => Some(0.5),
-        // These are `append` with a fixed number of nodes and a fixed rate.
-        Workload::Log | Workload::LogLow | Workload::LogHigh => None,
+impl WeightedSet {
+    pub(super) fn new(faults: impl IntoIterator<Item: Into<Member>>, weight: f64) -> Self {
+        Self { faults: faults.into_iter().collect(), weight }
     }
+}
+
+/// `None` for a workload that runs only if the user names it.
+pub(super) fn of_workload(workload: &WorkloadChoice, weights: &WorkloadWeights) -> Option<f64> {
+    Some(match workload.kind() {
+        Workload::Append => weights.append,
+        Workload::Register => weights.register,
+        Workload::Txn => weights.txn,
+        Workload::Set => weights.set,
+        Workload::Lock => weights.lock,
+        Workload::Own if has_leases(workload) => weights.lease,
+        Workload::Own => weights.other,
+        Workload::TxnShort => weights.txn_short,
+        Workload::Queue => weights.queue,
+        Workload::Counter => weights.counter,
+        Workload::Kv => weights.kv,
+        Workload::TxnRegister => weights.txn_register,
+        // These are `append` with a fixed number of nodes and a fixed rate.
+        Workload::Log | Workload::LogLow | Workload::LogHigh => return None,
+    })
 }
 
 pub(super) fn has_leases(workload: &WorkloadChoice) -> bool {
     workload.own().is_some_and(|own| own.file().has_leases())
 }
 
-/// The sets for a system of processes that can get these `families`. The first set with each nemesis is tried at once.
+/// The sets for a system of processes that can get these `families`. The first set with each nemesis is
+/// tried at once.
 ///
-/// A run with few families has many faults of each, and gets to the scenarios that combine them. So most sets are small.
-pub(super) fn fault_sets(families: &[FaultFamily]) -> Vec<WeightedSet> {
-    let set =
-        |families: &[FaultFamily], weight| WeightedSet { faults: families.iter().copied().collect(), weight };
-    let of_all = Vec::from_iter(
-        FaultFamily::ALL.iter().copied().filter(|it| it.is_in_all() && families.contains(it)).chain([Power]),
-    );
+/// Most sets are small: a run with few families has many faults of each, and gets to the scenarios that
+/// combine them.
+pub(super) fn fault_sets(families: &[FaultFamily], weights: &FaultSetWeights) -> Vec<WeightedSet> {
+    let in_all =
+        FaultFamily::ALL.iter().copied().filter(|family| family.is_in_all() && families.contains(family));
     let mut sets = vec![
-        set(&[Partition], 3.0),
-        set(&[Power], 3.0),
-        set(&[Kill], 2.0),
-        set(&ELECTION_FAULTS, 8.0),
-        set(&[Upgrade, Kill], 3.0),
-        set(&[Action, Kill, Power], 3.0),
-        set(&[Stall], 1.5),
-        set(&[Membership, Kill, Power], 1.5),
-        set(&[Clock], 1.0),
-        set(&[Kill, Pause, Power], 2.5),
-        set(&[Pause, Partition, Packet], 1.5),
-        set(&[Membership, Partition, Packet], 1.5),
-        set(&[Upgrade, Partition], 1.5),
-        set(&[Stall, Kill], 1.5),
-        WeightedSet { faults: FaultSet::from_iter([lag(), Kill.into(), Power.into()]), weight: 1.0 },
-        set(&of_all, 1.0),
-        set(&[Disk], 0.5),
-        set(&[Connection], 1.0),
-        WeightedSet { faults: FaultSet::from_iter([stalled_sync()]), weight: 0.5 },
-        set(&[Action], 1.0),
+        WeightedSet::new([Partition], weights.partition),
+        WeightedSet::new([Power], weights.power),
+        WeightedSet::new([Kill], weights.kill),
+        WeightedSet::new(ELECTION_FAULTS, weights.elections),
+        WeightedSet::new([Upgrade, Kill], weights.upgrade_kill),
+        WeightedSet::new([Action, Kill, Power], weights.action_kill_power),
+        WeightedSet::new([Stall], weights.stall),
+        WeightedSet::new([Membership, Kill, Power], weights.membership_kill_power),
+        WeightedSet::new([Clock], weights.clock),
+        WeightedSet::new([Kill, Pause, Power], weights.kill_pause_power),
+        WeightedSet::new([Pause, Partition, Packet], weights.pause_partition_packet),
+        WeightedSet::new([Membership, Partition, Packet], weights.membership_partition_packet),
+        WeightedSet::new([Upgrade, Partition], weights.upgrade_partition),
+        WeightedSet::new([Stall, Kill], weights.stall_kill),
+        WeightedSet::new([lag(), Kill.into(), Power.into()], weights.lag_kill_power),
+        WeightedSet::new(in_all.chain([Power]), weights.all_power),
+        WeightedSet::new([Disk], weights.disk),
+        WeightedSet::new([Connection], weights.connection),
+        WeightedSet::new([stalled_sync()], weights.stalled_sync),
+        WeightedSet::new([Action], weights.action),
     ];
     sets.retain(|set| set.faults.members().all(|member| families.contains(&member.family)));
     for &family in families {
         if !sets.iter().any(|set| set.faults.contains(family)) {
-            sets.push(set(&[family], USUAL_WEIGHT));
+            sets.push(WeightedSet::new([family], weights.other));
         }
     }
     sets
@@ -131,8 +118,8 @@ pub(super) fn scope(member: Member) -> Scope {
     }
 }
 
-/// Whether a correct system may give the faults of `family` nothing to affect: it may have no native code, no files, no connections,
-/// or only one copy of its data, in memory.
+/// Whether a correct system may give the faults of `family` nothing to affect: it may have no native code,
+/// no files, no connections, or only one copy of its data, in memory.
 pub(super) const fn may_find_no_target(family: FaultFamily) -> bool {
     match family {
         Connection | Stall | Disk | Kill | Power => true,
@@ -157,6 +144,5 @@ fn stalled_sync() -> Member {
 }
 
 pub(super) fn named(name: &str) -> Member {
-    let selection: Selection = name.parse().expect("the catalogue has it");
-    FaultSet::from(&selection).members().next().expect("it is one nemesis")
+    Member::named(name).expect("the catalogue has it")
 }

@@ -5,6 +5,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use nemesis_policy::Branching;
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
@@ -26,16 +27,12 @@ use crate::plan::{Cell, Goals, Plan};
 use crate::pool::Scheduler;
 use crate::search::Search;
 use crate::search::choice::{self, Progress};
-use crate::search::seeds::Seeds;
 
 /// The assumed cost of a run before the first one has ended.
 const COST_S: f64 = 0.01;
 
 /// The least that a run counts for. The CPU time of a short run may be measured as zero.
 const COST_S_MIN: f64 = 0.001;
-
-/// A run of a search begins branches for at most this share of the budget.
-const BRANCHING_SHARE: f64 = 0.25;
 
 /// The runs of all cells of one world.
 pub(super) struct Cells<'a, 'b> {
@@ -139,10 +136,12 @@ impl<'a, 'b> Cells<'a, 'b> {
         let searches = Search::all(self.work.plan, &self.work.shard);
         let untried = searches.iter().map(|search| search.untried_nemeses(self.work.plan, begun)).sum();
         let Counts { runs, branches, cpu_s, .. } = self.work.shard.sum();
+        let trial_cost = Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64);
+        let waits = goals.policy.rules.diagnoses_wait;
         let novelty = self.work.failures.novelty_needed(&Pace {
             workers: self.runs_max,
-            untried_nemeses: untried,
-            trial_cost: Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64),
+            untried_nemeses: if waits { untried } else { 0 },
+            trial_cost: if waits { trial_cost } else { Duration::ZERO },
             spent: self.work.spent(),
             budget: goals.budget?,
         });
@@ -182,7 +181,12 @@ impl<'a, 'b> Cells<'a, 'b> {
             early_stop: early_stop(&plan.goals, shard, cell),
             branching_time: branching_time(&plan.goals, cell),
         };
-        SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
+        SeedOptions {
+            explore,
+            may_be_vacuous: cell.is_of_search,
+            choices: cell.choices,
+            ..SeedOptions::default()
+        }
     }
 
     /// Branches are counted separately for each number of nodes, and together for all workloads.
@@ -199,13 +203,17 @@ impl<'a, 'b> Cells<'a, 'b> {
         for (kind, count) in queues.flat_map(|(_, queue)| &queue.branches) {
             *branches.entry(kind.clone()).or_default() += count;
         }
+        if !plan.goals.policy.rules.new_moments_first {
+            branches.clear();
+        }
+        let always_branches = cell.choices.branching.is_some_and(|branching| branching != Branching::Never);
         let found = shard.failures.iter().filter(|(_, group)| group.is_invalid());
         SearchMemory {
             failures: found.map(|(signature, _)| signature.clone()).collect(),
             branches,
             runs,
             is_size_untried,
-            is_for_branches: Seeds::of(cell, plan) != Seeds::All && cell.long_run.is_none(),
+            is_for_branches: always_branches && cell.long_run.is_none(),
         }
     }
 
@@ -375,7 +383,11 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
 /// In a system that restarts slowly, the branches of the first runs could take the whole budget, and leave most faults untried. Later
 /// runs branch at the moments that are left.
 fn branching_time(goals: &Goals, cell: &Cell) -> Option<Duration> {
-    if cell.is_of_search { goals.budget.map(|budget| budget.mul_f64(BRANCHING_SHARE)) } else { None }
+    if cell.is_of_search {
+        goals.budget.map(|budget| budget.mul_f64(goals.policy.shares.branches_of_run))
+    } else {
+        None
+    }
 }
 
 /// `outcome` without the runs that the end of the budget has interrupted. If its trunk is one, a failing branch takes its place.

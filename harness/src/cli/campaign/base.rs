@@ -131,9 +131,9 @@ impl Repeater<'_> {
         }
     }
 
-    fn run(&self, program: &Path, settings: &Settings, seed: u64) -> Option<Results> {
+    fn run(&self, program: &Path, arguments: &[String], seed: u64) -> Option<Results> {
         let mut command = Command::new(program);
-        command.arg("run").args(settings.arguments()).args(["--seed", &seed.to_string()]);
+        command.arg("run").args(arguments).args(["--seed", &seed.to_string()]);
         let output = command.arg("--store").arg(&self.store).arg("--json").output().ok()?;
         Results::parse(&output.stdout).ok()
     }
@@ -187,10 +187,12 @@ impl Base for Repeater<'_> {
 
     fn repeat(&self, cell: &Cell, seed: u64) -> Option<Results> {
         match self.bases.0.get(&cell.system)? {
-            Build::Program(program) => self.run(program, &cell.settings, seed),
+            // An earlier version of tribunal would refuse the options for choices.
+            Build::Program(program) => self.run(program, &cell.settings.arguments(), seed),
             Build::Manifest(system) => {
                 let settings = Settings { system: system.clone(), ..cell.settings.clone() };
-                self.run(&worlds::host::this_program().ok()?, &settings, seed)
+                let arguments = [settings.arguments(), cell.choice_arguments()].concat();
+                self.run(&worlds::host::this_program().ok()?, &arguments, seed)
             }
         }
     }

@@ -8,7 +8,7 @@ use campaign::canary::Canary;
 use campaign::file::{CampaignFile, Names};
 use campaign::findings::EarlierFindings;
 use campaign::plan::{Goals, Program};
-use campaign::{CampaignDirectory, Plan, regressions};
+use campaign::{CampaignDirectory, Plan, Policy, regressions};
 use jiff::Timestamp;
 use nemesis::Selection;
 use record::finding::Ledger;
@@ -68,6 +68,9 @@ impl Request {
             if cell.nemesis.0 != [Selection::ALL] {
                 cell.nemesis = Names::parse(&upgrade::with_upgrades(&cell.nemesis.0.join(",")));
             }
+        }
+        if file.cells.iter().any(|cell| cell.search) {
+            file.policy = Policy::from_environment().map_err(CliError::arguments)?;
         }
         Ok(Self { file, canaries: None, budget: shared.budget, seeds, real_jobs: None })
     }
