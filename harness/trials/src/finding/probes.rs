@@ -24,8 +24,8 @@ const REAL_TIME_MAX: Duration = Duration::from_mins(1);
 
 const LENGTH_FACTORS: [u32; 2] = [10, 100];
 
-/// The load thins out during faults that add more time than this.
-const DENSE_LOAD_MAX: Duration = Duration::from_secs(30);
+/// Longer faults than this are an outage: the load thins out, and the run waits for the programs' backoff.
+const OUTAGE_MIN: Duration = Duration::from_secs(5);
 
 /// The faults are repeated 50 times, but for at most 2 minutes, because restarts are expensive.
 const REPETITIONS: u32 = 50;
@@ -127,7 +127,7 @@ fn with_longer_faults(case: &Case, factor: u32, time_max: Duration) -> Option<Pr
         Some(episode)
     })?;
     longer.test.time_limit += extra_factor * total;
-    if extra_factor * total > DENSE_LOAD_MAX {
+    if extra_factor * total > OUTAGE_MIN {
         longer.test.nemesis.push(nemesis::OUTAGE.to_owned());
     }
     Some(Probe { case: longer, change: format!("faults that last {} times as long", extra_factor + 1) })

@@ -207,7 +207,12 @@ pub(super) fn template_of(case: &Case, results: &Results, failure: &Failure) -> 
 
 /// `case` with the seed and the start of its variation with this `number`.
 pub(super) fn with_own_start(case: &Case, number: u64) -> Case {
-    with_test(case, |test| test.seed = test.seed.wrapping_add(number * SEEDS_PER_START))
+    // This step of the seed changes no other choice that follows from the seed.
+    let mut case = with_test(case, |test| test.seed = test.seed.wrapping_add(number * SEEDS_PER_START));
+    if let Some(start) = case.schedule.choices().start {
+        case.schedule = case.schedule.with_start(start.wrapping_add(number as u32));
+    }
+    case
 }
 
 fn decisive_faults(template: &Case) -> Vec<&Episode> {
