@@ -98,7 +98,7 @@ impl Finding {
 
     /// Orders the descriptions of one bug. The greatest has the most evidence, and is the quickest to retest.
     pub fn quality(&self) -> impl Ord + use<> {
-        (self.reduced, self.rate.attempts_needed().map(std::cmp::Reverse))
+        (self.reduced, self.is_confirmed(), self.rate.attempts_needed().map(std::cmp::Reverse))
     }
 
     /// Whether its diagnosis had enough time, and its variations fail reliably.
@@ -106,14 +106,18 @@ impl Finding {
         self.reduced && self.exact_schedule.is_none()
     }
 
+    /// Whether it is complete, and experiments have confirmed all of its needs.
+    pub fn is_confirmed(&self) -> bool {
+        self.is_complete() && self.needs.iter().all(Need::is_certain)
+    }
+
     /// `kill`, `at most kill` if that need is not confirmed, or `kill and perhaps partition`.
     pub fn needs_in_words(&self) -> String {
         if !self.reduced && !self.needs.is_empty() {
             return format!("at most {}", self.needs.without_moments());
         }
-        // No experiment can leave the final kill out.
         let (certain, doubtful): (Vec<Need>, Vec<Need>) =
-            self.needs.iter().cloned().partition(|need| need.confirmed || need.family().is_none());
+            self.needs.iter().cloned().partition(Need::is_certain);
         match [certain, doubtful].map(Needs::from_iter) {
             [certain, doubtful] if doubtful.is_empty() => certain.to_string(),
             [certain, doubtful] if certain.is_empty() => format!("at most {doubtful}"),

@@ -47,7 +47,7 @@ impl KeepArgs {
         let regressions = project::regressions()?;
         let catalog = Ledger::of(&self.store).read().map_err(CliError::arguments)?;
         let finding = match super::entry_of(&self.finding, &catalog, &self.store) {
-            Some(Entry { finding, run: Some(run), .. }) if !finding.is_complete() && run.is_dir() => {
+            Some(Entry { finding, run: Some(run), .. }) if !finding.is_confirmed() && run.is_dir() => {
                 self.diagnose(&RunDirectory::open(run), Some(finding), registry)?
             }
             Some(entry) => entry.finding.clone(),

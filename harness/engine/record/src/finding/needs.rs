@@ -124,6 +124,11 @@ impl Need {
         self.example().map_or(FaultClass::Kill, FaultClass::of)
     }
 
+    /// No experiment can leave the final kill out.
+    pub(super) fn is_certain(&self) -> bool {
+        self.confirmed || self.family().is_none()
+    }
+
     /// Whether either fault can stand in for the other. A pause can stand in for a partition, and a read-only
     /// disk for a full one, but neither one action for another nor a reset for a silent connection.
     pub fn is_like(&self, other: &Self) -> bool {
