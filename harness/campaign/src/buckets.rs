@@ -154,10 +154,11 @@ impl Candidate<'_> {
 
 #[cfg(test)]
 mod tests {
+    use histories::{Anomaly, AnomalyKind};
     use record::aggregate::outcome::Outcome;
     use record::aggregate::shard::{FailingRun, Group};
-    use record::finding::Need;
-    use record::results::VerdictKind;
+    use record::finding::{Finding, Need};
+    use record::results::{Cause, Results, VerdictKind};
     use trials::Settings;
 
     use crate::plan::{Cell, Goals, Plan};
@@ -188,6 +189,30 @@ mod tests {
         check(&["power", "power"], &[2]);
         check(&["power", "power,pause", "power,clock", "power,stall"], &[2, 1, 1]);
         check(&["power", "power,pause", "power,clock", "kill", "action.compact"], &[1; 5]);
+    }
+
+    #[test]
+    fn a_known_finding_hides_no_other_failure_of_its_run() {
+        let known: Finding = toml::from_str(
+            "format = 1\nname = 'known'\nheadline = ''\nreduced = true\nschedule = ''\nneeds = []\ntest = {}\n\
+             symptom.signature = 'kv/lost-append'\nrate = { failed = 1, attempts = 1 }",
+        )
+        .unwrap();
+        let anomaly =
+            |kind| Anomaly { kind, key: None, ops: Vec::new(), at_ns: None, sentence: String::new() };
+        let results = Results {
+            system: "kv".to_owned(),
+            verdict: VerdictKind::Invalid,
+            cause: Some(Cause::Violation),
+            anomalies: [AnomalyKind::LostAppend, AnomalyKind::StaleRead].map(anomaly).into(),
+            ..Results::default()
+        };
+        let failure = Outcome::of(&results, None).failure.unwrap();
+        let run = Group::of(FailingRun { cell: 0, seed: 0 }, VerdictKind::Invalid, failure);
+        let mut plan = Plan::of_goals(Goals::default());
+        assert_eq!(super::identity_of(&run, &[], &plan).to_string(), "kv/lost-append");
+        plan.findings.excused.push(known);
+        assert_eq!(super::identity_of(&run, &[], &plan).to_string(), "kv/stale-read");
     }
 
     #[test]

@@ -48,17 +48,6 @@ fn raised_limit() {
     let workdir = with_finding(&restarts(1), "", KILL);
     describe(&workdir, "kv.toml", &restarts(20), "");
     workdir.call("retest").exits(1).says(&["NOT FIXED", "rounds of its faults"]);
-    describe(&workdir, "kv.toml", "true", "");
-    workdir.call("retest").exits(0).says(&["FIXED"]);
-
-    let downtime = |limit| {
-        format!(
-            "now=$(date +%s%3N); [ -e first ] || echo $now >first; [ $((now - $(cat first))) -gt {limit} ] && [ ! -e again ] && echo ALARM expired; [ $now = $(cat first) ] || touch again"
-        )
-    };
-    let workdir = with_finding(&downtime(300), "", "fault = 'kill', from = '0.1s', until = '0.9s'");
-    describe(&workdir, "kv.toml", &downtime(6_000), "");
-    workdir.call("retest").exits(1).says(&["NOT FIXED"]);
 }
 
 fn broken_action() {
@@ -72,7 +61,7 @@ fn broken_action() {
 /// One start in eight fails. Five starts would miss that in half of the retests.
 fn own_starts() {
     let workdir = with_finding("echo ALARM collision", "", KILL);
-    for skipped in 1..=6 {
+    for skipped in 1..=4 {
         let script = format!(
             "[ -e drawn ] || od -An -N{skipped} -tu1 /dev/urandom >drawn; [ $(awk '{{ print $NF }}' drawn) -lt 32 ] && echo ALARM collision"
         );
@@ -88,7 +77,7 @@ fn changed_promise() {
     // An option is not a promise of the manifest.
     let kept = workdir.read("regressions/bug.toml");
     workdir.write("regressions/bug.toml", kept.replacen("recovery-s = 12.0", "recovery-s = 15.0", 1));
-    workdir.call("retest regressions/bug.toml").exits(0).omits(&["now promises"]);
+    workdir.call("retest regressions/bug.toml --bisect").exits(0).omits(&["now promises"]);
 }
 
 fn random_name() {

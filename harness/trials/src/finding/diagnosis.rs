@@ -8,6 +8,7 @@
 //! 5. The rate of the variations is measured.
 //! 6. [`necessity`] compares that rate with the rate under milder faults.
 //! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
+//! 8. [`second_cause`] looks for another bug with the same symptom.
 //!
 //! When the time is up, the finding has what is known by then.
 
@@ -15,13 +16,13 @@ mod file_systems;
 mod moment;
 pub(super) mod necessity;
 mod random_words;
+mod second_cause;
 
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
 
-use engine::shrink::{with_each_fault, with_faults};
+use engine::shrink::with_faults;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
 use record::aggregate::signature::Signature;
@@ -52,9 +53,8 @@ const OTHER_FAULTS_SHARE: f64 = 0.25;
 const SHRINK_SHARE: f64 = 0.45;
 const RATE_SHARE: f64 = 0.6;
 
-/// The attempts with the faults of another finding, and those without the strongest need of this one.
+/// The attempts with the faults of another finding.
 const OTHER_FAULTS_ATTEMPTS: u64 = 10;
-const SECOND_CAUSE_ATTEMPTS: u64 = 5;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
@@ -333,22 +333,5 @@ impl<'a> Investigation<'a> {
             });
         }
         needs.into_iter().collect()
-    }
-
-    /// A failing run with the faults of the `original`, but without the strongest of these `needs`.
-    fn find_second_cause(&mut self, needs: &Needs, original: &Attempt) -> io::Result<Option<StoredRun>> {
-        let Some(strongest) = needs.iter().filter(|need| need.confirmed).max_by_key(|need| need.class())
-        else {
-            return Ok(None);
-        };
-        let strongest = Needs::from_iter([strongest.clone()]).without_moments();
-        let roles = original.case.test.roster().layout.roles;
-        let rest = with_each_fault(&original.case, |episode| {
-            let record = original.results.injected().find(|fault| fault.id == episode.id.0)?;
-            (!strongest.are_met_by(&Needs::from_iter([Need::of(record, None, &roles)]))).then_some(episode)
-        });
-        let Some(rest) = rest.filter(|rest| rest.schedule.ends() != Duration::ZERO) else { return Ok(None) };
-        let failing = first_failing(&rest, SECOND_CAUSE_ATTEMPTS, &mut self.experiments)?;
-        failing.map(|run| self.experiments.keep(&run)).transpose()
     }
 }

@@ -163,3 +163,45 @@ fn length_of(episode: &Episode) -> Duration {
 fn length_until(episodes: &[Episode], time: Duration) -> Duration {
     episodes.iter().filter(|episode| episode.until <= time).map(length_of).sum()
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::Test;
+    use crate::config::test::WorldKind;
+    use crate::workload::Workload;
+
+    /// The probes of a kill of 5 s, and of a pause of 1 s that begins half a second later.
+    fn probes_in(world: WorldKind) -> Vec<Probe> {
+        let test = Test::new("vr".parse().unwrap(), Workload::Append, world);
+        let test = Test { time_limit: Duration::from_secs(8), ..test };
+        let faults = "fault = [{ from = '1s', until = '6s', fault = 'kill' }, { from = '6.5s', until = '7.5s', fault = 'pause' }]";
+        let schedule = test.parse_schedule("faults", faults).unwrap();
+        probes_of(&Case { test, schedule })
+    }
+
+    fn times_s(probes: &[Probe], change: &str) -> Vec<[f64; 2]> {
+        let probe = probes.iter().find(|probe| probe.change.contains(change)).expect(change);
+        let episodes = probe.case.schedule.episodes().iter();
+        episodes.map(|episode| [episode.from, episode.until].map(|time| time.as_secs_f64())).collect()
+    }
+
+    #[test]
+    fn longer_faults_keep_their_gaps_and_stay_within_the_limit_of_their_world() {
+        let simulated = probes_in(WorldKind::Sim);
+        assert_eq!(times_s(&simulated, "100 times"), [[1.0, 501.0], [501.5, 601.5]]);
+        assert_eq!(times_s(&simulated, "17 rounds").len(), 34);
+        assert_eq!(times_s(&probes_in(WorldKind::Real), "11 times"), [[1.0, 56.0], [56.5, 67.5]]);
+    }
+
+    #[test]
+    fn each_probe_has_its_own_start() {
+        let probes = probes_in(WorldKind::Real);
+        assert_eq!(
+            BTreeSet::from_iter(probes.iter().map(|probe| probe.case.choices().start)).len(),
+            probes.len()
+        );
+    }
+}
