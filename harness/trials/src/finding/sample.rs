@@ -1,5 +1,6 @@
 //! The variations of a case as [`Attempts`]: runs them, and says how each has ended.
 
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 
@@ -69,7 +70,10 @@ impl Attempts for Sample<'_, '_> {
     fn next_ending(&mut self) -> io::Result<Option<Ending>> {
         let Some(attempt) = self.next_attempt()? else { return Ok(None) };
         let miss = self.variations.what_was_missed(&attempt.case, &attempt.results);
-        self.variations.note_attempt(miss.is_some());
+        match miss {
+            Some(_) => self.variations.note_miss(),
+            None => self.variations.note_hit(),
+        }
         Ok(Some(self.seen.add(attempt, miss, self.experiments)))
     }
 }
@@ -99,8 +103,8 @@ impl Seen {
             }
             Ending::Failed
         } else if let Some(other) = experiments.other_failure(&attempt) {
-            if !self.others.contains_key(&other) {
-                self.others.insert(other, attempt);
+            if let Entry::Vacant(entry) = self.others.entry(other) {
+                entry.insert(attempt);
                 return Ending::OtherFailure;
             }
             Ending::OtherFailure

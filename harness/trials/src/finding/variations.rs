@@ -45,7 +45,7 @@ const DECISIVE_FAULTS: usize = 3;
 pub(super) const PATIENCE_MIN: Duration = Duration::from_secs(1);
 const PATIENCE_MAX: Duration = Duration::from_secs(32);
 
-/// See [`Variations::note_attempt`].
+/// See [`Variations::note_miss`].
 const MISSES_UNTIL_SIMILAR_FILES: u64 = 2;
 const MISSES_PER_DOUBLING: u64 = 4;
 
@@ -126,12 +126,16 @@ impl Variations {
     }
 
     /// Adapts to attempts that miss the situation: a file may have been renamed, or an event become rarer.
-    pub(super) fn note_attempt(&mut self, has_missed: bool) {
-        self.misses_in_a_row = if has_missed { self.misses_in_a_row + 1 } else { 0 };
+    pub(super) fn note_miss(&mut self) {
+        self.misses_in_a_row += 1;
         self.accepts_similar_files |= self.misses_in_a_row >= MISSES_UNTIL_SIMILAR_FILES;
-        if has_missed && self.misses_in_a_row.is_multiple_of(MISSES_PER_DOUBLING) {
+        if self.misses_in_a_row.is_multiple_of(MISSES_PER_DOUBLING) {
             self.patience = (2 * self.patience).min(PATIENCE_MAX);
         }
+    }
+
+    pub(super) const fn note_hit(&mut self) {
+        self.misses_in_a_row = 0;
     }
 
     fn vary(&self, case: &Case, variation: Variation) -> Option<Case> {
