@@ -115,6 +115,8 @@ impl KeepArgs {
         let name = Ledger::of(&self.store).update(|catalog| {
             catalog.describe_beside(&diagnosis, &kept, &observation(&case.test)).to_owned()
         })?;
-        Ok(Finding { name, ..diagnosis.finding })
+        // The program may have been fixed since, or the budget may be shorter than that of the search.
+        let better = known.filter(|known| known.quality() > diagnosis.finding.quality());
+        Ok(better.cloned().unwrap_or(Finding { name, ..diagnosis.finding }))
     }
 }

@@ -108,6 +108,9 @@ impl<'a> Experiments<'a> {
 
     /// The first failure of an `attempt` that is not excused, and that no other finding may account for.
     pub(super) fn other_failure(&self, attempt: &Attempt) -> Option<Identity> {
+        if attempt.results.verdict != VerdictKind::Invalid {
+            return None;
+        }
         let symptoms = Symptoms::of(&attempt.results);
         let mut identities = symptoms.iter().map(|symptom| &symptom.identity);
         identities

@@ -25,7 +25,7 @@ use super::file::stored_test;
 use super::probes::{Moments, probes_of};
 use super::promise::Promise;
 use super::sample::{Sample, Seen, first_failing};
-use super::statistics::{Ending, RELIABLE_FAILURES, Tally, find_failure, test_fix};
+use super::statistics::{RELIABLE_FAILURES, Tally, find_failure, test_fix};
 use super::subject::{Origin, Subject};
 use super::variations::template_of;
 use crate::judge::analyzed_run::rewrite_page;
@@ -189,7 +189,7 @@ impl Retest<'_> {
         let took = machine_time().saturating_sub(began);
         let is_only_attempt = plan.standard == Standard::NoFailingBuild && tally.rate.attempts == 0;
         if is_only_attempt && is_complete(&first.results) {
-            tally.add(Ending::Passed);
+            tally.rate.count_pass();
         } else if first.results.verdict == VerdictKind::Invalid {
             seen.add(first, None, experiments);
         }
