@@ -11,7 +11,7 @@ use campaign::plan::{Goals, Program};
 use campaign::{CampaignDirectory, Plan, Policy, regressions};
 use jiff::Timestamp;
 use nemesis::Selection;
-use record::finding::Ledger;
+use record::finding::{Ledger, checkout};
 use report::terminal;
 use trials::config::test::SystemUnderTest;
 use trials::finding::Subject;
@@ -178,7 +178,14 @@ fn copy_regressions(
     }
     let subjects = to.copy_regressions(from, systems, registry).map_err(CliError::arguments)?;
     for (name, subject) in &subjects {
-        subject.check_manifest(name).map_err(CliError::arguments)?;
+        let Err(missing) = subject.check_manifest(name) else { continue };
+        // A run from another machine is repeated as it is. In the project itself, no fix would ever reach its copy.
+        let was_here =
+            subject.case.test.origin.as_ref().is_some_and(|origin| origin.starts_with(checkout::root()));
+        if was_here || systems.iter().any(|system| system.manifest().is_some()) {
+            return Err(CliError::arguments(missing));
+        }
+        terminal::print(&format!("{name} tests its own copy of the system, because {missing}\n"))?;
     }
     Ok(subjects)
 }
