@@ -203,6 +203,8 @@ fn stated_branching() {
 
 fn stated_start_and_load() {
     let workdir = system("echo drawn $(od -An -N8 -tx8 /dev/urandom)");
+    // The start ends when the node is ready. What a program draws later follows from the seed.
+    workdir.write("kv.toml", workdir.read("kv.toml") + "ready = 'grep -q drawn {log}'\n");
     let run = |seed: u64, schedule: &str| {
         workdir.write("faults.toml", schedule);
         let options = "--system kv.toml --world sim --time-limit 20s --rate 2 --schedule faults.toml";
