@@ -45,8 +45,14 @@ impl GeneratorVersion {
     /// sync counts only if it has delayed a sync.
     pub const FEWER_STOPS: Self = Self(9);
 
+    /// A client that is refused moves on to another node, and a cluster that does not recover is waited for once.
+    pub const FOLLOWS_LEADERS: Self = Self(10);
+
+    /// Virtual time jumps over a loop that makes no progress.
+    pub const SKIPS_IDLE_LOOPS: Self = Self(11);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::FEWER_STOPS;
+    pub const CURRENT: Self = Self::SKIPS_IDLE_LOOPS;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
