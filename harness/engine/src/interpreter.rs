@@ -11,7 +11,9 @@ mod final_answers;
 mod final_generator;
 mod final_phase;
 mod final_reads;
+mod final_write;
 mod latest_primary;
+mod leaders;
 mod operator;
 mod primary_watch;
 mod process_pool;
@@ -41,6 +43,7 @@ use crate::interpreter::eventual::{Event, Events};
 use crate::interpreter::faults::{FaultContext, Faults};
 use crate::interpreter::final_answers::FinalAnswers;
 use crate::interpreter::latest_primary::LatestPrimary;
+use crate::interpreter::leaders::Leaders;
 use crate::interpreter::primary_watch::PrimaryWatch;
 use crate::interpreter::process_pool::ProcessPool;
 use crate::interpreter::used_keys::UsedKeys;
@@ -80,6 +83,7 @@ pub struct Interpreter<'run> {
     primaries: Option<PrimaryWatch>,
     /// `None` unless each client talks to one node.
     displaced: Option<DisplacedClients>,
+    leaders: Option<Leaders>,
     /// The processes that may hold a lock, which a successor could not release.
     lock_holders: BTreeSet<Process>,
     /// The key of the last successful write. Only in real runs, because recorded simulations read other keys.
@@ -117,6 +121,7 @@ impl<'run> Interpreter<'run> {
             touched: UsedKeys::default(),
             primaries: reads.then(PrimaryWatch::default),
             displaced: test.system.manifest().map(|_| DisplacedClients::default()),
+            leaders: Leaders::if_followed(test),
             lock_holders: BTreeSet::new(),
             last_written: None,
             observations: Observations { choices: case.schedule.choices(), ..Observations::default() },
@@ -194,6 +199,7 @@ impl<'run> Interpreter<'run> {
             self.observations.final_phase = self.final_phase(load)?;
             self.faults.heal_all(&mut self.context)?;
         }
+        self.faults.end_permanent_crashes(&mut self.context)?;
         if self.observations.stopped_early.is_some() {
             self.context.recorder.note(nanos(self.context.world.now()), STOPPED_EARLY, &Value::Null)?;
         }
@@ -382,6 +388,7 @@ impl<'run> Interpreter<'run> {
         if let Some(answers) = &mut self.final_answers {
             answers.note(invocation, completion);
         }
+        self.follow_leader(invocation.f, completion);
         match &completion.outcome {
             Outcome::Ok(_) => self.note_success(invocation),
             Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
@@ -403,6 +410,9 @@ impl<'run> Interpreter<'run> {
     }
 
     fn note_success(&mut self, Invocation { process, f, key, .. }: &Invocation) {
+        if self.phase != Phase::Load {
+            self.faults.follow_recovery(&mut self.context);
+        }
         self.faults.acknowledged(*f, self.now());
         self.sparse.iter_mut().for_each(SparseLoad::note_success);
         match f {

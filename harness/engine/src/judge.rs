@@ -36,6 +36,7 @@ use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
 use record::aggregate::tally::{Tally, Thresholds};
+use record::fault::promise::advice_on_crashes;
 use record::results::{Cause, Results, Undecided, VerdictKind};
 use report::wording::Inconclusive;
 
@@ -196,6 +197,9 @@ fn analyze_run(
     }
     availability::excuse_killed_nodes(observations, &mut checks);
     conclude(checks, &mut results);
+    if test.system.has_manifest && results.verdict == VerdictKind::Invalid {
+        results.notes.extend(advice_on_crashes(&observations.faults, &test.system.roster));
+    }
     results.durations_ms.check = log.oracles_ms + budget.ms();
     results
 }

@@ -190,6 +190,13 @@ impl Warming for ExternalClient {
     fn node(&self) -> NodeId {
         self.node
     }
+
+    fn leave_node(&mut self) {
+        if self.all.config.follows_leaders {
+            self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
+            self.node = self.all.nodes.after(self.node);
+        }
+    }
 }
 
 impl ExternalClient {

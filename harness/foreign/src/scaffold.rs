@@ -1,6 +1,8 @@
 //! The files that `tribunal init` writes: a manifest, and a client in the user's language. They work immediately, with an example server if
 //! the user names none.
 
+use nemesis::Crashes;
+
 /// File names with contents.
 pub type Files = Vec<(String, String)>;
 
@@ -22,6 +24,35 @@ pub struct Answers {
     pub run: Option<String>,
     pub nodes: usize,
     pub language: Language,
+    pub storage: Storage,
+    pub crashes: Crashes,
+}
+
+/// Where a node keeps its data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Storage {
+    Disk,
+    Memory,
+}
+
+impl Storage {
+    pub const ALL: [Self; 2] = [Self::Disk, Self::Memory];
+
+    /// Its name on the command line.
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Disk => "disk",
+            Self::Memory => "memory",
+        }
+    }
+
+    /// What most protocols with such a storage survive.
+    pub const fn usual_crashes(self) -> Crashes {
+        match self {
+            Self::Disk => Crashes::Any,
+            Self::Memory => Crashes::Minority,
+        }
+    }
 }
 
 /// The server of the tutorial.
@@ -90,11 +121,19 @@ pub fn files(answers: &Answers) -> Files {
     files
 }
 
-fn manifest(Answers { name, run, nodes, language }: &Answers) -> String {
-    let server = match run {
+fn manifest(Answers { name, run, nodes, language, storage, crashes }: &Answers) -> String {
+    let mut server = match run {
         Some(run) => OWN_SERVER.replace("COMMAND", &toml::Value::from(run.as_str()).to_string()),
         None => "run = \"exec python3 server.py {names}\"\nready = \"grep -q serving {log}\"".to_owned(),
     };
+    if run.is_some() || *storage != Storage::Disk || *crashes != Crashes::Any {
+        server += &format!(
+            "\n# Whether a node has its data after a crash:\ndurable = {}\n\
+             # The crashes that the protocol survives: any, minority (at a time), permanent (no restart) or none\n\
+             crashes = \"{crashes}\"",
+            *storage == Storage::Disk
+        );
+    }
     let client = toml::Value::from(language.command());
     format!(
         "# Describes {name} to tribunal. All keys: tribunal help manifest\nnodes = {nodes}\n{server}\n\
@@ -111,10 +150,21 @@ mod tests {
     fn every_starter_is_a_manifest_with_its_files() {
         for language in Language::ALL {
             for run in [None, Some("./server --name \"{name}\"".to_owned())] {
-                let answers = Answers { name: "kv".to_owned(), run: run.clone(), nodes: 5, language };
+                let answers = Answers {
+                    name: "kv".to_owned(),
+                    run: run.clone(),
+                    nodes: 5,
+                    language,
+                    storage: Storage::Memory,
+                    crashes: Crashes::Permanent,
+                };
                 let files = files(&answers);
                 let manifest = Manifest::parse("kv.toml", &files[0].1).expect("it is whole");
                 assert_eq!(manifest.replica_count(), 5);
+                assert_eq!(
+                    (manifest.services[0].durable, manifest.services[0].crashes),
+                    (false, answers.crashes)
+                );
                 assert!(run.is_none_or(|run| manifest.services[0].run.as_ref().unwrap().texts() == [run]));
                 assert!(manifest.client_command().unwrap().contains(language.client().0));
             }

@@ -23,7 +23,7 @@ use histories::checker::progress::Window;
 use record::fault::FaultRecord;
 use record::results::net::Net;
 use record::results::stable_latency::StableLatencies;
-use record::results::{Property, Results};
+use record::results::{Property, Results, VerdictKind};
 use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
 use record::{Message, NodeOutput};
@@ -114,6 +114,23 @@ pub fn failed(
     let record = fs_err::read(directory.journal()).and_then(RunRecord::read).unwrap_or_default();
     let case = with_drawn_faults(case, directory, observations).unwrap_or_else(|_| case.clone());
     AnalyzedRun::aborted(&case, error, record, observations)
+}
+
+/// The `judged` run, if it had shown a failure before `error` ended it. Otherwise the same as [`failed`].
+pub fn abandoned(
+    case: &Case,
+    directory: &RunDirectory,
+    error: &io::Error,
+    observations: &Observations,
+    judged: io::Result<AnalyzedRun>,
+) -> AnalyzedRun {
+    match judged {
+        Ok(mut analyzed) if analyzed.results.verdict == VerdictKind::Invalid => {
+            analyzed.results.notes.push(format!("the run has ended early: {error}"));
+            analyzed
+        }
+        Ok(_) | Err(_) => failed(case, directory, error, observations),
+    }
 }
 
 /// Replaces the schedule of `case`, also in its `directory`, if the faults were drawn during the run.

@@ -37,7 +37,7 @@ fn tutorial() {
     workdir.write(".env", "ETCD_IMAGE=etcd:local");
     workdir.write("etcd.tar", ImageBuilder::with(&["etcd", "etcdctl"]).archive("etcd:local"));
     workdir.call("init compose.yaml").exits(0).says(&["compose.toml"]);
-    workdir.call("try compose.yaml").exits(0).says(&["3 nodes serve", "primary"]);
+    workdir.call("try compose.yaml").exits(0).says(&["3 nodes are ready", "primary"]);
 
     workdir
         .write("power.toml", "[[fault]]\nfrom = '1s'\nuntil = '1500ms'\nfault = 'power'\ntarget = 'all'\n");

@@ -178,10 +178,22 @@ pub(crate) fn conclude(
     let mut analyzed = match &simulated.error {
         // As in a real run, what has happened before Ctrl-C counts. A trial or a replay is of use only if it is complete.
         Some(_) if is_first_run && simulated.was_interrupted() && simulated.observations.interrupted => {
-            judge(case, directory, &world, &simulated)?
+            judge(case, directory, &world, &simulated.observations)?
         }
-        Some(error) => judge::failed(case, directory, error, &simulated.observations),
-        None => judge(case, directory, &world, &simulated)?,
+        Some(error) if simulated.was_interrupted() || simulated.journal.is_empty() => {
+            judge::failed(case, directory, error, &simulated.observations)
+        }
+        Some(error) => {
+            let observations = &simulated.observations.clone().abandoned_after(error);
+            judge::abandoned(
+                case,
+                directory,
+                error,
+                observations,
+                judge(case, directory, &world, observations),
+            )
+        }
+        None => judge(case, directory, &world, &simulated.observations)?,
     };
     let (earlier, is_worth_repeating) = match purpose {
         // A case that is being shrunk is repeated at the end.
@@ -243,7 +255,7 @@ fn judge(
     case: &Case,
     directory: &RunDirectory,
     world: &TracedWorld,
-    simulated: &Simulated,
+    observations: &Observations,
 ) -> io::Result<AnalyzedRun> {
     let system = case.test.system.processes()?;
     let roster = case.test.roster();
@@ -256,7 +268,7 @@ fn judge(
         totals: system.message_totals(&roster, directory.path()),
         layer_of: &|node| world.layer(node),
     };
-    judge::judge(case, directory, &simulated.observations, ended, &interrupt::shared_flag()?)
+    judge::judge(case, directory, observations, ended, &interrupt::shared_flag()?)
 }
 
 /// Simulates `case` a second time, and compares that with the run in `first`. `None` if the user interrupts it.
@@ -267,8 +279,8 @@ fn repeat(case: &Case, first: &RunDirectory, progress: ProgressMode) -> Option<R
         simulator.compare_with(first)?;
         let simulated = simulator.simulate(case)?;
         match simulated.error {
-            Some(error) => Err(error),
-            None => recording::compare(first, &simulated.trace, &simulated.journal),
+            Some(error) if error.kind() == io::ErrorKind::Interrupted => Err(error),
+            Some(_) | None => recording::compare(first, &simulated.trace, &simulated.journal),
         }
     };
     match second() {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use replication_core::NodeId;
 
+use crate::CrashState;
 use crate::runbook::OperatorState;
 
 /// The roles of the nodes at one moment, as far as the world can tell.
@@ -24,4 +25,6 @@ pub struct ClusterState {
     /// The kinds of messages between members, if the world can tell them apart.
     pub kinds: Vec<&'static str>,
     pub operator: OperatorState,
+    /// A world leaves this to whoever injects the faults.
+    pub crashes: CrashState,
 }

@@ -255,7 +255,7 @@ impl Fault {
             Self::KillOne => process::kill_one(target, now),
             Self::KillExpendable => process::kill_expendable(target, now),
             Self::Stop => process::stop(target, now),
-            Self::KillLastCopy | Self::KillAll => process::kill_without_sparing(target, now),
+            Self::KillLastCopy | Self::KillAll => process::kill(target, now),
             Self::Packet(fault) => fault.plan(target, now),
             Self::Connection(fault) => fault.plan(target, now),
             Self::Membership(reconfiguration) => reconfiguration.plan(target, now),

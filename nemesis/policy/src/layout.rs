@@ -1,10 +1,13 @@
-//! What a system whose nodes differ adds to its roster: roles, nodes without faults, host names and fixed addresses.
+//! What a system whose nodes differ adds to its roster: roles, nodes without faults, promises about crashes, host names
+//! and fixed addresses.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
+
+use crate::CrashPromise;
 
 /// The roles and hosts of a system. Empty if all of its nodes are alike.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -16,6 +19,8 @@ pub struct Layout {
     /// Nodes that run the software of others, such as a stock database.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stock: Vec<NodeId>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub crash_promises: Vec<CrashPromise>,
     /// The hosts that differ from the default.
     pub hosts: BTreeMap<NodeId, Host>,
 }

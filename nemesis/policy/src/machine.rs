@@ -17,8 +17,8 @@ use self::operator::Operator;
 use crate::observer::ClusterObserver;
 use crate::runbook::{Member, Order, TaskReport, Version};
 use crate::{
-    Damage, DiskModel, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift,
-    Site, StalledThread,
+    Crashes, Damage, DiskModel, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster,
+    Shift, Site, StalledThread,
 };
 
 pub use active_faults::{ActiveFaults, LinkState};
@@ -118,10 +118,12 @@ pub trait Machine {
         None
     }
 
-    /// The replicas, except those that have ended because of their disks.
+    /// The replicas, except those that have crashed permanently, or have ended because of their disks.
     fn surviving_replicas(&mut self) -> Vec<NodeId> {
         let running = self.running();
-        let mut replicas = self.nodes().replicas.clone();
+        let roster = self.nodes();
+        let mut replicas = roster.replicas.clone();
+        replicas.retain(|node| running.contains(node) || roster.crashes_of(*node) != Crashes::Permanent);
         let faults = &self.desired_state().faults;
         replicas.retain(|node| running.contains(node) || !faults.may_lack_disk(*node));
         replicas

@@ -66,10 +66,11 @@ pub struct ReactiveConfig {
     pub last_copy: LastCopy,
 }
 
-/// Whether the last scenario of a run may kill every node that holds data in memory.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Whether a run may kill every node that holds data in memory.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum LastCopy {
     Spared,
+    #[default]
     Risked,
 }
 

@@ -6,6 +6,7 @@ use replication_core::NodeId;
 
 use crate::action::Plan;
 use crate::cluster_state::ClusterState;
+use crate::crashes::admit;
 use crate::episode::Episode;
 use crate::fault::UnfitTarget;
 use crate::roster::Roster;
@@ -18,7 +19,7 @@ pub enum ResolveError {
     /// The fault can never be applied to this target.
     #[error(transparent)]
     Unfit(#[from] UnfitTarget),
-    /// In the current state of the cluster, it would affect nothing or destroy the last copy of the data.
+    /// In the current state of the cluster, it would affect nothing, or do more than the system promises to survive.
     #[error("{0}")]
     Skipped(String),
 }
@@ -34,7 +35,8 @@ pub fn resolve(
     let mut rng = ChaCha8Rng::seed_from_u64(episode.seed);
     let trigger = episode.triggers.on.as_ref();
     let mut now = ChoiceContext { roster, cluster_state: state, trigger, that_node, rng: &mut rng };
-    episode.fault.plan(&episode.target, &mut now).map_err(ResolveError::Skipped)
+    let plan = episode.fault.plan(&episode.target, &mut now).map_err(ResolveError::Skipped)?;
+    admit(plan, episode, &mut now).map_err(ResolveError::Skipped)
 }
 
 #[cfg(test)]

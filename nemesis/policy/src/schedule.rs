@@ -232,7 +232,10 @@ impl Episode {
         let Target::Named(_) = self.target else {
             return Ok(());
         };
-        resolve(self, roster, &ClusterState::default(), None).map(drop)
+        // A recorded case must still load after its manifest has come to promise less. The run skips the fault.
+        let mut roster = roster.clone();
+        roster.layout.crash_promises.clear();
+        resolve(self, &roster, &ClusterState::default(), None).map(drop)
     }
 }
 

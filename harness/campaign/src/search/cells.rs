@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, OUTAGE, Selection};
+use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, OUTAGE, Roster, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::consistency::Consistency;
@@ -246,7 +246,8 @@ impl Request<'_> {
             kinds.push((LongRun::Outage, outage, outage_share));
         }
         let has_own_rate = given.rate.is_some() || first.settings.rate.is_none();
-        if is_free && !has_own_rate && self.system.has_clients() {
+        let has_disks = self.usual_roster().is_sensitive_to(FaultFamily::Power);
+        if is_free && !has_own_rate && has_disks && self.system.has_clients() {
             kinds.push((LongRun::Bulk, FaultFamily::Power.into(), shares.bulk_loads));
         }
         let mut long = Vec::new();
@@ -274,7 +275,11 @@ impl Request<'_> {
     }
 
     fn has_services(&self) -> bool {
-        self.system.roster(self.system.claims().servers_default).layout.has_several_services()
+        self.usual_roster().layout.has_several_services()
+    }
+
+    fn usual_roster(&self) -> Roster {
+        self.system.roster(self.system.claims().servers_default)
     }
 
     /// The usual number of nodes comes first. Only a group that needs a majority is sure to work with others.
@@ -289,7 +294,9 @@ impl Request<'_> {
         let usual = self.system.claims().servers_default;
         let needs_majority = usual == USUAL_NODES && self.system.roster(usual + 2).spares == 2;
         let may_vary = given.nodes.is_none() && self.system.fixed_nodes().is_none() && needs_majority;
-        if may_vary && rules.one_node {
+        // A single node would hold the last copy, or be a majority, so it could never crash.
+        let survives_any_crash = self.usual_roster().layout.crash_promises.is_empty();
+        if may_vary && rules.one_node && survives_any_crash {
             let mut single = self.size(Some(Count::new(1)), weights.one_node, &sets, given);
             single.fault_sets.retain(combines_faults_of_one_node);
             sizes.push(single);
@@ -343,6 +350,7 @@ impl Request<'_> {
         if rules.sets_without_power {
             sets = sets.into_iter().flat_map(with_and_without_power).collect();
         }
+        sets = without_useless_faults(sets, &roster);
         if given.nemesis != Selection::ALL {
             let named = FaultSet::from(&template.nemeses);
             sets.retain(|set| set.faults.is_subset(&named));
@@ -423,6 +431,22 @@ fn with_and_without_power(set: WeightedSet) -> Vec<WeightedSet> {
     }
     let others = set.faults.members().filter(|member| member.family != FaultFamily::Power).collect();
     [set.faults, others].map(|faults| WeightedSet { faults, weight: set.weight / 2.0 }).into()
+}
+
+/// The `sets` without the faults that cannot touch the system, such as those of disks if it keeps its data in
+/// memory. Sets that become equal share their weights.
+fn without_useless_faults(sets: Vec<WeightedSet>, roster: &Roster) -> Vec<WeightedSet> {
+    let mut useful: Vec<WeightedSet> = Vec::new();
+    for set in sets {
+        let faults: FaultSet = set.faults.members().filter(|it| roster.is_sensitive_to(it.family)).collect();
+        let is_reduced = faults != set.faults;
+        match useful.iter_mut().find(|earlier| is_reduced && earlier.faults == faults) {
+            Some(earlier) => earlier.weight += set.weight,
+            None if faults.members().len() == 0 => {}
+            None => useful.push(WeightedSet { faults, ..set }),
+        }
+    }
+    useful
 }
 
 fn combines_faults_of_one_node(set: &WeightedSet) -> bool {

@@ -1,8 +1,8 @@
 //! What the interpreter recorded apart from the operations: faults, node exits, and the reads after the load.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::time::Duration;
+use std::{fmt, io};
 
 use histories::Key;
 use nemesis_policy::runbook::UnfinishedTask;
@@ -192,6 +192,9 @@ pub struct Observations {
     pub notes: Vec<String>,
     /// Whether the run was ended early.
     pub interrupted: bool,
+    /// The error that has ended the run early.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub abandoned: Option<String>,
     /// Whether the run was ended early because a reply did not fit its request.
     pub has_malformed_reply: bool,
     /// When the run was ended early because it had shown an anomaly.
@@ -211,8 +214,13 @@ pub struct Observations {
 }
 
 impl Observations {
-    /// Whether the run ended at once and left operations open, because of the user or of an anomaly.
+    /// Whether the run ended at once and left operations open, because of the user, an anomaly or an error.
     pub const fn was_cut_short(&self) -> bool {
-        self.interrupted || self.stopped_early.is_some()
+        self.interrupted || self.stopped_early.is_some() || self.abandoned.is_some()
+    }
+
+    /// The same for a run that `error` has ended.
+    pub fn abandoned_after(self, error: &io::Error) -> Self {
+        Self { abandoned: Some(error.to_string()), ..self }
     }
 }

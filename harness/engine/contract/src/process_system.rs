@@ -69,6 +69,11 @@ pub trait ProcessSystem: System {
         true
     }
 
+    /// The nodes that its clients talk to.
+    fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
+        roster.replicas.clone()
+    }
+
     /// Its services, if it has several.
     fn services(&self, _roster: &Roster) -> Vec<ServiceNodes> {
         Vec::new()

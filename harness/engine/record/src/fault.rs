@@ -1,6 +1,7 @@
 //! A fault as it was applied.
 
 pub mod evidence;
+pub mod promise;
 mod text;
 
 use std::sync::LazyLock;

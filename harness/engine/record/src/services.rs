@@ -59,6 +59,12 @@ impl Traffic {
         Self(hosts.iter().map(|to| (*to, senders(*to))).collect())
     }
 
+    /// Whether any of these `nodes` has sent data to another one.
+    pub fn connects_any(&self, nodes: &[NodeId]) -> bool {
+        let mut senders = nodes.iter().filter_map(|to| self.0.get(to)).flatten();
+        senders.any(|(from, count)| *count > 0 && nodes.contains(from))
+    }
+
     /// What was sent after `earlier`.
     pub fn since(mut self, earlier: &Self) -> Self {
         for (to, senders) in &mut self.0 {

@@ -469,6 +469,7 @@ impl Test {
                 locks: self.locks,
                 maelstrom_schema: self.own.as_ref().and_then(|custom| custom.file().maelstrom_schema()),
                 hung_after: self.generator.watches_hung_clients().then_some(self.recovery),
+                follows_leaders: self.generator.follows_leaders(),
             },
             options: NodeOptions { flaw: self.flaw.clone(), reads: self.reads.clone(), batching: None },
         }

@@ -45,7 +45,8 @@ impl GeneratorVersion {
     /// sync counts only if it has delayed a sync.
     pub const FEWER_STOPS: Self = Self(9);
 
-    /// A client that is refused moves on to another node, and a cluster that does not recover is waited for once.
+    /// A client that is refused moves on to another node, and a cluster that does not recover is waited for once. No drawn fault
+    /// destroys the last copy of data in memory.
     pub const FOLLOWS_LEADERS: Self = Self(10);
 
     /// Virtual time jumps over a loop that makes no progress.
@@ -97,6 +98,10 @@ impl GeneratorVersion {
 
     pub(crate) fn counts_delayed_syncs(self) -> bool {
         Self::FEWER_STOPS <= self
+    }
+
+    pub(crate) fn follows_leaders(self) -> bool {
+        Self::FOLLOWS_LEADERS <= self
     }
 
     /// The model of the disks, if the schedule names no file system.

@@ -2,15 +2,17 @@
 //! faults of a reactive schedule take the same path, when its nemesis asks for them.
 
 mod branches;
+mod final_kill;
 mod held;
 mod injection;
 mod operator;
 mod quiet_period;
 mod reactive;
+mod recovery;
 mod repair;
 mod triggers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
@@ -18,15 +20,18 @@ use contract::{Pause, World};
 use histories::{Function, Recorder};
 use nemesis_policy::trigger::WRITE;
 use nemesis_policy::{
-    Action, Agenda, Episode, Event, Fault, FaultFamily, FaultId, Occurrence, Phase, Reactive, Renaming,
-    RunChoices, Schedule, Target, Trigger,
+    Action, Agenda, ClusterState, Episode, Event, Fault, FaultFamily, FaultId, Occurrence, Phase, Reactive,
+    Renaming, RunChoices, Schedule, Target, Trigger,
 };
-use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
+use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
+use replication_core::NodeId;
 
 use self::branches::Branches;
+pub(crate) use self::final_kill::FinalKill;
 use self::held::Held;
 use self::operator::Operations;
+use self::recovery::Recovery;
 use crate::Case;
 use crate::config::test::Execution;
 use crate::generator::is_read;
@@ -35,9 +40,6 @@ use crate::interpreter::latest_primary::LatestPrimary;
 
 /// Why a fault was skipped that had not begun when the load ended.
 const NOT_DUE: &str = "the load was over before it was due";
-
-/// Time between two checks whether the primary may be killed.
-const RETRY: Duration = Duration::from_millis(20);
 
 /// Where a run takes place, and where its events are written.
 pub struct FaultContext<'run> {
@@ -64,6 +66,9 @@ pub struct Faults {
     /// The triggers that the world was given last.
     watched: Vec<Trigger>,
     active: BTreeMap<FaultId, Active>,
+    /// The crashes whose time is over, but whose nodes never return. They end with the run.
+    permanent: BTreeMap<FaultId, Active>,
+    recovery: Recovery,
     /// The active disk faults whose disks work again, and when each is healed.
     repaired: BTreeMap<FaultId, Duration>,
     /// When all replicas lost power, once they have it again.
@@ -142,6 +147,8 @@ impl Faults {
             execution: test.execution(),
             watched: Vec::new(),
             active: BTreeMap::new(),
+            permanent: BTreeMap::new(),
+            recovery: Recovery::new(test),
             repaired: BTreeMap::new(),
             blackout: None,
             records: Vec::new(),
@@ -213,6 +220,7 @@ impl Faults {
             self.branch(&[], context)?;
         }
         self.heal_repaired(context)?;
+        self.follow_recovery(context);
         self.operate(context)?;
         while let Some(edge) = self.agenda.take_due(context.world.now()) {
             match edge.phase {
@@ -236,6 +244,7 @@ impl Faults {
 
     /// Records that a client's operation has succeeded at `now`. Faults may wait for that.
     pub(crate) fn acknowledged(&mut self, f: Function, now: Duration) {
+        self.recovery.note_acknowledgement();
         let is_write = !is_read(f);
         if is_write && let Some(primary) = &mut self.primary {
             primary.note_write(now);
@@ -273,7 +282,14 @@ impl Faults {
         for id in self.active.keys().copied().collect::<Vec<_>>() {
             self.heal(id, context)?;
         }
+        self.follow_recovery(context);
         Ok(())
+    }
+
+    pub(crate) fn follow_recovery(&mut self, context: &mut FaultContext<'_>) {
+        if self.recovery.is_in_progress() {
+            self.cluster_state(context);
+        }
     }
 
     /// Records the faults that have not begun as skipped, because the load is over at `now`.
@@ -305,37 +321,18 @@ impl Faults {
         self.skip_remaining(now);
     }
 
-    /// Kills a primary permanently as soon as the system claims to survive that. Returns false if that does not happen within `bound`.
-    pub(crate) fn kill_primary(
-        &mut self,
-        context: &mut FaultContext<'_>,
-        bound: Duration,
-    ) -> io::Result<bool> {
-        let give_up = context.world.now() + bound;
-        loop {
-            let state = context.world.cluster().cluster_state();
-            let primary = state.primaries.iter().find(|(node, _)| state.expendable.contains(node));
-            if let Some((node, role)) = primary {
-                self.last_id.0 += 1;
-                let record = FaultRecord {
-                    id: self.last_id.0,
-                    fault: FINAL_KILL.to_owned(),
-                    family: FaultFamily::Kill.name().to_owned(),
-                    target: "primaries".to_owned(),
-                    resolved: format!("{node} was {role}"),
-                    nodes: vec![*node],
-                    ..FaultRecord::default()
-                };
-                return self
-                    .inject(FaultFamily::Kill, Action::Kill([*node].into()), record, context)
-                    .map(|()| true);
-            }
-            // The clock of an interrupted simulation stands still.
-            if give_up <= context.world.now() || context.world.interrupted() {
-                return Ok(false);
-            }
-            context.world.wait(context.world.now() + RETRY);
+    /// The nodes that have crashed and never return.
+    pub(crate) const fn lost_nodes(&self) -> &BTreeSet<NodeId> {
+        self.recovery.lost()
+    }
+
+    /// The state of the cluster, with the nodes that have not recovered from a crash.
+    fn cluster_state(&mut self, context: &mut FaultContext<'_>) -> ClusterState {
+        let state = context.world.cluster().cluster_state();
+        if self.active.is_empty() {
+            self.recovery.advance(context.world.now(), &state.starting);
         }
+        self.recovery.complete(state)
     }
 
     /// A schedule that repeats the faults, if they were drawn during the load.

@@ -1,27 +1,27 @@
 //! What follows the load: the final write, the final reads, the comparison of the replicas, and the kill of the primary.
+//!
+//! A cluster that does not recover is waited for once. If it has refused the final write, each node is still
+//! asked for the final reads, because a wrong answer matters more than the downtime.
 
-use std::cell::Cell;
 use std::io;
 use std::time::Duration;
 
 use contract::ReplicaStates;
-use contract::observations::{
-    AppliedIndexes, FinalPhase, FinalReads, FinalWrite, PrimaryKill, SilentNodes, StuckTask,
-};
+use contract::observations::{AppliedIndexes, FinalPhase, FinalReads, PrimaryKill, SilentNodes, StuckTask};
 use contract::replica_states::REPLICA_STATES_EVENT;
-use histories::{Completion, Function, Key, Outcome, Process};
+use histories::{Function, Key, Outcome, Process};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 use replication_core::NodeId;
 
-use super::faults::FaultContext;
+use super::faults::{FaultContext, FinalKill};
 use super::final_answers::FinalAnswers;
 use super::final_reads::Reads;
-use super::{Interpreter, LAST_KEY, TICK};
-use crate::generator::{Generator, Op};
+use super::{Interpreter, TICK};
+use crate::generator::Generator;
 use crate::runner::progress::Phase;
+use crate::workload::Recovered;
 use crate::workload::custom::File;
-use crate::workload::{Attempt, Recovered};
 
 /// A system that has lost its data permanently is asked for this share of the time in which others must recover.
 const LOST_DATA_WAIT_DIVISOR: u32 = 3;
@@ -36,7 +36,9 @@ impl Interpreter<'_> {
         // Simulated runs stay as they were recorded.
         let must_accept_writes = self.test.execution().has_processes() && self.excuse().is_none();
         let written = if must_accept_writes { self.write_in_each_workload()? } else { None };
-        if let Some(generator) = load.session_check(self.test.recovery) {
+        let waits_once = self.test.generator.follows_leaders() && self.test.execution().has_processes();
+        let refuses_writes = waits_once && written.is_some_and(|write| !write.accepted);
+        if !refuses_writes && let Some(generator) = load.session_check(self.test.recovery) {
             // If the system does not answer, the final reads report that.
             self.run_to_end(generator)?;
         }
@@ -45,7 +47,12 @@ impl Interpreter<'_> {
             self.settle(custom.file());
         }
         let reads = Reads::after(self.test, &keys);
-        let mut healed = self.read_until_consistent(&reads)?;
+        let mut healed = if refuses_writes && self.events.is_none() {
+            self.read_without_waiting(reads.clone())?
+        } else {
+            self.read_until_consistent(&reads)?
+        };
+        let is_unavailable = refuses_writes || (waits_once && !healed.unread.is_empty());
         let equal_nodes = self.equal_nodes();
         let silent_nodes =
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };
@@ -56,14 +63,14 @@ impl Interpreter<'_> {
             definition.recovered,
             Recovered::Answers(Function::Acquire | Function::Txn) | Recovered::Settled
         );
-        let copies = if has_whole_objects && self.observations.stopped_early.is_none() {
+        let copies = if has_whole_objects && self.observations.stopped_early.is_none() && !is_unavailable {
             self.copies(&keys)?
         } else {
             None
         };
         let is_gone = !healed.unread.is_empty() && self.excuse().is_some();
         let is_changing = self.observations.stuck_task.is_some();
-        let primary_killed = if is_gone || is_changing || self.test.has_outage() {
+        let primary_killed = if is_gone || is_unavailable || is_changing || self.test.has_outage() {
             PrimaryKill::Spared
         } else {
             self.kill_primary(reads, load)?
@@ -97,7 +104,8 @@ impl Interpreter<'_> {
             return Vec::new();
         }
         let cluster = self.context.world.cluster();
-        let replicas = cluster.roster().replicas.clone();
+        let mut replicas = cluster.roster().replicas.clone();
+        replicas.retain(|node| !self.faults.lost_nodes().contains(node));
         let primaries = cluster.cluster_state().primaries;
         if replicas.iter().all(|node| primaries.contains_key(node)) { replicas } else { Vec::new() }
     }
@@ -120,7 +128,8 @@ impl Interpreter<'_> {
             }
             pause = (2 * pause).clamp(TICK, RETRY_PAUSE_MAX);
         }
-        let nodes = self.silent(&self.test.roster().replicas);
+        let mut nodes = self.silent(&self.test.roster().replicas);
+        nodes.retain(|node| !self.faults.lost_nodes().contains(node));
         Ok((!nodes.is_empty()).then_some(SilentNodes { nodes, were_asked }))
     }
 
@@ -168,49 +177,6 @@ impl Interpreter<'_> {
         self.processes.align().into_iter().for_each(|retired| self.context.world.retire(retired));
     }
 
-    /// A system can answer reads and never accept a write again. Returns the first write that it has not accepted, or else the last one.
-    fn write_in_each_workload(&mut self) -> io::Result<Option<FinalWrite>> {
-        let mut last = None;
-        for (workload, _) in self.test.workloads() {
-            let definition = workload.kind().definition();
-            let Some(attempt) = definition.last_write else { continue };
-            let prefix =
-                if self.test.mix().is_some() { definition.object.mixed_key_prefix() } else { String::new() };
-            let write = self.write_once(&(prefix + LAST_KEY), attempt)?;
-            last = Some(write);
-            if !write.accepted {
-                break;
-            }
-        }
-        Ok(last)
-    }
-
-    /// Repeats a write of `key` until it succeeds, each time with another value.
-    fn write_once(&mut self, key: &str, Attempt { f, value }: Attempt) -> io::Result<FinalWrite> {
-        let begin = self.now();
-        let mut tries = 0;
-        let accepted = Cell::new(false);
-        let learn =
-            |_: &_, end: &Completion| accepted.set(accepted.get() || matches!(end.outcome, Outcome::Ok(_)));
-        while !accepted.get() && self.should_retry(begin) {
-            let free = self.processes.free(self.now());
-            if let Some(process) = free
-                && self.processes.busy() == 0
-            {
-                tries += 1;
-                self.invoke(Op { f, key: key.into(), value: value(key, tries) }.by(process))?;
-            }
-            self.wait(begin + self.test.recovery, learn)?;
-            if !accepted.get() && self.processes.busy() == 0 {
-                self.idle(Duration::MAX);
-            }
-        }
-        while self.awaits_clients() {
-            self.wait(Duration::MAX, learn)?;
-        }
-        Ok(FinalWrite { begin, took: self.since(begin), accepted: accepted.get() })
-    }
-
     /// Waits until all nodes have applied the same number of log positions, at most for the recovery time.
     fn await_convergence(&mut self) -> AppliedIndexes {
         let begin = self.now();
@@ -249,13 +215,16 @@ impl Interpreter<'_> {
             return Ok(PrimaryKill::NotReached);
         }
         self.phase = Phase::AfterPrimary;
-        if self.faults.kill_primary(&mut self.context, self.test.recovery)? {
+        let kill = self.faults.kill_primary(&mut self.context, self.test.recovery)?;
+        if kill == FinalKill::Done {
             let mut after_kill = self.read_until_consistent(&reads)?;
             self.run_final_generator(load, &mut after_kill)?;
             Ok(PrimaryKill::Killed(after_kill))
         } else if self.context.world.interrupted() {
             self.observations.interrupted = true;
             Ok(PrimaryKill::NotReached)
+        } else if kill == FinalKill::OutsidePromise {
+            Ok(PrimaryKill::Spared)
         } else if self.test.system.manifest().is_some()
             && self.context.world.cluster().cluster_state().primaries.is_empty()
         {
@@ -278,6 +247,11 @@ impl Interpreter<'_> {
             && !self.must_stop()
     }
 
+    /// Whether a system whose time to recover is over gets a last attempt at each node.
+    pub(super) fn must_ask_every_node(&mut self) -> bool {
+        self.leaders.is_some() && self.excuse().is_none() && !self.must_stop()
+    }
+
     /// Repeats `reads` until all are answered, at most for the recovery time.
     pub(super) fn read_all(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
         let begin = self.now();
@@ -296,11 +270,42 @@ impl Interpreter<'_> {
                 refused.into_iter().for_each(|process| self.processes.rest_client_of(process, until));
             }
         }
-        let took = self.since(begin);
+        let mut took = self.since(begin);
         while self.awaits_clients() {
             self.wait(Duration::MAX, |read, end| reads.learn(read, end))?;
         }
+        if !reads.are_answered() && self.must_ask_every_node() {
+            self.read_from_each_node(&mut reads)?;
+            took = self.since(begin);
+        }
         Ok(FinalReads { begin, took, unread: reads.into_unread() })
+    }
+
+    fn read_without_waiting(&mut self, mut reads: Reads) -> io::Result<FinalReads> {
+        let begin = self.now();
+        self.read_from_each_node(&mut reads)?;
+        Ok(FinalReads { begin, took: self.since(begin), unread: reads.into_unread() })
+    }
+
+    /// Lets the clients do `reads` together, until as many rounds as there are nodes have failed in a row. Each client moves on after
+    /// a failure, and the first one has a read in every round.
+    fn read_from_each_node(&mut self, reads: &mut Reads) -> io::Result<()> {
+        let mut failed_rounds = 0;
+        while !reads.are_answered() && failed_rounds < self.nodes_to_ask() && !self.must_stop() {
+            self.processes.end_rests();
+            self.processes.sort_free();
+            self.issue_reads(reads)?;
+            failed_rounds += 1;
+            while self.awaits_clients() {
+                self.wait(Duration::MAX, |read, end| {
+                    reads.learn(read, end);
+                    if matches!(end.outcome, Outcome::Ok(_)) {
+                        failed_rounds = 0;
+                    }
+                })?;
+            }
+        }
+        Ok(())
     }
 
     /// Gives one of `reads` to each free client, and returns the processes that got one.

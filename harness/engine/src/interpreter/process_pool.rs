@@ -47,6 +47,16 @@ impl ProcessPool {
         free.into_iter().filter(|process| process.0 < first).collect()
     }
 
+    pub(crate) fn end_rests(&mut self) {
+        self.free(Duration::MAX);
+    }
+
+    /// Orders the free processes by their client index.
+    pub(crate) fn sort_free(&mut self) {
+        let size = self.size;
+        self.free.make_contiguous().sort_by_key(|process| process.0 % size);
+    }
+
     /// Lets a free process rest.
     pub(crate) fn rest(&mut self, process: Process, until: Duration) {
         self.free.retain(|free| *free != process);
@@ -98,6 +108,11 @@ impl ProcessPool {
     pub(crate) fn replace_with(&mut self, process: Process, successor: Process) {
         self.free.retain(|free| *free != process);
         self.free.push_front(successor);
+    }
+
+    /// The same, but the successor waits for its turn.
+    pub(crate) fn replace_in_turn(&mut self, process: Process, successor: Process) {
+        self.free.iter_mut().filter(|free| **free == process).for_each(|free| *free = successor);
     }
 
     /// Number of busy processes.

@@ -141,8 +141,11 @@ fn unanswered(Facts { test, observations, .. }: Facts<'_>) -> Vec<Missing> {
         }
         PrimaryKill::Killed(reads) => unread(reads, Phase::PrimaryKill),
     };
-    let healed = unread(&final_phase.healed, Phase::Healing);
-    [final_phase.written.and_then(unwritten), healed, after_kill].into_iter().flatten().collect()
+    let written = final_phase.written.and_then(unwritten);
+    // After a refused write, the reads get no time to recover of their own.
+    let were_awaited = written.is_none() || final_phase.healed.took >= test.recovery;
+    let healed = if were_awaited { unread(&final_phase.healed, Phase::Healing) } else { None };
+    [written, healed, after_kill].into_iter().flatten().collect()
 }
 
 /// The verdict on what is missing after everything was healed: unknown if the machine was too busy meanwhile.

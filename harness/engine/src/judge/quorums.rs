@@ -11,7 +11,7 @@ use histories::checker::availability::Outage;
 use histories::checker::progress::Window;
 use histories::history::Time;
 use nemesis_policy::layout::Role;
-use nemesis_policy::{Action, Link, Roster};
+use nemesis_policy::{Action, Crashes, Link, Roster};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 use replication_core::NodeId;
@@ -20,6 +20,9 @@ use super::conflicts::{Conflicts, Members};
 
 /// How long messages on a disturbed link may still arrive after the fault: the longest queue of a slow link.
 const QUEUE_DRAIN_TIME: Duration = Duration::from_secs(2);
+
+/// The time without faults that a node needs in order to fetch its data from the others.
+const RECOVERY_TIME: Duration = Duration::from_secs(1);
 
 /// A quorum that was connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +47,8 @@ struct Disruption {
     services: BTreeSet<NodeId>,
     from: u64,
     to: u64,
+    /// Whether its nodes have lost their memory, and need the other nodes to recover.
+    needs_peers: bool,
 }
 
 /// The longest part of an outage during which one of `quorums` was connected, as `length_ns` measures it.
@@ -68,6 +73,7 @@ pub(super) fn connected(
 ) -> Vec<ConnectedQuorum> {
     let mut disruptions: Vec<Disruption> =
         faults.iter().filter_map(|fault| disruption(fault, roster)).collect();
+    extend_recoveries(&mut disruptions);
     note_lost_roles(&mut disruptions, roster);
     disruptions.sort_by_key(|disruption| disruption.from);
     // A longest time begins with the run, or when a fault ends.
@@ -142,8 +148,24 @@ fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
         }
     }
     failed.iter().filter_map(|node| index(*node, roster)).for_each(|node| conflicts.exclude(node));
+    let is_volatile =
+        |node: &NodeId| roster.crashes_of(*node) == Crashes::Minority && !roster.is_durable(*node);
+    let needs_peers = fault.effects().may_end_programs() && failed.iter().any(is_volatile);
     failed.retain(|node| has_role(*node, roster));
-    Some(Disruption { conflicts, services: failed, from: fault.begin_ns, to })
+    Some(Disruption { conflicts, services: failed, from: fault.begin_ns, to, needs_peers })
+}
+
+/// A node that has lost its memory counts as failed until the faults have left it time to recover.
+fn extend_recoveries(disruptions: &mut [Disruption]) {
+    let mut periods = Vec::from_iter(disruptions.iter().map(|disruption| disruption.from..disruption.to));
+    periods.sort_by_key(|period| period.start);
+    for crash in disruptions.iter_mut().filter(|disruption| disruption.needs_peers) {
+        for period in &periods {
+            if period.start <= crash.to.saturating_add(nanos(RECOVERY_TIME)) {
+                crash.to = crash.to.max(period.end);
+            }
+        }
+    }
 }
 
 /// The nodes that count as failed because of those `links` that lead to a node of another role: the end at which the fault was aimed, or

@@ -102,7 +102,10 @@ pub(super) fn early_stop(observations: &Observations) -> Option<Check> {
 }
 
 pub(super) fn interruption(observations: &Observations) -> Option<Check> {
-    observations.interrupted.then(|| Check::inconclusive(&Inconclusive::Interrupted))
+    match &observations.abandoned {
+        Some(error) => Some(Check::unknown(Cause::Harness, error)),
+        None => observations.interrupted.then(|| Check::inconclusive(&Inconclusive::Interrupted)),
+    }
 }
 
 #[cfg(test)]

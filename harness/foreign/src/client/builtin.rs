@@ -227,6 +227,13 @@ impl Warming for BuiltinClient {
     fn node(&self) -> NodeId {
         self.node
     }
+
+    fn leave_node(&mut self) {
+        if self.shared.config.follows_leaders {
+            self.session.disconnect();
+            self.node = self.shared.servers.nodes.after(self.node);
+        }
+    }
 }
 
 impl BuiltinClient {

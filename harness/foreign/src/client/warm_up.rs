@@ -20,6 +20,9 @@ const KEY: &str = "rehearsal";
 /// Time between two attempts.
 pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
+/// A client leaves a node after 2 failures, so that a node that is still starting gets another chance.
+const FAILURES_PER_NODE: u32 = 2;
+
 /// How long to wait for a program to crash on the first byte of a request.
 const EARLY_EXIT_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -52,6 +55,9 @@ static NOT_STARTED: LazyLock<Regex> = LazyLock::new(|| {
 pub(super) trait Warming: Client + 'static {
     /// The node that gets its next operation.
     fn node(&self) -> NodeId;
+
+    /// Turns to the next node, because this one keeps refusing, as a follower does.
+    fn leave_node(&mut self);
 }
 
 /// An error of a client, without the prefix that is meant for tribunal.
@@ -187,6 +193,7 @@ async fn attempt(
     give_up: Instant,
 ) -> Result<(), String> {
     let invocation = Invocation { process: Process(0), f: *f, key, value: value.clone() };
+    let mut failures = 0;
     loop {
         let node = client.node();
         let error = match client.invoke(&invocation).await {
@@ -203,6 +210,11 @@ async fn attempt(
         };
         if give_up < Instant::now() || is_client_bug(&error) {
             return Err(format!("warm-up: {f} through {node} failed: {}", plain(reason(&error))));
+        }
+        failures = if client.node() == node { failures + 1 } else { 0 };
+        if failures == FAILURES_PER_NODE {
+            client.leave_node();
+            failures = 0;
         }
         sleep(RETRY_INTERVAL).await;
     }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use contract::Addresses;
 use contract::process_system::{Part, ServiceNodes};
 use nemesis::layout::{Host, Role, StopScope};
-use nemesis::{Layout, Roster, UnknownName};
+use nemesis::{CrashPromise, Crashes, Layout, Roster, UnknownName};
 use replication::NodeId;
 
 use super::naming::Naming;
@@ -105,6 +105,11 @@ impl Manifest {
         let mut roster = self.roster(replicas + reserve);
         roster.reserve = roster.replicas.split_off(roster.replicas.len() - reserve);
         roster.spares = self.spares_of(self.main_role(), roster.replicas.len());
+        for promise in &mut roster.layout.crash_promises {
+            if roster.replicas.iter().any(|replica| promise.nodes.contains(replica)) {
+                promise.spares = roster.spares;
+            }
+        }
         roster
     }
 
@@ -135,12 +140,23 @@ impl Manifest {
             let host = layout.hosts.entry(node).or_default();
             host.hostname = host.hostname.take().or_else(|| host.aliases.first().cloned());
         }
+        let spares = self.spares_of(self.main_role(), replicas.len());
+        layout.crash_promises.extend(self.crash_promise(self.main_role(), replicas, spares));
         for (name, nodes) in roles {
             // The nodes of the role that get no faults keep running.
             let spares = self.spares_of(name, self.services_of(name).map(Service::count).sum());
+            layout.crash_promises.extend(self.crash_promise(name, &nodes, spares));
             layout.roles.push(Role { name: name.to_owned(), nodes, spares });
         }
         layout
+    }
+
+    /// `None` if the `nodes` of `role` survive any crashes with their data.
+    fn crash_promise(&self, role: &str, nodes: &[NodeId], spares: usize) -> Option<CrashPromise> {
+        let crashes = self.services_of(role).next()?.crashes;
+        let is_durable = self.services_of(role).all(|service| service.durable || !service.gets_faults());
+        let is_default = crashes == Crashes::Any && is_durable;
+        (!is_default).then(|| CrashPromise { nodes: nodes.to_vec(), spares, crashes, is_durable })
     }
 
     /// The nodes that clients talk to, until the members change.
@@ -258,8 +274,11 @@ impl Manifest {
         } else if is_main && !service.gets_faults() {
             let advice = "if clients talk to a proxy, name its role in `via`";
             ("faults", format!("the main role, {role:?}, is under test and always gets faults; {advice}"))
-        } else if !is_main && !service.durable && service.gets_faults() {
-            ("durable", "only the main role can lose its data in a kill; set `faults = false`".to_owned())
+        } else if self.services_of(role).any(|other| other.crashes != service.crashes) {
+            ("crashes", format!("the services of the role {role:?} have different `crashes`"))
+        } else if !is_main && !service.durable && service.gets_faults() && service.crashes == Crashes::Any {
+            let advice = "set `faults = false`, or limit `crashes`";
+            ("durable", format!("only the main role can lose its data in any kill; {advice}"))
         } else if service.lifetime == Lifetime::Job && service.gets_faults() {
             ("faults", "a job ends before the first fault".to_owned())
         } else if service.lifetime == Lifetime::Job && service.ready.is_some() {

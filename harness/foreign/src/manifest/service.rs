@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use std::num::NonZeroU16;
 use std::path::PathBuf;
 
+use nemesis::Crashes;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
@@ -63,6 +64,9 @@ pub struct Service {
     /// Whether a node still has its data when it restarts after a kill.
     #[serde(default = "yes")]
     pub durable: bool,
+    /// Which crashes of the nodes of its role the system survives.
+    #[serde(default)]
+    pub crashes: Crashes,
     /// Runs one node. With an image, a list replaces only the arguments of the entrypoint.
     pub run: Option<CommandLine>,
     /// The archive, layout or name of the image that is the root directory of its programs.

@@ -108,6 +108,10 @@ impl ProcessSystem for ExternalSystem {
             || service.texts().any(|text| text.contains("{data}"))
     }
 
+    fn entry_nodes(&self, roster: &Roster) -> Vec<NodeId> {
+        self.package.manifest.entry_nodes(roster)
+    }
+
     fn services(&self, roster: &Roster) -> Vec<ServiceNodes> {
         self.package.manifest.service_nodes(roster)
     }

@@ -5,9 +5,9 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use foreign::scaffold::{self, Answers, Language};
+use foreign::scaffold::{self, Answers, Language, Storage};
 use foreign::{Package, compose, shipped};
-use nemesis::UnknownName;
+use nemesis::{Crashes, UnknownName};
 use record::text::quoting::shell;
 use report::terminal::print;
 use trials::workload::custom::Shipped;
@@ -22,7 +22,7 @@ use crate::cli::{CliError, project};
 )]
 pub struct InitArgs {
     /// Compose file beside which to write what tribunal needs in addition
-    #[arg(conflicts_with_all = ["name", "run", "nodes", "language", "from", "workload", "directory"])]
+    #[arg(conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes", "from", "workload", "directory"])]
     compose_file: Option<PathBuf>,
     /// Name of the system [default: kv]
     #[arg(long)]
@@ -36,11 +36,17 @@ pub struct InitArgs {
     /// Language of the client [default: python]
     #[arg(long, value_parser = Language::ALL.map(Language::name))]
     language: Option<String>,
+    /// Where a node keeps its data [default: disk]
+    #[arg(long, value_parser = Storage::ALL.map(Storage::name))]
+    storage: Option<String>,
+    /// The crashes that the protocol survives: any, those of a minority at a time, permanent ones of a minority, or none [default: any; minority with --storage memory]
+    #[arg(long, value_parser = Crashes::ALL.map(Crashes::name))]
+    crashes: Option<String>,
     /// Copy the files of a system that tribunal has a manifest for (see: tribunal list systems)
-    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language"])]
+    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes"])]
     from: Option<String>,
     /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, kafka-assign, kafka-txn, lease, log, pn-counter, unique-ids, watch or watch-progress
-    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "from"])]
+    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes", "from"])]
     workload: Option<String>,
     /// Directory for the files
     #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = ".")]
@@ -102,7 +108,22 @@ impl InitArgs {
         let nodes = nodes.parse().ok().filter(|nodes| 0 < *nodes);
         let nodes = nodes.ok_or_else(|| CliError::arguments("the number of nodes is at least 1"))?;
         let language = *named("language", &language, &Language::ALL, |known| known.name())?;
-        Ok(Answers { name, run: (!run.is_empty()).then_some(run), nodes, language })
+        let (storage, crashes) = self.promise(&run)?;
+        Ok(Answers { name, run: (!run.is_empty()).then_some(run), nodes, language, storage, crashes })
+    }
+
+    /// What the server that `run` starts survives. Nobody is asked about the example server.
+    fn promise(&self, run: &str) -> Result<(Storage, Crashes), CliError> {
+        let of_example = |default: &str| run.is_empty().then(|| default.to_owned());
+        let storage = self.storage.clone().or_else(|| of_example("disk"));
+        let storage = ask(storage, "Where a node keeps its data (disk, memory)", "disk")?;
+        let storage = *named("storage", &storage, &Storage::ALL, |known| known.name())?;
+        let request = "Crashes that the protocol survives\n  any        any nodes crash and restart\n  \
+                       minority   a minority is down or recovering at a time\n  \
+                       permanent  a minority crashes, and never returns\n  none       no node crashes\nCrashes";
+        let usual = storage.usual_crashes().name();
+        let crashes = ask(self.crashes.clone().or_else(|| of_example(usual)), request, usual)?;
+        Ok((storage, *named("kind of crashes", &crashes, &Crashes::ALL, |known| known.name())?))
     }
 }
 

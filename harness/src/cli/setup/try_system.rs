@@ -3,8 +3,10 @@
 
 mod directory;
 mod operations;
+mod servers;
 mod smoke_test;
 mod test_commands;
+mod unix_sockets;
 mod values;
 
 use std::io;
@@ -142,6 +144,7 @@ impl TryInsideArgs {
             Ok::<_, CliError>(
                 values?
                     + &services
+                    + &unix_sockets::warning(world)
                     + &operations::perform_each(world, system.claims().recovers_within).map_err(refuse)?,
             )
         };
@@ -163,16 +166,17 @@ impl TryInsideArgs {
             print(&format!("{text}{tried}next: {next}\n"))?;
             return Ok(Vec::new());
         }
-        let mut smoke_tests = Vec::new();
-        for (object, functions) in objects {
-            smoke_tests.push(SmokeTest::of(object, &functions, processes, &mut world).map_err(refuse)?);
+        let smoke_tests = smoke_test::of_objects(&objects, processes, &mut world).map_err(refuse)?;
+        let served = smoke_tests.iter().find(|smoke_test| smoke_test.was_served());
+        text.extend(served.or(smoke_tests.first()).map(|smoke_test| smoke_test.servers.rows()));
+        for smoke_test in &smoke_tests {
+            text += &row(smoke_test.object.name(), &smoke_test.outcomes.join(", "));
         }
-        smoke_tests.retain(|smoke_test| !smoke_test.known.is_empty());
-        text.extend(
-            smoke_tests
-                .iter()
-                .map(|smoke_test| row(smoke_test.object.name(), &smoke_test.outcomes.join(", "))),
-        );
+        if served.is_none() && smoke_tests.iter().any(|smoke_test| smoke_test.servers.first_error().is_some())
+        {
+            print(&text)?;
+            return Err(refuse(BrokenProgram::error("no node has served an operation")));
+        }
         text += &smoke_test::of_offered_files(system, processes, &mut world).map_err(refuse)?;
         text.extend(copies(object, &mut world).map(|copies| row("replicas", &of_copies(&copies))));
         text += &observed(&mut world)?;
@@ -237,15 +241,17 @@ fn row(name: &str, message: &str) -> String {
 /// How long the nodes `took` to start, and a row for each.
 fn nodes(world: &mut RealWorld, took: Duration) -> String {
     let primaries = world.cluster().cluster_state().primaries;
-    let role = |node| primaries.get(node).map_or("", String::as_str);
+    let has_equal_nodes = primaries.len() > 1 && primaries.len() == world.cluster().roster().replicas.len();
+    // Without a `primary` in the manifest, it is not known whether the nodes have a leader.
+    let role = |node| if has_equal_nodes { "" } else { primaries.get(node).map_or("", String::as_str) };
     let reserve = world.cluster().roster().reserve.clone();
     let mut addresses = world.addresses().0.clone();
     addresses.retain(|node, _| !reserve.contains(node));
-    let serve = if addresses.len() == 1 { "node serves" } else { "nodes serve" };
+    let are_ready = if addresses.len() == 1 { "node is ready" } else { "nodes are ready" };
     let rows = addresses
         .iter()
         .map(|(node, address)| row(node.as_str(), &format!("{}  {}", address.ip(), role(node))));
-    format!("{} {serve} after {:.1} s\n{}", addresses.len(), took.as_secs_f64(), String::from_iter(rows))
+    format!("{} {are_ready} after {:.1} s\n{}", addresses.len(), took.as_secs_f64(), String::from_iter(rows))
 }
 
 /// Every replica's own copy of the key that was tried. `None` if the system does not show them.

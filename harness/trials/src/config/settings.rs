@@ -411,7 +411,14 @@ impl Settings {
     }
 
     fn nemeses(&self, system: &SystemUnderTest, execution: Execution) -> Result<Selection, SettingsError> {
-        Selection::within(&self.nemesis, &execution.fault_families(&**system)).map_err(|error| match error {
+        let possible = execution.fault_families(&**system);
+        let roster = system.roster(self.nodes.map_or(system.claims().servers_default, Count::size));
+        let promised = Vec::from_iter(possible.iter().copied().filter(|family| roster.allows(*family)));
+        Selection::within(&self.nemesis, &promised).map_err(|error| match error {
+            SelectionError::NotHere(name) if Selection::within(name, &possible).is_ok() => SettingsError::new(
+                "nemesis",
+                &format!("nemesis {name:?} cannot be applied to {system}: `crashes` lets none of its nodes crash"),
+            ),
             SelectionError::NotHere(name) if Selection::within(name, &families(&**system)).is_ok() => {
                 SettingsError::new(
                     "nemesis",

@@ -74,8 +74,11 @@ impl Engine {
         let mut watch = AnomalyWatch::start(test, directory, began_ns)?;
         let anomalies = watch.as_mut().map(|watch| watch as _);
         let context = FaultContext { world: &mut world, recorder };
-        let observations =
-            execute_with_commands(case, &mut load, commands, context, &mut progress, anomalies)?;
+        let executed = execute_with_commands(case, &mut load, commands, context, &mut progress, anomalies);
+        let (observations, error) = match executed {
+            Ok(observations) => (observations, None),
+            Err(Aborted { error, observations, .. }) => (observations.abandoned_after(&error), Some(error)),
+        };
 
         drop(watch);
         test.system.processes()?.flush_logs(&test.roster(), directory.path())?;
@@ -88,7 +91,11 @@ impl Engine {
         let teardown = since(ended);
         let layer_of = &|node| directory.node(node).join(Root::LAYER);
         let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals, layer_of };
-        let mut analyzed = judge::judge(case, directory, &observations, ended, &interrupted)?;
+        let judged = judge::judge(case, directory, &observations, ended, &interrupted);
+        let mut analyzed = match &error {
+            Some(error) => judge::abandoned(case, directory, error, &observations, judged),
+            None => judged?,
+        };
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
         Ok((analyzed, network))

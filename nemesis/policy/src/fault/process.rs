@@ -12,7 +12,7 @@ use crate::link::Link;
 use crate::target::Target::{
     All, Backups, Clients, Majority, Minority, MinorityThird, One, Primaries, Services,
 };
-use crate::target::{Choice, ChoiceContext, Pool, Target, list, one_of, sample};
+use crate::target::{Choice, ChoiceContext, Pool, Target, list, sample};
 
 const ANY: &[Target] = &[One, Minority, Majority, MinorityThird, Primaries, Backups, All, Services];
 const ANY_OR_CLIENTS: &[Target] =
@@ -78,51 +78,30 @@ pub(super) fn freeze(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Pla
 
 /// A kill may take more nodes than the system survives: it may then be silent, but its answers must still be right.
 pub(super) fn kill(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
-    let choice = target.choose(Pool::Replicas, now)?;
-    end(Action::Kill, choice, target, now)
-}
-
-pub(super) fn kill_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
-    let choice = target.choose(Pool::Replicas, now)?.one(now.rng);
-    end(Action::Kill, choice, target, now)
-}
-
-pub(super) fn lose_power(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
-    let choice = target.choose(Pool::Replicas, now)?;
-    // Half of the time, some of what was not synced has reached the disk. Recorded histories contain the result of these draws.
-    let loss = [Loss::Whole, Loss::Torn { seed: now.rng.random() }][now.rng.random_range(0..2)];
-    end(|nodes| Action::LosePower { nodes, loss }, choice, target, now)
-}
-
-pub(super) fn stop(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
-    let choice = target.choose(Pool::Replicas, now)?;
-    end(Action::Stop, choice, target, now)
-}
-
-fn end(
-    action: impl FnOnce(BTreeSet<NodeId>) -> Action,
-    Choice { mut nodes, mut words }: Choice,
-    target: &Target,
-    now: &mut ChoiceContext<'_>,
-) -> Result<Plan, String> {
-    if let Some(spared) = last_copy(target, &nodes, now) {
-        nodes.retain(|node| *node != spared);
-        if nodes.is_empty() {
-            return Err(format!("{words}; {spared} holds the only copy of the data"));
-        }
-        words.push_str(&format!("; {spared} is spared, because it holds the last copy of the data"));
-    }
-    Ok(plan(action, nodes, words))
-}
-
-pub(super) fn kill_without_sparing(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     Ok(plan(Action::Kill, nodes, words))
 }
 
+pub(super) fn kill_one(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
+    let Choice { nodes, words } = target.choose(Pool::Replicas, now)?.one(now.rng);
+    Ok(plan(Action::Kill, nodes, words))
+}
+
+pub(super) fn lose_power(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
+    let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
+    // Half of the time, some of what was not synced has reached the disk. Recorded histories contain the result of these draws.
+    let loss = [Loss::Whole, Loss::Torn { seed: now.rng.random() }][now.rng.random_range(0..2)];
+    Ok(plan(|nodes| Action::LosePower { nodes, loss }, nodes, words))
+}
+
+pub(super) fn stop(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
+    let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
+    Ok(plan(Action::Stop, nodes, words))
+}
+
 pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let all = match target {
-        Target::Named(_) | Target::Relative { .. } => return kill_without_sparing(target, now),
+        Target::Named(_) | Target::Relative { .. } => return kill(target, now),
         One | Minority | Majority | MinorityThird | All => now.replicas(),
         Primaries | Backups | Services | Clients | Target::ThatNode => {
             target.choose(Pool::Replicas, now)?.nodes
@@ -136,14 +115,6 @@ pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> R
     };
     let words = format!("{node} was drawn from {}, without which the system goes on", list(&spare));
     Ok(plan(Action::Kill, nodes, words))
-}
-
-/// The node to spare because `nodes` hold all copies of the data: killing them all would lose it permanently, and the rest of the run would
-/// show nothing. Nodes that the schedule names regardless of their roles are never spared.
-fn last_copy(target: &Target, nodes: &[NodeId], now: &mut ChoiceContext<'_>) -> Option<NodeId> {
-    let copies: Vec<NodeId> = now.cluster_state.copies.iter().copied().collect();
-    let is_lost = !copies.is_empty() && copies.iter().all(|copy| nodes.contains(copy));
-    (is_lost && !matches!(target, Target::Named(_))).then(|| one_of(&copies, now.rng))
 }
 
 fn plan(action: impl FnOnce(BTreeSet<NodeId>) -> Action, nodes: Vec<NodeId>, words: String) -> Plan {

@@ -6,6 +6,7 @@ use replication_core::NodeId;
 
 use super::Snapshot;
 use crate::trigger::{COMMIT, Event, Occurrence, Trigger, WRITE};
+use crate::{Crashes, Roster};
 
 /// The last snapshot, and what follows from all events until then.
 #[derive(Debug, Default)]
@@ -76,6 +77,11 @@ impl Observed {
 
     pub(super) const fn is_operator_idle(&self) -> bool {
         !self.snapshot.cluster_state.operator.is_busy
+    }
+
+    pub(super) fn has_recovering_nodes(&self, roster: &Roster) -> bool {
+        let unrecovered = &self.snapshot.cluster_state.crashes.unrecovered;
+        unrecovered.iter().any(|node| roster.crashes_of(*node) != Crashes::Permanent)
     }
 
     /// Whether `node` has left the group.

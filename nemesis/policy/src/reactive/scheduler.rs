@@ -14,6 +14,7 @@ use super::observed::Observed;
 use super::script::Script;
 use super::single::{Attacks, Length};
 use super::{Focus, LastCopy, elections, files, operations, restarts, stalls};
+use crate::Crashes;
 use crate::episode::Episode;
 use crate::fault::FaultFamily;
 use crate::schedule::DrawError;
@@ -269,7 +270,7 @@ impl Scheduler {
         let script = &self.script;
         let can_depose = script.can_fail_over() && script.allows_any(REMOVING);
         let has_quorums = 3 <= script.replicas().len();
-        let is_durable = script.observed().snapshot.cluster_state.copies.is_empty();
+        let is_durable = script.restarts_any_replicas();
         let can_delay = script.allows_any(&[FaultFamily::Packet, FaultFamily::Partition]);
         let can_stall = || {
             let is_hopeless = script.observed().stalls == 0 && FAILED_STALLS_MAX <= self.stall_scenarios;
@@ -311,7 +312,9 @@ impl Scheduler {
                 is_durable && has_quorums && 0 < script.config().roster.spares && script.allows_any(CRASHING)
             }
             Scenario::ServiceRestart => {
-                !script.config().roster.services.is_empty() && script.allows_any(CRASHING)
+                let roster = &script.config().roster;
+                roster.services.iter().any(|node| roster.crashes_of(*node) != Crashes::None)
+                    && script.allows_any(CRASHING)
             }
             Scenario::Overlap => self.attacks.iter().any(|attacks| !attacks.needs_operator(script)),
             Scenario::RestartAfterActions => {
@@ -422,6 +425,9 @@ impl Scheduler {
         if script.observed().counts.writes == writes && 0 < script.observed().counts.acknowledgements {
             script.event(Trigger::next(Event::Acknowledgement), recovery).await;
         }
+        // Otherwise the next scenario could crash no other node.
+        let roster = &script.config().roster;
+        script.until_after_event(recovery, |observed| !observed.has_recovering_nodes(roster)).await;
     }
 
     /// The earliest time for the scenario after one that began at `begin`. In a long run, the faults that a schedule can hold are spread

@@ -18,6 +18,7 @@ use super::observed::Observed;
 use super::recording::{Mark, Recording, StartCondition};
 use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
+use crate::Crashes;
 use crate::KILL_CALLERS;
 use crate::ResolvedChoices;
 use crate::action::{Action, Plan};
@@ -191,7 +192,7 @@ impl Script {
         let seed =
             if self.0.drops_all_unsynced.get() { self.without_tear(fault, &target, seed) } else { seed };
         let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
-        // The plan of a kill spares the last copy itself. These end with a restart.
+        // In cases of earlier generators, the plans of these faults do not spare the last copy.
         let is_indirect = matches!(action, Action::FailDisk { .. } | Action::Limit { .. });
         let restarted = restarted_after(action);
         if is_indirect && restarted.as_ref().is_some_and(|nodes| self.are_all_copies_in(nodes)) {
@@ -256,6 +257,13 @@ impl Script {
         self.suspend(timeout, POLL_INTERVAL, || condition(&self.observed())).await
     }
 
+    /// The same, but if `condition` holds already, the next fault still belongs to the event that has just happened.
+    pub(super) async fn until_after_event(&self, timeout: Duration, condition: impl Fn(&Observed) -> bool) {
+        if !condition(&self.observed()) {
+            self.until(timeout, condition).await;
+        }
+    }
+
     /// Waits for the event of `trigger`. Returns `None` after `timeout`.
     pub(super) async fn event(&self, trigger: Trigger, timeout: Duration) -> Option<StartCondition> {
         self.0.control.borrow_mut().wait = Wait::For { left: trigger.count, trigger, since: self.now() };
@@ -312,6 +320,9 @@ impl Script {
         let start_condition = control.start_condition().cloned();
         control.recording.end(id, self.mark(), start_condition.as_ref(), slack);
         for node in control.down.remove(&id).unwrap_or_default() {
+            if self.config().roster.crashes_of(node) == Crashes::Permanent {
+                continue;
+            }
             self.0.observed.borrow_mut().starting.insert(node);
             self.windows().note_restart(node, self.now(), self.config().recovery);
         }

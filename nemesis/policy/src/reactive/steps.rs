@@ -10,6 +10,7 @@ use rand::seq::IndexedRandom;
 use replication_core::NodeId;
 
 use super::script::{Injected, Script};
+use crate::Crashes;
 use crate::action::{Action, Plan};
 use crate::disturbance::{Disturbance, Fate};
 use crate::fault::{Fault, FaultFamily, PacketFault, Shape};
@@ -87,6 +88,13 @@ impl Script {
     /// Whether the system has a primary, and replaces it when it fails.
     pub(super) fn can_fail_over(&self) -> bool {
         self.primary().is_some() && 0 < self.config().roster.spares && self.failover_time().is_expected()
+    }
+
+    /// Whether any replicas may crash together, and then recover from their disks.
+    pub(super) fn restarts_any_replicas(&self) -> bool {
+        let roster = &self.config().roster;
+        self.observed().snapshot.cluster_state.copies.is_empty()
+            && roster.replicas.iter().all(|node| roster.crashes_of(*node) == Crashes::Any)
     }
 
     /// `first`, and random nodes that are not `excluded`: together as many as the system can lose.

@@ -33,6 +33,9 @@ pub struct Evidence {
     /// The node with stock software, such as a database, that has exited in this run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stock_node: Option<String>,
+    /// The key of the manifest that would rule out the faults of this run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub promise: Option<String>,
 }
 
 impl Evidence {
@@ -71,6 +74,7 @@ impl Evidence {
             version: results.version.clone(),
             file_systems: None,
             stock_node: None,
+            promise: None,
         })
     }
 
@@ -85,6 +89,7 @@ impl Evidence {
             [] => ("shown on", "none of ext4, XFS and btrfs alone, but POSIX allows these losses".to_owned()),
             some => ("shown on", LinuxFileSystem::listed(some)),
         }));
+        facts.extend(self.promise.clone().map(|advice| ("promise", advice)));
         facts
     }
 }

@@ -37,7 +37,7 @@ impl Faults {
 
     /// Whether `episode` has to wait for the reads.
     pub(super) fn must_hold(
-        &self,
+        &mut self,
         episode: &Episode,
         that_node: Option<NodeId>,
         context: &mut FaultContext<'_>,
@@ -50,9 +50,8 @@ impl Faults {
         if !self.reads_before_data_loss || !may_destroy_data || is_in_mid_step {
             return false;
         }
-        let cluster = context.world.cluster();
-        let state = cluster.cluster_state();
-        match nemesis_policy::resolve(episode, cluster.roster(), &state, that_node) {
+        let state = self.cluster_state(context);
+        match nemesis_policy::resolve(episode, context.world.cluster().roster(), &state, that_node) {
             Ok(Plan { action: Action::Kill(nodes), .. }) => {
                 !state.copies.is_empty() && state.copies.is_subset(&nodes)
             }

@@ -41,7 +41,7 @@ impl Faults {
         that_node: Option<NodeId>,
         context: &mut FaultContext<'_>,
     ) -> io::Result<()> {
-        let state = context.world.cluster().cluster_state();
+        let state = self.cluster_state(context);
         let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
         // Recorded simulations depend on such a fault being skipped.
         let can_wait = self.execution.has_processes() && self.reactive.is_none();
@@ -145,6 +145,7 @@ impl Faults {
         if had_unsynced_data && !record.has_dropped_data() {
             record.no_effect = Some(NoEffect::NothingDropped);
         }
+        self.recovery.note_fault(&record);
         self.records.push(record);
         let record = self.records.len() - 1;
         self.active.insert(id, Active { action, executor, family, record, use_before });
@@ -153,6 +154,10 @@ impl Faults {
 
     pub(super) fn heal(&mut self, id: FaultId, context: &mut FaultContext<'_>) -> io::Result<()> {
         let Some(active) = self.active.remove(&id) else { return Ok(()) };
+        if self.recovery.is_permanent(&self.records[active.record]) {
+            self.permanent.insert(id, active);
+            return Ok(());
+        }
         self.primary.iter_mut().for_each(|primary| primary.note_end(id));
         self.repaired.remove(&id);
         let pause = self.pause();
@@ -188,6 +193,19 @@ impl Faults {
         }
         let value = json!({"fault": record.fault, "action": action});
         context.recorder.fault(record.end_ns, &edge(id, family, Phase::End, value, Some(record.verified)))
+    }
+
+    /// Records the end of the crashes whose nodes never return, because the run is over.
+    pub(crate) fn end_permanent_crashes(&mut self, context: &mut FaultContext<'_>) -> io::Result<()> {
+        for (id, active) in std::mem::take(&mut self.permanent) {
+            let record = &mut self.records[active.record];
+            active.verify_again(id, record, context);
+            record.end_ns = nanos(context.world.now());
+            let value = json!({"fault": record.fault, "action": active.action});
+            let end = edge(id, active.family, Phase::End, value, Some(record.verified));
+            context.recorder.fault(record.end_ns, &end)?;
+        }
+        Ok(())
     }
 }
 

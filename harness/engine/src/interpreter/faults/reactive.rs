@@ -46,7 +46,7 @@ impl Faults {
         Ok(())
     }
 
-    fn snapshot(&self, context: &mut FaultContext<'_>) -> io::Result<Snapshot> {
+    fn snapshot(&mut self, context: &mut FaultContext<'_>) -> io::Result<Snapshot> {
         let cluster = context.world.cluster();
         let is_pending = |(id, fault): &(&FaultId, &Active)| {
             (matches!(fault.action, Action::Stop(_)) || fault.family.is_of_operator())
@@ -56,9 +56,12 @@ impl Faults {
         let mut nemeses = self.reactive.iter().flat_map(|reactive| reactive.nemeses().nemeses());
         let has_stalls = nemeses.any(|nemesis| nemesis.family == FaultFamily::Stall);
         let has_outage = self.reactive.as_ref().is_some_and(|reactive| reactive.nemeses().has(OUTAGE));
+        let timers = if has_outage { cluster.timers() } else { Vec::new() };
+        let cluster_state = self.cluster_state(context);
+        let cluster = context.world.cluster();
         Ok(Snapshot {
-            timers: if has_outage { cluster.timers() } else { Vec::new() },
-            cluster_state: cluster.cluster_state(),
+            timers,
+            cluster_state,
             pending,
             uses_datagrams: cluster.uses_datagrams(),
             nodes_to_stall: if has_stalls { cluster.nodes_to_stall()? } else { Vec::new() },

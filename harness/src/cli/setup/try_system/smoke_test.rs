@@ -1,22 +1,26 @@
 //! Does each operation on one kind of object once, and says how it went.
 //!
-//! Before that, a client of every node does one operation until it is answered, so that start-up times are not measured. A node that ends
-//! in the meantime is reported at once.
+//! Before that, every node is asked until one answers, so that start-up times and elections are not measured. A node that ends in the
+//! meantime is reported at once.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::client::ObjectSet;
+use contract::client::{ObjectSet, node_of};
 use contract::{BrokenProgram, ClientsConfig, Locks, Object, ProcessSystem, World};
 use foreign::client::{NOT_OFFERED, is_client_bug, is_node_failure, reason};
-use histories::{Completion, Function, Invocation, Key, Outcome, Process};
+use histories::{Completion, Function, Invocation, Key, Outcome, Process, plain};
+use replication::NodeId;
+use report::terminal::print;
 use serde_json::{Value, json};
 use trials::config::test::SystemUnderTest;
 use trials::generator::{Generator, Next, Op};
 use trials::workload::custom::{CustomGenerator, CustomWorkload};
 use worlds::real::clients::ClientThread;
 use worlds::real::{RealWorld, machine_time};
+
+use super::servers::{Answer, Servers};
 
 /// The key on which the operations are tried.
 pub(super) const KEY: &str = "try";
@@ -29,6 +33,9 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Time before an operation that was not answered is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A wait for the system is announced after this time.
+const SILENT_WAIT_MAX: Duration = Duration::from_secs(2);
 
 /// The most operations that the program of a workload draws, and the longest time for which it may let clients rest meanwhile.
 const DRAWN_MAX: usize = 50;
@@ -53,6 +60,7 @@ pub(super) struct SmokeTest {
     pub(super) known: BTreeSet<Function>,
     /// Their outcomes with their times.
     pub(super) outcomes: Vec<String>,
+    pub(super) servers: Servers,
 }
 
 /// The kinds of objects that a system with these operations has, each with its operations.
@@ -93,6 +101,7 @@ pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
+        follows_leaders: true,
         mixed_objects: ObjectSet::EMPTY,
     }
 }
@@ -144,28 +153,91 @@ fn line(op: &Op, outcome: &Outcome) -> String {
     format!("  {:<9} {} {message}\n", &*op.key.0, op.value)
 }
 
+/// Tries all `objects` that the client knows, again and again while no node serves, as during an election.
+pub(super) fn of_objects(
+    objects: &[(Object, Vec<Function>)],
+    system: &dyn ProcessSystem,
+    world: &mut RealWorld,
+) -> io::Result<Vec<SmokeTest>> {
+    let mut wait = Wait::begin(system.forms_within().min(system.claims().recovers_within));
+    loop {
+        let mut smoke_tests = Vec::new();
+        for (object, functions) in objects {
+            smoke_tests.push(SmokeTest::of(*object, functions, system, world)?);
+        }
+        smoke_tests.retain(|smoke_test| !smoke_test.known.is_empty());
+        let refusal = smoke_tests.iter().find_map(|smoke_test| smoke_test.servers.first_error());
+        match refusal {
+            Some(error) if !smoke_tests.iter().any(SmokeTest::was_served) && !wait.is_over() => {
+                wait.pause(error, world)?
+            }
+            Some(_) | None => return Ok(smoke_tests),
+        }
+    }
+}
+
+/// A wait for a node that serves.
+struct Wait {
+    began: Duration,
+    limit: Duration,
+    is_announced: bool,
+}
+
+impl Wait {
+    fn begin(limit: Duration) -> Self {
+        Self { began: machine_time(), limit, is_announced: false }
+    }
+
+    fn is_over(&self) -> bool {
+        machine_time() > self.began + self.limit
+    }
+
+    /// Lets some time pass after an `error`.
+    fn pause(&mut self, error: &str, world: &mut RealWorld) -> io::Result<()> {
+        if !self.is_announced && machine_time() > self.began + SILENT_WAIT_MAX {
+            self.is_announced = true;
+            print(&format!(
+                "waiting up to {:?} for a node that serves; so far: {}\n",
+                self.limit,
+                plain(error)
+            ))?;
+        }
+        let until = world.now() + RETRY_INTERVAL;
+        while world.now() < until && !world.interrupted() {
+            world.wait(until);
+        }
+        world.check_running()
+    }
+}
+
 impl SmokeTest {
-    /// Does each of `functions` once. Fails when a node ends, a client has a bug, or no operation is answered in time.
-    pub(super) fn of(
+    /// Does each of `functions` once. Fails when a node ends, a client has a bug, or no node answers in time.
+    fn of(
         object: Object,
         functions: &[Function],
         system: &dyn ProcessSystem,
         world: &mut RealWorld,
     ) -> io::Result<Self> {
-        let clients = world.cluster().roster().replicas.len() as u64;
         let mut context = SmokeTestContext::open(object, system, world)?;
-        if let Some(&first) = functions.first() {
-            context.warm_up(first, clients, system.forms_within())?;
-        }
-        let mut smoke_test = Self { object, known: BTreeSet::new(), outcomes: Vec::new() };
+        let servers = match functions.first() {
+            Some(&first) => context.find_servers(first, system.forms_within())?,
+            None => Servers::default(),
+        };
+        let process = servers.served_process().unwrap_or_else(|| context.process_at(0));
+        let mut smoke_test = Self { object, known: BTreeSet::new(), outcomes: Vec::new(), servers };
         for &f in functions {
             let begin = machine_time();
-            context.invoke(Process(0), f, KEY);
+            context.invoke(process, f, KEY);
             let outcome = context.outcome()?;
             let ms = machine_time().saturating_sub(begin).as_secs_f64() * 1_000.0;
             smoke_test.note(f, outcome, ms);
         }
         Ok(smoke_test)
+    }
+
+    /// Whether any node has performed the first operation, which is a write unless the client only reads.
+    pub(super) fn was_served(&self) -> bool {
+        self.servers.served_process().is_some()
     }
 
     fn note(&mut self, f: Function, outcome: Option<Outcome>, ms: f64) {
@@ -188,14 +260,25 @@ struct SmokeTestContext<'a> {
     world: &'a mut RealWorld,
     /// What the last operation returned.
     last: Value,
+    /// The nodes that clients talk to, each with the process that asks it.
+    entries: Vec<(NodeId, Process)>,
+    concurrency: u64,
 }
 
 impl<'a> SmokeTestContext<'a> {
     fn open(object: Object, system: &dyn ProcessSystem, world: &'a mut RealWorld) -> io::Result<Self> {
         let roster = world.cluster().roster().clone();
-        let config = clients(object, roster.replicas.len());
+        let nodes = system.entry_nodes(&roster);
+        let config = clients(object, roster.replicas.len().max(nodes.len()));
+        let concurrency = config.concurrency;
         let clients = ClientThread::start(system.clients(&roster, world.addresses(), config))?;
-        Ok(Self { clients, object, world, last: Value::Null })
+        let mut entries = Vec::new();
+        for (first, node) in (0..).map(Process).zip(&nodes) {
+            let mut lives = (0..nodes.len() as u64).map(|life| Process(first.0 + life * concurrency));
+            let process = lives.find(|process| node_of(&nodes, concurrency, *process) == *node);
+            entries.push((*node, process.expect("the successors of a process take the nodes in turn")));
+        }
+        Ok(Self { clients, object, world, last: Value::Null, entries, concurrency })
     }
 
     /// Does the operations in `before`, and the first that the program of `custom` draws. Returns the first of each name.
@@ -251,30 +334,62 @@ impl<'a> SmokeTestContext<'a> {
         }
     }
 
-    /// Lets each client repeat `f` until it is answered.
-    fn warm_up(&self, f: Function, clients: u64, limit: Duration) -> io::Result<()> {
-        let begin = machine_time();
-        let mut waiting: BTreeSet<Process> = (0..clients).map(Process).collect();
-        let mut due: BTreeMap<Process, Duration> = waiting.iter().map(|process| (*process, begin)).collect();
+    /// Asks every node for `f` until one answers.
+    fn find_servers(&mut self, f: Function, limit: Duration) -> io::Result<Servers> {
+        let mut wait = Wait::begin(limit);
+        let mut servers = Servers::default();
+        self.ask_others(f, &mut servers)?;
+        while servers.has_no_answer() {
+            let error = servers.first_error().unwrap_or("no answer");
+            if wait.is_over() {
+                return Err(BrokenProgram::error(format!("{f} failed: {error}")));
+            }
+            wait.pause(error, self.world)?;
+            self.ask_others(f, &mut servers)?;
+        }
+        if servers.served_process().is_some() {
+            // The others may have been asked just before the end of an election.
+            self.ask_others(f, &mut servers)?;
+        }
+        Ok(servers)
+    }
+
+    /// Asks the nodes that have not served yet for `f`, all at once.
+    fn ask_others(&mut self, f: Function, servers: &mut Servers) -> io::Result<()> {
+        let mut waiting = BTreeMap::new();
+        for (index, &(node, process)) in self.entries.iter().enumerate() {
+            if !servers.has_served(node) {
+                self.invoke(process, f, &format!("warm-up-{node}"));
+                waiting.insert(process, index);
+            }
+        }
         while !waiting.is_empty() {
             self.world.check_running()?;
-            let now = machine_time();
-            for (process, _) in due.extract_if(.., |_, due| *due <= now) {
-                self.invoke(process, f, "warm-up");
-            }
-            for completion in self.clients.wait(CHECK_INTERVAL) {
-                let Some(error) = unanswered(f, &completion.outcome) else {
-                    waiting.remove(&completion.process);
-                    continue;
-                };
-                if is_client_bug(error) || limit < now.saturating_sub(begin) {
+            for Completion { process, outcome, .. } in self.clients.wait(CHECK_INTERVAL) {
+                let Some(index) = waiting.remove(&process) else { continue };
+                let answer = Answer::of(f, process, outcome);
+                if let Answer::Missing(error) = &answer {
                     self.world.check_running()?;
-                    return Err(BrokenProgram::error(format!("{f} failed: {}", reason(error))));
+                    if is_client_bug(error) {
+                        return Err(BrokenProgram::error(format!("{f} failed: {}", reason(error))));
+                    }
+                    self.replace_process(index);
                 }
-                due.insert(completion.process, now + RETRY_INTERVAL);
+                servers.note(self.entries[index].0, answer);
             }
         }
         Ok(())
+    }
+
+    fn process_at(&self, index: usize) -> Process {
+        self.entries[index].1
+    }
+
+    /// A client may have left its node after a failure. Its successor with the same node takes over.
+    fn replace_process(&mut self, index: usize) {
+        let process = self.process_at(index);
+        self.clients.retire(process);
+        self.entries[index].1 = Process(process.0 + self.concurrency * self.entries.len() as u64);
     }
 
     /// The outcome of the last operation. `None` if there is none in time.
@@ -299,23 +414,11 @@ impl<'a> SmokeTestContext<'a> {
             Function::Cas => json!([1, 2]),
             Function::Acquire => json!("p0"),
             Function::Release => json!({"client": "p0", "fence": self.last}),
-            Function::Txn => json!([["append", KEY, 1], ["r", KEY, null]]),
+            Function::Txn => json!([["append", key, 1], ["r", key, null]]),
             _ => Value::Null,
         };
         let key = Key::from(format!("{key}-{}", self.object.name()).as_str());
         self.clients.invoke(Invocation { process, f, key, value });
-    }
-}
-
-/// Why an operation has to be repeated: the outcome is unknown, or the node does not serve yet.
-fn unanswered(f: Function, outcome: &Outcome) -> Option<&str> {
-    let is_look = matches!(f, Function::Read | Function::Get | Function::Dequeue);
-    match outcome {
-        Outcome::Ok(_) => None,
-        Outcome::Fail { error, .. } if error == NOT_OFFERED => None,
-        Outcome::Fail { error, .. } if is_look || is_node_failure(error) => Some(error),
-        Outcome::Fail { .. } => None,
-        Outcome::Info { error } => Some(error),
     }
 }
 
