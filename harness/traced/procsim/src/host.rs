@@ -4,6 +4,7 @@ mod buffering;
 mod exec;
 mod exit;
 mod guest;
+mod idle_loops;
 pub(crate) mod monitor;
 mod process;
 mod scheduler;
@@ -23,6 +24,7 @@ use clocks::Shift;
 use disks::{FileOp, Filter};
 use rand_chacha::ChaCha8Rng;
 
+use self::idle_loops::FullSpeed;
 use crate::buffered::extended::MachineDevices;
 use crate::buffered::{Buffer, Buffering};
 use crate::calls::FutexQueue;
@@ -53,6 +55,7 @@ use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
 
+pub use idle_loops::IdleLoops;
 pub(crate) use process::{Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
 pub(crate) use scheduler::{Scheduler, Wait};
 pub(crate) use step::{Outcome, Step};
@@ -130,6 +133,7 @@ pub(crate) struct Shared {
     /// By how much reads of the clock are slower once a thread has made many without a stop.
     pub(crate) late_read_delay_ns: u64,
     pub(crate) buffering: Buffering,
+    pub(crate) idle_loops: IdleLoops,
 }
 
 pub(crate) struct Host {
@@ -191,6 +195,7 @@ pub(crate) struct Host {
     pub(crate) first_role: Role,
     boot: Option<Boot>,
     steps_since_idle: u64,
+    full_speed: FullSpeed,
     /// The thread of the last step.
     last_thread: ThreadId,
     stall: Option<Stall>,
@@ -259,6 +264,7 @@ impl Host {
             first_role: Role::Ordinary,
             boot: None,
             steps_since_idle: 0,
+            full_speed: FullSpeed::default(),
             last_thread: ThreadId::FIRST,
             stall: None,
         })
@@ -268,6 +274,7 @@ impl Host {
         self.scheduler.reseed(stream(seed, Purpose::Scheduling(self.id)));
         self.stalls.reseed(stream(seed, Purpose::Stalls(self.id)));
         self.entropy = stream(seed, Purpose::Entropy(self.id));
+        self.full_speed = FullSpeed::draw(stream(seed, Purpose::IdleLoops(self.id)));
     }
 
     pub(crate) const fn is_running(&self) -> bool {
@@ -381,6 +388,13 @@ impl Host {
             self.threads.insert(id, thread);
             return Ok(());
         }
+        if let Some(pause) = self.pause_of_idle_loop(&mut thread, shared.idle_loops) {
+            self.scheduler.park(id, Wait::until(self.now + pause));
+            // The thread would have computed all the time.
+            self.cpu_time += pause;
+            self.threads.insert(id, thread);
+            return Ok(());
+        }
         self.last_thread = id;
         self.steps_since_idle += 1;
         self.spend_call();
@@ -402,6 +416,15 @@ impl Host {
             self.scheduler.changes.note(Change::SocketsAndEpoll);
         }
         Ok(self.network.collect(self.now)?)
+    }
+
+    fn pause_of_idle_loop(&mut self, thread: &mut Thread, idle_loops: IdleLoops) -> Option<Duration> {
+        if idle_loops == IdleLoops::Simulated {
+            return None;
+        }
+        let pause = thread.polling.take_pause(thread.tracee.pending_call())?;
+        let is_left_out = self.full_speed.leaves_out_pause();
+        (!is_left_out).then_some(pause)
     }
 
     pub(crate) const fn descriptors_version(&self) -> DescriptorsVersion {

@@ -11,6 +11,7 @@ pub(crate) enum Purpose {
     /// What programs get when they ask for random bytes.
     Entropy(HostId),
     Stalls(HostId),
+    IdleLoops(HostId),
     Link {
         from: HostId,
         to: HostId,
@@ -22,6 +23,7 @@ pub(crate) fn stream(seed: u64, purpose: Purpose) -> ChaCha8Rng {
         Purpose::Scheduling(host) => 1 << 32 | u64::from(host.0),
         Purpose::Entropy(host) => 2 << 32 | u64::from(host.0),
         Purpose::Stalls(host) => 4 << 32 | u64::from(host.0),
+        Purpose::IdleLoops(host) => 5 << 32 | u64::from(host.0),
         Purpose::Link { from, to } => 3 << 32 | u64::from(from.0) << 16 | u64::from(to.0),
     };
     let mut rng = ChaCha8Rng::seed_from_u64(seed);

@@ -34,8 +34,8 @@ use crate::time::Time;
 use crate::trace::Trace;
 use crate::tracee::WATCHDOG_PERIOD;
 use crate::{
-    Buffering, CallLog, Error, Event, HostConfig, HostId, Input, LinkConditions, LinkProbe, Obstacle,
-    Profile, Program, Summary, Traffic,
+    Buffering, CallLog, Error, Event, HostConfig, HostId, IdleLoops, Input, LinkConditions, LinkProbe,
+    Obstacle, Profile, Program, Summary, Traffic,
 };
 
 pub use fork::{Forked, Surroundings};
@@ -112,6 +112,7 @@ impl Simulation {
                 has_complete_procfs: false,
                 late_read_delay_ns: 0,
                 buffering: Buffering::Extended,
+                idle_loops: IdleLoops::Simulated,
             },
             watched_senders: BTreeSet::new(),
             watched_callers: BTreeSet::new(),

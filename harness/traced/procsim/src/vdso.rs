@@ -132,6 +132,11 @@ impl Vdso {
         Duration::from_nanos(advance.min(READS_BETWEEN_CALLS * READ_NS + LATE_READS * LATE_READ_DELAY_NS))
     }
 
+    /// Whether the thread has read the clock so often that its next read is a system call.
+    pub(crate) fn has_no_reads_left(&self) -> bool {
+        self.page.words()[READS_LEFT].load(Relaxed).cast_signed() <= 0
+    }
+
     /// The first word at [`SCRATCH_ADDRESS`].
     pub(crate) fn scratch(&self) -> u64 {
         self.page.words()[SCRATCH].load(Relaxed)

@@ -20,7 +20,7 @@ use nemesis::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};
-use procsim::Buffering;
+use procsim::{Buffering, IdleLoops};
 use record::aggregate::time_use::Activity;
 use record::store::RunDirectory;
 use record::store::files::optional;
@@ -128,6 +128,9 @@ impl Simulator {
         }
         if test.generator < GeneratorVersion::FEWER_STOPS {
             world.simulation().set_buffering(Buffering::Basic);
+        }
+        if test.generator >= GeneratorVersion::SKIPS_IDLE_LOOPS {
+            world.simulation().set_idle_loops(IdleLoops::Skipped);
         }
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));

@@ -138,6 +138,7 @@ impl Step<'_> {
                 .add_call(&entry, tid, |describer| describer.buffered(&self.thread.tracee, record))?;
             self.host.spend_call();
             self.host.scheduler.note_buffered_call();
+            self.thread.polling.note_call(record.call, Some(record.result));
             let change = self.change_by(record.call);
             self.host.scheduler.poll_after(change);
             self.follow_record(record)?;

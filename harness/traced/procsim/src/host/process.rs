@@ -12,6 +12,7 @@ use nix::unistd::Pid;
 use rustix::process::{PidfdFlags, PidfdGetfdFlags, pidfd_getfd, pidfd_open};
 
 use super::TimerId;
+use super::idle_loops::Polling;
 use super::monitor::Monitor;
 use crate::buffered;
 use crate::calls::Timeouts;
@@ -99,6 +100,7 @@ pub(crate) struct Thread {
     /// Whether it has slept since it last waited for a futex.
     pub(crate) has_slept: bool,
     pub(crate) timeouts: Timeouts,
+    pub(crate) polling: Polling,
     pub(crate) priority: Priority,
     pub(crate) program: ProgramId,
 }
@@ -225,6 +227,7 @@ impl Thread {
             idle_rounds: 0,
             has_slept: false,
             timeouts: Timeouts::default(),
+            polling: Polling::default(),
             priority: Priority::default(),
             program: ProgramId::default(),
         })

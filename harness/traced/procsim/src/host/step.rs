@@ -91,6 +91,7 @@ impl Step<'_> {
             }
             outcome => outcome?,
         };
+        self.note_polling(call, &outcome);
         let must_yield = match outcome {
             Outcome::Yield(_) => true,
             // A call that a signal has ended must be followed by that signal at once.
@@ -127,6 +128,17 @@ impl Step<'_> {
             return Ok(Some(Exit::Process));
         }
         self.run_on(Some(call))
+    }
+
+    fn note_polling(&mut self, call: Call, outcome: &Outcome) {
+        let has_slept = self.thread.progress.has_waited && call.kind() != Some(Sysno::sched_yield);
+        let polling = &mut self.thread.polling;
+        match *outcome {
+            Outcome::Wait(_) | Outcome::Killed => {}
+            Outcome::Return(_) | Outcome::Yield(_) | Outcome::Pass if has_slept => polling.note_progress(),
+            Outcome::Return(result) | Outcome::Yield(result) => polling.note_call(call, Some(result)),
+            Outcome::Pass => polling.note_call(call, None),
+        }
     }
 
     pub(crate) fn process(&mut self) -> &mut Process {
@@ -367,6 +379,10 @@ impl Step<'_> {
         }
         let change = call.map_or(Change::Local, |call| self.change_by(call));
         self.host.scheduler.poll_after(change);
-        self.account_buffered_calls()
+        self.account_buffered_calls()?;
+        if self.host.vdso.has_no_reads_left() {
+            self.thread.polling.note_many_clock_reads();
+        }
+        Ok(())
     }
 }

@@ -5,6 +5,7 @@
 
 mod handshake;
 mod ports;
+mod redials;
 mod routes;
 mod udp;
 
@@ -22,15 +23,16 @@ use rustix::event::epoll::{self, EventData, EventFlags};
 
 pub(crate) use self::handshake::Connecting;
 use self::ports::Ports;
+use self::redials::Redials;
 use super::end::End;
 use super::liveness::{Action, Path};
 use super::packet::{Body, Endpoint, Packet, Segment};
 use super::socket::{Attachment, Phase, SocketRef, State};
 use super::stream::{Extent, SEGMENT_BYTES_MAX};
-use crate::HostId;
 use crate::descriptor::{Descriptor, Inode};
 use crate::snapshot::Translation;
 use crate::time::Time;
+use crate::{HostId, IdleLoops};
 
 /// How often connections are checked for timeouts.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -69,6 +71,7 @@ pub(crate) struct Stack {
     receivers: Vec<SocketRef>,
     /// The clients that have to repeat their SYN, and when.
     dropped_syns: VecDeque<(Time, Endpoint)>,
+    redials: Redials,
     attachments: u64,
     connections: u64,
     ports: Ports,
@@ -97,6 +100,7 @@ impl Stack {
             streams: BTreeMap::new(),
             receivers: Vec::new(),
             dropped_syns: VecDeque::new(),
+            redials: Redials::new(),
             attachments: 0,
             connections: 0,
             ports: Ports::new(),
@@ -105,6 +109,10 @@ impl Stack {
             outbox: Vec::new(),
             abandoned: Vec::new(),
         })
+    }
+
+    pub(crate) const fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
+        self.redials.idle_loops = idle_loops;
     }
 
     /// The socket for which the Unix socket with this inode stands.
@@ -180,7 +188,7 @@ impl Stack {
 
     /// When [`Self::check_connections`] is due.
     pub(crate) fn next_check(&self) -> Time {
-        if self.streams.is_empty() { Time::NEVER } else { self.next_check }
+        if self.streams.is_empty() { Time::NEVER } else { self.next_check.min(self.redials.next_due()) }
     }
 
     /// Ends the connections whose timeouts have passed. `connects` tells whether an endpoint has reached its peer since the last call.
@@ -272,6 +280,11 @@ impl Stack {
                         State::Stream(stream) => stream.error_of_reset(),
                         _ => unreachable!("only streams have endpoints"),
                     };
+                    if error == Errno::ECONNREFUSED
+                        && let Some(destination) = socket.peer()
+                    {
+                        self.redials.note_refusal(destination, now);
+                    }
                     self.fail(&socket, error);
                 }
             }

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
-use crate::{Binaries, Buffering, HostId, Site, StallId, StalledThread};
+use crate::{Binaries, Buffering, HostId, IdleLoops, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -42,6 +42,12 @@ impl Simulation {
     /// It is [`Buffering::Extended`] by default. No program may have been started yet.
     pub const fn set_buffering(&mut self, buffering: Buffering) {
         self.shared.buffering = buffering;
+    }
+
+    /// It is [`IdleLoops::Simulated`] by default.
+    pub fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
+        self.shared.idle_loops = idle_loops;
+        self.hosts.iter_mut().for_each(|host| host.network.set_idle_loops(idle_loops));
     }
 
     /// JVMs under test that start from now on load an agent, so that their threads can be stalled.

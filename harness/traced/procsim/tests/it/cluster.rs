@@ -18,6 +18,7 @@ pub(crate) static COMPARED: LazyLock<PathBuf> = LazyLock::new(|| compile("compar
 pub(crate) static DEADLINES: LazyLock<PathBuf> = LazyLock::new(|| compile("deadlines"));
 pub(crate) static SOCKETS: LazyLock<PathBuf> = LazyLock::new(|| compile("sockets"));
 pub(crate) static GENERATED: LazyLock<PathBuf> = LazyLock::new(|| compile("generated"));
+pub(crate) static IDLE_LOOPS: LazyLock<PathBuf> = LazyLock::new(|| compile("idle_loops"));
 pub(crate) static INHERITED: LazyLock<PathBuf> = LazyLock::new(|| compile("inherited"));
 pub(crate) static ECHO: LazyLock<PathBuf> = LazyLock::new(|| compile("echo"));
 

@@ -9,6 +9,7 @@ mod debug;
 mod disks;
 mod echo;
 mod generated;
+mod idle_loops;
 mod linux;
 mod native;
 mod network;

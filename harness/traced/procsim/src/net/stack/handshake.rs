@@ -83,12 +83,19 @@ impl Stack {
             && due <= now
         {
             self.dropped_syns.pop_front();
-            // The client may have given up.
-            let Some(socket) = self.streams.get(&from) else { continue };
-            if let (State::Stream(stream), Some(destination)) = (&socket.get().state, socket.peer()) {
-                let body = Body::Syn { from, source: socket.local(), destination };
-                self.outbox.push(Packet { to: stream.remote, body });
-            }
+            self.send_late_syn(from);
+        }
+        while let Some(from) = self.redials.take_due(now) {
+            self.send_late_syn(from);
+        }
+    }
+
+    fn send_late_syn(&mut self, from: Endpoint) {
+        // The client may have given up.
+        let Some(socket) = self.streams.get(&from) else { return };
+        if let (State::Stream(stream), Some(destination)) = (&socket.get().state, socket.peer()) {
+            let body = Body::Syn { from, source: socket.local(), destination };
+            self.outbox.push(Packet { to: stream.remote, body });
         }
     }
 
@@ -107,7 +114,10 @@ impl Stack {
         self.connections += 1;
         let endpoint = Endpoint { client: self.host, connection: self.connections, side: Side::Client };
         self.streams.insert(endpoint, socket.clone());
-        self.outbox.push(Packet { to: remote, body: Body::Syn { from: endpoint, source, destination } });
+        let is_held = self.redials.holds_syn(endpoint, destination, self.now);
+        if !is_held {
+            self.outbox.push(Packet { to: remote, body: Body::Syn { from: endpoint, source, destination } });
+        }
         let socket = &mut *socket.get_mut();
         socket.local = Some(source);
         socket.peer = Some(destination);

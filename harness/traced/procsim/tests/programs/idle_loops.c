@@ -1,0 +1,48 @@
+/* `idle_loops NAME` spends a second in a loop that makes no progress, and prints its rounds. */
+#include "common.h"
+
+static double now(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec + time.tv_nsec / 1e9;
+}
+
+static void repeat(void (*round)(void)) {
+    long rounds = 0;
+    for (double end = now() + 1; now() < end; rounds++) round();
+    say("%ld\n", rounds);
+}
+
+static int descriptors[2];
+
+static void nothing(void) {}
+
+static void read_nothing(void) { read(descriptors[0], buffer, 1); }
+
+static void dial(void) {
+    int client = socket(AF_INET, SOCK_STREAM, 0);
+    struct sockaddr_in address = {AF_INET, htons(9), {inet_addr("10.0.0.2")}};
+    if (connect(client, (void *)&address, sizeof address) == 0 || errno != ECONNREFUSED) report("connect", -1);
+    close(client);
+}
+
+static void pass_a_byte(void) {
+    usleep(1000);
+    write(descriptors[1], "x", 1);
+    read_nothing();
+    read_nothing();
+}
+
+static void clock_reads(void) { repeat(nothing); }
+
+static void empty_reads(void) { repeat(read_nothing); }
+
+static void refused_dials(void) { repeat(dial); }
+
+static void work(void) { repeat(pass_a_byte); }
+
+int main(int count, char **arguments) {
+    pipe2(descriptors, O_NONBLOCK);
+    PROBE(clock_reads) PROBE(empty_reads) PROBE(refused_dials) PROBE(work)
+    return 2;
+}
