@@ -107,7 +107,7 @@ impl Worker<'_> {
             resources,
             registry: self.registry,
         };
-        let retested = retest.run_beside(others, &mut |_, _| {})?;
+        let retested = retest.run_beside(others, &mut |_| {})?;
         let outcome = match &retested.run {
             Some(run) => self.outcome_of(run)?,
             None => without_run(&retested, &subject.case.test),

@@ -1,6 +1,7 @@
 //! `tribunal retest`: says whether findings are fixed.
 
 use std::collections::BTreeMap;
+use std::fmt;
 use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
@@ -11,7 +12,7 @@ use clap::Args;
 use record::aggregate::identity::IdentitySet;
 use record::exit_code::{INVALID, VALID, worse};
 use record::finding::checkout::is_upgrade_copy;
-use record::finding::{Catalog, Finding, Ledger, Rate, Relation, RetestVerdict, Retested};
+use record::finding::{Catalog, Finding, Ledger, Relation, RetestVerdict, Retested};
 use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::text::duration;
@@ -33,6 +34,11 @@ const BISECT_SKIP: u8 = 125;
 const BISECT_ABORT: u8 = 130;
 
 const JOBS_MAX: u64 = 64;
+
+const PROGRESS_WIDTH: usize = 90;
+
+/// The time between two lines of progress in a log.
+const LOG_INTERVAL: Duration = Duration::from_secs(15);
 
 #[derive(Debug, Default, Args)]
 #[command(after_help = "Example: tribunal retest lost-append-3f2a")]
@@ -253,20 +259,27 @@ impl Kept {
     }
 }
 
-/// Runs `retest`, and counts its attempts on the terminal.
+/// Runs `retest`, and shows where it stands: in one line of a terminal, or else in a line now and then.
 pub(in crate::cli) fn with_progress(retest: Retest<'_>, others: &[Finding]) -> io::Result<Retested> {
-    let show = |line: &str| {
-        if io::stderr().is_terminal() {
-            // If the terminal is closed, the retest continues without a progress line.
-            drop(write!(io::stderr(), "\r{line:50}\r"));
+    let is_terminal = io::stderr().is_terminal();
+    let mut next_line_at = retest.resources.time.checked_sub(LOG_INTERVAL);
+    let retested = retest.run_beside(others, &mut |progress| {
+        if is_terminal {
+            show(format_args!("\r{:PROGRESS_WIDTH$}\r", progress.to_string()));
+        } else if next_line_at.is_some_and(|time_left| progress.time_left <= time_left) {
+            next_line_at = progress.time_left.checked_sub(LOG_INTERVAL);
+            show(format_args!("{progress}\n"));
         }
-    };
-    show("runs the recorded case");
-    let retested = retest.run_beside(others, &mut |rate: Rate, needed| {
-        show(&format!("{} of {needed} attempts", rate.attempts))
     });
-    show("");
+    if is_terminal {
+        show(format_args!("\r{:PROGRESS_WIDTH$}\r", ""));
+    }
     retested
+}
+
+/// If the terminal is closed, the retest continues without its progress.
+fn show(progress: fmt::Arguments<'_>) {
+    drop(io::stderr().write_fmt(progress));
 }
 
 pub(in crate::cli) fn in_words(name: &str, retested: &Retested) -> String {

@@ -8,7 +8,7 @@
 //! 5. The rate of the variations is measured.
 //! 6. [`necessity`] compares that rate with the rate under milder faults.
 //! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
-//! 8. [`second_cause`] looks for another bug with the same symptom.
+//! 8. [`second_cause`] reports a wrong answer that an outage has hidden, or looks for another bug with the same symptom.
 //!
 //! When the time is up, the finding has what is known by then.
 
@@ -27,6 +27,7 @@ use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
 use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
+use record::fault::promise::advice_on_crashes;
 use record::finding::{
     Diagnosis, Evidence, FORMAT, FaultClass, Finding, Need, Needs, Rate, is_shown_in, is_wrong_answer,
     may_have_one_cause,
@@ -34,9 +35,10 @@ use record::finding::{
 use record::results::Results;
 use record::store::RunDirectory;
 
+use self::second_cause::has_wrong_answer;
 use super::experiments::{Attempt, Experiments, Resources};
 use super::file::{case_of, schedule_text, settings};
-use super::sample::{Sample, first_failing};
+use super::sample::{Sample, Seen, first_failing};
 use super::statistics::{RELIABLE_FAILURES, measure_rate};
 use super::variations::template_of;
 use crate::judge::analyzed_run::rewrite_page;
@@ -76,7 +78,7 @@ pub struct Diagnosed {
     pub smallest: Option<StoredRun>,
     /// The signature of the other finding whose faults cause this failure too.
     pub same_faults_as: Option<Signature>,
-    /// A run with the same symptom that lacks what the finding needs.
+    /// A run that the finding does not account for: it has a wrong answer, or lacks what the finding needs.
     pub second_cause: Option<StoredRun>,
 }
 
@@ -95,6 +97,8 @@ struct Investigation<'a> {
     /// The faults without which the failure disappears.
     confirmed: Vec<Need>,
     other_symptoms: BTreeSet<Identity>,
+    /// A variation in which a client got a wrong answer.
+    wrong_answer: Option<Attempt>,
 }
 
 pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry) -> io::Result<Diagnosed> {
@@ -128,11 +132,10 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
             other.needs.iter().map(|need| Need { confirmed: false, ..need.clone() }).collect();
         diagnosis.finding.other_symptoms.insert(other.symptom.clone());
     }
-    let second_cause = if request.seeks_second_cause {
-        investigation.find_second_cause(&diagnosis.finding.needs, &original)?
-    } else {
-        None
-    };
+    let mut second_cause = investigation.hidden_wrong_answer(&original, smallest.as_ref())?;
+    if second_cause.is_none() && request.seeks_second_cause {
+        second_cause = investigation.find_second_cause(&diagnosis.finding.needs, &original)?;
+    }
     Ok(Diagnosed {
         diagnosis,
         smallest,
@@ -165,6 +168,7 @@ impl<'a> Investigation<'a> {
             moment: None,
             confirmed: Vec::new(),
             other_symptoms: BTreeSet::new(),
+            wrong_answer: None,
         })
     }
 
@@ -270,8 +274,12 @@ impl<'a> Investigation<'a> {
         self.within(RATE_SHARE, |investigation| {
             let mut sample = Sample::of(&investigation.template, &mut investigation.experiments);
             investigation.rate = measure_rate(&mut sample)?;
-            investigation.other_symptoms =
-                sample.end().symptoms.into_iter().filter(is_wrong_answer).collect();
+            let Seen { failing, others, symptoms, .. } = sample.end();
+            investigation.other_symptoms = symptoms.into_iter().filter(is_wrong_answer).collect();
+            investigation.wrong_answer = failing
+                .into_iter()
+                .chain(others.into_values())
+                .find(|attempt| has_wrong_answer(&attempt.results));
             Ok(())
         })
     }
@@ -305,12 +313,14 @@ impl<'a> Investigation<'a> {
             rate: self.rate,
             test: settings(if is_reliable { &self.template.test } else { &case.test }, workload)?,
         };
-        let stock = case.test.roster().layout.stock;
+        let roster = case.test.roster();
+        let stock = &roster.layout.stock;
+        let promise = case.test.system.manifest().and_then(|_| advice_on_crashes(&results.faults, &roster));
         let stock_node =
             results.exits.iter().find(|exit| stock.contains(&exit.node)).map(|exit| exit.node.to_string());
         Ok(Diagnosis {
             finding,
-            evidence: Evidence { stock_node, ..Evidence::of(&self.symptom, directory, results)? },
+            evidence: Evidence { stock_node, promise, ..Evidence::of(&self.symptom, directory, results)? },
             run: directory.path().to_owned(),
         })
     }

@@ -80,6 +80,12 @@ pub(super) fn probes_of(template: &Case) -> Vec<Probe> {
     probes
 }
 
+/// The change of the probe with this `seed`.
+pub(super) fn change_of(probes: &[Probe], seed: u64) -> String {
+    let probe = probes.iter().find(|probe| probe.case.test.seed == seed);
+    probe.expect("each attempt is of one of the probes").change.clone()
+}
+
 fn other_events(case: &Case) -> Vec<Trigger> {
     if !has_crash(case) {
         return Vec::new();

@@ -2,9 +2,12 @@
 //! all use it.
 //!
 //! 1. The recorded case runs as it is.
-//! 2. If no rate is known, a few variations run, and then the rate is measured on the recorded build.
+//! 2. If no rate is known, a few variations run, and then the rate is measured on the [`old_build`].
 //! 3. Variations run until one fails, or until as many have passed as the rate calls for.
 //! 4. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
+
+mod old_build;
+mod progress;
 
 use std::io;
 use std::time::Duration;
@@ -18,13 +21,16 @@ use record::results::{Cause, Results, VerdictKind};
 use record::store::{RunDirectory, files};
 use worlds::host::machine_time;
 
+use self::old_build::{Measurement, template_in};
+use self::progress::Watch;
+pub use self::progress::{Progress, Stage};
 use super::diagnosis::necessity::without_need;
 use super::diagnosis::{Request, diagnose, failure_with};
 use super::experiments::{Attempt, Experiments, Resources};
 use super::file::stored_test;
-use super::probes::{Moments, probes_of};
+use super::probes::{Moments, change_of, probes_of};
 use super::promise::Promise;
-use super::sample::{Sample, Seen, first_failing};
+use super::sample::{Sample, Seen};
 use super::statistics::{RELIABLE_FAILURES, Tally, find_failure, test_fix};
 use super::subject::{Origin, Subject};
 use super::variations::template_of;
@@ -42,8 +48,7 @@ const EARLY_ATTEMPTS: u64 = 6;
 const ATTEMPTS_WITHOUT_RATE: u64 = 30;
 const ATTEMPTS_WITHOUT_RATE_MIN: u64 = 10;
 
-/// The shares of the remaining time for a diagnosis of the recorded build, and for one of a failing probe.
-const MEASUREMENT_SHARE: f64 = 0.5;
+/// The share of the remaining time for the diagnosis of a failing probe.
 const PROBE_DIAGNOSIS_SHARE: f64 = 0.25;
 
 const INTERRUPTED: &str = "the retest was interrupted";
@@ -75,6 +80,8 @@ struct Plan {
     need: Option<Need>,
     /// What the case demanded when it failed.
     promise: Promise,
+    /// `None` unless the rate was measured during this retest.
+    measurement: Option<Measurement>,
 }
 
 /// What passing attempts are worth.
@@ -103,23 +110,29 @@ enum Probed {
     NoFailure,
     /// With the change of the probe that has failed.
     Failed(String),
+    /// A sentence about a failure that is not the one under test.
+    OtherFailure(String),
     OutOfTime,
 }
 
 impl Retest<'_> {
-    /// [`Self::run_beside`] no other finding.
-    pub fn run(self, watch: impl FnMut(Rate, u64)) -> io::Result<Retested> {
-        self.run_beside(&[], &mut { watch })
+    /// [`Self::run_beside`] no other finding. `watch` is told the rate so far, and the attempts that are needed.
+    pub fn run(self, mut watch: impl FnMut(Rate, u64)) -> io::Result<Retested> {
+        self.run_beside(&[], &mut |progress| {
+            if let Stage::Attempts { rate, needed, .. } = progress.stage {
+                watch(rate, needed);
+            }
+        })
     }
 
-    /// A failure that one of the `others` may account for does not change the verdict. `watch` is told the rate so
-    /// far, and the number of attempts that are needed.
-    pub fn run_beside(self, others: &[Finding], watch: &mut dyn FnMut(Rate, u64)) -> io::Result<Retested> {
+    /// A failure that one of the `others` may account for does not change the verdict.
+    pub fn run_beside(self, others: &[Finding], watch: &mut dyn FnMut(Progress)) -> io::Result<Retested> {
         let mut plan = self.plan()?;
         let experiments = &mut Experiments::new(&plan.exact, plan.symptom.clone(), self.resources)?;
         experiments.excused = self.excused.clone();
         experiments.findings =
             others.iter().filter(|other| self.subject.has_system_of(other)).cloned().collect();
+        let watch = &mut Watch { caller: watch, until: experiments.until };
         let observed = self.observe(&mut plan, experiments, watch)?;
         plan.conclude(&observed, experiments)
     }
@@ -137,6 +150,7 @@ impl Retest<'_> {
             standard: Standard::NoFailingBuild,
             need: None,
             promise: Promise::of_test(&Case::load(run, self.registry)?.test),
+            measurement: None,
         };
         let Some(results) = files::optional(Results::read(&run.results()))? else { return Ok(plan) };
         plan.symptom = first_symptom(&results);
@@ -151,8 +165,9 @@ impl Retest<'_> {
         self,
         plan: &mut Plan,
         experiments: &mut Experiments<'_>,
-        watch: &mut dyn FnMut(Rate, u64),
+        watch: &mut Watch<'_>,
     ) -> io::Result<Observed> {
+        watch.report(Stage::RecordedCase);
         // However short the time is, the recorded case runs to its end.
         let until = std::mem::replace(&mut experiments.until, Duration::MAX);
         let first = experiments.run(plan.exact.clone())?;
@@ -179,12 +194,14 @@ impl Retest<'_> {
             if seen.failing.is_some() {
                 return Ok(Observed { tally, seen, ..Observed::default() });
             }
-            self.measure(recorded, plan, experiments)?;
+            plan.adopt(self.measure(recorded, experiments, watch)?)?;
         }
         let needed = plan.attempts_needed().min(self.attempts_max.unwrap_or(u64::MAX));
         let began = machine_time();
         let mut sample = Sample::of(&plan.template, experiments);
-        let mut tally = test_fix(&mut sample, needed, self.failures_max, &mut |rate| watch(rate, needed))?;
+        let mut tally = test_fix(&mut sample, needed, self.failures_max, &mut |rate| {
+            watch.report(Stage::Attempts { rate, needed, took: machine_time().saturating_sub(began) });
+        })?;
         let mut seen = sample.end();
         let took = machine_time().saturating_sub(began);
         let is_only_attempt = plan.standard == Standard::NoFailingBuild && tally.rate.attempts == 0;
@@ -200,53 +217,9 @@ impl Retest<'_> {
             && self.moments == Moments::Any
             && matches!(plan.standard, Standard::Rate(Rate { failed: 1.., .. }))
         {
-            probes = self.probe(&plan.template, &mut seen, experiments)?;
+            probes = self.probe(&plan.template, &mut seen, experiments, watch)?;
         }
         Ok(Observed { tally, seen, took, probes })
-    }
-
-    /// A run whose copy of the system, or whose flaw, is not the one under test.
-    fn recorded_build(&self) -> Option<&RunDirectory> {
-        let run = match &self.subject.origin {
-            Origin::Run(run) => run,
-            Origin::Finding(_) => self.run_of_finding?,
-        };
-        let recorded = Case::load(run, self.registry).ok()?.test;
-        let current = &self.subject.case.test;
-        (recorded.system.build() != current.system.build() || recorded.flaw != current.flaw).then_some(run)
-    }
-
-    /// Gives the `plan` the smallest case and the rate of the `recorded` build, if that still fails.
-    fn measure(
-        self,
-        recorded: &RunDirectory,
-        plan: &mut Plan,
-        experiments: &mut Experiments<'_>,
-    ) -> io::Result<()> {
-        let case = Case::load(recorded, self.registry)?;
-        let mut failing =
-            experiments.reproduce(Case { schedule: exact_schedule(&case, recorded)?, ..case.clone() })?;
-        if failing.is_none() {
-            failing = first_failing(&case, EARLY_ATTEMPTS, experiments)?;
-        }
-        let Some(failing) = failing else { return Ok(()) };
-        let Some(symptom) = plan.symptom.clone().or_else(|| first_symptom(&failing.results)) else {
-            return Ok(());
-        };
-        let run = failing.directory.as_ref().unwrap_or(recorded);
-        let request =
-            Request { run, symptom: &symptom, others: &[], workload: None, seeks_second_cause: false };
-        let resources = experiments.part_of_resources(MEASUREMENT_SHARE);
-        let finding = diagnose(request, &resources, self.registry)?.diagnosis.finding;
-        let current = &self.subject.case.test;
-        let Case { test, schedule } = Subject::in_test(&finding, current)?.case;
-        plan.template = Case { test: Test { flaw: current.flaw.clone(), shrunk: true, ..test }, schedule };
-        plan.standard = Standard::Rate(finding.rate);
-        if plan.symptom.is_some() {
-            // The diagnosis may have found random words.
-            experiments.symptom = Some(finding.symptom);
-        }
-        Ok(())
     }
 
     /// Runs the probes of `template`. A probe that shows the failure is added to what was `seen`.
@@ -255,15 +228,22 @@ impl Retest<'_> {
         template: &Case,
         seen: &mut Seen,
         experiments: &mut Experiments<'_>,
+        watch: &mut Watch<'_>,
     ) -> io::Result<Probed> {
         let Some(symptom) = experiments.symptom.clone() else { return Ok(Probed::NoFailure) };
         let probes = probes_of(&experiments.stopping_at_symptom(template));
         let mut cases = probes.iter().map(|probe| probe.case.clone());
         let mut doubtful = Vec::new();
         let mut ended = 0;
+        let mut other_failure = None;
+        watch.report(Stage::Probes { ended, count: probes.len() });
         while let Some(attempt) = experiments.next_ended(&mut cases)? {
             ended += 1;
+            watch.report(Stage::Probes { ended, count: probes.len() });
             if !experiments.has_failed(&attempt) {
+                if let Some(other) = experiments.other_failure(&attempt) {
+                    other_failure.get_or_insert((attempt.case.test.seed, other));
+                }
                 continue;
             }
             if !experiments.has_finding_for(&symptom, &attempt) {
@@ -278,11 +258,15 @@ impl Retest<'_> {
                 seen.failing = Some(attempt);
             }
         }
-        let failing_seed = seen.failing.as_ref().map(|attempt| attempt.case.test.seed);
-        Ok(match probes.iter().find(|probe| Some(probe.case.test.seed) == failing_seed) {
-            Some(probe) => Probed::Failed(probe.change.clone()),
-            None if ended < probes.len() || experiments.time_left().is_zero() => Probed::OutOfTime,
-            None => Probed::NoFailure,
+        Ok(match (&seen.failing, other_failure) {
+            (Some(attempt), _) => Probed::Failed(change_of(&probes, attempt.case.test.seed)),
+            _ if ended < probes.len() || experiments.time_left().is_zero() => Probed::OutOfTime,
+            (None, Some((seed, other))) => Probed::OtherFailure(format!(
+                "a case with {} has shown another failure, {}; search again",
+                change_of(&probes, seed),
+                other.failure()
+            )),
+            (None, None) => Probed::NoFailure,
         })
     }
 
@@ -317,7 +301,18 @@ impl Plan {
             standard: Standard::Rate(finding.rate),
             need: strong_needs.max_by_key(|need| need.class()).cloned(),
             promise: Promise::of_test(&stored_test(finding)?),
+            measurement: None,
         })
+    }
+
+    /// Takes the smallest case and the rate of the build with the bug, if that build still fails.
+    fn adopt(&mut self, measurement: Measurement) -> io::Result<()> {
+        if let Some(finding) = &measurement.finding {
+            self.template = template_in(finding, &self.exact.test)?;
+            self.standard = Standard::Rate(finding.rate);
+        }
+        self.measurement = Some(measurement);
+        Ok(())
     }
 
     fn before(&self) -> Rate {
@@ -340,7 +335,15 @@ impl Plan {
             missed: tally.uncounted(),
             reason: Promise::of_test(&self.exact.test).change_since(self.promise),
             run: None,
+            measured: self
+                .measurement
+                .as_ref()
+                .and_then(|measurement| measurement.finding.clone())
+                .map(Box::new),
         };
+        if let Probed::OtherFailure(sentence) = probes {
+            retested.reason = Some(sentence.clone());
+        }
         let Some(attempt) = seen.failing.as_ref().or(seen.others.values().next()) else {
             match self.why_unknown(observed, experiments) {
                 Some(reason) => retested.reason = Some(reason),
@@ -359,7 +362,7 @@ impl Plan {
         rewrite_page(&run.folder)?;
         retested.reason = Outcome::of(&run.results, None).failure.map(|failure| match probes {
             Probed::Failed(change) => format!("with {change}: {}", failure.reason),
-            Probed::NoFailure | Probed::OutOfTime => failure.reason,
+            Probed::NoFailure | Probed::OtherFailure(_) | Probed::OutOfTime => failure.reason,
         });
         retested.run = Some(run.folder.path().to_owned());
         Ok(retested)
@@ -373,6 +376,7 @@ impl Plan {
         // A case that is not known to have failed, and cannot be varied, is an ordinary test.
         let is_ordinary_test =
             self.standard == Standard::OneRun || (self.symptom.is_none() && tally.has_given_up());
+        let is_out_of_time = experiments.time_left().is_zero();
         let passes_min = if is_ordinary_test { 1 } else { ATTEMPTS_WITHOUT_RATE_MIN };
         Some(match (self.standard, &seen.last_miss) {
             _ if experiments.is_interrupted() => INTERRUPTED.to_owned(),
@@ -382,19 +386,40 @@ impl Plan {
             }
             (Standard::OneRun | Standard::NoFailingBuild, _) if made >= passes_min => return None,
             (Standard::Rate(Rate { failed: 1.., .. }), _) if made >= needed => return None,
-            (_, Some(miss)) if made == 0 || tally.has_given_up() => {
+            (_, Some(miss)) if tally.has_given_up() || (made == 0 && !is_out_of_time) => {
                 let missed = counted(tally.uncounted(), "attempt");
                 format!("{missed} did not reach the situation; in the last one, {miss}")
             }
-            (Standard::Rate(Rate { failed: 0, .. }), _) => {
-                "no variation has failed on the build with the bug, so passing ones prove nothing".to_owned()
+            (Standard::Rate(rate @ Rate { failed: 0, .. }), _) => self.why_without_rate(rate),
+            (_, Some(miss)) if made == 0 => {
+                format!("the time ran out before any attempt reached the situation; in the last one, {miss}")
             }
-            _ if made == 0 => format!("{needed} attempts must pass, and none has ended in time"),
+            _ if made == 0 => {
+                format!("the time ran out: {needed} attempts must pass, and none has ended in time")
+            }
             _ => format!(
-                "{needed} attempts must pass, which would take about {:.0} s",
+                "{}{needed} attempts must pass, which would take about {:.0} s",
+                if is_out_of_time { "the time ran out: " } else { "" },
                 (took.as_secs_f64() * needed as f64 / made as f64).ceil()
             ),
         })
+    }
+
+    /// Why passing attempts prove nothing, after this `rate` without any failure.
+    fn why_without_rate(&self, rate: Rate) -> String {
+        match &self.measurement {
+            Some(Measurement { is_out_of_time: true, .. }) => format!(
+                "the time ran out after {} on the build with the bug, so its rate is not known; give more with --budget",
+                counted(rate.attempts, "attempt")
+            ),
+            None if rate.attempts == 0 => {
+                "the search had no time to measure a rate, and its build is not at hand; search again"
+                    .to_owned()
+            }
+            Some(_) | None => {
+                "no variation has failed on the build with the bug, so passing ones prove nothing".to_owned()
+            }
+        }
     }
 
     /// Whether a failing `attempt` also fails without what the finding needs.

@@ -6,6 +6,7 @@ use std::io;
 
 use record::aggregate::identity::Identity;
 use record::aggregate::symptoms::Symptoms;
+use record::finding::Rate;
 use record::results::Cause;
 use record::store::tidy::remove_run;
 
@@ -41,6 +42,13 @@ impl<'a, 'b> Sample<'a, 'b> {
     pub(super) fn of(template: &Case, experiments: &'a mut Experiments<'b>) -> Self {
         let variations = Variations::of(experiments.stopping_at_symptom(template));
         Self { experiments, variations, begun: VecDeque::new(), ended: Vec::new(), seen: Seen::default() }
+    }
+
+    /// A sample that repeats none of the variations which have given the `earlier` rate.
+    pub(super) fn after(earlier: Rate, template: &Case, experiments: &'a mut Experiments<'b>) -> Self {
+        let mut sample = Self::of(template, experiments);
+        sample.variations.skip_measured(earlier.attempts);
+        sample
     }
 
     /// Cancels the attempts that are still running.

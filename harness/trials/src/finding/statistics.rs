@@ -9,6 +9,9 @@ use record::finding::Rate;
 const RATE_FAILURES: u64 = 10;
 const RATE_ATTEMPTS_MAX: u64 = 1_000;
 
+/// A retest adds to an uncertain rate until it has 6 failures. Further ones would cost more attempts than they save.
+const EXTENDED_RATE_FAILURES: u64 = 6;
+
 /// Every decision gives up after 40 attempts in a row that do not count.
 const MISSES_IN_A_ROW_MAX: u64 = 40;
 
@@ -94,6 +97,20 @@ pub(super) fn measure_rate(attempts: &mut dyn Attempts) -> io::Result<Rate> {
         rate.failed >= RATE_FAILURES || rate.attempts >= RATE_ATTEMPTS_MAX
     })?;
     Ok(tally.rate)
+}
+
+/// Adds further `attempts` to an `earlier` measurement. `watch` gets each new sum.
+pub(super) fn extend_rate(
+    earlier: Rate,
+    attempts: &mut dyn Attempts,
+    watch: &mut dyn FnMut(Rate),
+) -> io::Result<Rate> {
+    let tally = count_until(attempts, |tally| {
+        let sum = earlier + tally.rate;
+        watch(sum);
+        sum.failed >= EXTENDED_RATE_FAILURES || sum.attempts >= RATE_ATTEMPTS_MAX
+    })?;
+    Ok(earlier + tally.rate)
 }
 
 /// Ends at the first failure, or after `attempts_max` attempts, whether they count or not.

@@ -45,6 +45,9 @@ const DECISIVE_FAULTS: usize = 3;
 pub(super) const PATIENCE_MIN: Duration = Duration::from_secs(1);
 const PATIENCE_MAX: Duration = Duration::from_secs(32);
 
+/// An attempt that counts follows fewer than 40 that do not, and one variation in 6 may be left out.
+const VARIATIONS_PER_ATTEMPT_MAX: u64 = 48;
+
 /// See [`Variations::note_miss`].
 const MISSES_UNTIL_SIMILAR_FILES: u64 = 2;
 const MISSES_PER_DOUBLING: u64 = 4;
@@ -108,6 +111,11 @@ impl Iterator for Variations {
 impl Variations {
     pub(super) const fn of(template: Case) -> Self {
         Self { template, number: 0, misses_in_a_row: 0, patience: PATIENCE_MIN, accepts_similar_files: false }
+    }
+
+    /// Goes on after the variations that may have been needed for so many counted `attempts`.
+    pub(super) const fn skip_measured(&mut self, attempts: u64) {
+        self.number = (attempts + 1) * VARIATIONS_PER_ATTEMPT_MAX;
     }
 
     /// Why an `attempt` with these `results` has not reached the situation of the template.

@@ -166,6 +166,22 @@ impl Catalog {
             });
             self.note_failure(&diagnosis, std::slice::from_ref(finding), observation);
         }
+        if let Some(measured) = &retested.measured {
+            self.note_measurement(finding, measured);
+        }
+    }
+
+    /// Keeps what a retest has `measured`, so that the next retest of `finding` need not do that again.
+    fn note_measurement(&mut self, finding: &Finding, measured: &Finding) {
+        let Some(entry) = self.0.get_mut(&finding.name) else { return };
+        let stored = &entry.finding;
+        let has_same_case = measured.schedule == stored.schedule && measured.test == stored.test;
+        let has_more_attempts = has_same_case && measured.rate.attempts > stored.rate.attempts;
+        let is_better =
+            Relation::between(stored, finding).may_be_same() && describes_better(measured, stored);
+        if has_more_attempts || is_better {
+            entry.finding = Finding { name: finding.name.clone(), ..measured.clone() };
+        }
     }
 
     fn name_of(&self, finding: &Finding, committed: &[Finding], known: &[Finding]) -> String {

@@ -1,10 +1,12 @@
 //! The result of a retest, and the number of attempts that it needs.
 
 use std::fmt;
+use std::ops::Add;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 
+use super::Finding;
 use crate::counted;
 use crate::exit_code::{INVALID, UNKNOWN, VALID};
 
@@ -23,7 +25,7 @@ pub struct Rate {
     pub attempts: u64,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Retested {
     pub verdict: RetestVerdict,
     /// On the build with the bug.
@@ -35,6 +37,9 @@ pub struct Retested {
     pub reason: Option<String>,
     /// The failing run.
     pub run: Option<PathBuf>,
+    /// The finding with the rate that this retest has measured on the build with the bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measured: Option<Box<Finding>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +78,14 @@ impl Rate {
     pub const fn count_failure(&mut self) {
         self.attempts += 1;
         self.failed += 1;
+    }
+}
+
+impl Add for Rate {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self { failed: self.failed + other.failed, attempts: self.attempts + other.attempts }
     }
 }
 

@@ -2,12 +2,17 @@
 //!
 //! A driver hangs after `silence`, and also after `partial-reply`. Nearly every run with connection faults has
 //! both, and is shrunk to `silence`. So the original run is tried again without the need of its finding.
+//!
+//! An outage may also hide a wrong answer. A server that refuses everything after a power loss shows only after
+//! a milder fault that it has lost its data.
 
 use std::io;
 
 use engine::shrink::with_each_fault;
 use nemesis::{Episode, Fault};
-use record::finding::{Need, Needs};
+use record::aggregate::symptoms::Symptoms;
+use record::finding::{Need, Needs, is_wrong_answer};
+use record::results::Results;
 
 use super::Investigation;
 use crate::StoredRun;
@@ -19,6 +24,24 @@ const ATTEMPTS: u64 = 5;
 const ATTEMPTS_WITH_SAME_FAMILY: u64 = 30;
 
 impl Investigation<'_> {
+    /// A run of this diagnosis with a wrong answer, if the `original` run had none.
+    pub(super) fn hidden_wrong_answer(
+        &mut self,
+        original: &Attempt,
+        smallest: Option<&StoredRun>,
+    ) -> io::Result<Option<StoredRun>> {
+        if has_wrong_answer(&original.results) {
+            return Ok(None);
+        }
+        if let Some(smallest) = smallest.filter(|run| has_wrong_answer(&run.results)) {
+            return Ok(Some(StoredRun {
+                folder: smallest.folder.clone(),
+                results: smallest.results.clone(),
+            }));
+        }
+        self.wrong_answer.take().map(|attempt| self.experiments.keep(&attempt)).transpose()
+    }
+
     /// A failing run with the faults of the `original`, but without the strongest of these `needs`. The other faults
     /// of its family take its place in turn.
     pub(super) fn find_second_cause(
@@ -49,6 +72,10 @@ impl Investigation<'_> {
         let failing = first_failing(&rest, attempts, &mut self.experiments)?;
         failing.map(|run| self.experiments.keep(&run)).transpose()
     }
+}
+
+pub(super) fn has_wrong_answer(results: &Results) -> bool {
+    Symptoms::of(results).identities().iter().any(is_wrong_answer)
 }
 
 /// Whether an `episode` of the `run` has provided `need`, at any moment. `None` if the episode was skipped.

@@ -1,0 +1,141 @@
+//! Measures a finding on the build with its bug, if the search had too little time for that.
+//!
+//! A finding that fails often enough only gets further attempts, which are added to its rate. Any other is
+//! diagnosed again: first briefly, and at length if its variations still rarely fail.
+
+use std::io;
+use std::time::Duration;
+
+use record::aggregate::identity::Identity;
+use record::finding::Finding;
+use record::store::RunDirectory;
+
+use super::progress::{Stage, Watch};
+use super::{EARLY_ATTEMPTS, Retest, first_symptom};
+use crate::finding::diagnosis::{Request, diagnose};
+use crate::finding::experiments::{Experiments, Resources};
+use crate::finding::sample::{Sample, first_failing};
+use crate::finding::statistics::{RELIABLE_FAILURES, extend_rate};
+use crate::finding::subject::{Origin, Subject};
+use crate::shrink::exact_schedule;
+use crate::{Case, Test};
+
+/// The share of the remaining time that the measurement may take.
+const TIME_SHARE: f64 = 0.5;
+
+const BRIEF_DIAGNOSIS_TIME: Duration = Duration::from_secs(45);
+
+/// A long diagnosis leaves this share of the time for further attempts.
+const ATTEMPTS_SHARE: f64 = 0.2;
+
+/// Below this rate, a diagnosis is likely to find a case that needs fewer attempts.
+const USEFUL_RATE_MIN: f64 = 0.05;
+
+/// What the build with the bug has shown.
+pub(super) struct Measurement {
+    /// `None` if that build has not failed.
+    pub(super) finding: Option<Finding>,
+    pub(super) is_out_of_time: bool,
+}
+
+impl Retest<'_> {
+    /// A run whose copy of the system, or whose flaw, is not the one under test.
+    pub(super) fn recorded_build(&self) -> Option<&RunDirectory> {
+        let run = match &self.subject.origin {
+            Origin::Run(run) => run,
+            Origin::Finding(_) => self.run_of_finding?,
+        };
+        let recorded = Case::load(run, self.registry).ok()?.test;
+        let current = &self.subject.case.test;
+        (recorded.system.build() != current.system.build() || recorded.flaw != current.flaw).then_some(run)
+    }
+
+    pub(super) fn measure(
+        self,
+        recorded: &RunDirectory,
+        experiments: &mut Experiments<'_>,
+        watch: &mut Watch<'_>,
+    ) -> io::Result<Measurement> {
+        let until = experiments.until;
+        experiments.until -= experiments.time_left().mul_f64(1.0 - TIME_SHARE);
+        let finding = self.finding_of(recorded, experiments, watch);
+        let is_out_of_time = experiments.time_left().is_zero();
+        experiments.until = until;
+        Ok(Measurement { finding: finding?, is_out_of_time })
+    }
+
+    fn finding_of(
+        self,
+        recorded: &RunDirectory,
+        experiments: &mut Experiments<'_>,
+        watch: &mut Watch<'_>,
+    ) -> io::Result<Option<Finding>> {
+        let case = Case::load(recorded, self.registry)?;
+        let known = self.subject.finding().filter(|finding| finding.reduced && fails_often(finding));
+        watch.report(Stage::OldBuild(self.subject.finding().map(|finding| finding.rate).unwrap_or_default()));
+        let finding = match known {
+            Some(finding) => Some(finding.clone()),
+            None => self.diagnose_again(&case, recorded, experiments, watch)?,
+        };
+        let Some(mut finding) = finding else { return Ok(None) };
+        if experiments.symptom.is_some() {
+            // The diagnosis may have found random words.
+            experiments.symptom = Some(finding.symptom.clone());
+        }
+        if finding.rate.failed < RELIABLE_FAILURES {
+            let template = template_in(&finding, &case.test)?;
+            let mut sample = Sample::after(finding.rate, &template, experiments);
+            finding.rate =
+                extend_rate(finding.rate, &mut sample, &mut |rate| watch.report(Stage::OldBuild(rate)))?;
+        }
+        Ok(Some(finding))
+    }
+
+    fn diagnose_again(
+        self,
+        case: &Case,
+        recorded: &RunDirectory,
+        experiments: &mut Experiments<'_>,
+        watch: &mut Watch<'_>,
+    ) -> io::Result<Option<Finding>> {
+        let mut failing =
+            experiments.reproduce(Case { schedule: exact_schedule(case, recorded)?, ..case.clone() })?;
+        if failing.is_none() {
+            failing = first_failing(case, EARLY_ATTEMPTS, experiments)?;
+        }
+        let Some(failing) = failing else { return Ok(None) };
+        let Some(symptom) = experiments.symptom.clone().or_else(|| first_symptom(&failing.results)) else {
+            return Ok(None);
+        };
+        let run = failing.directory.as_ref().unwrap_or(recorded);
+        let all = experiments.part_of_resources(1.0 - ATTEMPTS_SHARE);
+        let brief = Resources { time: all.time.min(BRIEF_DIAGNOSIS_TIME), ..all };
+        let finding = self.diagnose_run(run, &symptom, &brief)?;
+        let long = experiments.part_of_resources(1.0 - ATTEMPTS_SHARE);
+        if fails_often(&finding) || long.time <= BRIEF_DIAGNOSIS_TIME {
+            return Ok(Some(finding));
+        }
+        watch.report(Stage::OldBuild(finding.rate));
+        self.diagnose_run(run, &symptom, &long).map(Some)
+    }
+
+    fn diagnose_run(
+        self,
+        run: &RunDirectory,
+        symptom: &Identity,
+        resources: &Resources,
+    ) -> io::Result<Finding> {
+        let request = Request { run, symptom, others: &[], workload: None, seeks_second_cause: false };
+        Ok(diagnose(request, resources, self.registry)?.diagnosis.finding)
+    }
+}
+
+/// The template for the variations of `finding`, with the build and the flaw of `test`.
+pub(super) fn template_in(finding: &Finding, test: &Test) -> io::Result<Case> {
+    let case = Subject::in_test(finding, test)?.case;
+    Ok(Case { test: Test { flaw: test.flaw.clone(), shrunk: true, ..case.test }, ..case })
+}
+
+fn fails_often(finding: &Finding) -> bool {
+    finding.rate.share() >= USEFUL_RATE_MIN
+}
