@@ -21,7 +21,7 @@ pub fn add(parent: &Path, directory: &CampaignDirectory, summary: &Summary) -> i
         commit: summary.plan.commit_under_test(),
         verdict: summary.verdict,
         runs: total.runs(),
-        cpu_s: total.cells.iter().map(|counts| counts.cpu_s).sum(),
+        cpu_s: total.cpu_s(),
         seconds: total.seconds,
         failures: failures.iter().map(|failure| (failure.name(), failure.runs)).collect(),
         canaries: (flaws.all, flaws.caught),

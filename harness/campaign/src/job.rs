@@ -105,12 +105,20 @@ pub(crate) enum Answer {
     Failed(String),
 }
 
+/// What a worker sends for each job.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Reply {
+    pub answer: Answer,
+    /// All that the worker has used since its last reply, with its children and the simulated programs.
+    pub cpu_time: Duration,
+}
+
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Diagnosed {
     pub diagnosis: Diagnosis,
     /// `None` if there was no time to shrink the run.
     pub shrunk: Option<Shrunk>,
-    /// A run with the same symptom that lacks what the finding needs.
+    /// A run that the finding does not account for.
     pub second_cause: Option<Outcome>,
 }
 

@@ -15,7 +15,7 @@ use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 
-use crate::job::{Answer, Job, Setup};
+use crate::job::{Answer, Job, Reply, Setup};
 
 /// Time between two calls of [`Scheduler::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -48,6 +48,9 @@ pub(crate) trait Scheduler {
     fn time_use(&mut self) -> Option<&mut TimeUse> {
         None
     }
+
+    /// Gets the CPU time of every job, also of those that are interrupted.
+    fn add_cpu_time(&mut self, _time: Duration) {}
 
     /// Called several times a second.
     fn tick(&mut self) -> io::Result<()>;
@@ -100,7 +103,7 @@ pub(crate) fn run<S: Scheduler>(
         }
         let mut activities = Vec::from_iter(tasks.jobs().flat_map(|(task, _)| task.activities.clone()));
         activities.resize(activities.len().max(cpus), Activity::Idle);
-        let finished = tasks.wait(TICK)?.map(|answered| finish(answered, &mut idle));
+        let finished = next_answer(&mut tasks, scheduler)?.map(|answered| finish(answered, &mut idle));
         if let Some(time) = scheduler.time_use() {
             let elapsed = machine_time().saturating_sub(accounted);
             accounted += elapsed;
@@ -131,12 +134,28 @@ pub(crate) fn run<S: Scheduler>(
     }
 }
 
+/// Waits for a tick at most.
+fn next_answer<S: Scheduler>(
+    tasks: &mut Pool<Task<S::Purpose>>,
+    scheduler: &mut S,
+) -> io::Result<Option<Answered<Task<S::Purpose>, Answer>>> {
+    let Some(Answered { purpose, answer: reply, worker }) = tasks.wait::<Reply>(TICK)? else {
+        return Ok(None);
+    };
+    if let Ok(reply) = &reply {
+        scheduler.add_cpu_time(reply.cpu_time);
+    }
+    Ok(Some(Answered { purpose, answer: reply.map(|reply| reply.answer), worker }))
+}
+
 /// Interrupts the `tasks`. Their invalid runs go to `scheduler`, and the others are removed.
 fn collect_failures<S: Scheduler>(mut tasks: Pool<Task<S::Purpose>>, scheduler: &mut S) -> io::Result<()> {
     tasks.interrupt();
     let deadline = machine_time() + GRACE_PERIOD;
     while !tasks.is_empty() && machine_time() < deadline {
-        let Some(Answered { purpose: task, answer: Ok(Answer::Ran(outcome)), .. }) = tasks.wait(TICK)? else {
+        let Some(Answered { purpose: task, answer: Ok(Answer::Ran(outcome)), .. }) =
+            next_answer(&mut tasks, scheduler)?
+        else {
             continue;
         };
         // A run of a built-in system has no directory yet. At the end of a budget, there is still time to keep it.

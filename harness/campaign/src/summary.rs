@@ -223,7 +223,8 @@ impl Summary {
 
     /// Number and rate of the runs, in a sentence.
     pub(crate) fn runs(&self) -> String {
-        let Counts { runs, valid, unknown, invalid, branches, cpu_s, .. } = self.total.sum();
+        let Counts { runs, valid, unknown, invalid, branches, .. } = self.total.sum();
+        let cpu_s = self.total.cpu_s();
         let seconds = self.total.seconds;
         if self.total.cells.is_empty() {
             let cases = counted(self.regressions.len() as u64, "recorded case");

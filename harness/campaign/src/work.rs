@@ -60,6 +60,8 @@ struct Work<'a> {
     failures: Failures,
     /// The time of the machine's clock at which nothing would have been done yet.
     began: Duration,
+    /// The CPU time of all jobs so far.
+    cpu_s: f64,
     written: Duration,
     /// When the lock was renewed.
     renewed: Duration,
@@ -88,12 +90,20 @@ pub fn execute(
         return Ok(true);
     }
     let began = machine_time().saturating_sub(Duration::from_secs_f64(shard.seconds));
-    let unneeded = Vec::new();
-    let written = Duration::ZERO;
-    let renewed = Duration::ZERO;
-    let failures = Failures::default();
-    let mut work =
-        Work { directory, plan, number, lock, shard, unneeded, failures, began, written, renewed, reporter };
+    let mut work = Work {
+        directory,
+        plan,
+        number,
+        lock,
+        cpu_s: shard.cpu_s(),
+        shard,
+        unneeded: Vec::new(),
+        failures: Failures::default(),
+        began,
+        written: Duration::ZERO,
+        renewed: Duration::ZERO,
+        reporter,
+    };
     work.shard.finished = work.all_phases(workers, &interrupted)?;
     work.write()?;
     Store::at(directory.runs(number)).repair_latest()?;
@@ -211,6 +221,7 @@ impl Work<'_> {
 
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
+        self.shard.other_work.cpu_s = (self.cpu_s - self.shard.sum().cpu_s).max(0.0);
         self.directory.write_shard(self.plan, self.number, &self.shard)?;
         let groups =
             self.shard.buckets.iter().map(|bucket| &bucket.group).chain(self.shard.failures.values());

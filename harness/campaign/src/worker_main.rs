@@ -31,7 +31,7 @@ use self::cells::Cells;
 
 use crate::canary::Canary;
 use crate::excuse;
-use crate::job::{Answer, Job, SeedOptions, Setup};
+use crate::job::{Answer, Job, Reply, SeedOptions, Setup};
 use crate::seed::{self, REDRAWN_MAX, SeedRun, valid_run};
 
 /// How long clients send operations in the runs of a canary.
@@ -44,6 +44,7 @@ struct Worker<'a> {
     known: IdentitySet,
     store: Store,
     runners: RunnerCache,
+    reported_cpu_time: Duration,
 }
 
 /// Answers all jobs, with the systems of `registry`.
@@ -62,11 +63,13 @@ pub fn serve(registry: &Registry) -> io::Result<()> {
         known,
         store: Store::at(store),
         runners: RunnerCache::with_coverage(coverage),
+        reported_cpu_time: Duration::ZERO,
     };
     io::stdin().lines().try_for_each(|line| {
         let answer = worker.answer(&serde_json::from_slice(line?.as_bytes())?);
         let answer = answer.unwrap_or_else(|error| Answer::Failed(error.to_string()));
-        send(&mut io::stdout(), &answer)
+        let cpu_time = worker.take_cpu_time()?;
+        send(&mut io::stdout(), &Reply { answer, cpu_time })
     })
 }
 
@@ -142,8 +145,15 @@ impl Worker<'_> {
         Ok(Answer::Ran(outcome.into()))
     }
 
+    /// The CPU time since the last call.
+    fn take_cpu_time(&mut self) -> io::Result<Duration> {
+        let new = self.cpu_time()?.saturating_sub(self.reported_cpu_time);
+        self.reported_cpu_time += new;
+        Ok(new)
+    }
+
     /// Of this process, of all that it has started, and of the programs that they have simulated.
-    fn cpu_time(&self) -> io::Result<Duration> {
+    fn cpu_time(&mut self) -> io::Result<Duration> {
         let own = Duration::try_from(clock_gettime(ClockId::ProcessCPUTime)).unwrap_or_default();
         let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
         let children = Duration::from_micros(

@@ -7,12 +7,14 @@ mod search_memory;
 use std::fmt::Debug;
 use std::io;
 use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use engine::{Case, Executor};
 use nemesis::Schedule;
 use record::aggregate::time_use::TimeUse;
 use record::store::{RunDirectory, Store};
+use record::text::duration::nanos;
 use serde::{Deserialize, Serialize};
 
 use crate::pool::Worker;
@@ -20,6 +22,9 @@ use crate::pool::Worker;
 pub use explored::{EarlyStop, ExploreOptions, Explored, ExploredRun};
 pub use futures::{CausalityError, FuturePlan, Futures, Past, Round};
 pub use search_memory::SearchMemory;
+
+/// The CPU time of the programs that children have simulated, in nanoseconds.
+static CHILDRENS_PROGRAMS_NS: AtomicU64 = AtomicU64::new(0);
 
 /// Runs many cases in one kind of world. It may keep a snapshot from one to the next, and fork. So its process must have only one thread.
 ///
@@ -67,6 +72,19 @@ pub struct Reply<T> {
     /// See [`Runner::cpu_time_of_programs`].
     pub cpu_time_of_programs: Duration,
     pub time: TimeUse,
+}
+
+impl<T> Reply<T> {
+    /// Its result. The CPU time is added to [`cpu_time_of_childrens_programs`].
+    pub fn into_result(self) -> io::Result<T> {
+        CHILDRENS_PROGRAMS_NS.fetch_add(nanos(self.cpu_time_of_programs), Ordering::Relaxed);
+        self.result.map_err(io::Error::other)
+    }
+}
+
+/// The CPU time of the programs that the children of this process have simulated, as far as they have replied.
+pub fn cpu_time_of_childrens_programs() -> Duration {
+    Duration::from_nanos(CHILDRENS_PROGRAMS_NS.load(Ordering::Relaxed))
 }
 
 /// Writes `case` to a new directory in `store`. The name of a run has its seed and the millisecond, in which another one may have begun.

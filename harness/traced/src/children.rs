@@ -3,15 +3,14 @@
 
 use std::io::{self, PipeWriter};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use processes::pool::{Answered, Pool, Worker, send};
-use processes::runner::Reply;
+use processes::runner::{Reply, cpu_time_of_childrens_programs};
 use processes::{interrupt, stopwatch};
 use record::aggregate::time_use::Activity;
 use record::exit_code::HARNESS_FAILURE;
-use record::text::duration::nanos;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -22,9 +21,6 @@ const SNAPSHOTS_VARIABLE: &str = "TRIBUNAL_SNAPSHOTS";
 
 /// A signal that arrives just before a wait is noticed after this time.
 const WAIT_MAX: Duration = Duration::from_millis(100);
-
-/// The CPU time of the programs that children have simulated, in nanoseconds.
-static CHILDRENS_PROGRAMS_NS: AtomicU64 = AtomicU64::new(0);
 
 /// On which side of [`fork`] a process is.
 pub(crate) enum Side {
@@ -60,8 +56,7 @@ pub(crate) fn fork(world: &mut TracedWorld) -> io::Result<Side> {
 
 /// Of the programs that this process and its finished children have simulated.
 pub(crate) fn cpu_time_of_ended_programs() -> Duration {
-    procsim::cpu_time_of_ended_programs()
-        + Duration::from_nanos(CHILDRENS_PROGRAMS_NS.load(Ordering::Relaxed))
+    procsim::cpu_time_of_ended_programs() + cpu_time_of_childrens_programs()
 }
 
 /// The value of a child that has ended. It waits for one while there are more than `count_max`. An interruption of this process is passed
@@ -92,10 +87,9 @@ pub(crate) fn wait<T: DeserializeOwned>(child: Worker) -> io::Result<T> {
     next_ended(&mut children, 0)?.expect("it waits for the child").1
 }
 
-fn value_of<T>(Reply { result, cpu_time_of_programs, time }: Reply<T>) -> io::Result<T> {
-    stopwatch::add(&time);
-    CHILDRENS_PROGRAMS_NS.fetch_add(nanos(cpu_time_of_programs), Ordering::Relaxed);
-    result.map_err(io::Error::other)
+fn value_of<T>(reply: Reply<T>) -> io::Result<T> {
+    stopwatch::add(&reply.time);
+    reply.into_result()
 }
 
 impl Parent {

@@ -326,6 +326,10 @@ impl Scheduler for Cells<'_, '_> {
         Some(&mut self.work.shard.time)
     }
 
+    fn add_cpu_time(&mut self, time: Duration) {
+        self.work.cpu_s += time.as_secs_f64();
+    }
+
     fn tick(&mut self) -> io::Result<()> {
         if let Some(capacity) = &mut self.capacity {
             capacity.decide(self.under_way);

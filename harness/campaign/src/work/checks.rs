@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::time::Duration;
 
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shard};
@@ -75,6 +76,10 @@ impl Scheduler for Checks<'_, '_> {
 
     fn time_use(&mut self) -> Option<&mut TimeUse> {
         Some(&mut self.work.shard.time)
+    }
+
+    fn add_cpu_time(&mut self, time: Duration) {
+        self.work.cpu_s += time.as_secs_f64();
     }
 
     fn tick(&mut self) -> io::Result<()> {

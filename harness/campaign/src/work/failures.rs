@@ -339,6 +339,10 @@ impl Scheduler for LastFailures<'_, '_> {
         Some(&mut self.work.shard.time)
     }
 
+    fn add_cpu_time(&mut self, time: Duration) {
+        self.work.cpu_s += time.as_secs_f64();
+    }
+
     fn tick(&mut self) -> io::Result<()> {
         self.work.tick()
     }

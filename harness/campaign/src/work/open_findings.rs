@@ -60,6 +60,7 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
                         missed: 0,
                         reason: Some(reason),
                         run: None,
+                        measured: None,
                     },
                     None,
                 )
@@ -82,6 +83,10 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
 
     fn time_use(&mut self) -> Option<&mut TimeUse> {
         Some(&mut self.work.shard.time)
+    }
+
+    fn add_cpu_time(&mut self, time: Duration) {
+        self.work.cpu_s += time.as_secs_f64();
     }
 
     fn tick(&mut self) -> io::Result<()> {

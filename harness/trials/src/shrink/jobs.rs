@@ -72,12 +72,12 @@ impl Jobs {
             return Ok(None);
         };
         drop(worker);
+        let results = answer.and_then(Reply::into_result);
         if job.is_cancelled {
             self.cancelled -= 1;
             job.remove();
             return Ok(None);
         }
-        let results = answer.and_then(|Reply { result, .. }| result.map_err(io::Error::other));
         let results =
             results.map_err(|error| io::Error::other(format!("a run has left no results: {error}")))?;
         Ok(Some((job.case, StoredRun { folder: job.directory, results })))
@@ -128,7 +128,7 @@ pub(crate) fn run_directory(directory: &Path, registry: &Registry) -> io::Result
         &mut io::stdout(),
         &Reply {
             result: Ok(&results),
-            cpu_time_of_programs: Duration::ZERO,
+            cpu_time_of_programs: RunnerCache::default().cpu_time_of_programs(),
             time: processes::stopwatch::take(),
         },
     )?;

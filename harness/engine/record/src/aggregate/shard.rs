@@ -47,6 +47,8 @@ pub struct Shard {
     pub seconds: f64,
     #[serde(default, skip_serializing_if = "TimeUse::is_empty")]
     pub time: TimeUse,
+    #[serde(default)]
+    pub other_work: OtherWork,
     /// Whether everything was done.
     pub finished: bool,
     /// Whether `fail-fast` has ended its runs.
@@ -61,6 +63,12 @@ pub struct Shard {
     /// The code of the servers that no run has entered, in a few lines. Only a search in one shard measures it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unreached: Vec<String>,
+}
+
+/// All that the cells do not count: diagnoses, retests, canaries, and runs that were interrupted.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub struct OtherWork {
+    pub cpu_s: f64,
 }
 
 /// An invalid run, and the later ones that probably have the same cause.
@@ -201,6 +209,11 @@ impl Shard {
         self.cells.iter().map(|counts| counts.runs).sum()
     }
 
+    /// The CPU time of its runs, and of all other work.
+    pub fn cpu_s(&self) -> f64 {
+        self.cells.iter().map(|counts| counts.cpu_s).sum::<f64>() + self.other_work.cpu_s
+    }
+
     /// The counts of all cells together.
     pub fn sum(&self) -> Counts {
         let mut sum = Counts::default();
@@ -223,6 +236,7 @@ impl Shard {
         }
         self.seconds = self.seconds.max(other.seconds);
         self.time.merge(&other.time);
+        self.other_work.cpu_s += other.other_work.cpu_s;
         self.finished &= other.finished;
         self.is_cut_short |= other.is_cut_short;
         self.is_simulation_stuck |= other.is_simulation_stuck;
