@@ -56,6 +56,7 @@ fn for_terminals(summary: &Summary) -> String {
         counts: &summary.total.sum(),
         notes: unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results"))),
         seconds: summary.total.seconds,
+        cpu_s: summary.total.cpu_s(),
     }
     .text();
     text.extend(summary.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));

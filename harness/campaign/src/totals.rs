@@ -99,6 +99,7 @@ impl Totals {
             counts: &self.counts,
             notes: notes.concat(),
             seconds: took.as_secs_f64(),
+            cpu_s: self.counts.cpu_s,
         };
         format!("{}{}\n", summary.text(), rows("report", self.page.as_deref().map(path)))
     }

@@ -3,7 +3,8 @@
  *   never-ready  a restart never ends
  *   never-syncs  nothing is synced
  *   late         a read shows an append only after 300 ms, which eventual consistency allows
- * Any other word gives a correct server. The macro STARTUP may have statements to begin with. */
+ * Any other word gives a correct server. The macro STARTUP may have statements to begin with, and REFUSES the condition under
+ * which a request gets the status 503. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -25,6 +26,16 @@ static double now(void) {
     struct timespec time;
     clock_gettime(CLOCK_MONOTONIC, &time);
     return time.tv_sec + time.tv_nsec / 1e9;
+}
+
+#ifndef REFUSES
+#define REFUSES 0
+#endif
+
+static int is_node(const char *name) {
+    char own[64] = "";
+    gethostname(own, sizeof own - 1);
+    return strcmp(own, name) == 0;
 }
 
 static int recover(const char *flaw) {
@@ -50,6 +61,8 @@ int main(int word_count, char **words) {
     STARTUP
 #endif
     signal(SIGPIPE, SIG_IGN);
+    double began = now();
+    int has_restarted = access("log", F_OK) == 0;
     int log = recover(words[1]), listener = socket(AF_INET, SOCK_STREAM, 0);
     dprintf(STDOUT_FILENO, "slow disk\n");
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(PORT)};
@@ -60,7 +73,11 @@ int main(int word_count, char **words) {
         char request[4096] = "";
         struct entry entry = {"", ""};
         int parts = read(connection, request, sizeof request - 1) <= 0 ? 0 : sscanf(request, "%*s /%31[^/ ]/%31s", entry.key, entry.item);
-        if (parts == 2) {
+        int is_write = parts == 2;
+        if (0 < parts && (REFUSES)) {
+            dprintf(connection, "HTTP/1.1 503 Unavailable\r\nConnection: close\r\nContent-Length: 14\r\n\r\nnot the leader");
+            parts = 0;
+        } else if (is_write) {
             if (write(log, &entry, sizeof entry) != sizeof entry) return 1;
             if (strcmp(words[1], "never-syncs") != 0 && fsync(log)) return 1;
             if (strcmp(words[1], "late") == 0) visible_at[count] = now() + 0.3;

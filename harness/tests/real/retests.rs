@@ -1,5 +1,7 @@
 //! Changes that look like a fix and are none, and failures that look like a known one. The servers are scripts.
 
+use serde_json::{Value, json};
+
 use super::program::{Ended, Workdir};
 use super::runner::Test;
 
@@ -8,6 +10,8 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("an_action_that_no_longer_completes_proves_no_fix", broken_action),
     Test::long("each_attempt_draws_anew_what_a_program_draws_at_its_start", own_starts),
     Test::long("a_retest_follows_what_the_manifest_promises_today", changed_promise),
+    Test::long("a_retest_keeps_the_rate_that_it_has_measured_on_the_old_build", kept_rate),
+    Test::long("a_retest_without_time_says_that_the_time_ran_out", out_of_time),
     Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
     Test::long("a_base_that_does_not_start_is_not_compared", base_without_start),
     Test::long("a_regression_whose_manifest_was_renamed_names_the_missing_file", renamed_manifest),
@@ -48,6 +52,32 @@ fn raised_limit() {
     let workdir = with_finding(&restarts(1), "", KILL);
     describe(&workdir, "kv.toml", &restarts(20), "");
     workdir.call("retest").exits(1).says(&["NOT FIXED", "rounds of its faults"]);
+}
+
+/// A directory whose finding has this `rate`, as after a search with little time, and whose server is fixed.
+fn with_short_measurement(failed: u64, attempts: u64) -> Workdir {
+    let workdir = with_finding(SECOND_START_FAILS, "", KILL);
+    let mut ledger = workdir.json("store/findings.json");
+    *rate_in(&mut ledger) = json!({ "failed": failed, "attempts": attempts });
+    workdir.write("store/findings.json", ledger.to_string());
+    std::fs::remove_file(workdir.path("regressions/bug.toml")).expect("it has just been written");
+    describe(&workdir, "kv.toml", "true", "");
+    workdir
+}
+
+fn rate_in(ledger: &mut Value) -> &mut Value {
+    &mut ledger["findings"][0]["finding"]["rate"]
+}
+
+fn kept_rate() {
+    let workdir = with_short_measurement(1, 2);
+    workdir.call("retest").exits(0).says(&["FIXED", "6 of 7 attempts before"]);
+    assert_eq!(*rate_in(&mut workdir.json("store/findings.json")), json!({ "failed": 6, "attempts": 7 }));
+}
+
+fn out_of_time() {
+    let retested = with_short_measurement(0, 0).call("retest --budget 1ms");
+    retested.exits(2).says(&["the time ran out"]).omits(&["no variation has failed"]);
 }
 
 fn broken_action() {

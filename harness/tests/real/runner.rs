@@ -10,7 +10,7 @@ use super::turns::Kind;
 use super::{
     applications, basics, branches, builtin_clients, builtin_processes, cases, causality, cluster,
     combinations, compose, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, findings,
-    flaws, foreign, foreign_logs, images, invariants, kafka, library, machines, maelstrom,
+    flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library, machines, maelstrom,
     maelstrom_protocol, mix, operated_raft, operator, ordinary_servers, reactive, retests, roles, runs,
     scenario, search, series, shop, stale_reads, stalls, test_commands, traced, watches,
 };
@@ -58,6 +58,7 @@ const WAITING: &[&[Test]] = &[
     fail_fast::TESTS,
     kafka::TESTS,
     builtin_clients::TESTS,
+    leaders::TESTS,
     library::TESTS,
     roles::TESTS,
     compose::TESTS,
@@ -109,6 +110,7 @@ const COMPUTING: &[&[Test]] = &[
     cluster::TESTS,
     basics::SIMULATED,
     ordinary_servers::SIMULATED,
+    leaders::SIMULATED,
     applications::SIMULATED,
 ];
 

@@ -36,6 +36,7 @@ mod image_builder;
 mod images;
 mod invariants;
 mod kafka;
+mod leaders;
 mod library;
 mod list_server;
 mod machines;

@@ -18,6 +18,8 @@ pub(crate) struct TerminalSummary<'a> {
     /// Further [`rows`].
     pub notes: String,
     pub seconds: f64,
+    /// Also of the work that is not in the `counts`.
+    pub cpu_s: f64,
 }
 
 impl TerminalSummary<'_> {
@@ -47,7 +49,8 @@ impl TerminalSummary<'_> {
     }
 
     fn time(&self, pace: &str) -> String {
-        let Counts { length_s, cpu_s, .. } = *self.counts;
+        let length_s = self.counts.length_s;
+        let cpu_s = self.cpu_s;
         let mut text = format!("{:.1} s: {pace}", self.seconds);
         // A real run takes longer than its load.
         if 0.0 < self.seconds && 2.0 * self.seconds <= length_s {

@@ -42,6 +42,7 @@ struct Rank {
     start: Turn,
     is_too_expensive: bool,
     faults: Turn,
+    is_load_too_heavy: bool,
     /// The time that the cell has had, for each unit of its weight.
     load_due: f64,
 }
@@ -195,6 +196,7 @@ impl<'a> Standings<'a> {
             start: Turn { due: self.due_of_start(start), index: start.index },
             is_too_expensive: self.policy.rules.cheap_runs_first && self.is_slow() && !is_cheap_and_new,
             faults: Turn { due: faults_due, index: set_at_start.index },
+            is_load_too_heavy: self.is_load_too_heavy(cell),
             load_due,
         }
     }
@@ -259,6 +261,17 @@ impl<'a> Standings<'a> {
         group.due(cost_s, self.policy.rules.seed_varies_order.then_some(self.progress.plan.first_seed))
     }
 
+    /// Where operations are expensive, a search makes fewer. If a run of 200 operations takes 4 s, then one of
+    /// 1,600 would take too much of a budget of two minutes on two CPUs.
+    fn is_load_too_heavy(&self, cell: &Cell) -> bool {
+        let usual = self.by_load[&Load::of(self.total.cell)];
+        let factor = operations(cell) / operations(usual.cell);
+        let estimate_s = usual.cost_s().map(|cost_s| factor * cost_s);
+        let cost_s = self.by_load[&Load::of(cell)].cost_s().or(estimate_s);
+        factor > 1.0
+            && cost_s.is_some_and(|cost_s| cost_s > self.policy.shares.heavy_run * self.cpu_budget_s())
+    }
+
     /// Before its first run, every system counts as slow.
     fn is_slow(&self) -> bool {
         match self.total.cost_s() {
@@ -279,6 +292,12 @@ impl Load {
             rate_bits: cell.settings.rate.map(|rate| rate.get().to_bits()),
         }
     }
+}
+
+/// The planned operations of a run. A workload with a rate of its own counts as one operation a second.
+fn operations(cell: &Cell) -> f64 {
+    cell.settings.time_limit.unwrap_or_default().as_secs_f64()
+        * cell.settings.rate.map_or(1.0, |rate| rate.get())
 }
 
 fn nodes(cell: &Cell) -> f64 {

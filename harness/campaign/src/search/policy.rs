@@ -172,6 +172,8 @@ table!(Weights of f64, read by "weight" {
 });
 
 table!(Shares of f64, read by "share" {
+    /// The most that one run with a long or fast load may be expected to take of the CPU time.
+    heavy_run = 0.1,
     /// The share of the time for outages.
     outages = 0.1,
     /// The same if the system has several services, or if the user names `outage`. An application often

@@ -735,3 +735,17 @@ fn a_policy_changes_which_cells_run() {
     };
     assert!(runs_of_clock("fault-sets.clock = 40") > 2 * runs_of_clock(""));
 }
+
+#[test]
+fn a_system_with_expensive_operations_gets_only_the_short_load() {
+    let mut plan = plan("offers = ['read', 'append']", "");
+    plan.goals.budget = Some(Duration::from_mins(2));
+    let is_heavy = |cell: &Cell| cell.settings.rate != plan.goals.cells[0].settings.rate;
+    let heavy_runs = |cost_s: f64| -> u64 {
+        let summary = Model { cost_s: &|_| cost_s, ..Model::PLAIN }.search(&plan, 45);
+        let cells = plan.goals.cells.iter().zip(&summary.total.cells);
+        cells.filter(|(cell, _)| is_heavy(cell)).map(|(_, counts)| counts.runs).sum()
+    };
+    assert!(heavy_runs(1.0) > 0);
+    assert_eq!(heavy_runs(5.0), 0);
+}

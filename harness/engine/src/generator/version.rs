@@ -49,7 +49,7 @@ impl GeneratorVersion {
     /// destroys the last copy of data in memory.
     pub const FOLLOWS_LEADERS: Self = Self(10);
 
-    /// Virtual time jumps over a loop that makes no progress.
+    /// Virtual time jumps over a loop that makes no progress, and the usual calls of a new connection do not stop.
     pub const SKIPS_IDLE_LOOPS: Self = Self(11);
 
     /// The version of new cases.

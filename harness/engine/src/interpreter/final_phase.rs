@@ -287,20 +287,26 @@ impl Interpreter<'_> {
         Ok(FinalReads { begin, took: self.since(begin), unread: reads.into_unread() })
     }
 
-    /// Lets the clients do `reads` together, until as many rounds as there are nodes have failed in a row. Each client moves on after
-    /// a failure, and the first one has a read in every round.
+    /// Lets the clients do `reads` together, until every node has failed one since the last answer. Each client moves on after a
+    /// failure, and the first one has a read in every round, so that takes at most as many rounds as there are nodes.
     fn read_from_each_node(&mut self, reads: &mut Reads) -> io::Result<()> {
         let mut failed_rounds = 0;
-        while !reads.are_answered() && failed_rounds < self.nodes_to_ask() && !self.must_stop() {
+        let mut failed = Vec::new();
+        while !reads.are_answered()
+            && failed_rounds < self.nodes_to_ask()
+            && !self.cover_all_nodes(&failed)
+            && !self.must_stop()
+        {
             self.processes.end_rests();
             self.processes.sort_free();
-            self.issue_reads(reads)?;
+            failed.extend(self.issue_reads(reads)?);
             failed_rounds += 1;
             while self.awaits_clients() {
                 self.wait(Duration::MAX, |read, end| {
                     reads.learn(read, end);
                     if matches!(end.outcome, Outcome::Ok(_)) {
                         failed_rounds = 0;
+                        failed.clear();
                     }
                 })?;
             }

@@ -37,6 +37,15 @@ impl Interpreter<'_> {
         self.leaders.as_ref().map_or(1, |leaders| leaders.entry_nodes.len())
     }
 
+    /// Whether each node has one of these `processes`.
+    pub(super) fn cover_all_nodes(&self, processes: &[Process]) -> bool {
+        let Some(Leaders { entry_nodes, .. }) = &self.leaders else { return !processes.is_empty() };
+        let nodes = Vec::from_iter(
+            processes.iter().map(|process| node_of(entry_nodes, self.processes.size(), *process)),
+        );
+        entry_nodes.iter().all(|node| nodes.contains(node))
+    }
+
     /// Moves the client of an operation `f` to another node, if its `completion` calls for that.
     pub(super) fn follow_leader(&mut self, f: Function, completion: &Completion) {
         let process = completion.process;

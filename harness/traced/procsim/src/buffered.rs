@@ -66,6 +66,8 @@ pub enum Buffering {
     Basic,
     /// Also short writes to blocking sockets, common socket options, and the calls with which programs look for their files.
     Extended,
+    /// Also the addresses of a new connection, and the options and first writes of one that the program has dialled.
+    Connections,
 }
 
 /// A thread that waits for the private futex at an address.

@@ -301,7 +301,7 @@ impl Host {
         self.uncopied = None;
         self.image = None;
         self.stall = None;
-        let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();
+        let prepared = Step::new(self, &mut thread, shared).prepare_first_program();
         let prepared = prepared.map_err(|error| self.explain(error, &thread));
         self.add_thread(thread);
         self.scheduler.delay_start(ThreadId::FIRST, self.now);
@@ -399,7 +399,7 @@ impl Host {
         self.steps_since_idle += 1;
         self.spend_call();
         shared.profiler.begin_step();
-        let stepped = Step { host: self, thread: &mut thread, shared }.run();
+        let stepped = Step::new(self, &mut thread, shared).run();
         shared.profiler.end_step(thread.program);
         let stepped = stepped.and_then(|exit| self.check_async_sockets().map(|()| exit));
         let stepped = stepped.map_err(|error| self.explain(error, &thread));

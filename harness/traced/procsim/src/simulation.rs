@@ -111,7 +111,7 @@ impl Simulation {
                 loads_jvm_agent: false,
                 has_complete_procfs: false,
                 late_read_delay_ns: 0,
-                buffering: Buffering::Extended,
+                buffering: Buffering::Connections,
                 idle_loops: IdleLoops::Simulated,
             },
             watched_senders: BTreeSet::new(),

@@ -128,8 +128,9 @@ impl Simulator {
         }
         if test.generator < GeneratorVersion::FEWER_STOPS {
             world.simulation().set_buffering(Buffering::Basic);
-        }
-        if test.generator >= GeneratorVersion::SKIPS_IDLE_LOOPS {
+        } else if test.generator < GeneratorVersion::SKIPS_IDLE_LOOPS {
+            world.simulation().set_buffering(Buffering::Extended);
+        } else {
             world.simulation().set_idle_loops(IdleLoops::Skipped);
         }
         let outputs = Outputs::default();

@@ -11,6 +11,7 @@ use crate::fault::{Fault, Shape};
 use crate::roster::Roster;
 use crate::target::Target;
 
+mod crashes;
 mod disks;
 mod membership;
 mod packets;

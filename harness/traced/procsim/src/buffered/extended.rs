@@ -1,4 +1,4 @@
-//! The second and third shared page, which only [`Buffering::Extended`](super::Buffering) uses.
+//! The second and third shared page, which [`Buffering::Basic`](super::Buffering) does not use.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -24,6 +24,17 @@ pub(crate) const ARGUMENTS: usize = STATUS + size_of::<libc::stat>() / 8;
 /// A longer path needs a stop.
 pub(crate) const ARGUMENT_WORDS: usize = (SHARED_BYTES / 8 - ARGUMENTS) / CALLS_MAX;
 
+// The words after the arguments.
+pub(crate) const BUFFERS_CONNECTIONS: usize = ARGUMENTS + CALLS_MAX * ARGUMENT_WORDS;
+/// The descriptor of a [`NewConnection`] plus 1, or 0.
+pub(crate) const NEW_CONNECTION: usize = BUFFERS_CONNECTIONS + 1;
+pub(crate) const NAME_BYTES: usize = NEW_CONNECTION + 1;
+/// Its own address, followed by that of its peer.
+pub(crate) const LOCAL_NAME: usize = NAME_BYTES + 1;
+pub(crate) const NAME_WORDS: usize = size_of::<libc::sockaddr_in6>().div_ceil(8);
+
+const _: () = assert!(LOCAL_NAME + 2 * NAME_WORDS <= SHARED_BYTES / 8, "the names fit in the last page");
+
 /// The kernel's value. That of libc is 0 on a 64-bit machine.
 const O_LARGEFILE: i32 = 0o100_000;
 
@@ -31,8 +42,9 @@ const O_LARGEFILE: i32 = 0o100_000;
 pub(crate) const OPEN_FLAGS: i32 =
     libc::O_RDONLY | libc::O_CLOEXEC | libc::O_NONBLOCK | libc::O_DIRECTORY | libc::O_NOCTTY | O_LARGEFILE;
 
-/// Every buffered option accepts the values from 1 to this.
+/// Every buffered option accepts the values from 1 to this, except `TCP_KEEPCNT`.
 pub(crate) const OPTION_VALUE_MAX: i32 = 32_767;
+pub(crate) const KEEP_COUNT_MAX: i32 = 127;
 
 /// The value of a buffered option is at most so many bytes above the stack pointer.
 pub(crate) const STACK_DISTANCE_MAX: usize = 1024;
@@ -44,6 +56,17 @@ pub(crate) struct Allowed {
     pub(crate) changes_protection: bool,
     pub(crate) machine_devices: MachineDevices,
     pub(crate) system_information: [u64; SYSINFO_WORDS],
+    pub(crate) buffers_connections: bool,
+    pub(crate) new_connection: Option<NewConnection>,
+}
+
+/// A connection that a thread has just accepted or completed. Until its next stop, the addresses cannot change.
+#[derive(Debug)]
+pub(crate) struct NewConnection {
+    pub(crate) descriptor: i32,
+    /// As `getsockname` and `getpeername` return them. They have the same length.
+    pub(crate) local: Vec<u8>,
+    pub(crate) peer: Vec<u8>,
 }
 
 /// The first devices on which the handler of `open` has found files of the machine.
@@ -59,6 +82,25 @@ impl Allowed {
             [(MACHINE_DEVICES, &devices[..]), (SYSTEM_INFORMATION, &self.system_information)]
         {
             page[start..].iter().zip(values).for_each(|(word, value)| word.store(*value, Relaxed));
+        }
+        page[BUFFERS_CONNECTIONS].store(self.buffers_connections.into(), Relaxed);
+        match &self.new_connection {
+            Some(connection) => connection.publish(page),
+            None => page[NEW_CONNECTION].store(0, Relaxed),
+        }
+    }
+}
+
+impl NewConnection {
+    fn publish(&self, page: &[AtomicU64]) {
+        page[NEW_CONNECTION].store(self.descriptor as u64 + 1, Relaxed);
+        page[NAME_BYTES].store(self.local.len() as u64, Relaxed);
+        for (start, name) in [(LOCAL_NAME, &self.local), (LOCAL_NAME + NAME_WORDS, &self.peer)] {
+            let mut padded = [0; 8 * NAME_WORDS];
+            padded[..name.len()].copy_from_slice(name);
+            for (word, bytes) in page[start..].iter().zip(padded.as_chunks().0) {
+                word.store(u64::from_ne_bytes(*bytes), Relaxed);
+            }
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The calls on TCP connections that only [`Buffering::Extended`](crate::Buffering) makes without a stop.
+//! The calls on TCP connections that [`Buffering::Basic`](crate::Buffering) does not make without a stop.
 //!
 //! A short write to a blocking socket cannot block if the socket's buffer was nearly empty at the last stop. The stack empties it after
 //! every step, as long as the peer's window is open. So short writes end when the window narrows, and before any other write.
@@ -6,6 +6,8 @@
 use rustix::fs::OFlags;
 use syscalls::Sysno;
 
+use super::socket_addresses::encode_address;
+use crate::buffered::extended::NewConnection;
 use crate::buffered::{Operation, SHORT_WRITE_BYTES_MAX};
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
@@ -26,6 +28,20 @@ impl Step<'_> {
         if descriptor.flags(self.host.flags_version)?.contains(OFlags::NONBLOCK) {
             self.buffer_from_now(number, Operation::Read);
             self.buffer_from_now(number, Operation::Write);
+        }
+        Ok(())
+    }
+
+    /// After a call that may have shown the thread that `socket`, its descriptor `number`, is connected.
+    pub(super) fn buffer_new_connection(&mut self, number: i32, socket: &SocketRef) -> Result<(), StepError> {
+        if !self.buffers_connections() || socket.is_udp() || socket.phase() != Phase::Connected {
+            return Ok(());
+        }
+        self.buffer_connection(number)?;
+        let Some(peer) = socket.peer() else { return Ok(()) };
+        let [local, peer] = [socket.local(), peer].map(|address| encode_address(socket.family(), address));
+        if local.len() == peer.len() {
+            self.new_connection = Some(NewConnection { descriptor: number, local, peer });
         }
         Ok(())
     }

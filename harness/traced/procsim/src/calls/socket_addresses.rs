@@ -65,17 +65,22 @@ impl Step<'_> {
         if address == 0 {
             return Ok(());
         }
-        let header = |family: i32| [(family as u16).to_ne_bytes(), value.port().to_be_bytes()].concat();
-        let v6 = |ip: Ipv6Addr| [&header(libc::AF_INET6)[..], &[0; 4], &ip.octets(), &[0; 4]].concat();
-        let v4 = |ip: Ipv4Addr| [&header(libc::AF_INET)[..], &ip.octets(), &[0; 8]].concat();
-        let bytes = match (family, value.ip()) {
-            (Family::V4, IpAddr::V4(ip)) => v4(ip),
-            (Family::V6, IpAddr::V4(ip)) => v6(ip.to_ipv6_mapped()),
-            (_, IpAddr::V6(ip)) => v6(ip),
-        };
+        let bytes = encode_address(family, value);
         let room = self.thread.tracee.read_u32(length_address)? as usize;
         self.thread.tracee.write(address, &bytes[..room.min(bytes.len())])?;
         self.thread.tracee.write(length_address, &(bytes.len() as u32).to_ne_bytes())
+    }
+}
+
+/// The `sockaddr` that a socket of this `family` reports for `value`.
+pub(super) fn encode_address(family: Family, value: SocketAddr) -> Vec<u8> {
+    let header = |family: i32| [(family as u16).to_ne_bytes(), value.port().to_be_bytes()].concat();
+    let v6 = |ip: Ipv6Addr| [&header(libc::AF_INET6)[..], &[0; 4], &ip.octets(), &[0; 4]].concat();
+    let v4 = |ip: Ipv4Addr| [&header(libc::AF_INET)[..], &ip.octets(), &[0; 8]].concat();
+    match (family, value.ip()) {
+        (Family::V4, IpAddr::V4(ip)) => v4(ip),
+        (Family::V6, IpAddr::V4(ip)) => v6(ip.to_ipv6_mapped()),
+        (_, IpAddr::V6(ip)) => v6(ip),
     }
 }
 

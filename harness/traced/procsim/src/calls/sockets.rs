@@ -64,6 +64,7 @@ impl Step<'_> {
         let number = self.give_socket(&socket, flags)?;
         listener.remove_next(&descriptor.file);
         self.buffer_connection(number)?;
+        self.buffer_new_connection(number, &socket)?;
         if let Some(peer) = socket.peer() {
             self.write_address(call.args[1], call.args[2], socket.family(), peer)?;
         }
@@ -108,7 +109,11 @@ impl Step<'_> {
                 self.write_address(call.args[1], call.args[2], socket.family(), peer)?;
             }
             Some(Sysno::setsockopt) => return self.set_option(call, socket),
-            _ => return self.get_option(call, &descriptor, socket),
+            _ => {
+                // A program asks for `SO_ERROR` to learn whether its connection has been made.
+                self.buffer_new_connection(call.int(0), socket)?;
+                return self.get_option(call, &descriptor, socket);
+            }
         }
         SUCCESS
     }
@@ -181,7 +186,10 @@ impl Step<'_> {
         let address = self.read_address(socket, Use::Peer, call.args[1], call.args[2])?;
         let has_waited = self.thread.progress.has_waited;
         let errno = match self.host.network.connect(socket, address, &descriptor.file)? {
-            Connecting::Done => return SUCCESS,
+            Connecting::Done => {
+                self.buffer_new_connection(call.int(0), socket)?;
+                return SUCCESS;
+            }
             Connecting::Underway if !has_waited => Errno::EALREADY,
             Connecting::Begun | Connecting::Underway => Errno::EINPROGRESS,
         };

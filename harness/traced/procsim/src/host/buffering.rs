@@ -23,7 +23,7 @@ impl Buffering {
     const fn stops_before_rewriting(self) -> u32 {
         match self {
             Self::Basic => 24,
-            Self::Extended => 8,
+            Self::Extended | Self::Connections => 8,
         }
     }
 }
@@ -53,7 +53,11 @@ impl Step<'_> {
     }
 
     pub(crate) fn has_extended_buffering(&self) -> bool {
-        self.shared.buffering == Buffering::Extended
+        self.shared.buffering != Buffering::Basic
+    }
+
+    pub(crate) fn buffers_connections(&self) -> bool {
+        self.shared.buffering == Buffering::Connections
     }
 
     /// Before a call that may make this descriptor and its duplicates block.
@@ -61,7 +65,7 @@ impl Step<'_> {
         self.host.flags_version.advance();
         match self.shared.buffering {
             Buffering::Basic => self.host.end_buffering(),
-            Buffering::Extended => {
+            Buffering::Extended | Buffering::Connections => {
                 let inode = self.descriptor(number)?.inode;
                 self.host.revoke(inode, &[Operation::Read, Operation::Write]);
             }
@@ -102,6 +106,8 @@ impl Step<'_> {
                 changes_protection: !self.process().has_read_only_mapping,
                 machine_devices: self.host.machine_devices,
                 system_information: system_information(uptime),
+                buffers_connections: self.buffers_connections(),
+                new_connection: self.new_connection.take(),
             };
             allowed.publish(self.host.vdso.page());
         }
@@ -165,8 +171,15 @@ impl Step<'_> {
                 let argument = extended::argument_of(record, self.host.vdso.page());
                 self.set_buffered_option(record.call, &argument)?;
             }
-            Some(Sysno::newfstatat | Sysno::statx | Sysno::mprotect | Sysno::sysinfo | Sysno::getsockopt) => {
-            }
+            Some(
+                Sysno::newfstatat
+                | Sysno::statx
+                | Sysno::mprotect
+                | Sysno::sysinfo
+                | Sysno::getsockopt
+                | Sysno::getsockname
+                | Sysno::getpeername,
+            ) => {}
             _ => self.host.network.note_read(),
         }
         self.thread.idle_rounds = 0;
@@ -191,6 +204,7 @@ impl Step<'_> {
             Some(Sysno::getsockopt | Sysno::setsockopt) => {
                 self.process().buffered.has(call.int(0), Operation::Options)
             }
+            Some(Sysno::getsockname | Sysno::getpeername) => self.buffers_connections(),
             _ => self.is_poll_without_children(call),
         }
     }

@@ -25,7 +25,7 @@ impl Host {
         let credentials = self.software.root().map(|_| of_server.unwrap_or_default());
         self.processes.insert(id, Process { credentials, ..Process::first(tracee.tid())? });
         let mut thread = Thread::new(ThreadId(id.0), id, tracee);
-        let prepared = Step { host: self, thread: &mut thread, shared }.prepare_first_program();
+        let prepared = Step::new(self, &mut thread, shared).prepare_first_program();
         let prepared = prepared.map_err(|error| self.explain(error, &thread));
         self.add_thread(thread);
         prepared.map(|()| id)

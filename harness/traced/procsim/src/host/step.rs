@@ -12,6 +12,7 @@ use super::exit::Exit;
 use super::monitor;
 use super::process::Progress;
 use super::{Host, Process, ProcessId, Shared, Thread, ThreadId, Wait};
+use crate::buffered::extended::NewConnection;
 use crate::buffered::trampoline;
 use crate::clock::Clock;
 use crate::code::AfterTrap;
@@ -41,6 +42,8 @@ pub(crate) struct Step<'a> {
     pub(crate) host: &'a mut Host,
     pub(crate) thread: &'a mut Thread,
     pub(crate) shared: &'a mut Shared,
+    /// The connection that the call of this step has given to the thread.
+    pub(crate) new_connection: Option<NewConnection>,
 }
 
 /// What a handler has decided about a system call.
@@ -65,7 +68,11 @@ enum Next {
     Exit(Exit),
 }
 
-impl Step<'_> {
+impl<'a> Step<'a> {
+    pub(crate) const fn new(host: &'a mut Host, thread: &'a mut Thread, shared: &'a mut Shared) -> Self {
+        Self { host, thread, shared, new_connection: None }
+    }
+
     /// Returns how the thread or its process is ending, if it is.
     pub(super) fn run(&mut self) -> Result<Option<Exit>, StepError> {
         let is_held = self.check_breakpoint()?;

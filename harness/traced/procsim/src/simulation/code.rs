@@ -39,7 +39,7 @@ impl Simulation {
         self.shared.late_read_delay_ns = crate::vdso::LATE_READ_DELAY_NS;
     }
 
-    /// It is [`Buffering::Extended`] by default. No program may have been started yet.
+    /// It is [`Buffering::Connections`] by default. No program may have been started yet.
     pub const fn set_buffering(&mut self, buffering: Buffering) {
         self.shared.buffering = buffering;
     }

@@ -34,7 +34,7 @@ fn check_stops(probe: &str, calls: &[&str]) {
         )
     };
     let Some(basic): Option<u64> = stops(Buffering::Basic) else { return };
-    let extended = stops(Buffering::Extended).expect("it ran before");
+    let extended = stops(Buffering::Connections).expect("it ran before");
     assert!(4 * extended < basic, "{probe} stops {extended} times instead of {basic}");
 }
 
@@ -51,13 +51,20 @@ fn short_writes_and_common_options_seldom_stop() {
 }
 
 #[test]
+#[ignore = "long"]
+fn a_new_connection_seldom_stops_and_has_the_addresses_of_linux() {
+    check_stops("new_connections", &["getpeername", "setsockopt"]);
+    compare(&BUFFERED, "new_connections");
+}
+
+#[test]
 fn files_are_found_as_on_linux() {
     compare(&BUFFERED, "found_files");
 }
 
 #[test]
 fn files_keep_their_simulated_times_and_contents_and_count_as_inputs() {
-    let Some(cluster) = run("simulated_files", Buffering::Extended) else { return };
+    let Some(cluster) = run("simulated_files", Buffering::Connections) else { return };
     assert_eq!(cluster.output(A), "same times 1\nyear 2030\nMemTotal: 4194304 kB\n4 GiB\ndone\n");
     assert!(cluster.simulation.inputs().iter().any(|input| input.path == Path::new("/missing/last.py")));
 }
@@ -80,7 +87,7 @@ fn a_read_waits_again_after_a_duplicate_has_become_blocking() {
 
 #[test]
 fn a_sync_goes_on_when_another_thread_closes_its_file() {
-    let Some(cluster) = run("closed_during_sync", Buffering::Extended) else { return };
+    let Some(cluster) = run("closed_during_sync", Buffering::Connections) else { return };
     assert_eq!(cluster.output(A), "fsync: 0\ndone\n");
 }
 

@@ -97,6 +97,31 @@ static int get(int level, int name) {
     return value;
 }
 
+/* What Go does with each connection. */
+static void new_connections(void) {
+    int agreeing = 0;
+    for (int round = 1; round <= ROUNDS; round++) {
+        struct sockaddr_in names[2] = {};
+        socklen_t lengths[2] = {sizeof *names, sizeof *names}, short_length = 4;
+        connect_pair();
+        getpeername(server, (void *)&names[0], &lengths[0]);
+        get(SOL_SOCKET, SO_ERROR);
+        getsockname(client, (void *)&names[1], &lengths[1]);
+        agreeing += lengths[1] == sizeof *names && names[0].sin_port && !memcmp(&names[0], &names[1], sizeof *names);
+        getpeername(client, (void *)&names[0], &lengths[0]);
+        agreeing += names[0].sin_port != names[1].sin_port;
+        set(IPPROTO_TCP, TCP_KEEPCNT, round % 100 + 1);
+        if (round == ROUNDS) {
+            say("%d agree, %d probes\n", agreeing, get(IPPROTO_TCP, TCP_KEEPCNT));
+            report("too many probes", set(IPPROTO_TCP, TCP_KEEPCNT, 128));
+            memset(names, 0, sizeof names), get(SOL_SOCKET, SO_TYPE);
+            getsockname(client, (void *)names, &short_length);
+            say("%d bytes, address %d\n", short_length, names[0].sin_addr.s_addr);
+        }
+        close(client), close(server), close(client - 1);
+    }
+}
+
 static void frequent_options(void) {
     connect_pair();
     write(client, "unread", 6);
@@ -156,7 +181,7 @@ static void closed_by_unmapping(void) {
 }
 
 int main(int count, char **arguments) {
-    PROBE(look_for_files) PROBE(found_files) PROBE(simulated_files) PROBE(short_writes) PROBE(frequent_options)
+    PROBE(look_for_files) PROBE(found_files) PROBE(simulated_files) PROBE(short_writes) PROBE(frequent_options) PROBE(new_connections)
     PROBE(many_writes) PROBE(blocking_again) PROBE(closed_during_sync) PROBE(closed_by_unmapping)
     return 2;
 }

@@ -1,0 +1,149 @@
+//! Servers of which only a leader serves, and the crashes that such protocols promise to survive.
+
+use serde_json::Value;
+
+use super::list_server::built;
+use super::program::{Ended, Workdir};
+use super::results::results;
+use super::runner::Test;
+
+pub(crate) const TESTS: &[Test] = &[
+    Test::short("try_waits_for_an_election_and_says_which_node_serves", tried_election),
+    Test::long("try_fails_if_no_node_serves", tried_without_leader),
+    Test::long("try_warns_of_nodes_that_talk_over_unix_sockets", tried_unix_sockets),
+];
+
+pub(crate) const SIMULATED: &[Test] = &[
+    Test::short("most_clients_move_on_to_the_leader_and_some_keep_asking_the_followers", followers),
+    Test::long("the_last_write_is_tried_at_every_node", late_election),
+    Test::long("a_dead_cluster_is_waited_for_once", dead_cluster),
+    Test::long("no_fault_crashes_more_nodes_than_the_manifest_promises", promised_crashes),
+    Test::long("a_failure_after_a_restart_without_memory_names_the_key_of_the_manifest", advice),
+    Test::long("a_search_reports_the_loss_that_an_outage_has_hidden", hidden_loss),
+    Test::long("a_simulated_server_that_polls_the_clock_is_replayed_exactly", polling),
+];
+
+const ONLY_N2: &str = r#"!is_node("n2")"#;
+
+/// Three nodes that do not replicate, and that refuse a request under this `condition` of `combinations.c`.
+fn cluster(condition: &str, keys: &str) -> Workdir {
+    let workdir = built(&[&format!("-DREFUSES={condition}")]);
+    describe(&workdir, &format!("run = ['./server', 'none']\nnodes = 3\n{keys}"));
+    workdir
+}
+
+fn describe(workdir: &Workdir, keys: &str) {
+    let manifest = format!(
+        "{keys}\nready = {{ tcp = '{{ip}}:8000' }}\n\
+         [client]\nprotocol = 'http'\nport = 8000\noperations.read = {{ path = '/{{key}}', fail = 503 }}\n\
+         operations.append = {{ method = 'POST', path = '/{{key}}/{{value|text}}', fail = 503 }}"
+    );
+    workdir.write("kv.toml", manifest);
+}
+
+fn run(workdir: &Workdir, options: &str) -> Ended {
+    workdir
+        .run(&format!("--system kv.toml --workload append --world sim --rate 50 --time-limit 3s {options}"))
+}
+
+fn tried_election() {
+    let workdir = cluster(&format!("{ONLY_N2} || now() < began + 1"), "timeout = '1m'");
+    let expected =
+        ["3 nodes are ready", "n1 does not serve", "not the leader", "n2 serves", "next: tribunal"];
+    workdir.call("try kv.toml").exits(0).says(&expected).omits(&["failed", "leaderless", "Unix"]);
+}
+
+fn tried_without_leader() {
+    let workdir = cluster("1", "timeout = '1m'\nrecovers-within = '1s'");
+    workdir.call("try kv.toml").exits(254).says(&["not the leader", "no node has served"]).omits(&["next:"]);
+}
+
+fn tried_unix_sockets() {
+    let startup = r#"-DSTARTUP=int peers = socket(AF_UNIX, SOCK_STREAM, 0);
+        bind(peers, &(struct sockaddr){AF_UNIX, "peers.sock"}, sizeof(struct sockaddr)); listen(peers, 1);"#;
+    let workdir = built(&[&startup.replace('\n', " ")]);
+    describe(&workdir, "run = ['./server', 'none']\ntimeout = '1m'");
+    workdir.call("try kv.toml").exits(0).says(&["Unix sockets such as peers.sock"]);
+}
+
+fn followers() {
+    let workdir = cluster(ONLY_N2, "spares = 0");
+    run(&workdir, "--seed 1 --time-limit 10s").exits(0);
+    let ops = &results(&workdir.latest())["ops"];
+    let [refused, invoked] = ["fail", "invoked"].map(|count| ops[count].as_u64().expect("it is a number"));
+    assert!((invoked / 50..invoked / 4).contains(&refused), "{ops}");
+}
+
+/// The load ends during an election, when every client has left the future leader.
+fn late_election() {
+    let workdir = cluster(&format!("{ONLY_N2} || (now() > began + 3 && now() < began + 6)"), "spares = 0");
+    for seed in 1..=8 {
+        run(&workdir, &format!("--seed {seed} --concurrency 3")).exits(0);
+    }
+}
+
+fn dead_cluster() {
+    let workdir = cluster(&format!("{ONLY_N2} || (now() > began + 2 && pause())"), "recovers-within = '60s'");
+    let printed = run(&workdir, "--seed 1").exits(1).printed;
+    let (before, _) = printed.split_once(" s simulated").expect(&printed);
+    let seconds: f64 = before.rsplit([' ', '(']).next().and_then(|word| word.parse().ok()).expect(&printed);
+    assert!((60.0..90.0).contains(&seconds), "{printed}");
+}
+
+/// The nodes of each crash of a run that has every kind of crash.
+fn crashed_nodes(keys: &str, seed: u64) -> Vec<Vec<Value>> {
+    let workdir = cluster(ONLY_N2, keys);
+    run(&workdir, &format!("--seed {seed} --rate 5 --time-limit 12s --nemesis kill,power,pause,outage"));
+    let faults = results(&workdir.latest())["faults"].take();
+    let is_crash = |fault: &&Value| {
+        fault["skipped"].is_null() && (fault["family"] == "kill" || fault["family"] == "power")
+    };
+    let crashes = faults.as_array().expect("it is a list").iter().filter(is_crash);
+    crashes.map(|fault| fault["nodes"].as_array().expect("it is a list").clone()).collect()
+}
+
+fn promised_crashes() {
+    let mut crashes = 0;
+    for seed in 16..20 {
+        let of_minority = crashed_nodes("crashes = 'minority'", seed);
+        assert!(of_minority.iter().all(|nodes| nodes.len() == 1), "seed {seed}: {of_minority:?}");
+        let permanent = crashed_nodes("crashes = 'permanent'", seed).concat();
+        assert!(permanent.len() <= 1, "seed {seed}: {permanent:?}");
+        crashes += of_minority.len().min(permanent.len());
+    }
+    assert!(crashes > 0);
+    let workdir = cluster(ONLY_N2, "crashes = 'none'");
+    run(&workdir, "--nemesis kill").exits(254).says(&["`crashes` lets none of its nodes crash"]);
+}
+
+fn advice() {
+    let workdir = cluster(ONLY_N2, "");
+    describe(&workdir, "run = ['./server', 'forgets']\ndurable = false");
+    workdir.write("kill.toml", "fault = [{ fault = 'kill', target = ['n2'], from = '1s', until = '1.2s' }]");
+    run(&workdir, "--seed 1 --schedule kill.toml").exits(1).says(&["crashes = \"permanent\""]);
+}
+
+/// After a restart the server has lost its data, and refuses writes. Only after a kill does it answer reads.
+fn hidden_loss() {
+    let startup =
+        r#"-DSTARTUP=int has_lost_power = access("log", F_OK) == 0 && access("unsynced", F_OK) != 0;"#;
+    let refuses =
+        r#"-DREFUSES=has_lost_power || (has_restarted && is_write) || (close(creat("unsynced", 0644)), 0)"#;
+    let workdir = built(&[startup, refuses]);
+    describe(
+        &workdir,
+        "run = ['./server', 'forgets']\nnodes = 1\nrecovers-within = '1s'\ndetects-within = '200ms'",
+    );
+    let search = "search kv.toml --workload append --world sim --time-limit 3s --rate 10 --jobs 1 --seed 1";
+    workdir.call(&format!("{search} --nemesis power --fail-fast")).exits(1).says(&["lost-append"]);
+    let total = &workdir.json("store/campaigns/latest/summary.json")["total"];
+    assert!(total["other_work"]["cpu_s"].as_f64().is_some_and(|of_diagnoses| of_diagnoses > 0.0), "{total}");
+}
+
+fn polling() {
+    let startup = "-DSTARTUP=if (fork() == 0) for (;;) now();";
+    let workdir = built(&[startup]);
+    describe(&workdir, "run = ['./server', 'forgets']\nnodes = 1");
+    run(&workdir, "--seed 1 --nemesis kill").exits(1);
+    workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
+}
