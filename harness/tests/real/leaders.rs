@@ -17,6 +17,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::short("most_clients_move_on_to_the_leader_and_some_keep_asking_the_followers", followers),
     Test::long("the_last_write_is_tried_at_every_node", late_election),
     Test::long("a_dead_cluster_is_waited_for_once", dead_cluster),
+    Test::long("the_load_of_a_shrunk_case_does_not_wait_for_a_dead_cluster", shrunk_downtime),
     Test::long("no_fault_crashes_more_nodes_than_the_manifest_promises", promised_crashes),
     Test::long("a_failure_after_a_restart_without_memory_names_the_key_of_the_manifest", advice),
     Test::long("a_search_reports_the_loss_that_an_outage_has_hidden", hidden_loss),
@@ -88,6 +89,14 @@ fn dead_cluster() {
     let (before, _) = printed.split_once(" s simulated").expect(&printed);
     let seconds: f64 = before.rsplit([' ', '(']).next().and_then(|word| word.parse().ok()).expect(&printed);
     assert!((60.0..90.0).contains(&seconds), "{printed}");
+}
+
+fn shrunk_downtime() {
+    let workdir = cluster(&format!("{ONLY_N2} || now() > began + 2"), "spares = 0");
+    run(&workdir, "--seed 1 --rate 10 --time-limit 30s").exits(1);
+    workdir.call("shrink latest").exits(1);
+    let test: toml::Table = workdir.so_far("test.toml").parse().expect("it is TOML");
+    assert!(test["time-limit-s"].as_float().is_some_and(|seconds| seconds < 4.0), "{test}");
 }
 
 /// The nodes of each crash of a run that has every kind of crash.

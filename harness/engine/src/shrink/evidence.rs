@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use histories::AnomalyKind;
 use nemesis_policy::{Episode, FaultId};
 use record::aggregate::failure::Failure;
 use record::results::{Results, VerdictKind};
@@ -36,6 +37,16 @@ impl Evidence<'_> {
         let case = with_faults(case, needed).unwrap_or_else(|| case.clone());
         let after = if case.test.execution().has_processes() { AFTER_SHOWN_REAL } else { AFTER_SHOWN };
         load_until(&case, shown.map(|at| at + after)).pop().unwrap_or(case)
+    }
+
+    /// When the system stopped answering, if that is the failure and the load of `case` has waited it out. The final
+    /// write waits as long, and costs far less than a load that a fixed system would serve.
+    pub(super) fn begin_of_downtime(self, case: &Case) -> Option<Duration> {
+        if !self.failure.kinds.iter().eq([&AnomalyKind::Unavailable]) || case.test.has_outage() {
+            return None;
+        }
+        let shown = self.failure.shown_in(self.results).filter(|shown| *shown <= case.test.time_limit)?;
+        shown.checked_sub(case.test.recovery)
     }
 
     /// The faults that the report names as causes.

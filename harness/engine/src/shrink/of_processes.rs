@@ -66,6 +66,8 @@ pub(super) struct Proposals {
 /// A way to make a case smaller. It is not tried again only because something else of the case has changed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Step {
+    /// The load of a case with so many faults ends when the system has stopped answering.
+    LoadUntilDowntime(usize),
     Faults(Subset),
     Replaced(Replacement),
     /// Only the last crash, in this window.
@@ -108,7 +110,12 @@ impl Proposals {
         exact: &'a Case,
         evidence: Evidence<'a>,
     ) -> impl Iterator<Item = Case> + use<'a> {
-        let fewer = fewer_faults(case, evidence);
+        let mut fewer = fewer_faults(case, evidence);
+        if evidence.begin_of_downtime(case).is_some() {
+            // It makes every later attempt cheaper, so it comes first.
+            let step = Step::LoadUntilDowntime(case.schedule.episodes().len());
+            fewer.push(Candidate { weight: f64::MAX, ..Candidate::once(step) });
+        }
         let simpler = Vec::from_iter(simpler(case, evidence).into_iter().map(Candidate::once));
         let next = move || {
             let repetitions = self.repetitions;
@@ -231,6 +238,12 @@ impl Step {
             // These two keep the seed at first, and with it the load of the run.
             Self::Before(cut) => return prefixes::before(exact, evidence, *cut, attempt),
             Self::InWindow(window) => return Windows::of(case, evidence)?.case(*window, attempt),
+            Self::LoadUntilDowntime(_) => {
+                let end = evidence.begin_of_downtime(case)?.max(case.schedule.ends()) + FAULT_MIN;
+                with_test(case, |test| {
+                    test.time_limit = test.time_limit.min(Duration::from_millis(end.as_millis() as u64))
+                })
+            }
             Self::Faults(subset) => with_subset(case, subset, evidence, attempt)?,
             Self::Replaced(replacement) => replacement.apply(case, evidence, attempt)?,
             Self::OnlyStall(id) => stalls::alone(case, evidence, *id, attempt % STALL_ATTEMPTS)?,

@@ -260,6 +260,9 @@ impl Stack {
 
     /// Takes a packet that has arrived.
     pub(crate) fn receive(&mut self, now: Time, from: HostId, body: Body) -> io::Result<()> {
+        if !body.payload().is_empty() {
+            self.redials.note_progress();
+        }
         match body {
             Body::Syn { from: client, source, destination } => {
                 self.accept(from, client.other(), source, destination)

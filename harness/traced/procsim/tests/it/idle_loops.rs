@@ -24,5 +24,7 @@ fn a_loop_that_only_polls_or_redials_makes_few_rounds() {
 
 #[test]
 fn a_loop_that_does_some_work_keeps_its_speed() {
-    assert_eq!(rounds("work", IdleLoops::Skipped), rounds("work", IdleLoops::Simulated));
+    for probe in ["work", "dials_with_progress"] {
+        assert_eq!(rounds(probe, IdleLoops::Skipped), rounds(probe, IdleLoops::Simulated), "{probe}");
+    }
 }

@@ -20,10 +20,10 @@ static void nothing(void) {}
 static void read_nothing(void) { read(descriptors[0], buffer, 1); }
 
 static void dial(void) {
-    int client = socket(AF_INET, SOCK_STREAM, 0);
+    int dialler = socket(AF_INET, SOCK_STREAM, 0);
     struct sockaddr_in address = {AF_INET, htons(9), {inet_addr("10.0.0.2")}};
-    if (connect(client, (void *)&address, sizeof address) == 0 || errno != ECONNREFUSED) report("connect", -1);
-    close(client);
+    if (connect(dialler, (void *)&address, sizeof address) == 0 || errno != ECONNREFUSED) report("connect", -1);
+    close(dialler);
 }
 
 static void pass_a_byte(void) {
@@ -31,6 +31,17 @@ static void pass_a_byte(void) {
     write(descriptors[1], "x", 1);
     read_nothing();
     read_nothing();
+}
+
+static void dial_and_exchange(void) {
+    dial();
+    write(client, "x", 1);
+    read(server, buffer, 1);
+}
+
+static void dials_with_progress(void) {
+    connect_pair();
+    repeat(dial_and_exchange);
 }
 
 static void clock_reads(void) { repeat(nothing); }
@@ -43,6 +54,6 @@ static void work(void) { repeat(pass_a_byte); }
 
 int main(int count, char **arguments) {
     pipe2(descriptors, O_NONBLOCK);
-    PROBE(clock_reads) PROBE(empty_reads) PROBE(refused_dials) PROBE(work)
+    PROBE(clock_reads) PROBE(empty_reads) PROBE(refused_dials) PROBE(work) PROBE(dials_with_progress)
     return 2;
 }

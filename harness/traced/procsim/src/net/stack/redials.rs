@@ -2,6 +2,9 @@
 //!
 //! Its SYN is held back, which the program cannot tell from a slow link. Its thread is not parked, because that
 //! thread may be an event loop with other work.
+//!
+//! Any data that reaches the host ends the delays. A proposer that tries a dead peer before each live one makes
+//! progress, and must not be slowed down.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -41,6 +44,10 @@ impl Redials {
         if self.idle_loops == IdleLoops::Skipped {
             self.refusing.entry(destination).or_default().last_refusal = now;
         }
+    }
+
+    pub(super) fn note_progress(&mut self) {
+        self.refusing.clear();
     }
 
     /// Counts a dial of `client`. Returns whether its SYN is held back.
