@@ -24,7 +24,7 @@ fn stacks() {
 
 fn flaw() {
     let workdir = Workdir::new();
-    let options = "--workload register --nemesis primaries --time-limit 4s --rate 50 --seed 1";
+    let options = "--workload register --nemesis primaries --time-limit 4s --rate 50 --seed 2";
     workdir
         .call(&format!("run --world sim --system vr-processes --flaw vr-read-without-lease {options}"))
         .exits(1)

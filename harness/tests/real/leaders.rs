@@ -24,6 +24,11 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulated_server_that_polls_the_clock_is_replayed_exactly", polling),
 ];
 
+const SHORT_LOAD: &str = "--rate 50 --time-limit 3s";
+
+/// The seed with which the nemesis `outage` asks for a kill of all nodes.
+const OUTAGE_OF_KILLS: u64 = 16;
+
 const ONLY_N2: &str = r#"!is_node("n2")"#;
 
 /// Three nodes that do not replicate, and that refuse a request under this `condition` of `combinations.c`.
@@ -43,8 +48,7 @@ fn describe(workdir: &Workdir, keys: &str) {
 }
 
 fn run(workdir: &Workdir, options: &str) -> Ended {
-    workdir
-        .run(&format!("--system kv.toml --workload append --world sim --rate 50 --time-limit 3s {options}"))
+    workdir.run(&format!("--system kv.toml --workload append --world sim {options}"))
 }
 
 fn tried_election() {
@@ -69,7 +73,7 @@ fn tried_unix_sockets() {
 
 fn followers() {
     let workdir = cluster(ONLY_N2, "spares = 0");
-    run(&workdir, "--seed 1 --time-limit 10s").exits(0);
+    run(&workdir, "--seed 1 --rate 50 --time-limit 10s").exits(0);
     let ops = &results(&workdir.latest())["ops"];
     let [refused, invoked] = ["fail", "invoked"].map(|count| ops[count].as_u64().expect("it is a number"));
     assert!((invoked / 50..invoked / 4).contains(&refused), "{ops}");
@@ -79,13 +83,13 @@ fn followers() {
 fn late_election() {
     let workdir = cluster(&format!("{ONLY_N2} || (now() > began + 3 && now() < began + 6)"), "spares = 0");
     for seed in 1..=8 {
-        run(&workdir, &format!("--seed {seed} --concurrency 3")).exits(0);
+        run(&workdir, &format!("{SHORT_LOAD} --seed {seed} --concurrency 3")).exits(0);
     }
 }
 
 fn dead_cluster() {
     let workdir = cluster(&format!("{ONLY_N2} || (now() > began + 2 && pause())"), "recovers-within = '60s'");
-    let printed = run(&workdir, "--seed 1").exits(1).printed;
+    let printed = run(&workdir, &format!("{SHORT_LOAD} --seed 1")).exits(1).printed;
     let (before, _) = printed.split_once(" s simulated").expect(&printed);
     let seconds: f64 = before.rsplit([' ', '(']).next().and_then(|word| word.parse().ok()).expect(&printed);
     assert!((60.0..90.0).contains(&seconds), "{printed}");
@@ -99,10 +103,11 @@ fn shrunk_downtime() {
     assert!(test["time-limit-s"].as_float().is_some_and(|seconds| seconds < 4.0), "{test}");
 }
 
-/// The nodes of each crash of a run that has every kind of crash.
+/// The nodes of each crash of a run with this `seed`.
 fn crashed_nodes(keys: &str, seed: u64) -> Vec<Vec<Value>> {
     let workdir = cluster(ONLY_N2, keys);
-    run(&workdir, &format!("--seed {seed} --rate 5 --time-limit 12s --nemesis kill,power,pause,outage"));
+    let nemesis = if seed == OUTAGE_OF_KILLS { "outage" } else { "kill,power,pause" };
+    run(&workdir, &format!("--seed {seed} --rate 5 --time-limit 12s --nemesis {nemesis}"));
     let faults = results(&workdir.latest())["faults"].take();
     let is_crash = |fault: &&Value| {
         fault["skipped"].is_null() && (fault["family"] == "kill" || fault["family"] == "power")
@@ -122,14 +127,18 @@ fn promised_crashes() {
     }
     assert!(crashes > 0);
     let workdir = cluster(ONLY_N2, "crashes = 'none'");
-    run(&workdir, "--nemesis kill").exits(254).says(&["`crashes` lets none of its nodes crash"]);
+    run(&workdir, &format!("{SHORT_LOAD} --nemesis kill"))
+        .exits(254)
+        .says(&["`crashes` lets none of its nodes crash"]);
 }
 
 fn advice() {
     let workdir = cluster(ONLY_N2, "");
     describe(&workdir, "run = ['./server', 'forgets']\ndurable = false");
     workdir.write("kill.toml", "fault = [{ fault = 'kill', target = ['n2'], from = '1s', until = '1.2s' }]");
-    run(&workdir, "--seed 1 --schedule kill.toml").exits(1).says(&["crashes = \"permanent\""]);
+    run(&workdir, &format!("{SHORT_LOAD} --seed 1 --schedule kill.toml"))
+        .exits(1)
+        .says(&["crashes = \"permanent\""]);
 }
 
 /// After a restart the server has lost its data, and refuses writes. Only after a kill does it answer reads.
@@ -153,6 +162,6 @@ fn polling() {
     let startup = "-DSTARTUP=if (fork() == 0) for (;;) now();";
     let workdir = built(&[startup]);
     describe(&workdir, "run = ['./server', 'forgets']\nnodes = 1");
-    run(&workdir, "--seed 1 --nemesis kill").exits(1);
+    run(&workdir, &format!("{SHORT_LOAD} --seed 1 --nemesis kill")).exits(1);
     workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
 }

@@ -23,6 +23,9 @@ use crate::runner::progress::Phase;
 use crate::workload::Recovered;
 use crate::workload::custom::File;
 
+/// The most rounds of reads after the time to recover. A broken queue answers every round, and never becomes empty.
+const LAST_ROUNDS_MAX: usize = 200;
+
 /// A system that has lost its data permanently is asked for this share of the time in which others must recover.
 const LOST_DATA_WAIT_DIVISOR: u32 = 3;
 
@@ -292,11 +295,11 @@ impl Interpreter<'_> {
     fn read_from_each_node(&mut self, reads: &mut Reads) -> io::Result<()> {
         let mut failed_rounds = 0;
         let mut failed = Vec::new();
-        while !reads.are_answered()
-            && failed_rounds < self.nodes_to_ask()
-            && !self.cover_all_nodes(&failed)
-            && !self.must_stop()
-        {
+        for _ in 0..LAST_ROUNDS_MAX {
+            let has_asked_all = failed_rounds >= self.nodes_to_ask() || self.cover_all_nodes(&failed);
+            if reads.are_answered() || has_asked_all || self.must_stop() {
+                break;
+            }
             self.processes.end_rests();
             self.processes.sort_free();
             failed.extend(self.issue_reads(reads)?);

@@ -50,8 +50,10 @@ impl Interpreter<'_> {
             }
         }
         self.finish_write(write)?;
-        let tries_max = write.tries + self.nodes_to_ask() as u64;
-        while !write.is_accepted && write.tries < tries_max && self.must_ask_every_node() {
+        for _ in 0..self.nodes_to_ask() {
+            if write.is_accepted || !self.must_ask_every_node() {
+                break;
+            }
             self.processes.end_rests();
             self.begin_write(write)?;
             self.finish_write(write)?;

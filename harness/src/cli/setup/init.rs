@@ -25,31 +25,37 @@ pub struct InitArgs {
     #[arg(conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes", "from", "workload", "directory"])]
     compose_file: Option<PathBuf>,
     /// Name of the system [default: kv]
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     name: Option<String>,
     /// Command that runs one node; {name} and {ip} are replaced [default: an example server is written]
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     run: Option<String>,
     /// Number of nodes [default: 3]
-    #[arg(long)]
+    #[arg(long, help_heading = "System")]
     nodes: Option<usize>,
     /// Language of the client [default: python]
-    #[arg(long, value_parser = Language::ALL.map(Language::name))]
+    #[arg(long, value_parser = Language::ALL.map(Language::name), help_heading = "System")]
     language: Option<String>,
     /// Where a node keeps its data [default: disk]
-    #[arg(long, value_parser = Storage::ALL.map(Storage::name))]
+    #[arg(long, value_parser = Storage::ALL.map(Storage::name), help_heading = "Promise")]
     storage: Option<String>,
     /// The crashes that the protocol survives: any, those of a minority at a time, permanent ones of a minority, or none [default: any; minority with --storage memory]
-    #[arg(long, value_parser = Crashes::ALL.map(Crashes::name))]
+    #[arg(long, value_parser = Crashes::ALL.map(Crashes::name), help_heading = "Promise")]
     crashes: Option<String>,
     /// Copy the files of a system that tribunal has a manifest for (see: tribunal list systems)
-    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes"])]
+    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes"], help_heading = "Other files")]
     from: Option<String>,
     /// Write a workload instead, to copy and change: bank, broadcast, echo, g-counter, g-set, kafka, kafka-assign, kafka-txn, lease, log, pn-counter, unique-ids, watch or watch-progress
-    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes", "from"])]
+    #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes", "from"], help_heading = "Other files")]
     workload: Option<String>,
     /// Directory for the files
-    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = ".")]
+    #[arg(
+        long = "directory",
+        alias = "folder",
+        value_name = "DIRECTORY",
+        default_value = ".",
+        help_heading = "Output"
+    )]
     directory: PathBuf,
 }
 

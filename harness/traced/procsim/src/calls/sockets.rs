@@ -99,6 +99,7 @@ impl Step<'_> {
             Some(Sysno::listen) => self.host.network.listen(socket, call.args[1] as u32, &descriptor.file)?,
             Some(Sysno::connect) => return self.connect(call, &descriptor, socket),
             Some(Sysno::getsockname) => {
+                self.buffer_new_connection(call.int(0), socket)?;
                 self.write_address(call.args[1], call.args[2], socket.family(), socket.local())?
             }
             Some(Sysno::getpeername) if matches!(socket.phase(), Phase::Connecting | Phase::Closed(_)) => {
