@@ -303,15 +303,18 @@ impl Interpreter<'_> {
             self.processes.end_rests();
             self.processes.sort_free();
             failed.extend(self.issue_reads(reads)?);
-            failed_rounds += 1;
+            let mut has_answer = false;
             while self.awaits_clients() {
                 self.wait(Duration::MAX, |read, end| {
                     reads.learn(read, end);
-                    if matches!(end.outcome, Outcome::Ok(_)) {
-                        failed_rounds = 0;
-                        failed.clear();
-                    }
+                    has_answer |= matches!(end.outcome, Outcome::Ok(_));
                 })?;
+            }
+            if has_answer {
+                failed_rounds = 0;
+                failed.clear();
+            } else {
+                failed_rounds += 1;
             }
         }
         Ok(())
