@@ -159,7 +159,7 @@ impl Worker<'_> {
         let children = Duration::from_micros(
             (usage.user_time() + usage.system_time()).num_microseconds().unsigned_abs(),
         );
-        Ok(own + children + self.runners.cpu_time_of_programs())
+        Ok(own + children + self.runners.cpu_time_of_all_programs())
     }
 
     fn keep(&self, template: &CaseTemplate, seed: u64, digest: Option<u64>) -> io::Result<Answer> {

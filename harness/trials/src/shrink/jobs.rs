@@ -128,7 +128,7 @@ pub(crate) fn run_directory(directory: &Path, registry: &Registry) -> io::Result
         &mut io::stdout(),
         &Reply {
             result: Ok(&results),
-            cpu_time_of_programs: RunnerCache::default().cpu_time_of_programs(),
+            cpu_time_of_programs: RunnerCache::default().cpu_time_of_all_programs(),
             time: processes::stopwatch::take(),
         },
     )?;
