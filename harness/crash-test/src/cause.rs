@@ -55,7 +55,9 @@ const fn name(kind: &OperationKind) -> &'static str {
         OperationKind::Name(NameChange::Create | NameChange::Link) => "create",
         OperationKind::Name(NameChange::Rename { .. } | NameChange::Exchange { .. }) => "rename",
         OperationKind::Name(NameChange::Unlink) => "unlink",
-        OperationKind::Truncate { .. } | OperationKind::Extend { .. } => "truncate",
+        OperationKind::Truncate { .. } | OperationKind::Shrink { .. } | OperationKind::Extend { .. } => {
+            "truncate"
+        }
         OperationKind::Write { .. } | OperationKind::Append { .. } | OperationKind::Grow { .. } => "write",
         OperationKind::Attributes => "setattr",
     }

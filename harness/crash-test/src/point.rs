@@ -120,10 +120,11 @@ impl PowerCut {
         self.unsynced.state(&self.choice)
     }
 
-    /// The operations that are lost or torn, with their indices. The growth of a file is not an operation of its own for the program.
+    /// The operations that are lost or torn, with their indices. The length that writes give a file is not an operation of its own for the program.
     pub(crate) fn lost(&self) -> impl Iterator<Item = (usize, &Operation)> {
         self.unsynced.operations().iter().enumerate().filter(|(index, operation)| {
-            self.choice.fates()[*index] != Fate::Kept && !matches!(operation.kind, OperationKind::Grow { .. })
+            self.choice.fates()[*index] != Fate::Kept
+                && !matches!(operation.kind, OperationKind::Grow { .. } | OperationKind::Shrink { .. })
         })
     }
 

@@ -49,6 +49,9 @@ pub trait Generator {
     /// The next operation for `process`, `now` after the start of the load.
     fn next(&mut self, now: Duration, process: Process) -> Next;
 
+    /// Makes the next operation due `now`, if the rate would delay it.
+    fn hurry(&mut self, _now: Duration) {}
+
     /// Receives the outcome of an operation that this generator drew.
     fn learn(&mut self, _invocation: &Invocation, _completion: &Completion) {}
 

@@ -2,6 +2,7 @@
 //!
 //! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
 
+mod backoff;
 mod before_data_loss;
 mod displaced_clients;
 mod eventual;
@@ -17,6 +18,7 @@ mod leaders;
 mod operator;
 mod primary_watch;
 mod process_pool;
+mod recovery_probes;
 mod sparse_load;
 mod test_commands;
 mod used_keys;
@@ -35,6 +37,8 @@ use record::results::OpCounts;
 use record::text::duration::nanos;
 use serde_json::Value;
 
+use self::backoff::HungClient;
+use self::recovery_probes::RecoveryProbes;
 use self::sparse_load::SparseLoad;
 use crate::commands::TestCommands;
 use crate::generator::{Generator, Load, Next};
@@ -96,6 +100,8 @@ pub struct Interpreter<'run> {
     events: Option<Events>,
     sparse: Option<SparseLoad>,
     sparse_commands: Option<SparseLoad>,
+    probes: Option<RecoveryProbes>,
+    hung_client: HungClient,
     /// `None` unless the run stops at an anomaly.
     anomalies: Option<&'run mut dyn StopCondition>,
     /// `None` unless the system can have test commands.
@@ -130,6 +136,8 @@ impl<'run> Interpreter<'run> {
             events: Events::if_needed(test),
             sparse: SparseLoad::if_needed(case),
             sparse_commands: SparseLoad::if_needed(case),
+            probes: RecoveryProbes::if_needed(case),
+            hung_client: HungClient::None,
             anomalies: None,
             commands: None,
         }
@@ -188,9 +196,7 @@ impl<'run> Interpreter<'run> {
         }
         self.load(load)?;
         self.observations.load = self.now();
-        if self.test.has_outage() {
-            self.await_backoff()?;
-        }
+        self.await_backoff()?;
         self.await_operator()?;
         self.finish_commands()?;
         let never_began = self.observations.generator_failure.is_some() && self.tally.invoked == 0;
@@ -308,14 +314,15 @@ impl<'run> Interpreter<'run> {
 
     fn draw(&mut self, load: &mut dyn Generator) -> io::Result<Draw> {
         let now = self.now();
-        let due = self
-            .sparse
-            .as_mut()
-            .map(|sparse| sparse.due(now, self.faults.active_count()).min(self.test.time_limit));
-        if let Some(due) = due
+        let probe_due = self.probe_due().unwrap_or(Duration::MAX);
+        let sparse_due = self.sparse.as_mut().map(|sparse| sparse.due(now, self.faults.active_count()));
+        if let Some(due) = sparse_due.map(|due| due.min(probe_due).min(self.test.time_limit))
             && now < due
         {
             return Ok(Draw::Later(due));
+        }
+        if now >= probe_due {
+            load.hurry(now);
         }
         let Some(process) = self.processes.free(now) else {
             let rested = self.processes.next_rested().unwrap_or(Duration::MAX);
@@ -335,11 +342,23 @@ impl<'run> Interpreter<'run> {
                     self.observations.rested += until.saturating_sub(now);
                     self.processes.rest(process, until);
                 }
+                Next::Pending(until) if now < probe_due => return Ok(Draw::Later(until.min(probe_due))),
                 Next::Pending(until) => return Ok(Draw::Later(until)),
                 Next::Done => return Ok(Draw::Done),
             }
         }
         Ok(Draw::Drawn)
+    }
+
+    fn probe_due(&mut self) -> Option<Duration> {
+        let now = self.now();
+        let probes = self.probes.as_mut()?;
+        let active_faults = self.faults.active_count();
+        if probes.has_missed_change(active_faults) {
+            let faults = if self.test.has_outage() { self.faults.so_far() } else { &[] };
+            probes.note_change(now, active_faults, crate::backoff::end_after(faults));
+        }
+        probes.due(now)
     }
 
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
@@ -350,6 +369,9 @@ impl<'run> Interpreter<'run> {
         self.tally.invoked += 1;
         if let Some(sparse) = &mut self.sparse {
             sparse.note_invocation(self.context.world.now());
+        }
+        if let Some(probes) = &mut self.probes {
+            probes.note_invocation(self.context.world.now());
         }
         self.touched.note(&invocation.key);
         self.context.world.invoke(&invocation);
@@ -391,15 +413,18 @@ impl<'run> Interpreter<'run> {
         self.follow_leader(invocation.f, completion);
         match &completion.outcome {
             Outcome::Ok(_) => self.note_success(invocation),
-            Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {}
+            Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {
+                self.probes.iter_mut().for_each(|probes| probes.note_success(invocation));
+            }
             Outcome::Fail { error, .. } => {
-                self.note_failure();
+                self.hung_client.note_report(error);
+                self.note_failure(invocation);
                 if is_node_failure(error) {
                     self.note_move(completion.process);
                 }
             }
             Outcome::Info { error } => {
-                self.note_failure();
+                self.note_failure(invocation);
                 self.note_move(completion.process);
                 self.lock_holders.remove(&completion.process);
                 self.observations.has_malformed_reply |= error.starts_with(MALFORMED_REPLY);
@@ -409,7 +434,8 @@ impl<'run> Interpreter<'run> {
         Ok(())
     }
 
-    fn note_success(&mut self, Invocation { process, f, key, .. }: &Invocation) {
+    fn note_success(&mut self, invocation @ Invocation { process, f, key, .. }: &Invocation) {
+        self.probes.iter_mut().for_each(|probes| probes.note_success(invocation));
         if self.phase != Phase::Load {
             self.faults.follow_recovery(&mut self.context);
         }
@@ -424,7 +450,9 @@ impl<'run> Interpreter<'run> {
         }
     }
 
-    fn note_failure(&mut self) {
+    fn note_failure(&mut self, invocation: &Invocation) {
+        let now = self.now();
+        self.probes.iter_mut().for_each(|probes| probes.note_failure(invocation, now));
         self.faults.not_served();
         self.sparse.iter_mut().for_each(SparseLoad::note_failure);
     }

@@ -13,7 +13,8 @@ pub(crate) mod commands;
 mod conflicts;
 mod convergence;
 mod coverage;
-mod hung_clients;
+mod downtime;
+pub(crate) mod hung_clients;
 pub mod malformed;
 mod nemeses;
 pub mod operation_json;
@@ -223,9 +224,8 @@ fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let mut checks = availability::after_healing(facts, results);
     checks.extend(availability::convergence(facts));
     checks.extend(convergence::agree(observations));
-    let outages = availability::Outages::of(history);
-    availability::measure(facts, &outages, results);
-    checks.extend(availability::under_faults(facts, outages, results));
+    downtime::measure(facts, results);
+    checks.extend(downtime::check(facts, results));
     checks.extend(hung_clients::check(facts, results));
     match test.system.availability {
         Some(share) => checks.extend(served::share(share, history, observations)),

@@ -13,7 +13,6 @@ use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
 use histories::Recorder;
-use nemesis_policy::DiskModel;
 
 use crate::commands::TestCommands;
 use crate::generator::Generator;
@@ -77,9 +76,7 @@ pub fn execute_with_commands<'a>(
     anomalies: Option<&'a mut dyn StopCondition>,
 ) -> Result<Observations, Aborted> {
     let FaultContext { world, recorder } = context;
-    world
-        .cluster()
-        .set_disk_model(case.choices().file_system.map_or(case.test.generator.disk_model(), DiskModel::Of));
+    world.cluster().set_disk_model(case.test.generator.disk_model(case.choices().file_system));
     let recorder: &mut dyn Recorder =
         if case.test.generator.orders_ties() { &mut Ordered::new(recorder) } else { recorder };
     // It may now be borrowed only for as long as that recorder.

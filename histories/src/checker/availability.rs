@@ -6,7 +6,7 @@ use crate::history::{Ending, History, Operation, PRECONDITION_FAILED, Time};
 
 use super::progress::Window;
 
-/// A pause without any attempt that is longer than this ends an outage.
+/// A pause without any attempt that is longer than this ends an outage, unless it lies between two failed attempts.
 pub const PAUSE_NS_MAX: u64 = 1_000_000_000;
 
 /// A time in which operations were attempted and none succeeded.
@@ -70,11 +70,21 @@ pub fn longest_outage(history: &History) -> Option<Outage> {
 /// All outages of the operations for which `counts` holds, in time order. They touch at most at their ends.
 #[must_use]
 pub fn outages(history: &History, counts: impl Fn(&Operation) -> bool) -> Vec<Outage> {
+    outages_with_pauses(history, counts, |_| true)
+}
+
+/// The same, but an outage continues across a pause between two failed attempts only if `is_bridged` holds for that pause.
+#[must_use]
+pub fn outages_with_pauses(
+    history: &History,
+    counts: impl Fn(&Operation) -> bool,
+    is_bridged: impl Fn(Window) -> bool,
+) -> Vec<Outage> {
     let mut all = Vec::with_capacity(2 * history.operations().len());
     for operation in history.operations().iter().filter(counts) {
         all.extend(edges(&operation));
     }
-    outages_between(all)
+    outages_between(all, is_bridged)
 }
 
 /// The longest outage of a single group, and that group. An operation without a group does not count.
@@ -90,19 +100,25 @@ pub fn longest_outage_of_a_group<'a, G: Ord + Clone>(
         }
     }
     let outages = groups.into_iter().flat_map(|(group, edges)| {
-        outages_between(edges).into_iter().map(move |outage| (group.clone(), outage))
+        outages_between(edges, |_| false).into_iter().map(move |outage| (group.clone(), outage))
     });
     outages.max_by_key(|(_, outage)| outage.length_ns())
 }
 
-fn outages_between(mut edges: Vec<Edge>) -> Vec<Outage> {
+fn outages_between(mut edges: Vec<Edge>, is_bridged: impl Fn(Window) -> bool) -> Vec<Outage> {
     edges.sort_by_key(|edge| edge.time());
     let mut outages = Vec::new();
     let mut stretch: Option<Outage> = None;
     let mut open = 0_u64;
+    let mut has_just_failed = false;
     for edge in edges {
         let time = edge.time();
-        let continues = |last: &Outage| open > 0 || time.0 - last.to.0 <= PAUSE_NS_MAX;
+        let fails_again = has_just_failed && matches!(edge, Edge::FailingCall(_));
+        let continues = |last: &Outage| {
+            open > 0
+                || time.0 - last.to.0 <= PAUSE_NS_MAX
+                || (fails_again && is_bridged(Window { from: last.to, to: time }))
+        };
         let now = match stretch.take() {
             Some(last) if continues(&last) => Outage { to: time, ..last },
             over => {
@@ -111,9 +127,10 @@ fn outages_between(mut edges: Vec<Edge>) -> Vec<Outage> {
             }
         };
         match edge {
-            Edge::CallData(_) => open += 1,
+            Edge::SucceedingCall(_) | Edge::FailingCall(_) => open += 1,
             Edge::GaveUp(_) | Edge::Succeeded(_) => open -= 1,
         }
+        has_just_failed = matches!(edge, Edge::GaveUp(_));
         stretch = Some(now);
         if let Edge::Succeeded(_) = edge {
             outages.push(now);
@@ -149,7 +166,8 @@ pub fn recoveries(history: &History, windows: &[Window]) -> Vec<Recovery> {
 
 #[derive(Debug, Clone, Copy)]
 enum Edge {
-    CallData(Time),
+    SucceedingCall(Time),
+    FailingCall(Time),
     Succeeded(Time),
     GaveUp(Time),
 }
@@ -157,20 +175,27 @@ enum Edge {
 impl Edge {
     const fn time(self) -> Time {
         match self {
-            Self::CallData(time) | Self::Succeeded(time) | Self::GaveUp(time) => time,
+            Self::SucceedingCall(time)
+            | Self::FailingCall(time)
+            | Self::Succeeded(time)
+            | Self::GaveUp(time) => time,
         }
     }
 }
 
 /// The call and the end of an operation. Without an end, it counts as abandoned at once.
 fn edges(operation: &Operation) -> [Edge; 2] {
-    let end = match &operation.ending {
-        Ending::Ok(_) => Edge::Succeeded(learned(operation)),
+    let succeeds = match &operation.ending {
+        Ending::Ok(_) => true,
         // The system evaluated the operation, so it did answer.
-        Ending::Fail { error, .. } if *error == PRECONDITION_FAILED => Edge::Succeeded(learned(operation)),
-        Ending::Fail { .. } | Ending::Info { .. } | Ending::Unfinished => Edge::GaveUp(learned(operation)),
+        Ending::Fail { error, .. } => *error == PRECONDITION_FAILED,
+        Ending::Info { .. } | Ending::Unfinished => false,
     };
-    [Edge::CallData(operation.call), end]
+    if succeeds {
+        [Edge::SucceedingCall(operation.call), Edge::Succeeded(learned(operation))]
+    } else {
+        [Edge::FailingCall(operation.call), Edge::GaveUp(learned(operation))]
+    }
 }
 
 fn learned(operation: &Operation) -> Time {
@@ -221,6 +246,12 @@ mod tests {
         let history = reads(&[(0, S, true), (20 * S, 21 * S, true), (21 * S, 23 * S, false)]);
         assert_eq!(longest_outage(&history), Some(Outage { from: Time(21 * S), to: Time(23 * S) }));
         assert_eq!(longest_outage(&reads(&[])), None);
+    }
+
+    #[test]
+    fn failures_without_a_success_between_them_are_one_outage() {
+        let history = reads(&[(0, S, false), (60 * S, 61 * S, false), (90 * S, 91 * S, true)]);
+        assert_eq!(longest_outage(&history), Some(Outage { from: Time(0), to: Time(61 * S) }));
     }
 
     #[test]

@@ -32,6 +32,8 @@ pub enum OperationKind {
     Name(NameChange),
     /// Shortens the file.
     Truncate { length: u64 },
+    /// Gives a file that was truncated and written again its new, shorter length. If the truncation is lost, the bytes are the old ones.
+    Shrink { length: u64 },
     /// Extends the file with zeros, as `ftruncate` and `fallocate` do.
     Extend { length: u64 },
     /// Overwrites a part of one page, or a group of pages.
@@ -74,7 +76,10 @@ impl Operation {
             | OperationKind::Truncate { .. }
             | OperationKind::Extend { .. }
             | OperationKind::Attributes => true,
-            OperationKind::Write { .. } | OperationKind::Append { .. } | OperationKind::Grow { .. } => false,
+            OperationKind::Write { .. }
+            | OperationKind::Append { .. }
+            | OperationKind::Grow { .. }
+            | OperationKind::Shrink { .. } => false,
         }
     }
 }
@@ -96,6 +101,7 @@ impl fmt::Display for Operation {
         match &self.kind {
             OperationKind::Name(change) => f.write_str(&change.describe(path)),
             OperationKind::Truncate { length } => write!(f, "the truncation of `{path}` to length {length}"),
+            OperationKind::Shrink { length } => write!(f, "the new length {length} of `{path}`"),
             OperationKind::Extend { length } => write!(f, "the extension of `{path}` to length {length}"),
             OperationKind::Write { range } => {
                 write!(f, "the write of {} of `{path}`", ByteRanges::one(range))

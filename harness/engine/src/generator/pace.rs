@@ -62,6 +62,10 @@ impl Generator for Pace {
         next
     }
 
+    fn hurry(&mut self, now: Duration) {
+        self.due = self.due.min(now);
+    }
+
     fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
         self.inner.learn(invocation, completion);
     }

@@ -47,6 +47,10 @@ impl Generator for Until {
         }
     }
 
+    fn hurry(&mut self, now: Duration) {
+        self.inner.hurry(now);
+    }
+
     fn learn(&mut self, invocation: &Invocation, completion: &Completion) {
         self.inner.learn(invocation, completion);
     }

@@ -52,8 +52,12 @@ impl GeneratorVersion {
     /// Virtual time jumps over a loop that makes no progress, and the usual calls of a new connection do not stop.
     pub const SKIPS_IDLE_LOOPS: Self = Self(11);
 
+    /// A thin load asks a system that is down often enough to time its recovery. Simulated TCP gives up, and a pause interrupts
+    /// calls, as on Linux. A short append can leave zeros.
+    pub const TIMES_RECOVERY: Self = Self(12);
+
     /// The version of new cases.
-    pub const CURRENT: Self = Self::SKIPS_IDLE_LOOPS;
+    pub const CURRENT: Self = Self::TIMES_RECOVERY;
 
     /// Whether it tries to reach the situations that its workload needs. Earlier cases also do not say whether they were shrunk.
     pub(crate) fn seeks_coverage(self) -> bool {
@@ -104,9 +108,20 @@ impl GeneratorVersion {
         Self::FOLLOWS_LEADERS <= self
     }
 
-    /// The model of the disks, if the schedule names no file system.
-    pub(crate) fn disk_model(self) -> DiskModel {
-        if Self::LINUX_LOSSES <= self { DiskModel::Of(FileSystem::Linux) } else { DiskModel::Original }
+    pub(crate) fn times_recovery(self) -> bool {
+        Self::TIMES_RECOVERY <= self
+    }
+
+    /// The model of the disks, with the `file_system` that the schedule names.
+    pub(crate) fn disk_model(self, file_system: Option<FileSystem>) -> DiskModel {
+        let chosen = file_system.unwrap_or(FileSystem::Linux);
+        if Self::TIMES_RECOVERY <= self {
+            DiskModel::Of(chosen)
+        } else if Self::LINUX_LOSSES <= self || file_system.is_some() {
+            DiskModel::WithoutPartialResizes(chosen)
+        } else {
+            DiskModel::Original
+        }
     }
 
     pub(crate) const fn first() -> Self {

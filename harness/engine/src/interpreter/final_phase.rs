@@ -141,7 +141,7 @@ impl Interpreter<'_> {
     }
 
     /// Replaces all clients by new ones, which are spread over the nodes. A client that was refused may have moved to another node.
-    fn replace_clients(&mut self) {
+    pub(super) fn replace_clients(&mut self) {
         self.processes.align().into_iter().for_each(|retired| self.context.world.retire(retired));
         for process in self.processes.all_free(self.now()) {
             self.context.world.retire(process);

@@ -10,6 +10,13 @@ use super::{Interpreter, LAST_KEY};
 use crate::generator::Op;
 use crate::workload::Attempt;
 
+/// If the first client has had no success after this time, further clients ask all nodes at once.
+const ALONE_MAX: Duration = Duration::from_secs(1);
+
+/// Each node is then asked by 2 clients, which pause for half a second after a failure.
+const CLIENTS_PER_NODE: u64 = 2;
+const PAUSE: Duration = Duration::from_millis(500);
+
 /// A write that is repeated, each time with another value.
 struct Repetition<'a> {
     key: &'a str,
@@ -42,12 +49,17 @@ impl Interpreter<'_> {
     fn write_once(&mut self, key: &str, attempt: Attempt) -> io::Result<FinalWrite> {
         let begin = self.now();
         let write = &mut Repetition { key, attempt, tries: 0, is_accepted: false, client: None };
-        while !write.is_accepted && self.should_retry(begin) {
+        let asks_all_at_once = self.leaders.is_some() && self.test.generator.times_recovery();
+        let alone = if asks_all_at_once { ALONE_MAX.min(self.test.recovery) } else { self.test.recovery };
+        while !write.is_accepted && self.since(begin) < alone && self.should_retry(begin) {
             self.begin_write(write)?;
-            self.await_write(write, begin + self.test.recovery)?;
+            self.await_write(write, begin + alone)?;
             if !write.is_accepted && self.processes.busy() == 0 {
                 self.idle(Duration::MAX);
             }
+        }
+        if asks_all_at_once && !write.is_accepted {
+            self.write_at_all_nodes(write, begin)?;
         }
         self.finish_write(write)?;
         for _ in 0..self.nodes_to_ask() {
@@ -61,11 +73,37 @@ impl Interpreter<'_> {
         Ok(FinalWrite { begin, took: self.since(begin), accepted: write.is_accepted })
     }
 
+    /// One client could spend all the time waiting at followers, and the run would not show whether the leader was back in time.
+    fn write_at_all_nodes(&mut self, write: &mut Repetition<'_>, begin: Duration) -> io::Result<()> {
+        let writers = CLIENTS_PER_NODE * self.nodes_to_ask() as u64;
+        self.replace_clients();
+        while !write.is_accepted && self.should_retry(begin) {
+            for process in self.processes.all_free(self.now()) {
+                if self.processes.client_index(process) < writers {
+                    self.invoke_write(write, process)?;
+                }
+            }
+            let mut ended = Vec::new();
+            self.wait(begin + self.test.recovery, |_, end| {
+                write.is_accepted |= matches!(end.outcome, Outcome::Ok(_));
+                ended.push(end.process);
+            })?;
+            let until = self.now() + PAUSE;
+            ended.into_iter().for_each(|process| self.processes.rest_client_of(process, until));
+        }
+        self.processes.end_rests();
+        Ok(())
+    }
+
     fn begin_write(&mut self, write: &mut Repetition<'_>) -> io::Result<()> {
         let Some(process) = self.writer(write.client) else { return Ok(()) };
         if self.leaders.is_some() {
             write.client = Some(self.processes.client_index(process));
         }
+        self.invoke_write(write, process)
+    }
+
+    fn invoke_write(&mut self, write: &mut Repetition<'_>, process: Process) -> io::Result<()> {
         write.tries += 1;
         let Attempt { f, value } = write.attempt;
         self.invoke(Op { f, key: write.key.into(), value: value(write.key, write.tries) }.by(process))

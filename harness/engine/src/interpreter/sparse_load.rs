@@ -2,13 +2,11 @@
 //! and thins out from then on. So an hour has hardly more operations than a minute, and the system is also
 //! idle for long periods.
 
-use std::io;
 use std::time::Duration;
 
 use nemesis_policy::Pacing;
 
-use super::Interpreter;
-use crate::{Case, backoff};
+use crate::Case;
 
 /// The time until the next operation is the time since the last change, divided by this.
 const DIVISOR_WHILE_SERVED: u32 = 6;
@@ -64,13 +62,5 @@ impl SparseLoad {
 
     pub(super) fn note_failure(&mut self) {
         self.failing_since.get_or_insert(self.last_invoked);
-    }
-}
-
-impl Interpreter<'_> {
-    /// Waits until every correct program has tried to reconnect.
-    pub(super) fn await_backoff(&mut self) -> io::Result<()> {
-        self.sleep(backoff::end_after(self.faults.so_far()).saturating_sub(self.now()));
-        self.poll_commands()
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use contract::client::{hung_process, recovered_ago};
 use histories::history::Ending;
 use nemesis_policy::FaultFamily;
+use record::fault::FaultRecord;
 use record::results::{Cause, Results};
 use report::wording::Violation;
 
@@ -25,9 +26,7 @@ pub(super) fn check(
     })?;
     let operation = history.operations().iter().rfind(|operation| operation.process == process)?;
     let violation = Violation::HungClient { operation, noticed };
-    let faults = Vec::from_iter(
-        observations.faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()),
-    );
+    let faults = injected(&observations.faults);
     let answered = history.operations().iter().find_map(|operation| {
         let Ending::Fail { error, .. } = operation.ending else { return None };
         Some(Duration::from_nanos(operation.call.0).saturating_sub(recovered_ago(error)?))
@@ -41,15 +40,29 @@ pub(super) fn check(
         ));
         return None;
     }
-    let keeps_connections_usable = match faults[..] {
-        // Real TCP backs off during a partition.
-        [only] if only.belongs_to(FaultFamily::Partition) => test.world == WorldKind::Sim,
-        [only] => only.belongs_to(FaultFamily::Kill) || only.belongs_to(FaultFamily::Pause),
-        _ => false,
-    };
-    if !keeps_connections_usable {
+    if !may_blame(&observations.faults, test.world) {
         results.notes.push(violation.to_string());
         return None;
     }
+    let last_call = history.operations().iter().next_back()?.call;
+    let has_ended_early = answered.is_none() && Duration::from_nanos(last_call.0) < deadline;
+    if was_fault_over && has_ended_early && test.generator.times_recovery() {
+        let advice = "but the run has ended before its backoff must have; raise --time-limit";
+        return Some(Check::unknown(Cause::Unavailable, format!("{violation}; {advice}")));
+    }
     Some(Check::found(Cause::Unavailable, [violation.anomaly(Some(Duration::from_nanos(noticed.0)))]))
+}
+
+/// Whether these `faults` leave the connections of a client usable, so that it has no reason to hang.
+pub(crate) fn may_blame(faults: &[FaultRecord], world: WorldKind) -> bool {
+    match injected(faults)[..] {
+        // Real TCP backs off during a partition.
+        [only] if only.belongs_to(FaultFamily::Partition) => world == WorldKind::Sim,
+        [only] => only.belongs_to(FaultFamily::Kill) || only.belongs_to(FaultFamily::Pause),
+        _ => false,
+    }
+}
+
+fn injected(faults: &[FaultRecord]) -> Vec<&FaultRecord> {
+    faults.iter().filter(|fault| fault.skipped.is_none() && !fault.is_final()).collect()
 }

@@ -13,16 +13,25 @@ use histories::history::Time;
 use nemesis_policy::layout::Role;
 use nemesis_policy::{Action, Crashes, Link, Roster};
 use record::fault::FaultRecord;
+use record::fault::promise::RECOVERY_TIME_MIN;
 use record::text::duration::nanos;
 use replication_core::NodeId;
 
 use super::conflicts::{Conflicts, Members};
+use super::run_log::SystemFacts;
+use crate::{Test, backoff};
 
 /// How long messages on a disturbed link may still arrive after the fault: the longest queue of a slow link.
 const QUEUE_DRAIN_TIME: Duration = Duration::from_secs(2);
 
-/// The time without faults that a node needs in order to fetch its data from the others.
-const RECOVERY_TIME: Duration = Duration::from_secs(1);
+/// How long the nodes of a fault count as failed after its end.
+#[derive(Debug, Clone, Copy, Default)]
+struct Allowances {
+    /// The time without faults that a node needs in order to fetch its data from the others.
+    recovery: Duration,
+    /// Whether programs may have backed off during a fault.
+    has_backoff: bool,
+}
 
 /// A quorum that was connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,16 +73,37 @@ pub(super) fn longest_outage(
     Some(QuorumOutage { outage, quorum: quorum.clone() })
 }
 
+/// The quorums of a run of `test`. `None` if its system names no quorum.
+pub(super) fn connected_in(
+    test: &Test<SystemFacts>,
+    faults: &[FaultRecord],
+    end: Time,
+) -> Option<Vec<ConnectedQuorum>> {
+    let allowances = Allowances {
+        // The gate of the crashes waits as long.
+        recovery: test.system.detector.max(RECOVERY_TIME_MIN),
+        has_backoff: test.has_outage() && test.generator.times_recovery(),
+    };
+    Some(connected(faults, &test.system.roster, test.system.quorum?, end, allowances))
+}
+
 /// The longest times until `end` in which the same `size` replicas were connected, each with such replicas. None lies within another.
-pub(super) fn connected(
+fn connected(
     faults: &[FaultRecord],
     roster: &Roster,
     size: usize,
     end: Time,
+    allowances: Allowances,
 ) -> Vec<ConnectedQuorum> {
-    let mut disruptions: Vec<Disruption> =
-        faults.iter().filter_map(|fault| disruption(fault, roster)).collect();
-    extend_recoveries(&mut disruptions);
+    let mut disruptions = Vec::new();
+    for fault in faults {
+        let Some(mut disruption) = disruption(fault, roster) else { continue };
+        if allowances.has_backoff {
+            disruption.to = disruption.to.max(nanos(backoff::end_after([fault])));
+        }
+        disruptions.push(disruption);
+    }
+    extend_recoveries(&mut disruptions, allowances.recovery);
     note_lost_roles(&mut disruptions, roster);
     disruptions.sort_by_key(|disruption| disruption.from);
     // A longest time begins with the run, or when a fault ends.
@@ -156,12 +186,12 @@ fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
 }
 
 /// A node that has lost its memory counts as failed until the faults have left it time to recover.
-fn extend_recoveries(disruptions: &mut [Disruption]) {
+fn extend_recoveries(disruptions: &mut [Disruption], recovery: Duration) {
     let mut periods = Vec::from_iter(disruptions.iter().map(|disruption| disruption.from..disruption.to));
     periods.sort_by_key(|period| period.start);
     for crash in disruptions.iter_mut().filter(|disruption| disruption.needs_peers) {
         for period in &periods {
-            if period.start <= crash.to.saturating_add(nanos(RECOVERY_TIME)) {
+            if period.start <= crash.to.saturating_add(nanos(recovery)) {
                 crash.to = crash.to.max(period.end);
             }
         }
@@ -243,7 +273,10 @@ mod tests {
             let nodes: String = nodes.iter().map(NodeId::as_str).collect();
             format!("{nodes} {}-{}", from.0 / S, to.0 / S)
         };
-        connected(faults, &roster(replicas), enough, Time(20 * S)).into_iter().map(text).collect()
+        connected(faults, &roster(replicas), enough, Time(20 * S), Allowances::default())
+            .into_iter()
+            .map(text)
+            .collect()
     }
 
     #[test]
@@ -274,8 +307,13 @@ mod tests {
         let split = |minority| {
             let links =
                 side(1..=minority).flat_map(|from| side(minority + 1..=50).map(move |to| Link { from, to }));
-            let quorums =
-                connected(&[fault(2, 5, Action::Cut(links.collect()))], &roster(50), 26, Time(20 * S));
+            let quorums = connected(
+                &[fault(2, 5, Action::Cut(links.collect()))],
+                &roster(50),
+                26,
+                Time(20 * S),
+                Allowances::default(),
+            );
             quorums
                 .iter()
                 .map(|quorum| [quorum.window.from.0 / S, quorum.window.to.0 / S])

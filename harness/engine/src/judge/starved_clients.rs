@@ -6,10 +6,12 @@
 
 use std::time::Duration;
 
-use contract::observations::Observations;
+use contract::client::node_of;
 use histories::checker::progress::Window;
 use histories::history::{Ending, Operation, Time};
 use histories::{Function, History};
+use nemesis_policy::{Crashes, Roster};
+use record::fault::FaultRecord;
 use record::results::Cause;
 use record::text::duration::nanos;
 use report::wording::Violation;
@@ -62,10 +64,17 @@ pub(super) fn clients(Facts { test, history, observations }: Facts<'_>) -> Check
     }
     let conditions = test.conditions.unwrap_or_default();
     let settling = test.system.detector.saturating_mul(SETTLING_DETECTORS).max(SETTLING_MIN);
+    let roster = &test.system.roster;
+    let permanent = observations.faults.iter().filter(|fault| is_permanent(fault, roster));
+    let lost = Vec::from_iter(permanent.flat_map(|fault| fault.nodes.iter().copied()));
     let forgotten = history.operations().iter().filter_map(|operation| {
         let Ending::Info { .. } = operation.ending else { return None };
+        // A client program may retry its own node for ever.
+        if lost.contains(&node_of(&roster.replicas, test.concurrency.get(), operation.process)) {
+            return None;
+        }
         let end = operation.completed?;
-        let quiet = quiet_since(observations, end, settling).max(operation.call);
+        let quiet = quiet_since(&observations.faults, roster, end, settling).max(operation.call);
         let is_forgotten = quiet < end
             && WAIT_MIN + conditions.stall()
                 <= busy::time_left(&observations.starvations, &busy::period(quiet, end))
@@ -78,11 +87,22 @@ pub(super) fn clients(Facts { test, history, observations }: Facts<'_>) -> Check
 
 /// Since when connections have had the time to recover from every fault before `end`. TCP retransmits with exponential backoff, so a
 /// connection may be silent for as long as the fault lasted.
-fn quiet_since(observations: &Observations, end: Time, settling: Duration) -> Time {
-    let before =
-        observations.faults.iter().filter(|fault| fault.skipped.is_none() && fault.begin_ns <= end.0);
-    let reconnected = before.map(|fault| fault.end_ns + fault.end_ns.saturating_sub(fault.begin_ns));
+fn quiet_since(faults: &[FaultRecord], roster: &Roster, end: Time, settling: Duration) -> Time {
+    let before = faults.iter().filter(|fault| fault.skipped.is_none() && fault.begin_ns <= end.0);
+    let reconnected = before.map(|fault| {
+        if is_permanent(fault, roster) {
+            fault.begin_ns
+        } else {
+            fault.end_ns + fault.end_ns.saturating_sub(fault.begin_ns)
+        }
+    });
     Time(reconnected.max().map_or(0, |time| time.saturating_add(nanos(settling))))
+}
+
+/// Whether the nodes of `fault` have crashed, and never return.
+fn is_permanent(fault: &FaultRecord, roster: &Roster) -> bool {
+    let is_crash = fault.skipped.is_none() && fault.is_kill() && !fault.is_upgrade() && !fault.is_final();
+    is_crash && fault.nodes.iter().all(|node| roster.crashes_of(*node) == Crashes::Permanent)
 }
 
 /// Whether operations of the same kind were called and answered in each part of the wait.
@@ -109,8 +129,8 @@ fn others_were_answered(
 
 #[cfg(test)]
 mod tests {
+    use contract::observations::Observations;
     use histories::{Outcome, Verdict};
-    use record::fault::FaultRecord;
     use serde_json::json;
 
     use super::*;

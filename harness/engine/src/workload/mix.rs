@@ -1,4 +1,4 @@
-//! Several workloads in one run. Each has its own clients, its own keys and its own checkers. Availability is judged for the whole run.
+//! Several workloads in one run. Each has its own clients, its own keys and its own checkers.
 //!
 //! A mix is a custom workload whose file only names the others. The history has their usual operations. The keys of a built-in workload
 //! begin with the name of its object, as in `lock-k1`, so that clients and checkers can tell the workload from the operation.
@@ -156,7 +156,7 @@ impl Part {
         history.only(|operation| self.has(operation))
     }
 
-    fn has(&self, operation: &Operation<'_>) -> bool {
+    pub(crate) fn has(&self, operation: &Operation<'_>) -> bool {
         let key = operation.key.map_or("", |key| &key.0);
         match self.target {
             Target::Objects(object) => Object::of_mixed_key(key) == Some(object),

@@ -6,6 +6,7 @@
 //! workload joins this test.
 
 mod cluster;
+mod downtime;
 mod misbehavior;
 mod store;
 mod subject;

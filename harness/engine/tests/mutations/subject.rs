@@ -50,7 +50,7 @@ pub(super) struct Subject {
 }
 
 /// The nodes keep no logs.
-struct NoLogs;
+pub(super) struct NoLogs;
 
 impl Subject {
     /// All built-in and shipped workloads, with a client program, and those of Maelstrom also in its protocol.

@@ -41,7 +41,7 @@ use syscalls::Sysno;
 use crate::buffered::MARK;
 use crate::descriptor::Descriptor;
 use crate::error::StepError;
-use crate::host::{Outcome, Step};
+use crate::host::{AfterStop, Outcome, Step};
 use crate::readiness::Change;
 use crate::time::Time;
 use crate::tracee::Call;
@@ -59,6 +59,9 @@ impl Step<'_> {
     pub(crate) fn handle(&mut self, call: Call) -> Handled {
         use Sysno::*;
         let Some(kind) = call.kind() else { return Err(StepError::unsupported(call.name())) };
+        if self.thread.progress.after_stop == AfterStop::WasStopped {
+            return Err(Errno::EINTR.into());
+        }
         if !matches!(kind, futex | nanosleep | clock_nanosleep) {
             self.thread.idle_rounds = 0;
         }

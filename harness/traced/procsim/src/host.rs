@@ -25,6 +25,7 @@ use disks::{FileOp, Filter};
 use rand_chacha::ChaCha8Rng;
 
 use self::idle_loops::FullSpeed;
+use crate::FaultModel;
 use crate::buffered::extended::MachineDevices;
 use crate::buffered::{Buffer, Buffering};
 use crate::calls::FutexQueue;
@@ -56,7 +57,7 @@ use crate::trace::Trace;
 use crate::vdso::Vdso;
 
 pub use idle_loops::IdleLoops;
-pub(crate) use process::{Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
+pub(crate) use process::{AfterStop, Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
 pub(crate) use scheduler::{Scheduler, Wait};
 pub(crate) use step::{Outcome, Step};
 pub(crate) use timers::{AtClockStep, Setting, Target, TimerId, TimerSignal, Timers};
@@ -326,6 +327,20 @@ impl Host {
         self.timers.check_all_at(self.now);
         for thread in self.threads.values().filter(|thread| thread.progress.clock_deadline.is_some()) {
             self.scheduler.wake(thread.id);
+        }
+    }
+
+    /// Some calls fail with `EINTR` after their process was stopped, even without a signal handler (signal(7)).
+    pub(crate) fn interrupt_waits(&mut self, is_stopped: impl Fn(ProcessId) -> bool) {
+        if self.network.fault_model == FaultModel::Lenient {
+            return;
+        }
+        for thread in self.threads.values_mut().filter(|thread| is_stopped(thread.process)) {
+            let is_waiting = self.scheduler.deadline_of(thread.id).is_some();
+            if is_waiting && thread.progress.after_stop == AfterStop::Fails {
+                thread.progress.after_stop = AfterStop::WasStopped;
+                self.scheduler.wake(thread.id);
+            }
         }
     }
 

@@ -69,6 +69,6 @@ pub use launch::{Program, Role, check};
 pub use namespaces::{LAYER, STORAGE};
 pub use net::{Hold, LinkConditions, LinkProbe, Traffic};
 pub use profile::{Profile, ProgramCost};
-pub use simulation::{Config, Forked, Simulation, Surroundings};
+pub use simulation::{Config, FaultModel, Forked, Simulation, Surroundings};
 pub use software::{RootConfig, Software};
 pub use trace::{CallLog, Divergence, Summary};

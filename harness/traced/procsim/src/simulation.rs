@@ -51,6 +51,14 @@ pub struct Config {
     pub interrupted: Arc<AtomicBool>,
 }
 
+/// What programs notice of partitions and pauses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FaultModel {
+    /// For old recorded cases: a partition only delays resets and closes, a one-way cut stops no sender, and a pause interrupts no call.
+    Lenient,
+    Linux,
+}
+
 /// Hosts that run programs in virtual time. Dropping it kills all programs, and so does the death of this process.
 ///
 /// It belongs to the thread that created it, which is the tracer of the programs and is pinned to one CPU meanwhile. No other thread
@@ -184,6 +192,7 @@ impl Simulation {
     pub fn pause(&mut self, host: HostId) {
         let host = self.host_at_present(host);
         host.is_paused = host.is_running();
+        host.interrupt_waits(|_| true);
     }
 
     /// Ends a pause.
@@ -503,6 +512,9 @@ impl Simulation {
         }
         for (remote, endpoint) in host.network.abandoned.drain(..) {
             self.network.withdraw(id, remote, endpoint);
+        }
+        for (remote, endpoint) in host.network.orphaned.drain(..) {
+            self.network.note_close(host.now, id, remote, endpoint);
         }
     }
 

@@ -20,7 +20,7 @@ use nemesis::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};
-use procsim::{Buffering, IdleLoops};
+use procsim::{Buffering, FaultModel, IdleLoops};
 use record::aggregate::time_use::Activity;
 use record::store::RunDirectory;
 use record::store::files::optional;
@@ -132,6 +132,9 @@ impl Simulator {
             world.simulation().set_buffering(Buffering::Extended);
         } else {
             world.simulation().set_idle_loops(IdleLoops::Skipped);
+        }
+        if test.generator < GeneratorVersion::TIMES_RECOVERY {
+            world.simulation().set_fault_model(FaultModel::Lenient);
         }
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));

@@ -68,6 +68,13 @@ impl Contents {
         }
     }
 
+    /// Whether the file was truncated before the operation `op_number`, and has had a shorter `length` then than it has on the disk.
+    pub(crate) fn was_rewritten_shorter(&self, op_number: u64, length: u64) -> bool {
+        self.truncation.is_some_and(|truncation| {
+            truncation.op_number < op_number && (truncation.length + 1..self.length_synced).contains(&length)
+        })
+    }
+
     /// The written ranges that no sync will write, because one has failed.
     pub(crate) fn forgotten(&self) -> impl Iterator<Item = Range<u64>> {
         let forgotten = self.unsynced.iter().filter(|(_, old)| old.state == PageState::Forgotten);
@@ -92,7 +99,7 @@ impl Contents {
         let is_truncated = arrived.iter().any(|(kind, _)| matches!(kind, OperationKind::Truncate { .. }));
         self.length = match truncation {
             Some(truncation) if is_truncated => truncation.length,
-            _ => self.length_synced,
+            _ => shrunk_length(arrived).unwrap_or(self.length_synced),
         };
         self.pages.splice(&(self.length.div_ceil(PAGE)..=u64::MAX), &SharedMap::default());
         let last = self.length / PAGE;
@@ -115,7 +122,10 @@ impl Contents {
                     }
                     self.length = self.length.max(range.end);
                 }
-                OperationKind::Name(_) | OperationKind::Truncate { .. } | OperationKind::Attributes => {}
+                OperationKind::Name(_)
+                | OperationKind::Truncate { .. }
+                | OperationKind::Shrink { .. }
+                | OperationKind::Attributes => {}
             }
         }
         for numbers in whole_pages.to_vec() {
@@ -148,6 +158,12 @@ impl Contents {
         }
         changed
     }
+}
+
+fn shrunk_length(arrived: &[(&OperationKind, Fate)]) -> Option<u64> {
+    arrived
+        .iter()
+        .find_map(|(kind, _)| if let OperationKind::Shrink { length } = kind { Some(*length) } else { None })
 }
 
 fn written_range(number: u64, old: &Old) -> Range<u64> {

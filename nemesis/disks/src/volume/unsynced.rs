@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::{Body, FileId, Volume};
 use crate::contents::{DurablePages, Granularity};
 use crate::operation::{Fate, Operation, OperationKind};
+use crate::{DiskModel, NameChange};
 
 mod describe;
 mod draw;
@@ -67,6 +68,7 @@ impl Volume {
             let path = Arc::from(path);
             if let Body::File(contents) = &file.body {
                 contents.list_operations(*id, &path, granularity, &mut operations);
+                operations.extend(self.logged_length(*id, &path));
             }
             if let Some(synced) = &file.attributes_synced {
                 let kind = OperationKind::Attributes;
@@ -89,6 +91,26 @@ impl Volume {
             }
         }
         Unsynced { volume: self.clone(), operations, required_by, durable }
+    }
+
+    /// When btrfs persists the new name of a file, it logs the length of the file, but not its data (`logged_inode_size`).
+    fn logged_length(&self, id: FileId, path: &Arc<str>) -> Option<Operation> {
+        let renamed = self.file(id).ok()?.renamed.as_ref()?;
+        let is_pending = self
+            .pending
+            .iter()
+            .any(|change| change.number == renamed.op_number && change.kind != NameChange::Unlink);
+        let is_logged = !is_pending && matches!(self.model, DiskModel::Of(_));
+        (is_logged && self.contents(id).ok()?.was_rewritten_shorter(renamed.op_number, renamed.length)).then(
+            || Operation {
+                file: id,
+                path: Arc::clone(path),
+                kind: OperationKind::Shrink { length: renamed.length },
+                number: renamed.op_number,
+                requires: Vec::new(),
+                sectors: 0,
+            },
+        )
     }
 }
 
@@ -166,6 +188,7 @@ impl Unsynced {
         let first = self.operations.partition_point(|operation| operation.number < number);
         self.operations
             .get(first)
+            .filter(|operation| matches!(operation.kind, OperationKind::Name(_)))
             .is_none_or(|operation| operation.number != number || choice.0[first] == Fate::Kept)
     }
 }

@@ -42,6 +42,13 @@ const CASES: [(&str, [&str; 3]); 14] = [
     (MOVE, ["a=1 e/f=1 log=1", "a=1 e/f=1 log=1", "a=1 d/f=1 e/f=1 log=1"]),
 ];
 
+/// States in which a file has a new length without its new bytes. [`real`] measures them too.
+const PARTIAL_RESIZES: [(LinuxFileSystem, &str, &str); 3] = [
+    (LinuxFileSystem::Ext4, "line log 2; fsync log; line log 3; append a 2; fsync a", "a=12 d/f=1 log=1+2_"),
+    (LinuxFileSystem::Btrfs, "put a 2; mv a b; fsync .", "b=+1 d/f=1 log=1"),
+    (LinuxFileSystem::Btrfs, "put a 2; mv a d/b; fsync d", "a=+1 d/b=+1 d/f=1 log=1"),
+];
+
 fn after(script: &str, model: DiskModel, loss: Loss) -> String {
     let mut volume = on_volume(script, model).unwrap();
     volume.apply_loss(loss);
@@ -71,6 +78,17 @@ fn only_posix_lets_the_second_of_two_synced_replacements_overtake_the_first() {
         })
     };
     assert_eq!([FileSystem::Posix, FileSystem::Linux].map(overtakes), [true, false]);
+}
+
+#[test]
+fn only_the_file_system_that_can_leave_a_new_length_without_its_bytes_does() {
+    for (file_system, script, state) in PARTIAL_RESIZES {
+        let is_drawn = |model| (0..200).any(|seed| after(script, model, Loss::Torn { seed }) == state);
+        for other in LinuxFileSystem::ALL {
+            assert_eq!(is_drawn(DiskModel::Of(other.into())), other == file_system, "{other}: {script}");
+        }
+        assert!(!is_drawn(DiskModel::WithoutPartialResizes(file_system.into())), "{script}");
+    }
 }
 
 #[test]

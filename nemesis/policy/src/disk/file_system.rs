@@ -37,6 +37,9 @@ pub enum DiskModel {
     /// The model of cases before generator 8. It is that of `posix`, except that a sync persists the renames of all directories above
     /// the file, and that a moved file never has both names.
     Original,
+    /// The model of the generators 8 to 11. An append to the last page of a file leaves no zeros, and a file never has its old bytes
+    /// with its new length.
+    WithoutPartialResizes(FileSystem),
     Of(FileSystem),
 }
 

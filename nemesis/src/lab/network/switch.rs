@@ -6,6 +6,8 @@
 mod broken_connections;
 mod delay_queue;
 mod held_packets;
+mod retransmissions;
+mod segment;
 
 use self::broken_connections::{BrokenConnections, Forged};
 use std::io;
@@ -22,6 +24,7 @@ use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFl
 
 use self::delay_queue::DelayQueue;
 use self::held_packets::{HeldPacket, HeldPackets};
+use self::retransmissions::{Answer, Resumption, Retransmissions};
 use super::address::{AddressTable, HostIndex};
 use super::capture::{Entry, Recorder};
 use super::headers::{
@@ -123,6 +126,7 @@ struct Fabric {
     queues: Box<[LinkQueue]>,
     delay_queue: DelayQueue,
     held_packets: HeldPackets,
+    retransmissions: Retransmissions,
     broken: BrokenConnections,
     recorder: Recorder,
     epoll: Epoll,
@@ -161,6 +165,7 @@ impl Fabric {
             links,
             delay_queue: DelayQueue::default(),
             held_packets: HeldPackets::default(),
+            retransmissions: Retransmissions::default(),
             broken: BrokenConnections::default(),
             recorder: Recorder::default(),
             epoll,
@@ -197,7 +202,15 @@ impl Fabric {
             let Ok(length) = self.nics[from.0].receive(&mut self.frame) else {
                 return;
             };
-            self.carry(from, length);
+            match self.retransmissions.take_answer(&self.frame[..length]) {
+                None => self.carry(from, length),
+                Some(Answer::Gone) => {}
+                Some(Answer::Alive(segment)) => {
+                    self.carry(from, length);
+                    self.frame[..segment.len()].copy_from_slice(&segment);
+                    self.carry(from, segment.len());
+                }
+            }
         }
     }
 
@@ -302,6 +315,21 @@ impl Fabric {
             }
             let now = instant_since(self.started);
             for HeldPacket { to, entry, frame } in self.held_packets.take(number) {
+                let resumption = if entry.is_some() {
+                    Resumption::Deliver(frame)
+                } else {
+                    self.retransmissions.resume(frame)
+                };
+                let frame = match resumption {
+                    Resumption::Deliver(frame) => frame,
+                    Resumption::Probe(probe) => {
+                        let sender = destination(&probe).and_then(|address| self.addresses.host_at(address));
+                        // Sending fails only if the host has taken its interface down.
+                        sender.iter().for_each(|sender| _ = self.nics[sender.0].send(&probe));
+                        continue;
+                    }
+                    Resumption::Drop => continue,
+                };
                 let entry = entry.unwrap_or_else(|| self.recorder.note(now, number, &frame));
                 if forward(link, &self.nics[to.0], &frame) {
                     self.recorder.note_arrival(entry, now);

@@ -1,14 +1,16 @@
 //! Names the key of the manifest if a failure has followed crashes that many protocols do not promise to survive.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use nemesis_policy::{Crashes, Roster};
 use replication_core::NodeId;
 
 use super::FaultRecord;
+use crate::text::duration::nanos;
 
-/// A node that has lost its memory is taken to be recovering for a second after its restart.
-const RECOVERY_NS: u64 = 1_000_000_000;
+/// A node that has lost its memory is taken to be recovering for at least this long after its restart.
+pub const RECOVERY_TIME_MIN: Duration = Duration::from_secs(1);
 
 /// How the manifest of `roster` could rule out these `faults`. `None` if every replicated system should survive them.
 pub fn advice_on_crashes(faults: &[FaultRecord], roster: &Roster) -> Option<String> {
@@ -57,7 +59,7 @@ fn most_at_once(crashes: &[&FaultRecord], nodes: &[NodeId]) -> usize {
     let mut most = 0;
     for crash in crashes {
         let overlapping = crashes.iter().filter(|other| {
-            (other.begin_ns..=other.end_ns.saturating_add(RECOVERY_NS)).contains(&crash.begin_ns)
+            (other.begin_ns..=other.end_ns.saturating_add(nanos(RECOVERY_TIME_MIN))).contains(&crash.begin_ns)
         });
         let failed = BTreeSet::from_iter(overlapping.flat_map(|other| &other.nodes));
         most = most.max(nodes.iter().filter(|node| failed.contains(node)).count());

@@ -20,8 +20,8 @@ use super::{names, seconds};
 pub enum Violation<'a> {
     /// No operation of one kind succeeded for longer than `bound`, although a quorum was connected.
     Outage {
-        /// `read`, `write` or `operation`.
-        kind: &'static str,
+        /// `read`, `write` or `operation`, perhaps with the workload.
+        kind: String,
         outage: Outage,
         quorum: Vec<NodeId>,
         connected: Window,
@@ -119,10 +119,11 @@ impl fmt::Display for Violation<'_> {
         match self {
             Self::Outage { kind, outage, quorum, connected, bound } => write!(
                 f,
-                "no {kind} was answered from {:.3} s to {:.3} s, though {} were up and connected to each other and to the clients from {:.3} s to {:.3} s; the system claims to answer within {:.1} s",
+                "no {kind} was answered from {:.3} s to {:.3} s, though {} {} to the clients from {:.3} s to {:.3} s; the system claims to answer within {:.1} s",
                 seconds(outage.from),
                 seconds(outage.to),
                 names(quorum),
+                if quorum.len() == 1 { "was up and connected" } else { "were up and connected to each other and" },
                 seconds(connected.from),
                 seconds(connected.to),
                 bound.as_secs_f64()

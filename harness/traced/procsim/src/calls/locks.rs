@@ -10,7 +10,7 @@ use syscalls::Sysno;
 use super::Handled;
 use super::time::Unit;
 use crate::error::StepError;
-use crate::host::{Outcome, ProcessId, Step, Wait};
+use crate::host::{AfterStop, Outcome, ProcessId, Step, Wait};
 use crate::time::Time;
 use crate::tracee::Call;
 use crate::vdso::SCRATCH_ADDRESS;
@@ -77,6 +77,7 @@ impl Step<'_> {
         self.write_time(SCRATCH_ADDRESS, Duration::ZERO, Unit::Nanoseconds)?;
         let attempt =
             Call::new(Sysno::semtimedop, &[call.args[0], call.args[1], call.args[2], SCRATCH_ADDRESS]);
+        self.thread.progress.after_stop = AfterStop::Fails;
         match self.retry(attempt, deadline) {
             Ok(Outcome::Wait(_)) if flags.iter().any(is_nowait) => {
                 Err(StepError::unsupported("semop with IPC_NOWAIT for only some operations"))

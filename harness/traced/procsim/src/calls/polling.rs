@@ -12,7 +12,7 @@ use super::time::Unit;
 use super::{Handled, SUCCESS};
 use crate::descriptor::Descriptor;
 use crate::error::StepError;
-use crate::host::{Outcome, Step, Wait};
+use crate::host::{AfterStop, Outcome, Step, Wait};
 use crate::procfs::SignalSet;
 use crate::sys;
 use crate::time::Time;
@@ -92,6 +92,7 @@ impl Step<'_> {
             }
             return SUCCESS;
         }
+        self.thread.progress.after_stop = AfterStop::Fails;
         let mask = if call.kind() == Some(Sysno::epoll_wait) { 0 } else { call.args[4] };
         self.wait_with_mask(Wait { deadline, descriptors: vec![(epoll, PollFlags::IN)] }, mask)
     }

@@ -12,7 +12,7 @@ use syscalls::Sysno;
 use super::time::Unit;
 use super::{Handled, SUCCESS};
 use crate::error::StepError;
-use crate::host::{Host, Outcome, ProcessId, Step, ThreadId, Wait};
+use crate::host::{AfterStop, Host, Outcome, ProcessId, Step, ThreadId, Wait};
 use crate::procfs::{SignalSet, Status};
 use crate::sys::SignalInfo;
 use crate::tracee::Call;
@@ -131,6 +131,7 @@ impl Step<'_> {
             }
         }
         if signal == libc::SIGSTOP {
+            self.host.interrupt_waits(|id| processes.contains(&id));
             for id in &processes {
                 // Its parent may wait for that.
                 self.host.note_signal(self.host.processes[id].parent, None);
@@ -188,6 +189,7 @@ impl Step<'_> {
         } else if deadline <= self.host.now {
             Err(Errno::EAGAIN.into())
         } else {
+            self.thread.progress.after_stop = AfterStop::Fails;
             Ok(Outcome::Wait(Wait::until(deadline)))
         }
     }

@@ -15,7 +15,7 @@ use super::files::explicit_offset;
 use crate::buffered::Operation;
 use crate::descriptor::{Descriptor, Kind};
 use crate::error::StepError;
-use crate::host::{Event, Outcome, Step, Wait};
+use crate::host::{AfterStop, Event, Outcome, Step, Wait};
 use crate::net::{Phase, SocketRef};
 use crate::sys;
 use crate::time::Time;
@@ -334,6 +334,10 @@ impl Step<'_> {
         if wait.deadline != Time::NEVER && self.is_interrupted(None)? {
             return Err(Errno::EINTR.into());
         }
+        let progress = &mut self.thread.progress;
+        let has_begun = progress.bytes_transferred > 0 || progress.datagrams_received > 0;
+        progress.after_stop =
+            if wait.deadline == Time::NEVER || has_begun { AfterStop::Continues } else { AfterStop::Fails };
         self.wait_for_restart(wait)
     }
 

@@ -132,6 +132,17 @@ pub(crate) struct Progress {
     pub(crate) lock_holder: Option<ProcessId>,
     /// The FIFO that it has opened for reading, and for whose writer it waits.
     pub(crate) fifo: Option<i32>,
+    pub(crate) after_stop: AfterStop,
+}
+
+/// What becomes of a waiting call if its process is stopped and continued.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum AfterStop {
+    #[default]
+    Continues,
+    Fails,
+    /// It fails as soon as its thread runs.
+    WasStopped,
 }
 
 impl ProcessId {

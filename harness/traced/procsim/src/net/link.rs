@@ -1,9 +1,10 @@
 //! The links between hosts, and the packets that are on their way.
 //!
 //! TCP's retransmissions are not simulated one by one. A segment that would be lost arrives later, and one that meets a cut link arrives
-//! when the link is healed.
+//! when the link is healed, unless its sender has given up by then.
 
 mod broken;
+mod unacknowledged;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -14,10 +15,11 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use self::broken::Broken;
+use self::unacknowledged::{Flights, Orphans};
 use super::packet::{Body, Datagram, Endpoint, Header, Packet};
-use crate::HostId;
 use crate::random::{Purpose, stream};
 use crate::time::{Time, nanos};
+use crate::{FaultModel, HostId};
 
 /// The latency between two hosts. No host runs ahead of another by more than the minimum, so no packet arrives in a host's past.
 pub(crate) const LATENCY_MIN: Duration = Duration::from_micros(200);
@@ -98,6 +100,7 @@ pub(crate) struct Network {
     /// For each host, the packets on their way to it.
     inboxes: Vec<BTreeMap<Arrival, InFlight>>,
     has_power: Vec<bool>,
+    pub(crate) fault_model: FaultModel,
 }
 
 #[derive(Debug)]
@@ -106,6 +109,8 @@ struct Link {
     is_cut: bool,
     conditions: LinkConditions,
     held: Vec<Body>,
+    flights: Flights,
+    orphans: Orphans,
     broken: Broken,
     busy_until: Time,
     /// When the last packet that kept its place in the order arrives.
@@ -139,6 +144,8 @@ impl Network {
             is_cut: false,
             conditions: LinkConditions::default(),
             held: Vec::new(),
+            flights: Flights::default(),
+            orphans: Orphans::default(),
             broken: Broken::default(),
             busy_until: Time(0),
             last_arrival: Time(0),
@@ -150,6 +157,7 @@ impl Network {
             links: ids().map(|from| ids().map(|to| link(from, to)).collect()).collect(),
             inboxes: ids().map(|_| BTreeMap::new()).collect(),
             has_power: vec![true; hosts.into()],
+            fault_model: FaultModel::Linux,
         }
     }
 
@@ -242,6 +250,13 @@ impl Network {
         self.link_mut(from, to).held.retain(|body| !body.is_retransmitted_by(sender));
     }
 
+    /// A program has closed its end of a connection. The kernel goes on retransmitting for a while.
+    pub(crate) fn note_close(&mut self, now: Time, from: HostId, to: HostId, sender: Endpoint) {
+        if self.fault_model == FaultModel::Linux && !self.connects(from, to) {
+            self.link_mut(from, to).orphans.add(sender, now);
+        }
+    }
+
     /// Whether packets get from one host to another, and back.
     pub(crate) fn connects(&self, one: HostId, other: HostId) -> bool {
         !self.is_blocked(one, other) && !self.is_blocked(other, one)
@@ -303,7 +318,14 @@ impl Network {
         if self.is_blocked(from, to) {
             return self.block(from, to, body);
         }
+        let lacks_acknowledgements = self.fault_model == FaultModel::Linux && self.is_blocked(to, from);
         let link = &mut self.links[usize::from(from.0)][usize::from(to.0)];
+        if lacks_acknowledgements {
+            let fits_window = link.flights.try_add(&body, now);
+            if !fits_window {
+                return link.held.push(body);
+            }
+        }
         let departure = if from == to { Some(now) } else { link.departure(now, &body) };
         let Some(departure) = departure else { return };
         let (time, duplicate) = if from == to { (now, None) } else { link.arrivals(now, departure, &body) };
@@ -332,17 +354,37 @@ impl Network {
     }
 
     fn block(&mut self, from: HostId, to: HostId, body: Body) {
+        let loses_aborts = self.fault_model == FaultModel::Linux;
         let link = self.link_mut(from, to);
-        if body.is_tcp() || link.conditions.hold.is_some() && !link.is_cut {
-            link.held.push(body);
+        let is_dropped = link.conditions.hold.is_none() || link.is_cut;
+        match body {
+            Body::Abort { to } if is_dropped && loses_aborts => link.held.push(Body::LostAbort { to }),
+            body if body.is_tcp() || !is_dropped => link.held.push(body),
+            _ => {}
         }
     }
 
     fn release(&mut self, now: Time, from: HostId, to: HostId) {
-        if !self.is_blocked(from, to) {
-            for body in std::mem::take(&mut self.link_mut(from, to).held) {
-                self.transmit(now, from, to, body);
-            }
+        if self.is_blocked(from, to) {
+            return;
+        }
+        self.retransmit(now, from, to);
+        // Acknowledgements get through again.
+        self.link_mut(to, from).flights = Flights::default();
+        if self.fault_model == FaultModel::Linux && !self.is_blocked(to, from) {
+            self.link_mut(from, to).flights = Flights::default();
+            self.retransmit(now, to, from);
+            self.link_mut(from, to).orphans = Orphans::default();
+            self.link_mut(to, from).orphans = Orphans::default();
+        }
+    }
+
+    fn retransmit(&mut self, now: Time, from: HostId, to: HostId) {
+        let link = self.link_mut(from, to);
+        let mut held = std::mem::take(&mut link.held);
+        held.retain(|body| !link.orphans.has_given_up(body, now));
+        for body in held {
+            self.transmit(now, from, to, body);
         }
     }
 

@@ -16,6 +16,9 @@ const BACKOFF_MAX: Duration = Duration::from_mins(2);
 /// With the default of `tcp_retries2`.
 const RETRANSMISSION_TIMEOUT: Duration = Duration::from_secs(924);
 
+/// A retransmission after a partition is answered within this time.
+const ANSWER_TIME_MAX: Duration = Duration::from_millis(200);
+
 /// What a program has asked for.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Timeouts {
@@ -35,6 +38,7 @@ pub(super) struct KeepAlive {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Activity {
     pub(super) is_connecting: bool,
+    pub(super) is_window_closed: bool,
     pub(super) segments_sent: u64,
     pub(super) segments_received: u64,
 }
@@ -60,11 +64,20 @@ pub(super) struct Liveness {
     /// `None` before the first check.
     last_heard: Option<Time>,
     unacknowledged_since: Option<Time>,
+    /// When a retransmission has last got through.
+    retransmitted: Option<Time>,
+    window_closed_since: Option<Time>,
 }
 
 impl Liveness {
     /// `path` is how it has been since the last check.
     pub(super) fn check(&mut self, now: Time, path: Path, activity: Activity, timeouts: Timeouts) -> Action {
+        self.window_closed_since = activity.is_window_closed.then(|| self.window_closed_since.unwrap_or(now));
+        if let (Some(since), Some(timeout)) = (self.window_closed_since, timeouts.user)
+            && now.since(since) >= timeout
+        {
+            return Action::TimeOut;
+        }
         let has_sent = self.segments_acknowledged < activity.segments_sent;
         if self.segments_received < activity.segments_received || has_sent && path == Path::Open {
             self.segments_received = activity.segments_received;
@@ -73,7 +86,7 @@ impl Liveness {
         let silence = now.since(*self.last_heard.get_or_insert(now));
         if path == Path::Open {
             self.segments_acknowledged = activity.segments_sent;
-            self.unacknowledged_since = None;
+            self.retransmitted = self.unacknowledged_since.take().map(|_| now).or(self.retransmitted);
             if timeouts.keep_alive.is_some_and(|keep_alive| keep_alive.idle <= silence) {
                 self.last_heard = Some(now);
                 return Action::SendProbe;
@@ -88,6 +101,11 @@ impl Liveness {
             timeouts.keep_alive.is_some_and(|keep_alive| keep_alive.silence_max(timeouts.user) <= silence)
         };
         if is_over { Action::TimeOut } else { Action::None }
+    }
+
+    pub(super) fn is_retransmitting(&self, now: Time) -> bool {
+        self.unacknowledged_since.is_some()
+            || self.retransmitted.is_some_and(|time| now.since(time) < ANSWER_TIME_MAX)
     }
 }
 

@@ -32,6 +32,14 @@ pub(crate) enum Body {
     Reset {
         to: Endpoint,
     },
+    /// The other end was closed with unread data, or with `SO_LINGER` of zero. Nothing repeats this reset.
+    Abort {
+        to: Endpoint,
+    },
+    /// An abort that a cut link has dropped. Its receiver learns of it only by retransmitting something.
+    LostAbort {
+        to: Endpoint,
+    },
     /// A keep-alive probe. It is answered only if the other end does not exist.
     KeepAlive {
         to: Endpoint,
@@ -105,6 +113,8 @@ impl Body {
             | Self::Segment { .. }
             | Self::SynDropped { .. }
             | Self::Reset { .. }
+            | Self::Abort { .. }
+            | Self::LostAbort { .. }
             | Self::KeepAlive { .. }
             | Self::Unreachable { .. } => &[],
         }
@@ -130,6 +140,8 @@ impl Body {
             Self::Segment { to, .. } => to.other() == sender,
             Self::SynDropped { .. }
             | Self::Reset { .. }
+            | Self::Abort { .. }
+            | Self::LostAbort { .. }
             | Self::KeepAlive { .. }
             | Self::Datagram(_)
             | Self::Unreachable { .. } => false,

@@ -32,7 +32,7 @@ use super::stream::{Extent, SEGMENT_BYTES_MAX};
 use crate::descriptor::{Descriptor, Inode};
 use crate::snapshot::Translation;
 use crate::time::Time;
-use crate::{HostId, IdleLoops};
+use crate::{FaultModel, HostId, IdleLoops};
 
 /// How often connections are checked for timeouts.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -80,6 +80,9 @@ pub(crate) struct Stack {
     pub(crate) outbox: Vec<Packet>,
     /// The ends of connections that have given up, each with the host of its peer.
     pub(crate) abandoned: Vec<(HostId, Endpoint)>,
+    /// The same for the ends that programs have closed.
+    pub(crate) orphaned: Vec<(HostId, Endpoint)>,
+    pub(crate) fault_model: FaultModel,
 }
 
 impl Stack {
@@ -108,6 +111,8 @@ impl Stack {
             events: Vec::new(),
             outbox: Vec::new(),
             abandoned: Vec::new(),
+            orphaned: Vec::new(),
+            fault_model: FaultModel::Linux,
         })
     }
 
@@ -202,7 +207,7 @@ impl Stack {
                 unreachable!("only streams have endpoints")
             };
             let path = if connects(stream.remote, stream.endpoint) { Path::Open } else { Path::Blocked };
-            match stream.check_liveness(now, path, socket.options.timeouts()) {
+            match stream.check_liveness(now, path, socket.options.timeouts(), self.fault_model) {
                 Action::None => {}
                 Action::SendProbe => {
                     self.outbox.push(Packet {
@@ -277,18 +282,13 @@ impl Stack {
                 }
                 None => self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } }),
             },
-            Body::Reset { to } => {
-                if let Some(socket) = self.streams.get(&to).cloned() {
-                    let error = match &socket.get().state {
-                        State::Stream(stream) => stream.error_of_reset(),
-                        _ => unreachable!("only streams have endpoints"),
-                    };
-                    if error == Errno::ECONNREFUSED
-                        && let Some(destination) = socket.peer()
-                    {
-                        self.redials.note_refusal(destination, now);
-                    }
-                    self.fail(&socket, error);
+            Body::Reset { to } | Body::Abort { to } => self.receive_reset(now, to),
+            Body::LostAbort { to } => {
+                let is_retransmitting = self.streams.get(&to).is_some_and(
+                    |socket| matches!(&socket.get().state, State::Stream(stream) if stream.is_retransmitting(now)),
+                );
+                if is_retransmitting {
+                    self.receive_reset(now, to);
                 }
             }
             Body::SynDropped { to } => self.dropped_syns.push_back((now + SYN_TIMEOUT, to)),
@@ -301,6 +301,20 @@ impl Stack {
             Body::Unreachable { source, destination } => self.report_unreachable(source, destination),
         }
         Ok(())
+    }
+
+    fn receive_reset(&mut self, now: Time, endpoint: Endpoint) {
+        let Some(socket) = self.streams.get(&endpoint).cloned() else { return };
+        let error = match &socket.get().state {
+            State::Stream(stream) => stream.error_of_reset(),
+            _ => unreachable!("only streams have endpoints"),
+        };
+        if error == Errno::ECONNREFUSED
+            && let Some(destination) = socket.peer()
+        {
+            self.redials.note_refusal(destination, now);
+        }
+        self.fail(&socket, error);
     }
 
     fn receive_segment(&mut self, socket: &SocketRef, number: u64, segment: Segment) -> io::Result<()> {
@@ -396,7 +410,10 @@ impl Stack {
         self.receivers.retain(|other| !other.is(socket));
         let state = std::mem::replace(&mut socket.get_mut().state, State::Closed);
         match state {
-            State::Stream(stream) => drop(self.streams.remove(&stream.endpoint)),
+            State::Stream(stream) => {
+                self.streams.remove(&stream.endpoint);
+                self.orphaned.push((stream.remote, stream.endpoint));
+            }
             State::Listening(connections) => {
                 for connection in connections {
                     if let State::Stream(stream) = &connection.get().state {

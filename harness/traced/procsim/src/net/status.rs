@@ -11,7 +11,7 @@ pub(super) const SEGMENT_BYTES: u16 = 1_448;
 
 const ROUND_TRIP_US: u32 = 800;
 const RETRANSMISSION_TIMEOUT_US: u32 = 204_000;
-const WINDOW_SEGMENTS: u32 = 10;
+pub(super) const WINDOW_SEGMENTS: u32 = 10;
 
 /// With the kernel's numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

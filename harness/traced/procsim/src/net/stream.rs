@@ -10,8 +10,8 @@ use super::end::End;
 use super::liveness::{Action, Activity, Liveness, Path, Timeouts};
 use super::packet::{Body, Endpoint, Packet, Segment};
 use super::status::TcpState;
-use crate::HostId;
 use crate::time::Time;
+use crate::{FaultModel, HostId};
 
 /// So many bytes may be on their way or unread. Then the sender's socket fills up.
 const WINDOW_BYTES: usize = 4 << 20;
@@ -107,16 +107,27 @@ impl Stream {
         self.has_closed_first
     }
 
-    pub(super) fn check_liveness(&mut self, now: Time, path: Path, timeouts: Timeouts) -> Action {
+    pub(super) fn check_liveness(
+        &mut self,
+        now: Time,
+        path: Path,
+        timeouts: Timeouts,
+        model: FaultModel,
+    ) -> Action {
         if path == Path::Open {
             self.unacknowledged_bytes = 0;
         }
         let activity = Activity {
             is_connecting: self.is_connecting(),
+            is_window_closed: self.window == 0 && model == FaultModel::Linux,
             segments_sent: self.sent,
             segments_received: self.received,
         };
         self.liveness.check(now, path, activity, timeouts)
+    }
+
+    pub(super) fn is_retransmitting(&self, now: Time) -> bool {
+        self.liveness.is_retransmitting(now)
     }
 
     pub(super) const fn has_wide_window(&self) -> bool {
@@ -139,7 +150,7 @@ impl Stream {
     }
 
     pub(super) fn reset(&self) -> Packet {
-        Packet { to: self.remote, body: Body::Reset { to: self.endpoint.other() } }
+        Packet { to: self.remote, body: Body::Abort { to: self.endpoint.other() } }
     }
 
     /// Takes a segment. `our_end` is `None` while no program has accepted the connection.

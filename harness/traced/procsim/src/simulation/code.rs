@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
-use crate::{Binaries, Buffering, HostId, IdleLoops, Site, StallId, StalledThread};
+use crate::{Binaries, Buffering, FaultModel, HostId, IdleLoops, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -48,6 +48,12 @@ impl Simulation {
     pub fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
         self.shared.idle_loops = idle_loops;
         self.hosts.iter_mut().for_each(|host| host.network.set_idle_loops(idle_loops));
+    }
+
+    /// It is [`FaultModel::Linux`] by default.
+    pub fn set_fault_model(&mut self, model: FaultModel) {
+        self.network.fault_model = model;
+        self.hosts.iter_mut().for_each(|host| host.network.fault_model = model);
     }
 
     /// JVMs under test that start from now on load an agent, so that their threads can be stalled.

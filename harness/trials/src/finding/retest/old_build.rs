@@ -72,7 +72,6 @@ impl Retest<'_> {
     ) -> io::Result<Option<Finding>> {
         let case = Case::load(recorded, self.registry)?;
         let known = self.subject.finding().filter(|finding| finding.reduced && fails_often(finding));
-        watch.report(Stage::OldBuild(self.subject.finding().map(|finding| finding.rate).unwrap_or_default()));
         let finding = match known {
             Some(finding) => Some(finding.clone()),
             None => self.diagnose_again(&case, recorded, experiments, watch)?,
@@ -98,6 +97,7 @@ impl Retest<'_> {
         experiments: &mut Experiments<'_>,
         watch: &mut Watch<'_>,
     ) -> io::Result<Option<Finding>> {
+        watch.report(Stage::Diagnosis);
         let mut failing =
             experiments.reproduce(Case { schedule: exact_schedule(case, recorded)?, ..case.clone() })?;
         if failing.is_none() {
@@ -115,7 +115,7 @@ impl Retest<'_> {
         if fails_often(&finding) || long.time <= BRIEF_DIAGNOSIS_TIME {
             return Ok(Some(finding));
         }
-        watch.report(Stage::OldBuild(finding.rate));
+        watch.report(Stage::Diagnosis);
         self.diagnose_run(run, &symptom, &long).map(Some)
     }
 

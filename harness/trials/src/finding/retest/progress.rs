@@ -16,6 +16,8 @@ pub struct Progress {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     RecordedCase,
+    /// The case is shrunk on the build with the bug.
+    Diagnosis,
     /// The rate is measured on the build with the bug.
     OldBuild(Rate),
     Attempts {
@@ -46,6 +48,7 @@ impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.stage {
             Stage::RecordedCase => write!(f, "runs the recorded case")?,
+            Stage::Diagnosis => write!(f, "shrinks the case on the build with the bug")?,
             Stage::OldBuild(rate) => write!(f, "measures the build with the bug: {rate} failed")?,
             Stage::Attempts { rate: Rate { attempts: 0, .. }, needed, .. } => {
                 write!(f, "0 of {needed} attempts")?

@@ -84,7 +84,10 @@ impl Unsynced {
                 OperationKind::Write { range } | OperationKind::Append { range } => {
                     damage.add(operation, range, *fate);
                 }
-                OperationKind::Name(_) | OperationKind::Extend { .. } | OperationKind::Grow { .. } => {}
+                OperationKind::Name(_)
+                | OperationKind::Extend { .. }
+                | OperationKind::Grow { .. }
+                | OperationKind::Shrink { .. } => {}
             }
         }
         // After a lost truncation, the old bytes are in the place of the appended ones.

@@ -10,10 +10,10 @@ use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::{Choice, Unsynced};
-use crate::NameChange;
 use crate::operation::{Fate, OperationKind};
 use crate::page::PAGE;
 use crate::volume::FileId;
+use crate::{DiskModel, NameChange};
 
 /// Which operations of a group reach the disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,9 +91,12 @@ impl Unsynced {
         choice
     }
 
-    /// Keeps the length of a file's appends. Zeros appear in new pages only, as file systems rarely leave them in one that is allocated.
+    /// Keeps the length of a file's appends. Those whose data is lost leave zeros.
     fn grow(&self, choice: &mut Choice, growth: usize, data: &[usize]) {
         self.set(choice, growth, Fate::Kept);
+        if matches!(self.volume.model, DiskModel::Of(_)) {
+            return;
+        }
         for index in data {
             if matches!(&self.operations[*index].kind, OperationKind::Append { range } if range.start % PAGE != 0)
             {

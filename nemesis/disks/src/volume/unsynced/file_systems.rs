@@ -6,7 +6,8 @@
 //! * On ext4, a file can have the length of its appends without their data, because pages are allocated as unwritten extents. A rename
 //!   that replaces a file first allocates the data of the new one (`auto_da_alloc`).
 //! * XFS and btrfs set the length only after they have written the last page.
-//! * Btrfs overwrites nothing in place. So no page is torn, and an overwrite needs a commit as metadata does.
+//! * Btrfs overwrites nothing in place. So no page is torn, and an overwrite needs a commit as metadata does. With a new name, it
+//!   logs the length of a file, but not its data.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -38,7 +39,9 @@ impl Unsynced {
 
     /// `choice` if the model of the volume allows it, and otherwise the most similar choice that the model allows.
     pub(crate) fn within_model(&self, choice: Choice) -> Choice {
-        let DiskModel::Of(model) = self.volume.model else { return choice };
+        let (DiskModel::Of(model) | DiskModel::WithoutPartialResizes(model)) = self.volume.model else {
+            return choice;
+        };
         let Some(members) = model.members() else { return choice };
         if members.iter().any(|member| self.is_possible_on(*member, &choice)) {
             return choice;
@@ -205,6 +208,7 @@ impl Unsynced {
                 OperationKind::Grow { length } => *length,
                 OperationKind::Name(_)
                 | OperationKind::Truncate { .. }
+                | OperationKind::Shrink { .. }
                 | OperationKind::Extend { .. }
                 | OperationKind::Write { .. }
                 | OperationKind::Attributes => continue,
@@ -259,5 +263,9 @@ fn is_torn_atomic_page(file_system: LinuxFileSystem, operation: &Operation, fate
 
 /// Whether it can arrive only with a commit of the journal. An overwrite in place needs none.
 fn is_journaled(file_system: LinuxFileSystem, operation: &Operation) -> bool {
-    file_system == LinuxFileSystem::Btrfs || !matches!(operation.kind, OperationKind::Write { .. })
+    match operation.kind {
+        OperationKind::Write { .. } => file_system == LinuxFileSystem::Btrfs,
+        OperationKind::Shrink { .. } => false,
+        _ => true,
+    }
 }

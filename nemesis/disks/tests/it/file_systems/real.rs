@@ -11,7 +11,7 @@ use disks::{DiskModel, Fate, LinuxFileSystem};
 use tempfile::TempDir;
 
 use super::script::{SETUP, files_in, files_of, in_directory, on_volume};
-use super::{CASES, worst};
+use super::{CASES, PARTIAL_RESIZES, worst};
 
 const RANDOM_SCRIPTS: usize = 100;
 const STEPS: usize = 6;
@@ -36,6 +36,12 @@ fn real_file_systems_lose_what_the_model_does() {
             let measured = image.after_power_loss(script);
             wrong.extend(
                 (measured != expected[index]).then(|| format!("{file_system}: {script} leaves {measured}")),
+            );
+        }
+        for (_, script, expected) in PARTIAL_RESIZES.iter().filter(|(only, ..)| *only == file_system) {
+            let measured = image.after_power_loss(script);
+            wrong.extend(
+                (measured != *expected).then(|| format!("{file_system}: {script} leaves {measured}")),
             );
         }
         let mut same = 0;

@@ -2,6 +2,7 @@
 
 use std::ffi::OsStr;
 use std::fs::{self, File};
+use std::io::Write;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::SystemTime;
@@ -10,6 +11,9 @@ use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, Rena
 use nix::errno::Errno;
 
 const NOW: SystemTime = SystemTime::UNIX_EPOCH;
+
+/// The steps `line` and `put` write so many bytes.
+const LINE_BYTES: usize = 128;
 
 /// What is durable before each script.
 pub(super) const SETUP: &str = "mkdir d; mkdir d/s; mkdir e; append a 1; append log 1; append d/f 1";
@@ -31,6 +35,10 @@ pub(super) fn in_directory(root: &Path, script: &str) {
         let result = match step[0] {
             "append" => write(File::options().create(true).append(true)),
             "overwrite" => write(File::options().write(true)),
+            "line" => {
+                File::options().append(true).open(path).and_then(|mut file| file.write_all(&line(step[2])))
+            }
+            "put" => fs::write(path, line(step[2])),
             "fsync" => File::open(path).and_then(|file| file.sync_all()),
             "fdatasync" => File::open(path).and_then(|file| file.sync_data()),
             "mkdir" => fs::create_dir(path),
@@ -42,7 +50,7 @@ pub(super) fn in_directory(root: &Path, script: &str) {
     }
 }
 
-/// Each file with a character for each of its pages: `a=1 log=12`. A page of zeros is `_`.
+/// Each file with a character for each of its pages: `a=1 log=12`. A page of zeros is `_`. The lines of a last, short page follow a `+`.
 pub(super) fn files_of(volume: &Volume) -> String {
     let mut files = Vec::new();
     let mut open = vec![(String::new(), ROOT)];
@@ -75,8 +83,13 @@ pub(super) fn files_in(root: &Path) -> String {
 }
 
 fn describe(path: &str, bytes: &[u8]) -> String {
-    let pages = String::from_iter(bytes.iter().step_by(PAGE_BYTES).map(|byte| char::from(*byte)));
-    format!("{path}={}", pages.replace('\0', "_"))
+    let (pages, lines) = bytes.split_at(bytes.len() / PAGE_BYTES * PAGE_BYTES);
+    let mut text = String::from_iter(pages.iter().step_by(PAGE_BYTES).map(|byte| char::from(*byte)));
+    if !lines.is_empty() {
+        text.push('+');
+        text.extend(lines.iter().step_by(LINE_BYTES).map(|byte| char::from(*byte)));
+    }
+    format!("{path}={}", text.replace('\0', "_"))
 }
 
 fn steps(script: &str) -> impl Iterator<Item = Vec<&str>> {
@@ -91,6 +104,15 @@ fn perform(volume: &mut Volume, step: &[&str]) -> Result<(), Errno> {
             volume.write(file, volume.length(file)?, &page(step[2]), NOW)
         }
         "overwrite" => volume.write(volume.find(target)?, 0, &page(step[2]), NOW),
+        "line" => {
+            let file = volume.find(target)?;
+            volume.write(file, volume.length(file)?, &line(step[2]), NOW)
+        }
+        "put" => {
+            let file = volume.find(target)?;
+            volume.set_length(file, 0, NOW)?;
+            volume.write(file, 0, &line(step[2]), NOW)
+        }
         "fsync" => volume.sync(find(volume, step[1])?, Sync::Everything),
         "fdatasync" => volume.sync(find(volume, step[1])?, Sync::Data),
         "mkdir" => volume.make(target, NewFile::Directory, attributes()).map(drop),
@@ -111,6 +133,10 @@ fn entry<'a>(volume: &Volume, path: &'a str) -> Result<DirEntry<'a>, Errno> {
 
 fn page(character: &str) -> Vec<u8> {
     character.repeat(PAGE_BYTES).into_bytes()
+}
+
+fn line(character: &str) -> Vec<u8> {
+    character.repeat(LINE_BYTES).into_bytes()
 }
 
 fn attributes() -> Attributes {

@@ -1,8 +1,6 @@
 //! Packets that wait in the switch until their link carries packets again.
 //!
-//! A link that holds packets parks all of them. A cut link parks only the last segment of each TCP connection. That segment is what the
-//! sender would retransmit next, after a timeout that has doubled throughout the partition. Delivering it at once lets the connection resume
-//! when the partition ends, and no program can tell it from a retransmission.
+//! A link that holds packets parks all of them. A cut link parks only the last segment of each TCP connection, for `retransmissions`.
 
 use std::collections::BTreeMap;
 

@@ -30,6 +30,7 @@ impl Network {
     pub(super) fn unless_broken(&mut self, now: Time, from: HostId, to: HostId, body: Body) -> Option<Body> {
         let (Body::Segment { to: receiver, .. }
         | Body::Reset { to: receiver }
+        | Body::Abort { to: receiver }
         | Body::KeepAlive { to: receiver }) = body
         else {
             return Some(body);
