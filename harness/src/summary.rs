@@ -2,6 +2,7 @@
 
 use std::io;
 
+use nemesis::{Pacing, RunChoices};
 use record::results::Results;
 use record::store::RunDirectory;
 use report::summary::{self, Clock, FlawHint, Pace, TestFacts};
@@ -21,6 +22,11 @@ pub fn verdict(
     print(&summary::text(&facts(test), results, directory, next))
 }
 
+/// Whether the load thins out while nothing happens, as it does in the long runs of outages.
+fn is_sparse(test: &Test) -> bool {
+    RunChoices::default().resolve(test.seed, &test.nemesis).load == Pacing::Sparse
+}
+
 /// What reports say about `test`.
 pub(crate) fn facts(test: &Test) -> TestFacts {
     TestFacts {
@@ -36,6 +42,7 @@ pub(crate) fn facts(test: &Test) -> TestFacts {
         rate: test.rate,
         pace: match test.load {
             _ if !test.has_clients() => Pace::Commands,
+            Load::Steady if is_sparse(test) => Pace::Varied,
             Load::Steady => Pace::Steady,
             Load::Varied => Pace::Varied,
             Load::Idle => Pace::Idle,

@@ -198,6 +198,12 @@ impl Lab {
         Ok(self.network.address(self.index(host)?))
     }
 
+    /// Gives `host` another address in the same network. Packets for its former address are dropped.
+    pub fn set_address(&mut self, host: NodeId, address: Ipv4Addr) -> Result<(), LabError> {
+        let index = self.index(host)?;
+        self.network.set_address(index, address)
+    }
+
     /// Mounts a disk of `node`, which can lose power and fail, over `directories`. Programs that are already running do not see it.
     ///
     /// # Errors

@@ -15,11 +15,13 @@ pub mod answer;
 mod builtin;
 mod entry_nodes;
 mod hangs;
+mod node_addresses;
 mod pauses;
 mod pool;
 mod program;
 mod warm_up;
 
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,9 +109,9 @@ impl ExternalClients {
 
     /// The node with this name or address.
     fn node_called(&self, name: &str) -> Option<NodeId> {
-        let mut nodes = self.pool.addresses.0.iter();
+        let mut nodes = self.pool.addresses.all().0.into_iter();
         let called = nodes.find(|(node, address)| node.as_str() == name || address.ip().to_string() == name);
-        called.map(|(node, _)| *node)
+        called.map(|(node, _)| node)
     }
 }
 
@@ -149,6 +151,10 @@ impl Clients for ExternalClients {
 
     fn pause(&self, pause: Pause) {
         self.pool.pauses().set(pause);
+    }
+
+    fn set_address(&self, node: NodeId, address: IpAddr) {
+        self.pool.set_address(node, address);
     }
 
     fn set_members(&self, members: &[NodeId]) {
@@ -209,6 +215,7 @@ impl ExternalClient {
             self.node = node;
             self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
         }
+        self.program.take_if(|program| !self.all.pool.is_current(program));
         self.answered_by = None;
         let report = if matches!(self.purpose, Purpose::Load(_)) {
             self.all.pool.hangs().take_unreported()
@@ -281,7 +288,7 @@ impl ExternalClient {
         let object = self.all.config.object_of(invocation);
         // An operation of a custom workload is called what the workload calls it.
         let (f, key) = if object == Object::Own { (&*key.0, "") } else { (f.name(), &*key.0) };
-        let ip = self.all.pool.addresses.0[&self.node].ip();
+        let ip = self.all.pool.addresses.of(self.node);
         let mut request = json!({
             "id": self.asked, "process": process.0, "node": self.node, "ip": ip,
             "object": object.name(), "f": f, "key": key, "value": value,

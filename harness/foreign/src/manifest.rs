@@ -10,6 +10,7 @@ mod document;
 mod health_check;
 mod invariant;
 mod naming;
+mod network;
 mod probe;
 mod request;
 mod roles;
@@ -41,12 +42,14 @@ pub use self::client::{Builtin, Client, EtcdSettings, HttpSettings, PostgresSett
 pub(crate) use self::client::{Encoding, HttpOperation, LOCAL_READ, Matcher, SentinelSettings};
 pub use self::command_line::CommandLine;
 pub use self::consistency::Consistencies;
+pub(crate) use self::container::MODE_MAX;
 pub(crate) use self::container::{HOME_IN_ROOT, check_target};
 pub use self::container::{Ulimit, Ulimits, Volume, VolumeContents};
 use self::document::Document;
 pub(crate) use self::document::is_key_of_service;
 pub use self::health_check::{HealthCheck, HealthSettings};
 pub use self::invariant::{Condition, Invariant, InvariantError, NodeValue, Rule, Survives};
+use self::network::Latencies;
 pub use self::probe::{Check, Probe};
 pub(crate) use self::request::Prepared;
 pub use self::request::Request;
@@ -143,6 +146,8 @@ pub struct Manifest {
     /// How long nodes wait for a silent node before they replace it.
     #[serde(default = "seconds::<1>")]
     pub detects_within: Time,
+    #[serde(default)]
+    latency: Latencies,
     /// The share of all operations that the system serves under any fault, from 0 to 1.
     pub availability: Option<f64>,
     /// In a simulated run, a thread is stalled shortly after one in so many system calls. By default the seed decides.
@@ -203,7 +208,9 @@ impl Manifest {
         if let Some((key, message)) = manifest.first_invalid_value() {
             return Err(document.error(None, key, message));
         }
-        if let Some((key, message)) = manifest.first_invalid_procedure() {
+        if let Some((key, message)) =
+            manifest.first_invalid_procedure().or_else(|| manifest.first_invalid_latency())
+        {
             return Err(document.error(None, key, message));
         }
         document.manifest.split_versions();

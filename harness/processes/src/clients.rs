@@ -1,6 +1,7 @@
 //! Runs the clients: one asynchronous task for each process, fed by channels.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 
@@ -17,6 +18,7 @@ pub enum ClientCommand {
     Retire(Process),
     Pause(Pause),
     SetMembers(Vec<NodeId>),
+    SetAddress(NodeId, IpAddr),
     VerifyPause(oneshot::Sender<Result<(), String>>),
     WarmUp(oneshot::Sender<Result<(), String>>),
     ReadCopies { nodes: Vec<NodeId>, keys: Vec<Key>, done: oneshot::Sender<Option<ReplicaStates>> },
@@ -42,6 +44,7 @@ pub async fn dispatch(
                 clients.pause(pause);
             }
             ClientCommand::SetMembers(members) => clients.set_members(&members),
+            ClientCommand::SetAddress(node, address) => clients.set_address(node, address),
             ClientCommand::VerifyPause(done) => drop(done.send(clients.verify_pause())),
             ClientCommand::WarmUp(done) => reply(clients.warm_up(), done).await,
             ClientCommand::ReadCopies { nodes, keys, done } => {

@@ -1,5 +1,6 @@
 //! The parts of a cluster that are the same for real and for simulated processes.
 
+mod address_changes;
 mod disk_states;
 mod log_limit;
 mod node_logs;
@@ -8,6 +9,7 @@ mod order_files;
 mod packets;
 mod shortages;
 
+pub use address_changes::AddressChanges;
 pub use disk_states::{DiskState, DiskStates};
 pub use log_limit::LogLimit;
 pub use node_logs::{NodeLogs, OUTPUTS, last_line, last_line_of_node};

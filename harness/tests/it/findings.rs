@@ -27,6 +27,24 @@ fn a_kept_finding_fails_until_it_is_fixed_and_its_state_follows() {
 }
 
 #[test]
+fn a_fresh_checkout_lists_its_kept_findings() {
+    let home = Home::with(&[("regressions/read.toml", KEPT)]);
+    home.run("findings").prints(0, &["stale", "kept, not tested here"]);
+    assert_eq!(home.run("findings stale --json").json()["state"], "kept");
+    home.run("findings stale --close").expect_sentence(254, &["delete its file"]);
+}
+
+#[test]
+fn tidy_removes_an_old_search_but_not_the_run_of_its_open_finding() {
+    let home = Home::new();
+    home.run("search vr --flaw vr-read-without-lease --fail-fast --budget 10m --seed 1").prints(1, &[]);
+    let name = text(&home.run("findings --json").json()[0]["finding"]["name"]).to_owned();
+    home.run("campaign pb --workload register --nemesis none --runs 1").prints(0, &[]);
+    assert_eq!(home.run("tidy --to 1KB --json").json()["campaigns_removed"], 1);
+    home.run(&format!("replay {name}")).prints(1, &["1 of 1"]);
+}
+
+#[test]
 fn a_wrong_file_or_name_is_refused_with_its_cause() {
     let home = Home::new();
     for (old, new, cause) in [

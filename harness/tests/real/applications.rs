@@ -12,6 +12,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::short("simulated_connections_break_in_each_way", || each_breakage("sim", "")),
     Test::short("a_client_program_that_hangs_after_a_long_outage_is_reported", hung_client),
     Test::long("a_client_program_may_back_off_after_a_long_outage", backoff),
+    Test::long("a_run_waits_for_a_backoff_that_outlasts_its_load", backoff_after_load),
     Test::long("a_backoff_must_not_be_much_longer_than_the_outage", excessive_backoff),
     Test::long("a_test_command_is_blamed_only_after_an_outage", test_command),
     Test::long("an_eventually_consistent_application_may_take_a_minute", redelivery),
@@ -70,6 +71,15 @@ fn hung_client() {
 fn backoff() {
     let workdir = application("backs-off", "");
     run(&workdir, "--world sim --nemesis outage --time-limit 105s --seed 0").exits(0);
+    assert!(workdir.read("store/latest/results.json").contains("may have a long backoff"));
+}
+
+/// The client answers at 120 s, which is 50 s after an outage of 68 s, and 20 s after the load.
+fn backoff_after_load() {
+    let workdir = application("backs-off", "");
+    workdir
+        .write("outage.toml", "[[fault]]\nfrom = '2s'\nuntil = '70s'\nfault = 'kill'\ntarget = ['store1']");
+    run(&workdir, "--world sim --schedule outage.toml --time-limit 100s --seed 0").exits(0);
     assert!(workdir.read("store/latest/results.json").contains("may have a long backoff"));
 }
 

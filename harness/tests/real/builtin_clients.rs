@@ -1,6 +1,7 @@
 //! The built-in clients, against the servers that they are made for.
 
 use super::foreign::block;
+use super::list_server;
 use super::needs;
 use super::program::{Ended, Workdir};
 use super::runner::Test;
@@ -43,14 +44,46 @@ pub(crate) const TESTS: &[Test] = &[
     }),
 ];
 
-pub(crate) const SIMULATED: &[Test] =
-    &[Test::long("the_redis_client_follows_the_slots_of_a_cluster", || {
+pub(crate) const SIMULATED: &[Test] = &[
+    Test::long("the_redis_client_follows_the_slots_of_a_cluster", || {
         let workdir = with("redis-server", CLUSTER);
         workdir
             .run("--world sim --seed 1 --system kv.toml --workload append --time-limit 2s --rate 50")
             .exits(0)
             .says(&[" 0 fail, 0 info"]);
-    })];
+    }),
+    Test::long("the_redis_client_is_correct_when_connections_break", || {
+        survives_broken_connections(&with("redis-server", REPLICATED));
+    }),
+    Test::long("the_etcd_client_is_correct_when_connections_break", || {
+        survives_broken_connections(&with("etcd", ETCD));
+    }),
+    Test::long("the_postgres_client_is_correct_when_connections_break", || {
+        survives_broken_connections(&with("pg_ctlcluster", &format!("nodes = 1\n{POSTGRES}")));
+    }),
+    Test::long("the_http_client_is_correct_when_connections_break", || {
+        survives_broken_connections(&list_server::built(&[]));
+    }),
+];
+
+/// Each kind of broken connection, three times on all nodes.
+fn survives_broken_connections(workdir: &Workdir) {
+    // A client that waits a minute for a silent connection would meet no other fault.
+    workdir.write("kv.toml", workdir.read("kv.toml").replace(LONGEST_TIMEOUT, "timeout = '300ms'"));
+    let mut schedule = String::new();
+    for (index, fault) in ["reset", "partial-reply", "silence"].into_iter().enumerate() {
+        let from = 1 + 3 * index;
+        let until = from + 3;
+        schedule += &format!(
+            "[[fault]]\nfault = '{fault}'\ntarget = 'all'\nfrom = '{from}s'\nuntil = '{until}s'\nevery = '1s'\nlasts = '700ms'\n"
+        );
+    }
+    workdir.write("faults.toml", schedule);
+    workdir
+        .run("kv.toml --world sim --seed 1 --workload append --schedule faults.toml --time-limit 11s --rate 100")
+        .exits(0)
+        .omits(&[" 0 info"]);
+}
 
 /// On a busy machine, an operation may take longer than the default timeout.
 const LONGEST_TIMEOUT: &str = "timeout = '1m'";

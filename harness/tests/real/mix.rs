@@ -15,6 +15,7 @@ pub(crate) const TESTS: &[Test] = &[
 
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("a_mix_blames_the_workload_whose_promise_is_broken", one_broken_workload),
+    Test::short("a_mix_stores_a_certificate_for_each_workload", certificates),
     Test::long("a_mix_does_not_begin_if_the_client_lacks_an_operation", || {
         let run = watches::store("none").run(&format!("{SHORT_RUN} --workload set+queue"));
         run.exits(2).says(&["the client does not offer `dequeue`"]);
@@ -47,6 +48,15 @@ fn checkers(workdir: &Workdir, verdict: &str) -> Vec<Value> {
         .filter(|it| it["verdict"] == verdict)
         .map(|it| it["name"].clone())
         .collect()
+}
+
+fn certificates() {
+    let workdir = store("none");
+    workdir.run(&format!("{SHORT_RUN} --workload register+counter+watch")).exits(0);
+    workdir.call("verify store/latest").exits(0).says(&["HOLDS", "as cas-register", "as counter"]);
+    let of_register = workdir.read("store/latest/certificate.register.jsonl");
+    workdir.write("store/latest/certificate.counter.jsonl", of_register);
+    workdir.call("verify store/latest").exits(1).says(&["DOES NOT HOLD", "certificate.counter.jsonl"]);
 }
 
 fn one_broken_workload() {

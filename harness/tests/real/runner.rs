@@ -9,10 +9,11 @@ use super::needs;
 use super::turns::Kind;
 use super::{
     applications, basics, branches, builtin_clients, builtin_processes, cases, causality, cluster,
-    combinations, compose, coverage, crash, deaths, debug, directories, fail_fast, faulty_systems, findings,
-    flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library, machines, maelstrom,
-    maelstrom_protocol, mix, operated_raft, operator, ordinary_servers, reactive, retests, roles, runs,
-    scenario, search, series, shop, stale_reads, stalls, test_commands, traced, watches,
+    combinations, compose, connections, coverage, crash, deaths, debug, directories, fail_fast,
+    faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library,
+    machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator, ordinary_servers,
+    reactive, retests, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands,
+    traced, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -59,6 +60,8 @@ const WAITING: &[&[Test]] = &[
     kafka::TESTS,
     builtin_clients::TESTS,
     leaders::TESTS,
+    connections::TESTS,
+    network::TESTS,
     library::TESTS,
     roles::TESTS,
     compose::TESTS,
@@ -111,6 +114,8 @@ const COMPUTING: &[&[Test]] = &[
     basics::SIMULATED,
     ordinary_servers::SIMULATED,
     leaders::SIMULATED,
+    connections::SIMULATED,
+    network::SIMULATED,
     applications::SIMULATED,
 ];
 

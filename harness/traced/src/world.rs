@@ -312,6 +312,9 @@ impl World for TracedWorld {
     }
 
     fn invoke(&mut self, invocation: &Invocation) {
+        for (node, address) in self.cluster.address_changes.take_news() {
+            self.clients.send(&Request::SetAddress(node, address));
+        }
         self.clients.send(&Request::invoke(invocation));
     }
 

@@ -27,6 +27,8 @@ pub enum Action {
     Freeze { nodes: BTreeSet<NodeId>, links: BTreeSet<Link> },
     /// These nodes are killed; to undo it, they are started again with their data.
     Kill(BTreeSet<NodeId>),
+    /// These nodes are killed; to undo it, they are started again with their data, at new addresses.
+    NewAddress(BTreeSet<NodeId>),
     /// These nodes get SIGTERM; to undo it, those that still run are killed, and all are started again with their data.
     Stop(BTreeSet<NodeId>),
     /// These nodes lose power: all are killed at once, and what they had not synced is gone. To undo it, they are started again.

@@ -200,6 +200,7 @@ fn crashed_nodes(action: &mut Action) -> Option<&mut BTreeSet<NodeId>> {
     let may_end_programs = action.effects().may_end_programs();
     match action {
         Action::Kill(nodes)
+        | Action::NewAddress(nodes)
         | Action::Stop(nodes)
         | Action::LosePower { nodes, .. }
         | Action::FailDisk { nodes, .. }

@@ -81,6 +81,8 @@ pub enum Fault {
     /// The next thread of one node of the target that reaches this site, or else one that the seed chooses, stays there.
     Stall(Option<Site>),
     Connection(ConnectionFault),
+    /// One node of the target is killed, and starts again with its data at a new address.
+    NewAddress,
 }
 
 /// The beginning or the end of a fault.
@@ -132,7 +134,11 @@ impl Fault {
         let rollouts = Rollout::VARIANTS.iter().copied().map(Self::Upgrade);
         let of_operator = [Self::Action(None)].into_iter().chain(rollouts);
         let connections = ConnectionFault::VARIANTS.iter().copied().map(Self::Connection);
-        let others = machines.chain(of_operator).chain([Self::Stall(None)]).chain(connections);
+        let others = machines
+            .chain(of_operator)
+            .chain([Self::Stall(None)])
+            .chain(connections)
+            .chain([Self::NewAddress]);
         partitions.chain(processes).chain(packets).chain(changes).chain(others).collect()
     }
 
@@ -146,6 +152,7 @@ impl Fault {
             | Self::KillExpendable
             | Self::KillLastCopy
             | Self::KillAll
+            | Self::NewAddress
             | Self::Stop => FaultFamily::Kill,
             Self::Packet(_) => FaultFamily::Packet,
             Self::Membership(_) => FaultFamily::Membership,
@@ -173,6 +180,7 @@ impl Fault {
             Self::KillLastCopy => "kill-last-copy",
             Self::KillAll => "kill-all",
             Self::Stop => "stop",
+            Self::NewAddress => "new-address",
             Self::Packet(fault) => fault.into(),
             Self::Membership(reconfiguration) => reconfiguration.into(),
             Self::Power => "power",
@@ -213,6 +221,7 @@ impl Fault {
             | Self::KillExpendable
             | Self::KillLastCopy
             | Self::KillAll
+            | Self::NewAddress
             | Self::Stop => self.family().get_documentation(),
         };
         sentence.expect("every fault has a sentence")
@@ -231,6 +240,7 @@ impl Fault {
             Self::KillLastCopy => process::KILL_LAST_COPY,
             Self::KillAll => process::KILL_ALL,
             Self::Stop => process::STOP,
+            Self::NewAddress => process::NEW_ADDRESS,
             Self::Packet(fault) => fault.spec(),
             Self::Membership(reconfiguration) => reconfiguration.spec(),
             Self::Power => process::POWER,
@@ -255,6 +265,7 @@ impl Fault {
             Self::KillOne => process::kill_one(target, now),
             Self::KillExpendable => process::kill_expendable(target, now),
             Self::Stop => process::stop(target, now),
+            Self::NewAddress => process::new_address(target, now),
             Self::KillLastCopy | Self::KillAll => process::kill(target, now),
             Self::Packet(fault) => fault.plan(target, now),
             Self::Connection(fault) => fault.plan(target, now),
@@ -277,6 +288,7 @@ impl Fault {
             Self::Membership(reconfiguration) => reconfiguration.check_runbook(&roster.runbook),
             Self::Action(name) => maintenance::check_runbook(name, &roster.runbook),
             Self::Upgrade(rollout) => rollout.check_runbook(&roster.runbook),
+            Self::NewAddress => process::check_movable(roster),
             _ => Ok(()),
         };
         let fits = is_described.and_then(|()| self.spec().fits(target, roster));

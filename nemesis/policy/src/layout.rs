@@ -1,13 +1,14 @@
-//! What a system whose nodes differ adds to its roster: roles, nodes without faults, promises about crashes, host names
-//! and fixed addresses.
+//! What a system whose nodes differ adds to its roster: roles, nodes without faults, promises about crashes, host names,
+//! fixed addresses and latencies.
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
+use std::time::Duration;
 
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::CrashPromise;
+use crate::{CrashPromise, Link};
 
 /// The roles and hosts of a system. Empty if all of its nodes are alike.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +24,19 @@ pub struct Layout {
     pub crash_promises: Vec<CrashPromise>,
     /// The hosts that differ from the default.
     pub hosts: BTreeMap<NodeId, Host>,
+    /// The nodes that others find by name, so that they can restart at a new address.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub movable: Vec<NodeId>,
+    /// Of several entries for a link, the last one counts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub latencies: Vec<Latency>,
+}
+
+/// The time that a packet takes between any host of one group and any host of another, in either direction.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Latency {
+    pub groups: [Vec<NodeId>; 2],
+    pub delay: Duration,
 }
 
 /// Peers on which the replicas depend, such as the members of a coordination service.
@@ -64,6 +78,15 @@ impl Layout {
     /// Whether all nodes are alike.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
+    }
+
+    /// What the manifest adds to the time of every packet on `link`.
+    pub fn latency(&self, link: Link) -> Duration {
+        let entry = self.latencies.iter().rfind(|Latency { groups: [one, other], .. }| {
+            (one.contains(&link.from) && other.contains(&link.to))
+                || (other.contains(&link.from) && one.contains(&link.to))
+        });
+        if link.from == link.to { Duration::ZERO } else { entry.map_or(Duration::ZERO, |entry| entry.delay) }
     }
 
     /// What the host of `node` calls itself.

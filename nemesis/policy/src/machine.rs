@@ -175,6 +175,8 @@ pub trait Supervisors {
     fn install(&mut self, node: NodeId, version: Version) -> io::Result<()>;
     /// Empties the writable layer of `node`, which is down, if it has an image.
     fn renew(&mut self, node: NodeId) -> io::Result<()>;
+    /// Gives `node`, which is down, another address, and makes its names resolve to that one.
+    fn change_address(&mut self, node: NodeId) -> io::Result<()>;
     /// Makes the name of each of the `members` resolve to its host.
     fn set_names(&mut self, members: &[Member]) -> io::Result<()>;
 }

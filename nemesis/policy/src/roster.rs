@@ -1,9 +1,11 @@
 //! The nodes of a run.
 
+use std::collections::BTreeSet;
+
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::{Layout, Runbook};
+use crate::{Layout, Link, Runbook};
 
 /// The nodes of a run. They do not change during the run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,5 +36,12 @@ impl Roster {
     pub fn all_nodes(&self) -> Vec<NodeId> {
         let nodes = self.replicas.iter().chain(&self.reserve).chain(&self.services);
         nodes.chain(&self.layout.excluded).copied().collect()
+    }
+
+    /// The links to which the layout gives a latency.
+    pub fn slow_links(&self) -> BTreeSet<Link> {
+        let hosts = [self.all_nodes(), vec![self.clients]].concat();
+        let links = hosts.iter().flat_map(|&from| hosts.iter().map(move |&to| Link { from, to }));
+        links.filter(|link| !self.layout.latency(*link).is_zero()).collect()
     }
 }

@@ -67,7 +67,7 @@ impl Network {
         match Isolation::of_engine() {
             None => Err(LabError::Outside),
             Some(Isolation::Separate) => {
-                let addresses = AddressTable::new(layout.addresses(&names));
+                let addresses = Arc::new(AddressTable::new(layout.addresses(&names)));
                 let hosts = make_hosts(&addresses, *tcp_rto_max)?;
                 let nics = hosts.iter().map(|host| Arc::clone(&host.nic)).collect();
                 let switch = Switch::start(nics, addresses, Arc::clone(links), *seed, started);
@@ -96,8 +96,17 @@ impl Network {
 
     pub(super) fn address(&self, host: HostIndex) -> Ipv4Addr {
         match self {
-            Self::Switched(_, hosts) => hosts[host.0].address,
+            Self::Switched(_, hosts) => hosts[host.0].address(),
             Self::Relayed(relay, _) => relay.address(host),
+        }
+    }
+
+    pub(super) fn set_address(&self, host: HostIndex, address: Ipv4Addr) -> Result<(), LabError> {
+        match self {
+            Self::Switched(_, hosts) => {
+                hosts[host.0].set_address(address).map_err(LabError::os("change an address"))
+            }
+            Self::Relayed(_, missing) => Err(missing.clone().into()),
         }
     }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, OUTAGE, Roster, Selection};
+use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, NEW_ADDRESS, OUTAGE, Roster, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::consistency::Consistency;
@@ -340,6 +340,9 @@ impl Request<'_> {
         if self.has_services() {
             sets.insert(0, WeightedSet::new([weights::named(KILL_CALLERS)], set_weights.kill_callers));
         }
+        if self.has_services() && !has_stock_cluster(&roster) {
+            sets.insert(1, WeightedSet::new([weights::named(NEW_ADDRESS)], set_weights.new_address));
+        }
         let template = given.template_of(self.system.clone())?;
         if given.nemesis == Selection::ALL && is_alone && rules.single_node_spares_network {
             sets.retain(|set| !needs_network(set));
@@ -447,6 +450,12 @@ fn without_useless_faults(sets: Vec<WeightedSet>, roster: &Roster) -> Vec<Weight
         }
     }
     useful
+}
+
+/// The members of such a cluster often remember each other by address, which is no bug of the application.
+fn has_stock_cluster(roster: &Roster) -> bool {
+    let groups = roster.layout.roles.iter().map(|role| &role.nodes).chain([&roster.replicas]);
+    groups.into_iter().any(|nodes| nodes.len() > 1 && roster.layout.stock.contains(&nodes[0]))
 }
 
 fn combines_faults_of_one_node(set: &WeightedSet) -> bool {

@@ -141,6 +141,8 @@ table!(FaultSetWeights of f64, read by "weight" {
     action = 1.0,
     /// Only for a system of several services.
     kill_callers = 6.0,
+    /// Only for a system of several services that find each other by name.
+    new_address = 1.0,
     /// The faults of elections in a system of one node, where those of the network affect only clients.
     elections_of_one_node = 1.5,
     /// Broken connections for a simulated protocol, beside 1 for all its other faults.

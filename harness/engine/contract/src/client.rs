@@ -2,6 +2,7 @@
 
 use std::convert::Infallible;
 use std::future::Future;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::time::Duration;
 
@@ -223,6 +224,9 @@ pub trait Clients: Send {
 
     /// From now on, clients use only these members of the group.
     fn set_members(&self, _members: &[NodeId]) {}
+
+    /// `node` has restarted at another address.
+    fn set_address(&self, _node: NodeId, _address: IpAddr) {}
 
     /// Whether the programs that were stopped are stopped. The error says what runs.
     fn verify_pause(&self) -> Result<(), String> {

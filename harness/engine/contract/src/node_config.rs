@@ -1,6 +1,7 @@
 //! Where and how a node runs.
 
 use std::ffi::OsString;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use replication_core::NodeId;
@@ -38,12 +39,17 @@ pub struct NodeOptions {
 }
 
 impl NodeConfig {
+    /// The word among the arguments of every node that says where `peer` listens.
+    pub fn peer_argument(peer: NodeId, address: SocketAddr) -> OsString {
+        format!("{peer}={address}").into()
+    }
+
     /// The arguments with which this program runs `node` here. `kind` are the words after `tribunal node`.
     pub fn arguments(&self, kind: Vec<OsString>, node: NodeId) -> Vec<OsString> {
         let mut words = [vec!["node".into()], kind].concat();
         let mut put = |option: &str, value: OsString| words.extend([option.into(), value]);
         put("--name", node.as_str().into());
-        self.addresses.0.iter().for_each(|(peer, at)| put("--peer", format!("{peer}={at}").into()));
+        self.addresses.0.iter().for_each(|(peer, at)| put("--peer", Self::peer_argument(*peer, *at)));
         self.reserve.iter().for_each(|peer| put("--reserve", peer.as_str().into()));
         put("--data", self.data.clone().into());
         put("--events", self.events.clone().into());

@@ -166,7 +166,7 @@ impl crate::finding::FaultClass {
     pub const fn milder(self) -> Option<Self> {
         match self {
             Self::Disk => Some(Self::Power),
-            Self::Power | Self::Upgrade => Some(Self::Kill),
+            Self::Power | Self::NewAddress | Self::Upgrade => Some(Self::Kill),
             Self::Kill | Self::Stall | Self::Membership | Self::Connection => Some(Self::Delay),
             Self::Delay | Self::Clock | Self::Action => None,
         }

@@ -1,5 +1,6 @@
 //! The store: one directory for each run, and `latest` links. All files are readable without this program.
 
+pub mod campaigns;
 pub mod dedup;
 pub mod file_list;
 pub mod files;
@@ -244,6 +245,11 @@ impl RunDirectory {
     /// `certificate.jsonl`: the proof that the history is linearizable.
     pub fn certificate(&self) -> PathBuf {
         self.path.join("certificate.jsonl")
+    }
+
+    /// `certificate.append.jsonl`: the same for one workload of a mix.
+    pub fn certificate_of_workload(&self, name: &str) -> PathBuf {
+        self.path.join(format!("certificate.{name}.jsonl"))
     }
 
     /// `report.html`: the judgement as a page.

@@ -47,6 +47,7 @@ impl LatestPrimary {
                 | Action::Pause(_)
                 | Action::Freeze { .. }
                 | Action::Kill(_)
+                | Action::NewAddress(_)
                 | Action::Stop(_)
                 | Action::Install { .. }
                 | Action::LosePower { .. }

@@ -1,5 +1,6 @@
 //! A run with everything that is known about it. The terminal, JSON and HTML show it; none of them reads the journal again.
 
+use std::borrow::Cow;
 use std::io;
 use std::ops::RangeInclusive;
 use std::path::Path;
@@ -8,9 +9,11 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use contract::NotSimulated;
+use contract::Object;
 use contract::message::HELLO;
 use contract::observations::Observations;
 use contract::{BrokenProgram, Message};
+use histories::Certificate;
 use histories::History;
 use histories::format::{certificate, edn};
 use record::fault::FaultRecord;
@@ -29,6 +32,7 @@ use crate::config::case::Case;
 use crate::judge::run_log::RunLog;
 use crate::judge::validity::under_fault;
 use crate::judge::{Budget, transactions};
+use crate::workload::criteria::WorkloadHistory;
 
 /// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
 const FIRST_MESSAGES_NS: RangeInclusive<i64> = i64::MIN..=3_000_000_000;
@@ -190,24 +194,14 @@ impl AnalyzedRun {
         if let Some(log) = &self.log {
             files::write(&directory.run_log(), serde_json::to_string(log)? + "\n")?;
         }
-        let Self { case: Case { test, .. }, record: RunRecord { journal, .. }, results, .. } = self;
+        let journal = &self.record.journal;
         if !journal.is_empty() {
             // Warnings about the journal appear where it is judged.
             files::write_with(&directory.edn(), |out| {
                 edn::export(&journal[..], "journal.jsonl", out).map(drop).map_err(io::Error::other)
             })?;
         }
-        if !results.certificates.is_empty() {
-            files::write_with(&directory.certificate(), |out| {
-                certificate::write(
-                    out,
-                    test.model(),
-                    results.ops.invoked,
-                    &Value::Null,
-                    &results.certificates,
-                )
-            })?;
-        }
+        self.write_certificates(directory)?;
         let budget = self.budget();
         if self.results.verdict == VerdictKind::Valid
             && let Some(level) = self.case.test.level()
@@ -220,6 +214,32 @@ impl AnalyzedRun {
             Some(run) => self.write_reports(run, directory),
             None => self.write_reports(&self.for_reports(NodeOutput::read(directory.path())?), directory),
         }
+    }
+
+    /// A file of certificates has one model, so each workload of a mix has a file of its own.
+    fn write_certificates(&self, directory: &RunDirectory) -> io::Result<()> {
+        let all = &self.results.certificates;
+        if all.is_empty() {
+            return Ok(());
+        }
+        for WorkloadHistory { name, criteria, history } in
+            self.case.test.criteria().by_workload(&self.record.history)
+        {
+            let (path, certificates) = match name {
+                Some(name) => {
+                    let of_workload = certificates_of(all, criteria.workload.definition().object);
+                    (directory.certificate_of_workload(&name), Cow::Owned(of_workload))
+                }
+                None => (directory.certificate(), Cow::Borrowed(&all[..])),
+            };
+            if !certificates.is_empty() {
+                let operations = history.operations().len() as u64;
+                files::write_with(&path, |out| {
+                    certificate::write(out, criteria.model(), operations, &Value::Null, &certificates)
+                })?;
+            }
+        }
+        Ok(())
     }
 
     fn write_reports(&self, run: &Run, directory: &RunDirectory) -> io::Result<()> {
@@ -252,4 +272,13 @@ pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
     let name = if is_in_default_store { directory.name() } else { directory.path().to_owned() };
     write_page(directory, &name, &run, &run.story())?;
     FileList::update(directory.path(), &["report.html", "causality.json", SHRUNK, ORIGINAL])
+}
+
+/// The certificates of a mix whose keys are of this kind of `object`.
+fn certificates_of(all: &[Certificate], object: Object) -> Vec<Certificate> {
+    let mut certificates = all.to_vec();
+    certificates.retain(|certificate| {
+        certificate.key.as_ref().and_then(|key| Object::of_mixed_key(&key.0)) == Some(object)
+    });
+    certificates
 }

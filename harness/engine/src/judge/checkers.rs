@@ -10,7 +10,7 @@ use record::results::{Cause, CheckerResult, ORACLES, RULES, Results, VerdictKind
 use record::text::duration::nanos;
 
 use super::budget::Budget;
-use super::{Check, Checking, Finished, busy, doubtful};
+use super::{Check, Checking, Finished, busy, doubtful, malformed};
 use crate::config::test::WorldKind;
 use crate::judge::run_log::RunLog;
 use crate::workload::criteria::{Checked, Criteria, WorkloadHistory};
@@ -32,6 +32,9 @@ pub(super) fn check(
         checks.push(Check { verdict: verdict.clone(), cause });
     }
     for workload in criteria.by_workload(history) {
+        let object = workload.criteria.workload.definition().object;
+        let crossed = malformed::reads_of_wrong_type(&workload.history, object);
+        checks.extend((!crossed.is_empty()).then(|| Check::found(Cause::Violation, crossed)));
         let mut checkers = checkers(&workload.criteria);
         checkers
             .retain(|checker| checking.finished.is_none_or(|finished| finished.checker != checker.name()));
@@ -61,8 +64,7 @@ fn check_workload(
             (_, Verdict::Unknown(reason)) => (Verdict::Unknown(reason), budget.cause()),
             (_, decided @ (Verdict::Valid | Verdict::Invalid(_))) => (decided, Cause::Violation),
         };
-        // The file of certificates has one model.
-        if certificate && part.is_none() {
+        if certificate {
             results.certificates.append(&mut report.certificates);
         }
         let (named_anomalies, details) = match (&criteria.own, &verdict) {

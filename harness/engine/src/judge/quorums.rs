@@ -156,6 +156,7 @@ fn disruption(fault: &FaultRecord, roster: &Roster) -> Option<Disruption> {
         }
         Action::Pause(nodes)
         | Action::Kill(nodes)
+        | Action::NewAddress(nodes)
         | Action::Stop(nodes)
         | Action::LosePower { nodes, .. }
         | Action::FailDisk { nodes, .. }

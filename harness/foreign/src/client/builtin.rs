@@ -20,12 +20,13 @@ mod tests;
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::{Pin, pin};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use contract::client::node_of;
 use contract::client::{NODE_UNAVAILABLE, NOT_OFFERED, REFUSED};
-use contract::{Addresses, Client, Clients, ClientsConfig, Object, Pause};
+use contract::{Client, Clients, ClientsConfig, Object, Pause};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome, Process, plain};
 use nemesis::Layout;
@@ -39,6 +40,7 @@ use self::http::Http;
 use self::operation::Operation;
 use self::postgres::Postgres;
 use self::redis::Redis;
+use super::node_addresses::NodeAddresses;
 use super::warm_up::{self, CHECK_SETTINGS, RETRY_INTERVAL, Warming};
 use super::{ALL_DOWN_PAUSE, EntryNodes, MISTAKE_TIME_MIN, answer, read_function, waits_in};
 use crate::manifest::Builtin;
@@ -58,7 +60,7 @@ pub(crate) struct BuiltinClients {
 pub(crate) struct Servers {
     /// Those to which clients connect first.
     pub(crate) nodes: EntryNodes,
-    pub(crate) addresses: Addresses,
+    pub(crate) addresses: NodeAddresses,
     /// Has the names by which a server may redirect to a node.
     pub(crate) layout: Layout,
 }
@@ -75,6 +77,8 @@ struct Shared {
     starts_within: Duration,
     progress: Mutex<Progress>,
     scram_keys: postgres::ScramKeys,
+    /// Whether a server has answered the Redis command `ROLE`. Then the servers are no proxies that lack the command.
+    knows_role: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -121,6 +125,7 @@ impl BuiltinClients {
             timeout: manifest.timeout.0,
             starts_within: manifest.starts_within.0,
             progress: Mutex::default(),
+            knows_role: AtomicBool::new(false),
             scram_keys: postgres::ScramKeys::default(),
         };
         Self { shared: Arc::new(shared) }
@@ -144,7 +149,7 @@ impl BuiltinClients {
 
 impl Servers {
     fn address(&self, node: NodeId, port: u16) -> SocketAddr {
-        SocketAddr::new(self.addresses.0[&node].ip(), port)
+        SocketAddr::new(self.addresses.of(node), port)
     }
 
     /// The node with this name or address, which a server has named.
@@ -152,10 +157,14 @@ impl Servers {
         let ip: Option<IpAddr> = host.parse().ok();
         let has_name =
             |node: NodeId| self.layout.names(node).iter().any(|name| name.eq_ignore_ascii_case(host));
-        let found =
-            self.addresses.0.iter().find(|(node, address)| Some(address.ip()) == ip || has_name(**node));
+        let found = self
+            .addresses
+            .all()
+            .0
+            .into_iter()
+            .find(|(node, address)| Some(address.ip()) == ip || has_name(*node));
         let host_of = |node: NodeId| if ip.is_some() { node } else { self.nodes.host_of(node) };
-        found.map(|(node, _)| host_of(*node)).ok_or_else(|| {
+        found.map(|(node, _)| host_of(node)).ok_or_else(|| {
             Failure::Unavailable(format!(
                 "the server redirects to {:?}, which is not a node",
                 attempt::excerpt(host)
@@ -179,6 +188,10 @@ impl Clients for BuiltinClients {
 
     fn pause(&self, _: Pause) {
         lock(&self.shared.progress).pauses += 1;
+    }
+
+    fn set_address(&self, node: NodeId, address: IpAddr) {
+        self.shared.servers.addresses.set(node, address);
     }
 
     fn set_members(&self, members: &[NodeId]) {

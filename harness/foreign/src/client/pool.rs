@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io;
+use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -16,6 +17,7 @@ use replication::NodeId;
 
 use super::CLIENT_LOGS;
 use super::hangs::Hangs;
+use super::node_addresses::NodeAddresses;
 use super::pauses::Pauses;
 use super::program::Program;
 use crate::template::Template;
@@ -27,7 +29,7 @@ const LATE_ANSWER_MAX: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct Pool {
     pub(super) manifest: Manifest,
-    pub(super) addresses: Addresses,
+    pub(super) addresses: NodeAddresses,
     /// Working directory of the programs.
     directory: PathBuf,
     idle: Mutex<Idle>,
@@ -45,7 +47,7 @@ impl Pool {
     pub(crate) fn new(manifest: Manifest, addresses: Addresses, directory: PathBuf) -> Self {
         Self {
             manifest,
-            addresses,
+            addresses: addresses.into(),
             directory,
             idle: Mutex::default(),
             pauses: Mutex::default(),
@@ -65,12 +67,22 @@ impl Pool {
     pub(super) fn take(&self, node: NodeId) -> io::Result<Program> {
         let Idle { programs, started } = &mut *lock(&self.idle);
         let waiting = programs.entry(node).or_default();
-        waiting.retain(|program| !program.has_extra_output());
+        waiting.retain(|program| !program.has_extra_output() && self.is_current(program));
         let program = waiting.pop().map_or_else(|| self.start(node, started), Ok)?;
         if waiting.is_empty() && !is_simulated() {
             waiting.push(self.start(node, started)?);
         }
         Ok(program)
+    }
+
+    pub(super) fn set_address(&self, node: NodeId, address: IpAddr) {
+        self.addresses.set(node, address);
+        self.hangs().forget(node);
+    }
+
+    /// Whether the node of `program` still has the address with which the program was started.
+    pub(super) fn is_current(&self, program: &Program) -> bool {
+        program.address == self.addresses.of(program.node)
     }
 
     /// Takes back a program that is no longer used.
@@ -80,7 +92,8 @@ impl Pool {
 
     /// Takes back a program that exceeded the timeout, as soon as it has given its late answer. With its `invocation`, it may be watched.
     pub(super) fn await_late_answer(self: &Arc<Self>, mut program: Program, invocation: Option<&Invocation>) {
-        let is_watched = invocation.is_some_and(|invocation| self.hangs().watch(program.node, invocation));
+        let is_watched = self.is_current(&program)
+            && invocation.is_some_and(|invocation| self.hangs().watch(program.node, invocation));
         let pool = Arc::clone(self);
         tokio::task::spawn_local(async move {
             let answer = tokio::time::timeout(
@@ -103,10 +116,16 @@ impl Pool {
     fn start(&self, node: NodeId, started: &mut u64) -> io::Result<Program> {
         let command =
             self.manifest.client_command().ok_or_else(|| io::Error::other("there is no `client`"))?;
-        let command = Template::new(&self.manifest, node, &self.addresses).fill(command);
+        let command = Template::new(&self.manifest, node, &self.addresses.all()).fill(command);
         let logs = self.directory.join(CLIENT_LOGS);
         fs::create_dir_all(&logs)?;
         *started += 1;
-        Program::start(node, &command, &self.directory, logs.join(format!("{node}-{started}.log")))
+        Program::start(
+            node,
+            self.addresses.of(node),
+            &command,
+            &self.directory,
+            logs.join(format!("{node}-{started}.log")),
+        )
     }
 }

@@ -2,6 +2,7 @@
 
 use std::fs::{self, OpenOptions};
 use std::io;
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -36,6 +37,8 @@ const STDERR_TAIL_BYTES: u64 = 64 << 10;
 #[derive(Debug)]
 pub(super) struct Program {
     pub(super) node: NodeId,
+    /// The address that the node had when the program was started.
+    pub(super) address: IpAddr,
     pub(super) group: Pid,
     child: Child,
     requests: ChildStdin,
@@ -53,7 +56,13 @@ pub(super) struct Program {
 
 impl Program {
     /// Starts `command` in a shell. What it writes to standard error is appended to the file `errors`.
-    pub(super) fn start(node: NodeId, command: &str, directory: &Path, errors: PathBuf) -> io::Result<Self> {
+    pub(super) fn start(
+        node: NodeId,
+        address: IpAddr,
+        command: &str,
+        directory: &Path,
+        errors: PathBuf,
+    ) -> io::Result<Self> {
         let log = OpenOptions::new().create(true).append(true).open(&errors)?;
         let errors_begin = log.metadata()?.len();
         let mut shell = Command::from(shell(command, directory));
@@ -65,6 +74,7 @@ impl Program {
         let answers = BufReader::new(child.stdout.take().expect("its standard output is a pipe"));
         Ok(Self {
             node,
+            address,
             group,
             child,
             requests,

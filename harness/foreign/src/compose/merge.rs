@@ -3,8 +3,9 @@
 //! Maps are merged and lists are appended. The exceptions are those of the Compose specification.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use super::volumes::absolute;
+use super::volumes::{FILE_KEYS, absolute};
 use super::yaml::{Entry, Merging, Node, Value};
 use crate::ManifestError;
 
@@ -118,6 +119,9 @@ fn target(key: &str, item: &Node) -> String {
     let text = named.unwrap_or(item).text().unwrap_or_default();
     if key == "env_file" {
         return item.origin.directory.join(text.trim_start_matches("./")).display().to_string();
+    }
+    if let Some((_, directory)) = FILE_KEYS.iter().find(|(name, _)| *name == key) {
+        return absolute(&Path::new(directory).join(text).display().to_string());
     }
     let position = usize::from(key == "volumes" && text.contains(':'));
     absolute(text.split(':').nth(position).unwrap_or_default())

@@ -510,6 +510,23 @@ fn an_optional_dependency_does_not_enable_its_profile() {
 }
 
 #[test]
+fn a_secret_keeps_its_mode() {
+    let compose = "services: { kv: { image: kv, secrets: [{ source: s, mode: 0400 }] } }\nsecrets: { s: { content: x } }";
+    assert_eq!(convert(compose, None).unwrap().manifest.services[0].volumes[0].mode, Some(0o400));
+}
+
+#[test]
+fn a_secret_replaces_an_inherited_one_at_the_same_target() {
+    let compose = "services:
+  base: { image: kv, profiles: [never], secrets: [key] }
+  kv: { extends: base, profiles: !reset [], secrets: [{ source: other, target: /run/secrets/key }] }
+secrets: { key: { content: old }, other: { content: new } }";
+    let manifest = convert(compose, None).unwrap().manifest;
+    let contents = Vec::from_iter(manifest.services[0].volumes.iter().map(|volume| &volume.contents));
+    assert_eq!(contents, [&crate::manifest::VolumeContents::Text("new".to_owned())]);
+}
+
+#[test]
 fn the_mode_of_a_config_makes_it_executable() {
     for (mode, is_executable) in [("0555", true), ("'0o700'", true), ("365", true), ("0444", false)] {
         let compose = format!(

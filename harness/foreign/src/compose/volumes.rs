@@ -13,6 +13,7 @@ use super::draft::{Origin, ServiceDraft};
 use super::project::Context;
 use super::yaml::{Node, Value};
 use crate::ManifestError;
+use crate::manifest::MODE_MAX;
 
 /// The options of the short syntax that change nothing here.
 const IGNORED_OPTIONS: [&str; 7] = ["rw", "z", "Z", "cached", "delegated", "consistent", "rprivate"];
@@ -21,7 +22,7 @@ const IGNORED_OPTIONS: [&str; 7] = ["rw", "z", "Z", "cached", "delegated", "cons
 const TIME_ZONE: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
 
 /// The keys that mount single files, each with the directory of their targets.
-const FILE_KEYS: [(&str, &str); 2] = [("secrets", "/run/secrets"), ("configs", "/")];
+pub(super) const FILE_KEYS: [(&str, &str); 2] = [("secrets", "/run/secrets"), ("configs", "/")];
 
 struct Mount {
     origin: Origin,
@@ -42,7 +43,7 @@ enum Source {
     Files(PathBuf),
     Text {
         text: String,
-        is_executable: bool,
+        mode: Option<u32>,
     },
     Tmpfs,
     TimeZone,
@@ -89,10 +90,10 @@ pub(super) fn convert(services: &mut [ServiceDraft], context: &mut Context<'_>) 
                 add("shared", format!("bind-{number}").into());
             }
             Source::Anonymous | Source::Named(_) | Source::Empty(_) => {}
-            Source::Text { text, is_executable } => {
+            Source::Text { text, mode } => {
                 add("content", text.as_str().into());
-                if *is_executable {
-                    add("executable", true.into());
+                if let Some(mode) = mode {
+                    add("mode", format!("{mode:04o}").into());
                 }
             }
             Source::Files(path) => {
@@ -230,7 +231,7 @@ impl Source {
     /// The contents of a secret or a config. As in Compose, the `mode` does not apply to a file of the machine.
     fn of_definition(node: &Node, mode: Option<u32>, context: &Context<'_>) -> Result<Self, ManifestError> {
         node.only_keys(&["name", "labels", "file", "environment", "content"])?;
-        let of_text = |text| Self::Text { text, is_executable: mode.is_some_and(|mode| mode & 0o111 != 0) };
+        let of_text = |text| Self::Text { text, mode };
         if let Some(content) = node.get("content") {
             return content.text().map(of_text);
         }
@@ -299,7 +300,9 @@ fn file_mode(node: &Node) -> Result<u32, ManifestError> {
     let text = node.text()?;
     let radix = if text.starts_with('0') { 8 } else { 10 };
     u32::from_str_radix(text.trim_start_matches("0o"), radix)
-        .map_err(|_| node.origin.error(format!("{text:?} is not a mode such as 0555")))
+        .ok()
+        .filter(|mode| *mode <= MODE_MAX)
+        .ok_or_else(|| node.origin.error(format!("{text:?} is not a mode such as 0555")))
 }
 
 /// Docker takes a relative target for an absolute one, and removes `.` and `..`.

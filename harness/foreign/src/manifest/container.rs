@@ -13,6 +13,11 @@ pub(crate) const HOME_IN_ROOT: &str = "/tribunal";
 /// No volume may be at these paths, or below them.
 const RESERVED: [&str; 3] = [HOME_IN_ROOT, "/proc", "/sys"];
 
+/// The largest mode of a file: no set-user-ID, set-group-ID or sticky bit.
+pub(crate) const MODE_MAX: u32 = 0o777;
+
+const EXECUTABLE_MODE: u32 = 0o755;
+
 /// A directory or file of a node that does not come from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -25,6 +30,8 @@ pub struct Volume {
     pub is_empty: bool,
     /// Whether a file with a text can be executed.
     pub is_executable: bool,
+    /// The permissions of a file with a text, if they are not the default.
+    pub mode: Option<u32>,
 }
 
 /// What a [`Volume`] has at the first start.
@@ -70,6 +77,7 @@ struct VolumeTable {
     empty: bool,
     #[serde(default)]
     executable: bool,
+    mode: Option<String>,
 }
 
 impl<'de> Deserialize<'de> for Volume {
@@ -80,12 +88,21 @@ impl<'de> Deserialize<'de> for Volume {
 
 impl Volume {
     fn of_table(
-        VolumeTable { target, source, shared, content, read_only, empty, executable }: VolumeTable,
+        VolumeTable { target, source, shared, content, read_only, empty, executable, mode }: VolumeTable,
     ) -> Result<Self, String> {
         check_target(&target)?;
         if executable && content.is_none() {
             return Err("only a volume with `content` can be `executable`".to_owned());
         }
+        let mode = match mode {
+            Some(_) if content.is_none() => {
+                return Err("only a volume with `content` can have a `mode`".to_owned());
+            }
+            Some(_) if executable => return Err("a volume has either `mode` or `executable`".to_owned()),
+            Some(mode) => Some(parse_mode(&mode)?),
+            None => executable.then_some(EXECUTABLE_MODE),
+        };
+        let is_executable = mode.is_some_and(|mode| mode & 0o111 != 0);
         let is_name = |name: &str| {
             name.starts_with(|char: char| char.is_ascii_alphanumeric())
                 && name.chars().all(|char| char.is_ascii_alphanumeric() || "._-".contains(char))
@@ -107,7 +124,7 @@ impl Volume {
             (None, None, Some(text)) => VolumeContents::Text(text),
             _ => return Err("a volume has either `source` or `shared` or `content`".to_owned()),
         };
-        Ok(Self { target, contents, is_read_only: read_only, is_empty: empty, is_executable: executable })
+        Ok(Self { target, contents, is_read_only: read_only, is_empty: empty, is_executable, mode })
     }
 
     /// One that begins with the files of the image.
@@ -118,8 +135,14 @@ impl Volume {
             is_read_only: false,
             is_empty: false,
             is_executable: false,
+            mode: None,
         }
     }
+}
+
+fn parse_mode(text: &str) -> Result<u32, String> {
+    let mode = u32::from_str_radix(text, 8).ok().filter(|mode| *mode <= MODE_MAX);
+    mode.ok_or_else(|| format!("{text:?} is not a mode such as \"0400\""))
 }
 
 impl Service {

@@ -88,7 +88,7 @@ impl Manifest {
             None => self.main_services().flat_map(|main| main.naming.nodes(main.count())).collect(),
         };
         let layout = self.layout(&replicas);
-        Roster {
+        let mut roster = Roster {
             spares: self.spares_of(self.main_role(), replicas.len()),
             replicas,
             reserve: Vec::new(),
@@ -96,7 +96,10 @@ impl Manifest {
             clients: "clients".parse().expect("the clients' name is a node's name"),
             layout,
             runbook: self.runbook(),
-        }
+        };
+        roster.layout.movable = self.movable_nodes(&roster);
+        roster.layout.latencies = self.latencies(&roster);
+        roster
     }
 
     /// The same with up to `reserve` further nodes of the main role.

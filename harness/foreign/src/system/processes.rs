@@ -152,7 +152,8 @@ impl ProcessSystem for ExternalSystem {
         }
         let nodes = EntryNodes::new(nodes, roster);
         if let Some(settings) = manifest.builtin_client() {
-            let servers = Servers { nodes, addresses: addresses.clone(), layout: roster.layout.clone() };
+            let servers =
+                Servers { nodes, addresses: addresses.clone().into(), layout: roster.layout.clone() };
             return Box::new(BuiltinClients::new(manifest, settings.clone(), servers, config));
         }
         let pool = Arc::new(Pool::new(manifest.clone(), addresses.clone(), self.directory()));

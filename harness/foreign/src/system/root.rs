@@ -124,8 +124,9 @@ impl Volumes<'_> {
             VolumeContents::Text(text) => {
                 let path = self.place_on_disk(&volume.target);
                 fs::write(&path, text)?;
-                if volume.is_executable {
-                    fs::set_permissions(&path, Permissions::from_mode(0o755))?;
+                if let Some(mode) = volume.mode {
+                    // Every file belongs to its reader.
+                    fs::set_permissions(&path, Permissions::from_mode(mode | 0o400))?;
                 }
                 path
             }

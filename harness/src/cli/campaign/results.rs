@@ -89,6 +89,7 @@ impl Output<'_> {
         directory.write("summary.md", &markdown)?;
         directory.write("junit.xml", &xml)?;
         directory.write("report.html", &page(&summary, directory.path()))?;
+        record::store::campaigns::list(directory.path())?;
         if let Some(run) = summary.first_run() {
             Store::at(directory.path()).point_latest_to(run)?;
         }

@@ -1,15 +1,16 @@
-//! `tribunal findings`: lists the findings of a store, shows one, or closes one.
+//! `tribunal findings`: lists the findings of a store and the committed ones, shows one, or closes one.
 
 use std::path::PathBuf;
 
+use campaign::regressions;
 use clap::Args;
 use jiff::Timestamp;
 use record::exit_code::VALID;
-use record::finding::{Entry, Ledger, Observation};
+use record::finding::{Entry, Ledger, Observation, State};
 use record::text::quoting::{code, code_block, markdown, path, plain, shell};
 use report::terminal::{print, print_exactly, print_json};
 
-use crate::cli::CliError;
+use crate::cli::{CliError, project};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Example: tribunal findings lost-append-3f2a --markdown")]
@@ -34,8 +35,8 @@ impl FindingsArgs {
     pub(in crate::cli) fn execute(self) -> Result<u8, CliError> {
         let ledger = Ledger::of(&self.store);
         let Some(name) = &self.name else {
-            let catalog = ledger.read().map_err(CliError::arguments)?;
-            let mut entries = Vec::from_iter(catalog.entries());
+            let all = all_entries(&ledger)?;
+            let mut entries = Vec::from_iter(&all);
             entries.sort_by_key(|entry| (!entry.is_open(), entry.finding.system()));
             match (self.json, entries.is_empty()) {
                 (true, _) => print_json(&entries)?,
@@ -47,19 +48,10 @@ impl FindingsArgs {
             }
             return Ok(VALID);
         };
-        let read = || {
-            let entry = ledger.read().map_err(CliError::arguments)?.get(name).cloned();
-            entry.ok_or_else(|| {
-                CliError::arguments(format!("there is no finding {name:?} in {}", path(&self.store)))
-            })
-        };
         if self.close {
-            let name = read()?.finding.name;
-            ledger.update(|catalog| {
-                catalog.note_fix(&name, &Observation { began: Timestamp::now(), commit: None })
-            })?;
+            close(&self.entry(name, &ledger)?, &ledger)?;
         }
-        let entry = read()?;
+        let entry = self.entry(name, &ledger)?;
         match (self.json, self.markdown) {
             (true, _) => print_json(&entry)?,
             (false, true) => print_exactly(&bug_report(&entry)?)?,
@@ -67,6 +59,36 @@ impl FindingsArgs {
         }
         Ok(VALID)
     }
+
+    fn entry(&self, name: &str, ledger: &Ledger) -> Result<Entry, CliError> {
+        let stored = ledger.read().map_err(CliError::arguments)?.get(name).cloned();
+        let entry = match stored {
+            Some(entry) => Some(entry),
+            None => all_entries(ledger)?.into_iter().find(|entry| entry.finding.name == name),
+        };
+        entry.ok_or_else(|| {
+            CliError::arguments(format!("there is no finding {name:?} in {}", path(&self.store)))
+        })
+    }
+}
+
+/// The findings of the store, and then the committed ones that the store does not have.
+fn all_entries(ledger: &Ledger) -> Result<Vec<Entry>, CliError> {
+    let catalog = ledger.read().map_err(CliError::arguments)?;
+    let committed = regressions::findings_in(&project::regressions()?).into_values();
+    let untested = committed.filter(|finding| catalog.entry_for(finding).is_none()).map(Entry::of_kept);
+    Ok(catalog.entries().cloned().chain(untested).collect())
+}
+
+fn close(entry: &Entry, ledger: &Ledger) -> Result<(), CliError> {
+    let name = &entry.finding.name;
+    if entry.state == State::Kept {
+        return Err(CliError::arguments(format!(
+            "{name} is only among the regressions; to stop testing it, delete its file there"
+        )));
+    }
+    Ok(ledger
+        .update(|catalog| catalog.note_fix(name, &Observation { began: Timestamp::now(), commit: None }))?)
 }
 
 fn table(entries: &[&Entry]) -> String {
@@ -113,7 +135,8 @@ fn details(entry @ Entry { finding, evidence, run, .. }: &Entry, ledger: &Ledger
     if let Some(run) = run.as_ref().filter(|run| run.is_dir()) {
         facts.extend([("report", path(&run.join("report.html"))), command("replay")]);
     }
-    facts.extend([command("retest"), command("keep")]);
+    facts.push(command("retest"));
+    facts.extend((entry.state != State::Kept).then(|| command("keep")));
     text.extend(facts.iter().map(|(name, fact)| format!("  {name:<10}{}\n", plain(fact))));
     text
 }

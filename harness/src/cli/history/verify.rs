@@ -3,14 +3,14 @@
 
 use std::fs::File;
 use std::io::BufReader;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use clap::Args;
 use histories::proof::Claim;
 use histories::recording::Content;
-use histories::{Limits, Proof, Verdict, plain};
+use histories::{Limits, Proof, Recording, Verdict, plain};
 use record::results::VerdictKind;
 use record::text::duration::milliseconds;
 use record::text::quoting;
@@ -55,40 +55,31 @@ impl VerifyArgs {
         let interrupted = interrupt::flag()?;
         let found = source::read(self.read.locate(&self.history), self.read.settings(), &interrupted)?;
         let criteria = found.criteria()?;
-        if criteria.as_ref().is_some_and(|criteria| criteria.own.is_some()) {
-            return Err(
-                found.refusal("the rules of its workload have no certificate; `tribunal check` judges them")
-            );
-        }
-        let path = self.certificate.unwrap_or_else(|| store::certificate_of(&found.path));
-        let name = path.display().to_string();
-        let file = File::open(&path).map_err(|error| {
-            CliError::arguments(format!(
-                "failed to read {name}: {error}; `tribunal check` writes it when a history is valid"
-            ))
-        })?;
-        let proof = Proof::read(BufReader::new(file), &name).map_err(CliError::arguments)?;
         let should_continue = || !interrupted.load(Ordering::Relaxed);
         let limits =
             Limits { memory_bytes_max: self.memory, may_go_on: &should_continue, ..Limits::default() };
-        let begin = Instant::now();
-        let (verdict, message) = match histories::verify(&found.recording, &proof, &limits) {
-            Err(doubt) if doubt.is_out_of_limits() => (VerdictKind::Unknown, format!("{name}: {doubt}")),
-            Err(doubt) => (VerdictKind::Invalid, format!("{name}: {doubt}")),
-            Ok(()) => {
-                let claim =
-                    format!("{}, verified in {:.1} ms", claim(&found, &proof), milliseconds(begin.elapsed()));
-                match criteria
-                    .as_ref()
-                    .map_or(Ok(Verdict::Valid), |run| rest_of_run(&found, run, limits, &interrupted))?
-                {
-                    Verdict::Valid => (VerdictKind::Valid, claim),
-                    Verdict::Unknown(reason) => (VerdictKind::Unknown, format!("{claim}, but: {reason}")),
-                    Verdict::Invalid(anomalies) => {
-                        (VerdictKind::Invalid, format!("{claim}, but the run has {}", anomalies[0]))
-                    }
-                }
+        let proofs = match &criteria {
+            Some(criteria) if criteria.own.is_some() && self.certificate.is_some() => {
+                return Err(found.refusal("its workload has no single certificate; leave the file out"));
             }
+            Some(criteria) if criteria.own.is_some() => proofs_of_mix(&found, criteria)?,
+            Some(_) | None => {
+                let path = self.certificate.unwrap_or_else(|| store::certificate_of(&found.path));
+                vec![StoredProof::read(&path, found.recording.clone())?]
+            }
+        };
+        let (verdict, message) = match verify_all(&found, &proofs, &limits) {
+            Err(refuted) => refuted,
+            Ok(claim) => match criteria
+                .as_ref()
+                .map_or(Ok(Verdict::Valid), |run| rest_of_run(&found, run, limits, &interrupted))?
+            {
+                Verdict::Valid => (VerdictKind::Valid, claim),
+                Verdict::Unknown(reason) => (VerdictKind::Unknown, format!("{claim}, but: {reason}")),
+                Verdict::Invalid(anomalies) => {
+                    (VerdictKind::Invalid, format!("{claim}, but the run has {}", anomalies[0]))
+                }
+            },
         };
         let word = match verdict {
             VerdictKind::Valid => "HOLDS",
@@ -96,7 +87,9 @@ impl VerifyArgs {
             VerdictKind::Invalid => "DOES NOT HOLD",
         };
         let mut text = format!("{}  {}\n", terminal::coloured(verdict, word), plain(&message));
-        if verdict == VerdictKind::Valid && criteria.is_some_and(|run| !shows_promise(&proof, &run)) {
+        if verdict == VerdictKind::Valid
+            && criteria.is_some_and(|run| run.own.is_none() && !shows_promise(&proofs[0].proof, &run))
+        {
             text += "  warning: this is not what the run promised; `tribunal check` without options judges that\n";
         }
         terminal::print(&text)?;
@@ -105,23 +98,78 @@ impl VerifyArgs {
     }
 }
 
-fn claim(found: &HistorySource, proof: &Proof) -> String {
-    let path = quoting::path(&found.path);
+/// A certificate, and the operations that it is about.
+struct StoredProof {
+    file: String,
+    proof: Proof,
+    recording: Recording,
+}
+
+impl StoredProof {
+    fn read(path: &Path, recording: Recording) -> Result<Self, CliError> {
+        let file = path.display().to_string();
+        let opened = File::open(path).map_err(|error| {
+            CliError::arguments(format!(
+                "failed to read {file}: {error}; `tribunal check` writes it when a history is valid"
+            ))
+        })?;
+        let proof = Proof::read(BufReader::new(opened), &file).map_err(CliError::arguments)?;
+        Ok(Self { file, proof, recording })
+    }
+}
+
+/// The certificates that the run of a mix has stored for its workloads.
+fn proofs_of_mix(found: &HistorySource, criteria: &Criteria) -> Result<Vec<StoredProof>, CliError> {
+    let mut proofs = Vec::new();
+    for workload in criteria.by_workload(found.history()?) {
+        let path = workload.name.map(|name| found.run().certificate_of_workload(&name));
+        if let Some(path) = path.filter(|path| path.exists()) {
+            let mut recording = found.recording.clone();
+            recording.content = Content::Operations(workload.history.into_owned());
+            proofs.push(StoredProof::read(&path, recording)?);
+        }
+    }
+    if proofs.is_empty() {
+        return Err(
+            found.refusal("the rules of its workload have no certificate; `tribunal check` judges them")
+        );
+    }
+    Ok(proofs)
+}
+
+/// What the `proofs` show, or else why one of them shows nothing.
+fn verify_all(
+    found: &HistorySource,
+    proofs: &[StoredProof],
+    limits: &Limits<'_>,
+) -> Result<String, (VerdictKind, String)> {
+    let begin = Instant::now();
+    for StoredProof { file, proof, recording } in proofs {
+        if let Err(doubt) = histories::verify(recording, proof, limits) {
+            let verdict = if doubt.is_out_of_limits() { VerdictKind::Unknown } else { VerdictKind::Invalid };
+            return Err((verdict, format!("{file}: {doubt}")));
+        }
+    }
+    let claims = Vec::from_iter(proofs.iter().map(claim)).join(", and ");
+    Ok(format!(
+        "{}: {claims}, verified in {:.1} ms",
+        quoting::path(&found.path),
+        milliseconds(begin.elapsed())
+    ))
+}
+
+fn claim(StoredProof { proof, recording, .. }: &StoredProof) -> String {
     match proof.claim() {
         Claim::Linearizable { model, operations, objects } => {
-            format!(
-                "{path}: {} on {} as {model}",
-                counted(operations, "operation"),
-                counted(objects as u64, "key")
-            )
+            format!("{} on {} as {model}", counted(operations, "operation"), counted(objects as u64, "key"))
         }
         Claim::Isolation(level) => {
-            let count = match &found.recording.content {
+            let count = match &recording.content {
                 Content::Operations(history) => history.operations().len(),
                 Content::Sessions(sessions) => sessions.len(),
                 Content::Etcd(_) => 0,
             };
-            format!("{path}: {} keep {level}", counted(count as u64, "transaction"))
+            format!("{} keep {level}", counted(count as u64, "transaction"))
         }
     }
 }
@@ -135,7 +183,8 @@ fn rest_of_run(
 ) -> Result<Verdict, CliError> {
     let history = found.history()?;
     let first = criteria.checkers().first().map_or("", |checker| checker.name());
-    let finished = Some(Finished { checker: first, verdict: &Verdict::Valid });
+    // The workloads of a mix are all checked again, because only some of them have certificates.
+    let finished = criteria.own.is_none().then_some(Finished { checker: first, verdict: &Verdict::Valid });
     let checking = Checking { interrupted, limits: Some(limits), finished };
     Ok(analyze(Recorded::HistoryOnly(criteria), history, &checking).to_verdict())
 }

@@ -17,8 +17,9 @@ use crate::cli::{CliError, memory};
 /// Which store, and how large it may be.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "First the data directories of databases are removed, then valid runs, the oldest first.\n\
-                  Runs that failed, the latest run of each kind, campaigns, and files that you added stay.\n\n\
+    after_help = "First the data directories of databases are removed, then valid runs, then searches and campaigns, the oldest first.\n\
+                  Single runs that failed, the runs of open findings, the latest run of each kind, the latest search or campaign,\n\
+                  and files that you added stay.\n\n\
                   Example: tribunal tidy --to 2GB"
 )]
 pub struct TidyArgs {
@@ -42,15 +43,17 @@ impl TidyArgs {
         let tidied = tidy(&self.store, self.to, Extent::ValidRuns).map_err(CliError::harness)?;
         let size = |bytes: u64| ByteSize::b(bytes).display().si().to_string();
         terminal::print(&format!(
-            "removed   {}: {}, and the data directories of {}\n{} now has {}\n",
+            "removed   {}: {}, {}, and the data directories of {}\n{} now has {}\n",
             size(tidied.bytes_removed),
             counted(tidied.runs as u64, "valid run"),
+            counted(tidied.campaigns as u64, "campaign"),
             counted(tidied.data as u64, "run"),
             quoting::path(&self.store),
             size(tidied.bytes_left()),
         ))?;
         self.json.print(&json!({
             "runs_removed": tidied.runs,
+            "campaigns_removed": tidied.campaigns,
             "bytes_removed": tidied.bytes_removed,
             "bytes_left": tidied.bytes_left(),
         }))?;

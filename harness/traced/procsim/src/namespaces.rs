@@ -95,6 +95,24 @@ impl Namespaces {
         Ok(())
     }
 
+    /// Replaces the address that programs find on their interface. Only a process inside the namespaces may do that.
+    pub(crate) fn set_address(&self, address: Ipv4Addr) -> io::Result<()> {
+        let (mut errors, mut error_writer) = io::pipe()?;
+        let child = sys::fork(|| {
+            let result = self.enter().and_then(|()| {
+                sys::configure_loopback(socket(AddressFamily::INET, SocketType::DGRAM, None)?, address)
+            });
+            result.map_or_else(|error| i32::from(write!(error_writer, "{error}").is_ok()), |()| 0)
+        })?;
+        drop(error_writer);
+        let error = io::read_to_string(&mut errors);
+        reap(child);
+        match error?.as_str() {
+            "" => Ok(()),
+            error => Err(io::Error::other(format!("cannot change the address of a host: {error}"))),
+        }
+    }
+
     /// The descriptor of the storage must refer to that of `copy` already. It stays, because its number is part of paths.
     pub(crate) fn replace_with(&mut self, copy: Self) {
         self.handles = copy.handles;

@@ -6,6 +6,7 @@ mod fork;
 
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
+use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -212,6 +213,21 @@ impl Simulation {
     /// The time of day that the programs of a host will read `later`, unless its clock is set before.
     pub fn read_clock(&self, host: HostId, later: Duration) -> Duration {
         self.host(host).clock.time_of_day(self.now + later)
+    }
+
+    /// Gives a host that does not run another address. Its former address is unreachable from now on.
+    pub fn set_address(&mut self, host: HostId, address: Ipv4Addr) -> io::Result<()> {
+        let moved = self.host_at_present(host);
+        moved.address = address;
+        moved.namespaces.set_address(address)?;
+        let addresses: Rc<[_]> = self.hosts.iter().map(|host| host.address).collect();
+        self.hosts.iter_mut().for_each(|host| host.network.addresses = Rc::clone(&addresses));
+        Ok(())
+    }
+
+    /// Adds to the time of every packet in one direction of a link. Probes do not count that as a fault.
+    pub fn set_latency(&mut self, from: HostId, to: HostId, latency: Duration) {
+        self.network.set_latency(from, to, latency);
     }
 
     /// Cuts one direction of a link.

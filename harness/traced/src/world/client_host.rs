@@ -46,6 +46,7 @@ fn command(request: Request) -> ClientCommand {
         Request::Retire(process) => ClientCommand::Retire(process),
         Request::Pause(clients) => ClientCommand::Pause(clients.map_or(Pause::Nobody, Pause::EverySecondOf)),
         Request::SetMembers(members) => ClientCommand::SetMembers(members),
+        Request::SetAddress(node, address) => ClientCommand::SetAddress(node, address.into()),
         Request::VerifyPause => ClientCommand::VerifyPause(replying(Reply::Checked)),
         Request::WarmUp => ClientCommand::WarmUp(replying(Reply::Checked)),
         Request::ReadReplicas { nodes, keys } => {

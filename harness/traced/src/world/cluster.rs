@@ -14,7 +14,7 @@ use contract::observations::{ExitReason, UnexpectedExit};
 use contract::system::{EVENT_LOG, SUPERVISOR_ERROR, UNDER_TEST_VARIABLE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
 use contract::world::Traffic;
-use contract::{BrokenProgram, ClusterObserver, ProcessSystem};
+use contract::{Addresses, BrokenProgram, ClusterObserver, ProcessSystem};
 use nemesis::DiskModel;
 use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
 use nemesis::layout::StopScope;
@@ -23,7 +23,8 @@ use nemesis::machine::{DesiredState, Machine, Supervisors, Threads};
 use nemesis::trigger::COMMIT;
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
 use processes::cluster::{
-    DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line, last_line_of_node,
+    AddressChanges, DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line,
+    last_line_of_node,
 };
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Recipients, Simulation};
 use replication_core::NodeId;
@@ -46,6 +47,8 @@ pub(super) struct TracedCluster {
     pub(super) simulation: Simulation,
     pub(super) hosts: Hosts,
     roster: Roster,
+    addresses: Addresses,
+    pub(super) address_changes: AddressChanges,
     desired: DesiredState,
     pub(super) logs: NodeLogs,
     orders: OrderFiles,
@@ -76,6 +79,9 @@ impl TracedCluster {
         })?;
         simulation.test_programs_with(UNDER_TEST_VARIABLE);
         let hosts = Hosts::install(&simulation, system, &roster, config, shared_volumes)?;
+        for link in roster.slow_links() {
+            simulation.set_latency(hosts.id(link.from), hosts.id(link.to), roster.layout.latency(link));
+        }
         let mut homes = BTreeMap::new();
         for (id, node) in hosts.nodes() {
             let home = hosts.home(&simulation, id);
@@ -93,6 +99,8 @@ impl TracedCluster {
             hosts,
             logs: NodeLogs::new(system.observer(&roster), homes),
             desired: DesiredState::of(&roster),
+            addresses: hosts::addresses(&roster),
+            address_changes: AddressChanges::of(&roster),
             roster,
             orders: OrderFiles::default(),
             silent: BTreeMap::new(),

@@ -4,6 +4,7 @@
 //! gets only the variables of an [`Environment`].
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, PipeReader, PipeWriter};
 use std::net::SocketAddr;
@@ -212,6 +213,11 @@ impl Hosts {
     pub(super) fn layer(&self, simulation: &Simulation, node: NodeId) -> PathBuf {
         let layer = Path::new(LAYER).strip_prefix(STORAGE).expect("the layer lies in the storage");
         simulation.storage(self.id(node)).join(layer)
+    }
+
+    /// The arguments with which the nodes start.
+    pub(super) fn arguments_mut(&mut self) -> impl Iterator<Item = &mut OsString> {
+        self.programs.iter_mut().flat_map(|program| &mut program.args)
     }
 
     /// Gives `node` the image of `version` for its next start. Returns whether the versions have different ones.

@@ -1,5 +1,7 @@
 //! What the interpreter and the host of the clients say to each other, as lines of JSON.
 
+use std::net::Ipv4Addr;
+
 use contract::{Pause, ReplicaStates};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use replication_core::NodeId;
@@ -18,6 +20,7 @@ pub(super) enum Request {
     /// Every second one of so many clients, or nobody.
     Pause(Option<u64>),
     SetMembers(Vec<NodeId>),
+    SetAddress(NodeId, Ipv4Addr),
     VerifyPause,
     WarmUp,
     ReadReplicas {

@@ -158,6 +158,9 @@ impl World for RealWorld {
     }
 
     fn invoke(&mut self, invocation: &Invocation) {
+        for (node, address) in self.cluster.address_changes.take_news() {
+            self.clients.set_address(node, address);
+        }
         self.clients.invoke(invocation.clone());
     }
 

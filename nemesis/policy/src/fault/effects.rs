@@ -75,7 +75,7 @@ impl Fault {
             Self::Kill | Self::KillOne | Self::KillExpendable | Self::KillLastCopy | Self::KillAll => {
                 (Down, Nothing, No)
             }
-            Self::Stop | Self::Upgrade(_) => (Down, Nothing, No),
+            Self::Stop | Self::NewAddress | Self::Upgrade(_) => (Down, Nothing, No),
             Self::Power => (Down, Unsynced, No),
             // A server may exit when it is removed. The operator erases data only on nodes that have left, and logs each erasure.
             Self::Membership(_) => (MayExit, Nothing, Yes),
@@ -129,6 +129,7 @@ impl Action {
             Self::Freeze { .. } => Fault::Freeze,
             Self::Kill(_) => Fault::Kill,
             Self::Stop(_) => Fault::Stop,
+            Self::NewAddress(_) => Fault::NewAddress,
             Self::LosePower { .. } => Fault::Power,
             Self::FailDisk { failure, .. } => failure.fault(),
             Self::SetClock { .. } => Fault::Clock(ClockFault::Skew),

@@ -9,6 +9,7 @@ use super::spec::Spec;
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
 use crate::link::Link;
+use crate::roster::Roster;
 use crate::target::Target::{
     All, Backups, Clients, Majority, Minority, MinorityThird, One, Primaries, Services,
 };
@@ -55,6 +56,9 @@ pub(super) const POWER: Spec = Spec {
 /// No random schedule of the family draws it, because most systems handle it like a kill.
 pub(super) const STOP: Spec = Spec { targets: ANY, drawn: &[], ..Spec::UNBOUND };
 
+/// No random schedule of the family draws it, because many systems do not promise to survive it.
+pub(super) const NEW_ADDRESS: Spec = Spec { targets: ANY, drawn: &[], ..Spec::UNBOUND };
+
 pub(super) fn pause(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     Ok(plan(Action::Pause, nodes, words))
@@ -97,6 +101,24 @@ pub(super) fn lose_power(target: &Target, now: &mut ChoiceContext<'_>) -> Result
 pub(super) fn stop(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
     let Choice { nodes, words } = target.choose(Pool::Replicas, now)?;
     Ok(plan(Action::Stop, nodes, words))
+}
+
+pub(super) fn check_movable(roster: &Roster) -> Result<(), String> {
+    if roster.layout.movable.is_empty() {
+        Err("needs a manifest whose nodes find each other by their own names, not by addresses".to_owned())
+    } else if roster.reserve.is_empty() {
+        Ok(())
+    } else {
+        Err("cannot be combined with changes of the members".to_owned())
+    }
+}
+
+pub(super) fn new_address(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {
+    let Choice { nodes, words } = target.choose(Pool::Replicas, now)?.one(now.rng);
+    match nodes.iter().find(|node| !now.roster.layout.movable.contains(node)) {
+        Some(fixed) => Err(format!("{fixed} has a fixed address")),
+        None => Ok(plan(Action::NewAddress, nodes, words)),
+    }
 }
 
 pub(super) fn kill_expendable(target: &Target, now: &mut ChoiceContext<'_>) -> Result<Plan, String> {

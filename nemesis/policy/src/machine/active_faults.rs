@@ -126,7 +126,11 @@ impl ActiveFaults {
         let ends_node = |action: &Action| {
             matches!(
                 action,
-                Action::Kill(_) | Action::Stop(_) | Action::LosePower { .. } | Action::Install { .. }
+                Action::Kill(_)
+                    | Action::NewAddress(_)
+                    | Action::Stop(_)
+                    | Action::LosePower { .. }
+                    | Action::Install { .. }
             )
         };
         if self.absent.contains(&node) || self.on(node).any(ends_node) {
@@ -155,6 +159,7 @@ const fn nodes_of(action: &Action) -> Option<&BTreeSet<NodeId>> {
     match action {
         Action::Pause(nodes)
         | Action::Kill(nodes)
+        | Action::NewAddress(nodes)
         | Action::Stop(nodes)
         | Action::LosePower { nodes, .. }
         | Action::FailDisk { nodes, .. }
@@ -179,6 +184,7 @@ fn links_of(action: &Action) -> impl Iterator<Item = Link> {
         }
         Action::Pause(_)
         | Action::Kill(_)
+        | Action::NewAddress(_)
         | Action::Stop(_)
         | Action::LosePower { .. }
         | Action::FailDisk { .. }

@@ -189,6 +189,7 @@ fn inject(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Resul
         | Action::Pause(_)
         | Action::Freeze { .. }
         | Action::Kill(_)
+        | Action::NewAddress(_)
         | Action::FailDisk { .. }
         | Action::SetClock { .. }
         | Action::Limit { .. }
@@ -227,6 +228,9 @@ fn heal(machine: &mut impl Machine, id: FaultId, action: &Action) -> io::Result<
         Action::Limit { nodes, limit } if limit.needs_new_start() => {
             set(machine, nodes, |_, _| NodeState::Down, Machine::set_node)?;
         }
+        Action::NewAddress(nodes) => {
+            nodes.iter().try_for_each(|node| supervisors(machine)?.change_address(*node))?
+        }
         Action::Disturb(disturbance) => machine.end_disturbance(id, disturbance)?,
         Action::Stall { node, .. } => threads(machine)?.end_stall(id, *node),
         Action::FailDisk { nodes, failure } if failure.ends_programs() => {
@@ -255,6 +259,7 @@ fn apply<M: Machine>(machine: &mut M, action: &Action) -> io::Result<()> {
     match action {
         Action::Pause(nodes)
         | Action::Kill(nodes)
+        | Action::NewAddress(nodes)
         | Action::Stop(nodes)
         | Action::Install { nodes, .. }
         | Action::LosePower { nodes, .. } => set_nodes(machine, nodes),
@@ -321,7 +326,9 @@ fn verify(machine: &mut impl Machine, id: FaultId, action: &Action) -> Verificat
         Action::Limit { nodes, limit } => each(nodes, |node| {
             resources(machine).map_err(|error| error.to_string())?.check_limit(node, *limit)
         }),
-        Action::Kill(nodes) => each(nodes, |node| check_node(machine, node, NodeState::Down)),
+        Action::Kill(nodes) | Action::NewAddress(nodes) => {
+            each(nodes, |node| check_node(machine, node, NodeState::Down))
+        }
         Action::LosePower { nodes, .. } => {
             each(nodes, |node| check_node(machine, node, NodeState::Down).and(machine.check_lost(node)))
         }

@@ -92,6 +92,9 @@ pub const OUTAGE: &str = "outage";
 /// The nemesis that kills a node at the reply to its request.
 pub const KILL_CALLERS: &str = "kill-callers";
 
+/// The nemesis that restarts nodes at new addresses.
+pub const NEW_ADDRESS: &str = "new-address";
+
 /// How often [`QUICK_RESTARTS`] kills a node.
 pub(crate) const RESTARTS_PER_INTERVAL: u64 = 5;
 
@@ -372,13 +375,19 @@ fn broken_disks() -> impl Iterator<Item = Nemesis> {
 }
 
 /// Nemeses that are neither a family nor a single fault with its usual targets.
-fn special() -> [Nemesis; 11] {
+fn special() -> [Nemesis; 12] {
     [
         single(
             STOP,
             "Nodes get SIGTERM and are restarted. Whatever is still running by then is killed.",
             Fault::Stop,
             &[Target::One, Target::Primaries],
+        ),
+        single(
+            NEW_ADDRESS,
+            "One node is killed, and starts again with its data at a new address, as in Kubernetes.",
+            Fault::NewAddress,
+            &[Target::One],
         ),
         single(
             PAUSE_ONE,

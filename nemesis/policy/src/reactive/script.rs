@@ -468,6 +468,7 @@ fn restarted_after(action: Action) -> Option<BTreeSet<NodeId>> {
     let restarts = action.effects().restarts_node();
     match action {
         Action::Kill(nodes)
+        | Action::NewAddress(nodes)
         | Action::Stop(nodes)
         | Action::Install { nodes, .. }
         | Action::LosePower { nodes, .. }

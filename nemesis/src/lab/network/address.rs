@@ -1,6 +1,7 @@
 //! The address of each host.
 
 use std::net::Ipv4Addr;
+use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The most hosts of one lab, the clients' included. The table of links grows with its square.
 pub const HOSTS_MAX: usize = 128;
@@ -12,13 +13,13 @@ const PREFIX_BITS_MAX: u32 = 16;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct HostIndex(pub(crate) usize);
 
-/// The addresses of all hosts, by index.
+/// The addresses of all hosts, by index. One may change while the switch reads them.
 #[derive(Debug)]
-pub(crate) struct AddressTable(Vec<Ipv4Addr>);
+pub(crate) struct AddressTable(Vec<AtomicU32>);
 
 impl AddressTable {
-    pub(crate) const fn new(addresses: Vec<Ipv4Addr>) -> Self {
-        Self(addresses)
+    pub(crate) fn new(addresses: Vec<Ipv4Addr>) -> Self {
+        Self(addresses.into_iter().map(|address| address.to_bits().into()).collect())
     }
 
     pub(crate) const fn hosts(&self) -> usize {
@@ -26,18 +27,23 @@ impl AddressTable {
     }
 
     pub(crate) fn address(&self, host: HostIndex) -> Ipv4Addr {
-        self.0[host.0]
+        Ipv4Addr::from_bits(self.0[host.0].load(Ordering::Acquire))
+    }
+
+    pub(crate) fn set(&self, host: HostIndex, address: Ipv4Addr) {
+        self.0[host.0].store(address.to_bits(), Ordering::Release);
     }
 
     /// The host at `address`, if there is one: a packet may carry any destination.
     pub(crate) fn host_at(&self, address: Ipv4Addr) -> Option<HostIndex> {
-        self.0.iter().position(|known| *known == address).map(HostIndex)
+        (0..self.hosts()).map(HostIndex).find(|host| self.address(*host) == address)
     }
 
     /// The mask of a network that holds all hosts.
     pub(crate) fn netmask(&self) -> Ipv4Addr {
         let common_bits = |pair: &[Ipv4Addr]| (pair[0].to_bits() ^ pair[1].to_bits()).leading_zeros();
-        let bits = self.0.windows(2).map(common_bits).fold(PREFIX_BITS_MAX, u32::min);
+        let addresses = Vec::from_iter((0..self.hosts()).map(|index| self.address(HostIndex(index))));
+        let bits = addresses.windows(2).map(common_bits).fold(PREFIX_BITS_MAX, u32::min);
         Ipv4Addr::from_bits(!(u32::MAX >> bits))
     }
 }

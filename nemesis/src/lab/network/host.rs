@@ -32,18 +32,30 @@ const CONGESTION_CONTROLS: [&str; 2] = ["cubic", "reno"];
 /// One host of the lab.
 #[derive(Debug)]
 pub(crate) struct Host {
-    pub(crate) address: Ipv4Addr,
+    index: HostIndex,
+    addresses: Arc<AddressTable>,
     /// Its network namespace, to be entered by `setns`.
     pub(crate) network: Arc<File>,
     pub(crate) nic: Arc<Nic>,
-    /// Bound to its address and the discard port.
+    /// Bound to the discard port.
     pub(crate) probe: UdpSocket,
+}
+
+impl Host {
+    pub(crate) fn address(&self) -> Ipv4Addr {
+        self.addresses.address(self.index)
+    }
+
+    pub(crate) fn set_address(&self, address: Ipv4Addr) -> io::Result<()> {
+        self.addresses.set(self.index, address);
+        Interface::named(INTERFACE, &self.probe).set_address(address, self.addresses.netmask())
+    }
 }
 
 /// Creates a host for each node, each in a network namespace of its own, and one for the clients in the network namespace of the
 /// calling thread. The clients' is the last.
 pub(crate) fn make_hosts(
-    addresses: &AddressTable,
+    addresses: &Arc<AddressTable>,
     tcp_rto_max: Option<Duration>,
 ) -> Result<Vec<Host>, LabError> {
     let nodes = addresses.hosts() - 1;
@@ -62,7 +74,7 @@ pub(crate) fn make_hosts(
 
 /// The settings that all hosts share.
 struct Settings<'a> {
-    addresses: &'a AddressTable,
+    addresses: &'a Arc<AddressTable>,
     tcp_rto_max: Option<Duration>,
 }
 
@@ -83,7 +95,13 @@ impl Settings<'_> {
         let address = self.addresses.address(index);
         let probe =
             connect(address, self.addresses.netmask()).map_err(LabError::os("set up a network interface"))?;
-        Ok(Host { address, network: Arc::new(network), nic: Arc::new(nic), probe })
+        Ok(Host {
+            index,
+            addresses: Arc::clone(self.addresses),
+            network: Arc::new(network),
+            nic: Arc::new(nic),
+            probe,
+        })
     }
 
     /// Makes hosts behave alike on all machines, as far as their kernels have these settings.
@@ -122,7 +140,7 @@ fn connect(address: Ipv4Addr, netmask: Ipv4Addr) -> io::Result<UdpSocket> {
     set_queue_length(INTERFACE, QUEUE_PACKETS)?;
     nic.set_address(address, netmask)?;
     nic.bring_up()?;
-    let probe = UdpSocket::bind((address, PROBE_PORT))?;
+    let probe = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, PROBE_PORT))?;
     probe.set_nonblocking(true)?;
     Ok(probe)
 }

@@ -35,7 +35,7 @@ pub(crate) fn probe(from: &Host, to: &Host, link: &LinkState, mark: u64) -> io::
     let limit = Instant::now() + PROBE_TIMEOUT + held;
     while Instant::now() < limit {
         let before = link.counters();
-        from.probe.send_to(&mark.to_le_bytes(), (to.address, PROBE_PORT))?;
+        from.probe.send_to(&mark.to_le_bytes(), (to.address(), PROBE_PORT))?;
         let timeout = (Instant::now() + REPEAT_INTERVAL + held).min(limit);
         while Instant::now() < timeout {
             if has_arrived(&to.probe, mark)? {

@@ -64,7 +64,7 @@ impl Switch {
     /// Starts forwarding packets between `nics`, which are in the order of their hosts. Times in the capture count from `started`.
     pub(crate) fn start(
         nics: Vec<Arc<Nic>>,
-        addresses: AddressTable,
+        addresses: Arc<AddressTable>,
         links: Arc<Links>,
         seed: u64,
         started: std::time::Instant,
@@ -121,7 +121,7 @@ struct LinkQueue {
 /// The state of the switch thread.
 struct Fabric {
     nics: Vec<Arc<Nic>>,
-    addresses: AddressTable,
+    addresses: Arc<AddressTable>,
     links: Arc<Links>,
     queues: Box<[LinkQueue]>,
     delay_queue: DelayQueue,
@@ -141,7 +141,7 @@ struct Fabric {
 impl Fabric {
     fn new(
         nics: Vec<Arc<Nic>>,
-        addresses: AddressTable,
+        addresses: Arc<AddressTable>,
         links: Arc<Links>,
         seed: u64,
         started: std::time::Instant,

@@ -26,6 +26,7 @@ impl FaultRecord {
             }
             Some(Family::Pause) => format!("{nodes} paused"),
             Some(Family::Kill) if self.is_stop() => format!("{nodes} stopped"),
+            Some(Family::Kill) if self.is_new_address() => format!("{nodes} killed, for a new address"),
             Some(Family::Kill) if self.is_final() => format!("{nodes} killed at the end"),
             Some(Family::Kill) => format!("{nodes} killed"),
             Some(Family::Power) => format!("{nodes} without power"),
@@ -57,6 +58,9 @@ impl FaultRecord {
         match self.family() {
             Some(Family::Kill) if self.is_stop() => {
                 format!("{nodes} {were} shut down at {begin} and started again at {end}")
+            }
+            Some(Family::Kill) if self.is_new_address() => {
+                format!("{nodes} {were} killed at {begin} and started again at {end}, at a new address")
             }
             Some(Family::Kill) if self.is_final() => {
                 format!("{nodes} {were} killed at {begin}, as at the end of every run")
@@ -130,6 +134,10 @@ impl FaultRecord {
 
     fn names(&self) -> Vec<&str> {
         self.nodes.iter().map(NodeId::as_str).collect()
+    }
+
+    pub(crate) fn is_new_address(&self) -> bool {
+        self.fault == Fault::NewAddress.name()
     }
 
     fn is_stop(&self) -> bool {

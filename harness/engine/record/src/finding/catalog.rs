@@ -34,6 +34,8 @@ pub enum State {
     Fixed,
     /// It has failed after it was fixed.
     Back,
+    /// It is committed among the regressions, and the store has not tested it. No store has an entry in this state.
+    Kept,
 }
 
 /// The command that has tested a finding. It may report the same result again, or after a later command, without any effect.
@@ -105,7 +107,7 @@ impl Catalog {
                 entry.state = State::Back;
                 entry.since = observation.label();
             }
-            State::New | State::Ongoing | State::Back => {}
+            State::New | State::Ongoing | State::Back | State::Kept => {}
         }
         entry.tested_ms = began_ms;
         entry
@@ -222,6 +224,12 @@ fn describes_better(finding: &Finding, stored: &Finding) -> bool {
 }
 
 impl Entry {
+    /// What is known of a committed `finding` that the store has not tested.
+    pub fn of_kept(finding: Finding) -> Self {
+        let evidence = Evidence { reason: finding.headline.clone(), ..Evidence::default() };
+        Self { state: State::Kept, since: String::new(), tested_ms: 0, run: None, evidence, finding }
+    }
+
     pub fn is_open(&self) -> bool {
         self.state != State::Fixed
     }
@@ -230,6 +238,7 @@ impl Entry {
     pub fn state_in_words(&self) -> String {
         match self.state {
             State::New => "new".to_owned(),
+            State::Kept => "kept, not tested here".to_owned(),
             State::Ongoing => format!("ongoing since {}", self.since),
             State::Fixed => format!("fixed since {}", self.since),
             State::Back => format!("back again since {}", self.since),

@@ -15,6 +15,7 @@ pub enum FaultClass {
     Power,
     /// System calls fail or return wrong data: a disk is broken, or memory or descriptors have run out.
     Disk,
+    NewAddress,
     Membership,
     Upgrade,
     Action,
@@ -25,6 +26,7 @@ impl FaultClass {
         let effects = fault.effects();
         match (fault.family(), effects.process) {
             // The table of effects does not describe what these families change.
+            _ if fault == Fault::NewAddress => Self::NewAddress,
             (FaultFamily::Connection, _) => Self::Connection,
             (FaultFamily::Clock, _) => Self::Clock,
             (FaultFamily::Membership, _) => Self::Membership,
@@ -45,7 +47,9 @@ pub fn milder_fault(fault: Fault) -> Option<Fault> {
     let reset = Fault::Connection(ConnectionFault::Reset);
     match FaultClass::of(fault) {
         FaultClass::Disk if fault.effects().ends_with_power_loss() => Some(Fault::Power),
-        FaultClass::Disk | FaultClass::Power | FaultClass::Upgrade => Some(Fault::Kill),
+        FaultClass::Disk | FaultClass::Power | FaultClass::NewAddress | FaultClass::Upgrade => {
+            Some(Fault::Kill)
+        }
         FaultClass::Connection if fault != reset => Some(reset),
         FaultClass::Kill | FaultClass::Stall | FaultClass::Membership | FaultClass::Connection => {
             Some(Fault::Pause)

@@ -86,8 +86,9 @@ impl Needs {
 impl Need {
     /// What a fault of a run has provided. `roles` are the roles of the system beside its main one.
     pub fn of(record: &FaultRecord, episode: Option<&Episode>, roles: &[Role]) -> Self {
-        let has_own_name =
-            record.is_final() || NAMED_BY_FAULT.into_iter().any(|family| record.belongs_to(family));
+        let has_own_name = record.is_final()
+            || record.is_new_address()
+            || NAMED_BY_FAULT.into_iter().any(|family| record.belongs_to(family));
         let operation =
             episode.and_then(|episode| episode.triggers.on.as_ref()).filter(|on| on.event.is_of_file());
         let at = match operation {
@@ -109,7 +110,7 @@ impl Need {
         let family = fault.family();
         let name = match family {
             FaultFamily::Action => fault.to_string(),
-            _ if NAMED_BY_FAULT.contains(&family) => fault.name().to_owned(),
+            _ if NAMED_BY_FAULT.contains(&family) || fault == Fault::NewAddress => fault.name().to_owned(),
             _ => family.to_string(),
         };
         Self { fault: name, at: None, role: None, confirmed: false }

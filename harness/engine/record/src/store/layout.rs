@@ -126,7 +126,9 @@ impl Role {
         let mut names = path.iter().map(|name| name.to_str().unwrap_or_default());
         match (names.next()?, names.next(), names.next()) {
             (top, None, _) if SETTINGS.contains(&top) => Some(Self::Settings),
-            (top, None, _) if FILES.contains(&top) || is_temporary(top) => Some(Self::File),
+            (top, None, _) if FILES.contains(&top) || is_temporary(top) || is_certificate(top) => {
+                Some(Self::File)
+            }
             (top, ..) if TREES.contains(&top) => Some(Self::Tree),
             (top, ..) if !is_node(top) => None,
             (_, None, _) => Some(Self::Node),
@@ -188,6 +190,11 @@ fn is_original(run: &RunDirectory) -> bool {
 /// When an entry was last written, moved or linked. Unlike the time of its contents, no program can set it.
 fn changed(found: &Metadata) -> (i64, i64) {
     (found.ctime(), found.ctime_nsec())
+}
+
+/// Whether a file is called like the certificate of a workload of a mix.
+fn is_certificate(name: &str) -> bool {
+    name.strip_prefix("certificate.").is_some_and(|rest| rest.strip_suffix(".jsonl").is_some())
 }
 
 /// Whether a directory is called like a node: `n1`, or `vs` for a view service.

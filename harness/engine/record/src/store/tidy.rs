@@ -1,20 +1,21 @@
-//! Frees disk space in a store. Only what a run has recorded in its [file list](crate::store::file_list) is removed, and never a run that
-//! failed.
+//! Frees disk space in a store. Only what a run or a campaign has recorded in its [file list](crate::store::file_list) is removed.
 //!
-//! The data directories of databases, which are by far the largest, are removed first, then valid runs, oldest first. The latest run of
-//! each kind stays.
+//! The data directories of databases, which are by far the largest, are removed first, then valid runs, then campaigns and searches,
+//! oldest first. The latest run of each kind and the latest campaign stay. A run that failed is removed only with its campaign, and
+//! never while its finding is open.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
 
+use crate::finding::Ledger;
 use crate::results::{Results, VerdictKind};
 use crate::store::dedup::large_files;
 use crate::store::file_list::bytes_of;
 use crate::store::files::optional;
 use crate::store::layout::{BEFORE_RECOVERY, Role, named_nodes, written};
-use crate::store::{RunDirectory, Store};
+use crate::store::{RunDirectory, Store, campaigns};
 
 /// The most that the data directories of databases and the large files in the systems of valid runs take up in a store, in bytes. Those of
 /// older runs are removed.
@@ -25,20 +26,22 @@ pub const DATA_BYTES_MAX: u64 = 10 << 30;
 pub enum Extent {
     /// The data directories of databases, and then the large files in the systems of valid runs.
     Data,
-    /// These, and valid runs.
+    /// These, valid runs, and old campaigns.
     ValidRuns,
 }
 
 /// What was removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Tidied {
-    /// Size of the store before, in bytes, as far as it may be removed.
+    /// Size of the store before, in bytes. With [`Extent::Data`], only what may be removed counts.
     pub bytes_before: u64,
     pub bytes_removed: u64,
     /// Number of runs without their data directories now.
     pub data: usize,
     /// Number of runs that are gone.
     pub runs: usize,
+    /// Number of campaigns and searches that are gone.
+    pub campaigns: usize,
 }
 
 /// Removes the oldest files of the store at `root` until it has at most `bytes_max`, or nothing is left that may be removed.
@@ -48,13 +51,11 @@ pub struct Tidied {
 pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
     super::scratch::remove_abandoned(root)?;
     let runs = finished_runs(root)?;
-    let size = |run: &RunDirectory| match extent {
-        Extent::Data => {
-            data_of(run).iter().chain(&copies_of(run)).map(|path| bytes_of(&run.path().join(path))).sum()
-        }
-        Extent::ValidRuns => bytes_of(run.path()),
+    let bytes_before = match extent {
+        Extent::Data => runs.iter().map(bytes_of_data).sum(),
+        Extent::ValidRuns => bytes_of(&fs_err::canonicalize(root)?),
     };
-    let mut tidied = Tidied { bytes_before: runs.iter().map(size).sum(), ..Tidied::default() };
+    let mut tidied = Tidied { bytes_before, ..Tidied::default() };
     for run in &runs {
         if bytes_max < tidied.bytes_left() {
             let bytes = drop_data(run);
@@ -76,7 +77,38 @@ pub fn tidy(root: &Path, bytes_max: u64, extent: Extent) -> io::Result<Tidied> {
             Extent::ValidRuns => {}
         }
     }
+    if extent == Extent::ValidRuns {
+        remove_campaigns(root, bytes_max, &mut tidied)?;
+        // Files that several runs shared are counted exactly only now.
+        tidied.bytes_removed = bytes_before.saturating_sub(bytes_of(&fs_err::canonicalize(root)?));
+    }
     Ok(tidied)
+}
+
+fn remove_campaigns(root: &Path, bytes_max: u64, tidied: &mut Tidied) -> io::Result<()> {
+    let needed = runs_of_open_findings(root)?;
+    for campaign in campaigns::removable(root)? {
+        if tidied.bytes_left() <= bytes_max {
+            break;
+        }
+        let bytes = bytes_of(&campaign);
+        campaigns::remove(&campaign, &needed)?;
+        tidied.bytes_removed += bytes.saturating_sub(bytes_of(&campaign));
+        tidied.campaigns += 1;
+    }
+    Ok(())
+}
+
+/// The canonical paths of the runs that show the open findings, and of the runs that were shrunk to them.
+fn runs_of_open_findings(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
+    let catalog = Ledger::of(root).read()?;
+    let runs = catalog.entries().filter(|entry| entry.is_open()).filter_map(|entry| entry.run.as_ref());
+    let with_originals = runs.flat_map(|run| [run.clone(), run.join(super::ORIGINAL)]);
+    Ok(with_originals.filter_map(|run| run.canonicalize().ok()).collect())
+}
+
+fn bytes_of_data(run: &RunDirectory) -> u64 {
+    data_of(run).iter().chain(&copies_of(run)).map(|path| bytes_of(&run.path().join(path))).sum()
 }
 
 /// Removes the data directories of the nodes of `run`, and returns how many bytes that freed.
@@ -279,6 +311,33 @@ mod tests {
             ["n1/data/wal", "system/kv.toml", "results.json", "hosts"].map(exists),
             [true, true, false, false]
         );
+    }
+
+    /// A search with a failing run, as it is left when it has ended.
+    fn search(root: &Path, name: &str) -> RunDirectory {
+        let directory = RunDirectory::open(root.join("campaigns").join(name));
+        for name in ["plan.json", "summary.md", "report.html", "shard-0/shard.json", "systems/0/kv.toml"] {
+            write(&directory, name, "{}");
+        }
+        let failed = run(&directory.path().join("shard-0/runs"), 1, "invalid");
+        campaigns::list(directory.path()).unwrap();
+        crate::store::files::point(&root.join("campaigns/latest"), Path::new(name)).unwrap();
+        failed
+    }
+
+    #[test]
+    fn old_searches_count_and_go_but_the_latest_and_what_people_added_stay() {
+        let root = tempfile::tempdir().unwrap();
+        let root = root.path();
+        let [old, latest] = ["1", "2"].map(|name| search(root, name));
+        let added = root.join("campaigns/1/systems/0/notes.txt");
+        fs::write(&added, "mine").unwrap();
+
+        let tidied = tidy(root, 0, Extent::ValidRuns).unwrap();
+        assert_eq!((tidied.campaigns, tidied.bytes_left()), (1, bytes_of(root)));
+        assert!(!old.path().exists() && !root.join("campaigns/1/systems/0/kv.toml").exists());
+        assert!(latest.results().exists() && added.exists() && root.join("campaigns/1/summary.md").exists());
+        assert_eq!(tidy(root, 0, Extent::ValidRuns).unwrap().campaigns, 0);
     }
 
     #[test]

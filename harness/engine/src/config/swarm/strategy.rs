@@ -4,8 +4,8 @@
 
 use nemesis_policy::profile::Cadence;
 use nemesis_policy::{
-    COMMON_NODE, FaultFamily, KILL_ONE, LATE_VOTES, Nemesis, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS, ROUND,
-    Roster, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
+    COMMON_NODE, FaultFamily, KILL_ONE, LATE_VOTES, NEW_ADDRESS, Nemesis, PAUSE_CLIENTS, PAUSE_ONE,
+    QUICK_RESTARTS, ROUND, Roster, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 use rand::RngExt;
 use rand::seq::IndexedRandom;
@@ -64,7 +64,7 @@ const SINGLE_PERCENT: u32 = 35;
 const TURNS_PERCENT: u32 = 25;
 
 /// Nemeses that never replace their family. They repeat its other faults, or test something else than the nodes' protocol.
-const ONLY_BY_NAME: [&str; 6] = [SPLITS, PAUSE_CLIENTS, STOP, PAUSE_ONE, KILL_ONE, "freeze"];
+const ONLY_BY_NAME: [&str; 7] = [NEW_ADDRESS, SPLITS, PAUSE_CLIENTS, STOP, PAUSE_ONE, KILL_ONE, "freeze"];
 
 /// How the nemeses of a run are chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

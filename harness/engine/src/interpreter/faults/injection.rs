@@ -252,6 +252,7 @@ fn hits_only_clients(action: &Action, clients: NodeId) -> bool {
         }
         Action::Pause(nodes) | Action::Freeze { nodes, .. } => nodes.iter().all(|node| *node == clients),
         Action::Kill(_)
+        | Action::NewAddress(_)
         | Action::Stop(_)
         | Action::LosePower { .. }
         | Action::FailDisk { .. }

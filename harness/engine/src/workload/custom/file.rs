@@ -293,6 +293,18 @@ impl File {
         self.program.is_some() || self.rules.iter().any(Rule::generates)
     }
 
+    /// Whether a rule generates its operations on as many keys as the test says.
+    #[must_use]
+    pub fn generates_keys(&self) -> bool {
+        self.generates_logs() || self.has_watches() || self.has_leases()
+    }
+
+    /// Whether the rule `kafka` generates its operations.
+    #[must_use]
+    pub fn generates_logs(&self) -> bool {
+        self.log_operations().is_some()
+    }
+
     pub(super) fn watch_rule(&self) -> Option<&WatchRule> {
         self.rules.iter().find_map(|rule| {
             let Rule::Watch(rule) = rule else { return None };

@@ -112,7 +112,7 @@ fn placeholders(name: &str, attempt: &Attempt<'_>) -> Value {
         "value": value, "old": value[0], "new": value[1],
         "object": object.name(), "f": name, "isolation": attempt.shared.config.isolation,
         "id": attempt.number, "process": attempt.invocation.process.0,
-        "name": attempt.node, "ip": attempt.shared.servers.addresses.0[&attempt.node].ip(),
+        "name": attempt.node, "ip": attempt.shared.servers.addresses.of(attempt.node),
     })
 }
 

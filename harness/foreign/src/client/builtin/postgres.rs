@@ -105,7 +105,7 @@ impl Postgres {
     /// A connection to the manifest's `standby`, if that has been promoted and does not get the operations yet.
     async fn promoted_standby(&mut self, attempt: &Attempt<'_>) -> Result<Option<Backend>, Failure> {
         let Some(node) = self.settings.standby else { return Ok(None) };
-        if !attempt.shared.servers.addresses.0.contains_key(&node) {
+        if !attempt.shared.servers.addresses.all().0.contains_key(&node) {
             return Err(Failure::Rejected(format!("the `standby` {node} is not a node of this run")));
         }
         if self.serving.as_ref().is_some_and(|backend| backend.connection.server.node == node) {

@@ -87,7 +87,7 @@ fn clients(client: &str, address: SocketAddr, object: Object, timeout: &str) -> 
     let node = NodeId::replica(1);
     let servers = Servers {
         nodes: vec![node].into(),
-        addresses: Addresses([(node, address)].into()),
+        addresses: contract::Addresses([(node, address)].into()).into(),
         layout: Layout::default(),
     };
     let config = ClientsConfig {
@@ -330,6 +330,13 @@ fn a_proxy_may_refuse_role_with_any_prefix() {
 #[test]
 fn a_proxy_may_close_the_connection_on_role() {
     check(REDIS, Function::Write, &[Step::Close, Step::Close, raw("+OK\r\n")], "ok 1");
+}
+
+#[test]
+fn a_replica_that_has_answered_role_is_not_taken_for_a_proxy_when_connections_break() {
+    // The replica names itself as its master, so the client asks it again.
+    let replica = raw("*3\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:PORT\r\n");
+    check(REDIS, Function::Read, &[replica, Step::Close, Step::Close], "did not say whether it is a master");
 }
 
 /// Parses damaged copies of `valid`. None may panic, or take more bytes than it has.

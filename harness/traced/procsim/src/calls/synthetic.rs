@@ -69,7 +69,8 @@ impl Step<'_> {
     /// `access`, `stat` and directories show the kernel's files, so a file at this `path` below `/proc` must open if the kernel has it.
     fn placeholder(&self, path: &[&str]) -> Contents {
         let is_process = |name: &str| {
-            matches!(name, "self" | "thread-self")
+            // Process 1 is the tracer's own, which no program has started.
+            matches!(name, "self" | "thread-self" | "1")
                 || name.parse().is_ok_and(|id| self.host.processes.contains_key(&ProcessId(id)))
         };
         let (directory, rest) = match path {

@@ -107,6 +107,8 @@ pub(crate) struct Network {
 struct Link {
     rng: ChaCha8Rng,
     is_cut: bool,
+    /// Beyond that of a local network.
+    latency: Duration,
     conditions: LinkConditions,
     held: Vec<Body>,
     flights: Flights,
@@ -142,6 +144,7 @@ impl Network {
         let link = |from, to| Link {
             rng: stream(seed, Purpose::Link { from, to }),
             is_cut: false,
+            latency: Duration::ZERO,
             conditions: LinkConditions::default(),
             held: Vec::new(),
             flights: Flights::default(),
@@ -196,6 +199,10 @@ impl Network {
             self.block(from, host, body);
         }
         None
+    }
+
+    pub(crate) fn set_latency(&mut self, from: HostId, to: HostId, latency: Duration) {
+        self.link_mut(from, to).latency = latency;
     }
 
     pub(crate) fn cut(&mut self, from: HostId, to: HostId) {
@@ -401,7 +408,7 @@ impl Link {
     /// When a packet arrives, and when its duplicate does.
     fn arrivals(&mut self, now: Time, sent: Time, body: &Body) -> (Time, Option<Time>) {
         let conditions = self.conditions;
-        let latency = LATENCY_MIN + self.up_to(LATENCY_MAX - LATENCY_MIN);
+        let latency = self.latency + LATENCY_MIN + self.up_to(LATENCY_MAX - LATENCY_MIN);
         // Without a fault, packets keep their order.
         self.last_arrival = self.last_arrival.max(now + latency);
         let mut time = self.last_arrival + sent.since(now) + conditions.delay + self.up_to(conditions.jitter);

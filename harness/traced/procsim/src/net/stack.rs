@@ -49,7 +49,7 @@ const QUEUE_LENGTH_MAX: usize = 4_096;
 pub(crate) struct Stack {
     host: HostId,
     /// Of all hosts.
-    addresses: Rc<[Ipv4Addr]>,
+    pub(crate) addresses: Rc<[Ipv4Addr]>,
     /// Watches our ends of all sockets.
     epoll: OwnedFd,
     /// Whether a program may have written to a socket, read from a full one, or closed one.

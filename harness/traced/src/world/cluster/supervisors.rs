@@ -9,7 +9,6 @@ use processes::cluster::operations::{append_order, renew_layer, rewrite_hosts};
 use replication_core::NodeId;
 
 use super::TracedCluster;
-use crate::world::hosts;
 
 impl Supervisors for TracedCluster {
     fn order(&mut self, node: NodeId, order: &Order) -> io::Result<()> {
@@ -34,8 +33,14 @@ impl Supervisors for TracedCluster {
         renew_layer(&self.hosts.layer(&self.simulation, node))
     }
 
+    fn change_address(&mut self, node: NodeId) -> io::Result<()> {
+        let address = self.address_changes.move_node(node, &mut self.addresses, self.hosts.arguments_mut());
+        self.simulation.set_address(self.hosts.id(node), address)?;
+        self.set_names(&[])
+    }
+
     fn set_names(&mut self, members: &[Member]) -> io::Result<()> {
-        let text = hosts::addresses(&self.roster).with_moved(members).hosts_file(&self.roster.layout);
+        let text = self.addresses.with_moved(members).hosts_file(&self.roster.layout);
         let mut files = self.hosts.all().map(|(id, _)| self.simulation.storage(id).join(HOSTS_FILE));
         files.try_for_each(|file| rewrite_hosts(&file, &text))
     }

@@ -1,6 +1,7 @@
 //! The thread of the clients.
 
 use std::io;
+use std::net::Ipv4Addr;
 use std::sync::atomic::AtomicBool;
 use std::sync::mpsc;
 use std::time::Duration;
@@ -76,6 +77,10 @@ impl ClientThread {
 
     pub(super) fn set_members(&self, members: &[NodeId]) {
         self.order(ClientCommand::SetMembers(members.to_vec()));
+    }
+
+    pub(super) fn set_address(&self, node: NodeId, address: Ipv4Addr) {
+        self.order(ClientCommand::SetAddress(node, address.into()));
     }
 
     /// Whether these clients are stopped. The error says what runs.

@@ -29,7 +29,7 @@ use nemesis::machine::{DesiredState, Machine, Membership, Resources, Supervisors
 use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
 use processes::cluster::operations::Roots;
 use processes::cluster::{
-    DiskStates, FifoCleanup, LogLimit, NodeLogs, OUTPUTS, OrderFiles, Shortages, impairment,
+    AddressChanges, DiskStates, FifoCleanup, LogLimit, NodeLogs, OUTPUTS, OrderFiles, Shortages, impairment,
     last_line_of_node,
 };
 use processes::interrupt::continue_unless;
@@ -59,6 +59,7 @@ pub(super) struct RealCluster {
     pub(super) notes: Vec<String>,
     roster: Roster,
     pub(super) addresses: Addresses,
+    pub(super) address_changes: AddressChanges,
     commands: BTreeMap<NodeId, NodeCommand>,
     images: BTreeMap<NodeId, Roots>,
     hosts_file: PathBuf,
@@ -100,6 +101,7 @@ impl RealCluster {
         let lab =
             LabConfig { nodes: nodes.clone(), clients, seed, tcp_rto_max, layout: roster.layout.clone() };
         let mut lab = Lab::open(&lab).map_err(io::Error::other)?;
+        add_latencies(&lab, &roster)?;
         let addresses = addresses(&lab, &nodes)?;
         let commands = commands(system, config, &roster, &addresses)?;
         if config.disks == Disks::Faulty {
@@ -138,6 +140,7 @@ impl RealCluster {
             limited: BTreeMap::new(),
             exits: Vec::new(),
             desired_state: DesiredState::of(&roster),
+            address_changes: AddressChanges::of(&roster),
             images,
             hosts_file: config.directory.join(HOSTS_FILE),
             logs: NodeLogs::new(system.observer(&roster), homes),
@@ -331,9 +334,13 @@ impl RealCluster {
     }
 
     fn set_impairments(&self, links: &BTreeSet<Link>) -> io::Result<()> {
-        let set =
-            |link: &Link| self.lab.set_impairment(*link, &impairment(&self.desired_state.faults, *link));
+        let set = |link: &Link| self.lab.set_impairment(*link, &self.impairment_of(*link));
         links.iter().try_for_each(set).map_err(io::Error::other)
+    }
+
+    fn impairment_of(&self, link: Link) -> Impairment {
+        let of_faults = impairment(&self.desired_state.faults, link);
+        Impairment { delay: of_faults.delay + self.roster.layout.latency(link), ..of_faults }
     }
 
     pub(super) fn traffic(&self) -> Traffic {
@@ -368,6 +375,14 @@ fn add_disk(lab: &mut Lab, node: NodeId, command: &NodeCommand) -> io::Result<()
 }
 
 /// The command that starts each node. Creates the nodes' directories.
+fn add_latencies(lab: &Lab, roster: &Roster) -> io::Result<()> {
+    for link in roster.slow_links() {
+        let impairment = Impairment { delay: roster.layout.latency(link), ..Impairment::NONE };
+        lab.set_impairment(link, &impairment).map_err(io::Error::other)?;
+    }
+    Ok(())
+}
+
 fn commands(
     system: &dyn ProcessSystem,
     config: &RealConfig,
@@ -540,7 +555,7 @@ impl Machine for RealCluster {
     fn check_disturbed(&mut self, _: FaultId, disturbance: &Disturbance) -> Result<(), String> {
         disturbance.links.iter().try_for_each(|&link| {
             let seen = self.lab.impairment(link).map_err(|error| error.to_string())?;
-            let holds = seen == impairment(&self.desired_state.faults, link) && seen != Impairment::NONE;
+            let holds = seen == self.impairment_of(link) && seen != Impairment::NONE;
             if holds {
                 Ok(())
             } else {

@@ -1,14 +1,15 @@
 //! Sends commands to the server that is responsible: the master that a sentinel or a replica names, or the owner of a slot in a cluster.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::resp::{self, Reply};
-use crate::client::builtin::Servers;
 use crate::client::builtin::attempt::{Access, Attempt, Failure, Scope, excerpt};
 use crate::client::builtin::connection::{Connection, Server};
+use crate::client::builtin::{Servers, Shared};
 use crate::manifest::{RedisSettings, SentinelSettings};
 
 /// How long a client uses a master before it asks again which server that is.
@@ -140,14 +141,13 @@ impl Router {
         {
             return Ok(master.server);
         }
-        let servers = &attempt.shared.servers;
         let mut server = match self.settings.sentinel.clone() {
             Some(sentinel) => self.ask_sentinel(&sentinel, attempt).await?,
             None => own,
         };
         // A replica would serve stale reads.
         for _ in 0..=REDIRECTS_MAX {
-            let Some(master) = self.master_of(server, servers).await? else {
+            let Some(master) = self.master_of(server, attempt.shared).await? else {
                 self.master = Some(Master { server, found: Instant::now() });
                 return Ok(server);
             };
@@ -160,12 +160,12 @@ impl Router {
     }
 
     /// The server of which `server` is a replica, if it is one.
-    async fn master_of(&mut self, server: Server, servers: &Servers) -> Result<Option<Server>, Failure> {
-        let Some(reply) = self.ask_role(server, servers).await? else { return Ok(None) };
+    async fn master_of(&mut self, server: Server, shared: &Shared) -> Result<Option<Server>, Failure> {
+        let Some(reply) = self.ask_role(server, shared).await? else { return Ok(None) };
         match &reply {
             Reply::Array(role) => match role.as_slice() {
                 [Reply::Text(role), host, port, ..] if role == "slave" => {
-                    named(host, port, servers).map(Some)
+                    named(host, port, &shared.servers).map(Some)
                 }
                 [Reply::Text(role), ..] if role == "sentinel" => Err(Failure::Rejected(format!(
                     "{server} is a sentinel, which needs sentinel = {{ port = {} }}",
@@ -185,13 +185,21 @@ impl Router {
         }
     }
 
-    /// `None` for a proxy that closes the connection on a command that it does not know. A server that has crashed does that only once.
-    async fn ask_role(&mut self, server: Server, servers: &Servers) -> Result<Option<Reply>, Failure> {
+    /// `None` for a proxy that closes the connection on a command that it does not know. A fault closes connections
+    /// too, but by then a server has answered the command in the warm-up.
+    async fn ask_role(&mut self, server: Server, shared: &Shared) -> Result<Option<Reply>, Failure> {
         for _ in 0..2 {
-            match exchange(self.connect(server, servers).await?, &resp::command(&["ROLE"])).await {
+            match exchange(self.connect(server, &shared.servers).await?, &resp::command(&["ROLE"])).await {
+                Ok(reply) => {
+                    shared.knows_role.store(true, Ordering::Relaxed);
+                    return Ok(Some(reply));
+                }
                 Err(Failure::Unavailable(_)) => drop(self.connections.remove(&server)),
-                reply => return reply.map(Some),
+                Err(failure) => return Err(failure),
             }
+        }
+        if shared.knows_role.load(Ordering::Relaxed) {
+            return Err(Failure::Unavailable(format!("{server} did not say whether it is a master")));
         }
         Ok(None)
     }

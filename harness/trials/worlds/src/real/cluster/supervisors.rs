@@ -30,6 +30,13 @@ impl Supervisors for RealCluster {
         self.commands[&node].files.root().map_or(Ok(()), |root| renew_layer(&root.layer))
     }
 
+    fn change_address(&mut self, node: NodeId) -> io::Result<()> {
+        let arguments = self.commands.values_mut().flat_map(|command| &mut command.args);
+        let address = self.address_changes.move_node(node, &mut self.addresses, arguments);
+        self.lab.set_address(node, address).map_err(io::Error::other)?;
+        self.set_names(&[])
+    }
+
     fn set_names(&mut self, members: &[Member]) -> io::Result<()> {
         rewrite_hosts(&self.hosts_file, &self.addresses.with_moved(members).hosts_file(&self.roster.layout))
     }
