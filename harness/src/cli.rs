@@ -22,6 +22,7 @@ pub mod setup;
 mod shared_args;
 pub mod stored;
 mod upgrade;
+mod warning;
 
 use clap::{Parser, Subcommand};
 use trials::Registry;

@@ -20,6 +20,7 @@ use trials::config::test::COMMIT;
 use super::CliError;
 use super::duration::parse;
 use super::output::next_steps;
+use super::warning::no_effect;
 
 /// The most checks at a time.
 const JOBS_MAX: u64 = 1_024;
@@ -96,6 +97,9 @@ impl CrashArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         let settings = self.settings();
         settings.validate().map_err(CliError::arguments)?;
+        if self.promise == Some(Promise::Opens) && self.lines != LineModel::Set {
+            no_effect("lines", "with --promise opens");
+        }
         let progress = match self.progress {
             ProgressMode::Auto if self.json => ProgressMode::None,
             mode => mode,

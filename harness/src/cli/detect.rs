@@ -6,6 +6,7 @@ use trials::{Registry, SystemName};
 
 use super::CliError;
 use super::campaign::{CampaignArgs, STARTS_MAX};
+use super::warning::no_effect;
 
 /// Which flaws to search for.
 #[derive(Debug, Args)]
@@ -26,6 +27,9 @@ pub struct DetectArgs {
 impl DetectArgs {
     /// Runs the campaign.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
+        if self.correct.is_some() {
+            no_effect("correct", "any more: every search also runs the system without the flaw");
+        }
         CampaignArgs::for_flaws(&self.system, self.flaw, self.repetitions).execute(registry)
     }
 }

@@ -3,13 +3,12 @@
 mod models;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use foreign::maelstrom::check_names;
-use histories::plain;
+use nemesis::Selection;
 use nemesis::profile::SPLITS;
 use record::exit_code::{VALID, worse};
 use record::text::quantity::{Count, DURATION_MAX, Rate};
@@ -27,12 +26,16 @@ use super::CliError;
 use super::campaign::{ResultArgs, WorkOptions};
 use super::run::{ConsistencySource, RUNS_MAX, RunArgs};
 use super::shared_args::SharedArgs;
+use super::warning::{no_effect, no_effect_of, warn};
 
 /// Where the files of the system and of its workload are, in the store. They are nested deeper than runs, so that none is mistaken for one.
 const DIRECTORY: &str = "maelstrom/inputs";
 
 /// Maelstrom's number of nodes.
 const NODES: usize = 5;
+
+/// Maelstrom's time between two faults.
+const NEMESIS_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Seconds in which a program must answer `init`: as many as in Maelstrom, and more for each node, because all start at once.
 const INIT_S: usize = 10;
@@ -100,9 +103,9 @@ struct TestArgs {
     /// Faults to inject, such as partition (see: tribunal list nemeses)
     #[arg(long, default_value = "none", help_heading = "Faults")]
     nemesis: String,
-    /// Mean time between the beginnings of two faults, in seconds
-    #[arg(long, default_value = "10", value_parser = parse_seconds, help_heading = "Faults")]
-    nemesis_interval: Duration,
+    /// Mean time between the beginnings of two faults, in seconds [default: 10]
+    #[arg(long, value_parser = parse_seconds, help_heading = "Faults")]
+    nemesis_interval: Option<Duration>,
     /// Consistency models that lin-kv and the transactions must satisfy, separated by commas, such as read-committed [default:
     /// linearizable, or strict-serializable]
     #[arg(long, value_delimiter = ',', help_heading = "What must hold")]
@@ -223,7 +226,7 @@ impl MaelstromArgs {
         test.warn_of_unused_options();
         let mut code = VALID;
         for consistency in test.consistencies()? {
-            let run = RunArgs {
+            let mut run = RunArgs {
                 consistency_source: ConsistencySource::User,
                 target: None,
                 shared: SharedArgs::default(),
@@ -234,7 +237,8 @@ impl MaelstromArgs {
                 store: test.store.clone(),
                 results: ResultArgs::default(),
             };
-            code = worse(code, run.execute(registry)?);
+            let template = run.complete_settings(registry)?;
+            code = worse(code, run.run(template, registry)?);
         }
         Ok(code)
     }
@@ -268,10 +272,16 @@ impl TestArgs {
             ("max-txn-length", self.max_txn_length.is_some() && !self.has_transactions()),
             ("topology", self.topology != "grid" && self.workload != "broadcast"),
         ];
-        for (name, is_unused) in options {
-            if is_unused {
-                warn(&format!("--{name} has no effect on the workload {}", self.workload));
-            }
+        no_effect_of(&options, &format!("on the workload {}", self.workload));
+        if self.node_count.is_some() {
+            let names = [("nodes", !self.nodes.is_empty()), ("nodes-file", self.nodes_file.is_some())];
+            no_effect_of(&names, "with --node-count");
+        }
+        if self.latency_dist != "constant" && self.latency == 0 {
+            no_effect("latency-dist", "without --latency");
+        }
+        if self.nemesis_interval.is_some() && self.nemesis == Selection::NONE {
+            no_effect("nemesis-interval", "without --nemesis");
         }
     }
 
@@ -311,7 +321,7 @@ impl TestArgs {
             rate,
             load,
             time_limit: Some(self.time_limit),
-            nemesis_interval: Some(self.nemesis_interval),
+            nemesis_interval: Some(self.nemesis_interval.unwrap_or(NEMESIS_INTERVAL)),
             seed: self.seed,
             world: self.world,
             keys: self.key_count,
@@ -432,11 +442,6 @@ impl TestArgs {
         }
         table
     }
-}
-
-fn warn(sentence: &str) {
-    // If standard error is closed, the test still runs.
-    drop(writeln!(io::stderr(), "warning: {}", plain(sentence)));
 }
 
 /// The absolute path of a program that can be started.

@@ -2,6 +2,7 @@
 
 mod consistency;
 mod simulation_hint;
+pub(super) mod unused_options;
 
 use std::path::PathBuf;
 
@@ -13,13 +14,15 @@ use record::store::{CAMPAIGNS, Store};
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 use trials::config::settings::{NO_PACKETS, SettingsError};
+use trials::config::template::CaseTemplate;
+use trials::config::test::WorldKind;
 use trials::{Registry, RunOptions, Settings, SystemName};
 
 pub(super) use self::consistency::ConsistencySource;
 use super::campaign::{LocalCampaign, Request, ResultArgs, WorkOptions};
 use super::output::console::{Console, Form};
 use super::shared_args::{SeedArgs, SharedArgs};
-use super::{CliError, project, upgrade};
+use super::{CliError, project, upgrade, warning};
 
 /// The most runs of one command.
 pub(super) const RUNS_MAX: u64 = 1_000_000_000;
@@ -66,6 +69,18 @@ impl RunArgs {
     /// # Errors
     /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(mut self, registry: &Registry) -> Result<u8, CliError> {
+        let given = self.settings.clone();
+        let has_file_system = self.shared.file_system.is_some();
+        let template = self.complete_settings(registry)?;
+        unused_options::warn(&given, &template);
+        if has_file_system && !unused_options::has_power_losses(&template) {
+            warning::no_effect("file-system", unused_options::WITHOUT_POWER_LOSSES);
+        }
+        self.run(template, registry)
+    }
+
+    /// Takes what the options leave open from the project and the system, and checks the result.
+    pub(super) fn complete_settings(&mut self, registry: &Registry) -> Result<CaseTemplate, CliError> {
         if self.settings.system.as_str().is_empty() {
             self.settings.system = project::system(self.target.take())?;
         }
@@ -93,6 +108,10 @@ impl RunArgs {
                 "--branching needs simulated processes, and a nemesis that chooses its faults during the run",
             ));
         }
+        Ok(template)
+    }
+
+    pub(super) fn run(mut self, template: CaseTemplate, registry: &Registry) -> Result<u8, CliError> {
         if self.shared.budget.is_some() || self.shared.regressions.is_some() || self.results.needs_campaign()
         {
             // A cell has another default.
@@ -125,7 +144,9 @@ impl RunArgs {
         let file = CampaignFile::of(CellEntry { branching: self.branching, ..entry });
         let seeds = SeedArgs { seed: self.settings.seed, fail_fast: self.settings.fail_fast };
         let mut what = Request::new(file, self.shared, seeds, &self.store, registry)?;
-        what.real_jobs = Some(self.how.jobs.map_or(1, Count::size));
+        if self.settings.world == WorldKind::Real {
+            what.real_jobs = Some(self.how.jobs.map_or(1, Count::size));
+        }
         Ok(LocalCampaign { what, how: self.how, store: self.store.join(CAMPAIGNS), results: self.results })
     }
 

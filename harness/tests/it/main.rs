@@ -17,6 +17,8 @@ mod layering;
 mod library;
 mod load;
 mod logs;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod option_effects;
 mod options;
 mod pages;
 mod project;

@@ -7,18 +7,19 @@ use std::time::Duration;
 use campaign::canary::Canary;
 use campaign::file::{CampaignFile, Names};
 use campaign::findings::EarlierFindings;
-use campaign::plan::{Goals, Program};
+use campaign::plan::{Cell, Goals, Program};
 use campaign::{CampaignDirectory, Plan, Policy, regressions};
 use jiff::Timestamp;
-use nemesis::Selection;
+use nemesis::{FileSystem, Selection};
 use record::finding::{Ledger, checkout};
 use report::terminal;
-use trials::config::test::SystemUnderTest;
+use trials::config::test::{SystemUnderTest, WorldKind};
 use trials::finding::Subject;
 use trials::{Registry, RunOptions};
 
+use crate::cli::run::unused_options::{WITHOUT_POWER_LOSSES, has_power_losses};
 use crate::cli::shared_args::{SeedArgs, SharedArgs};
-use crate::cli::{CliError, project, upgrade};
+use crate::cli::{CliError, project, upgrade, warning};
 
 /// The budget of a campaign that would never end otherwise.
 const BUDGET_DEFAULT: Duration = Duration::from_mins(10);
@@ -29,6 +30,7 @@ pub(in crate::cli) struct Request {
     /// With `--flaws`, these are searched for instead of the cells.
     pub(super) canaries: Option<Vec<Canary>>,
     budget: Option<Duration>,
+    file_system: Option<FileSystem>,
     pub(super) seeds: SeedArgs,
     pub(in crate::cli) real_jobs: Option<usize>,
 }
@@ -72,7 +74,14 @@ impl Request {
         if file.cells.iter().any(|cell| cell.search) {
             file.policy = Policy::from_environment().map_err(CliError::arguments)?;
         }
-        Ok(Self { file, canaries: None, budget: shared.budget, seeds, real_jobs: None })
+        Ok(Self {
+            file,
+            canaries: None,
+            budget: shared.budget,
+            file_system: shared.file_system,
+            seeds,
+            real_jobs: None,
+        })
     }
 
     /// What the campaign is to do.
@@ -97,7 +106,23 @@ impl Request {
         if goals.cells.iter().any(|cell| cell.runs.is_none()) {
             goals.budget.get_or_insert(BUDGET_DEFAULT);
         }
+        self.warn_of_unused_options(&goals.cells, registry);
         Ok(goals)
+    }
+
+    fn warn_of_unused_options(&self, cells: &[Cell], registry: &Registry) {
+        if self.seeds.fail_fast && cells.is_empty() {
+            warning::no_effect("fail-fast", "on searches for flaws and on recorded cases");
+        }
+        if self.real_jobs.is_some() && cells.iter().all(|cell| cell.settings.world == WorldKind::Sim) {
+            warning::no_effect("real-jobs", "without cells that run in the real world");
+        }
+        // Planning reports the errors in the settings.
+        let keeps_power =
+            |cell: &Cell| cell.settings.template(registry).is_ok_and(|it| !has_power_losses(&it));
+        if self.file_system.is_some() && !cells.is_empty() && cells.iter().all(keeps_power) {
+            warning::no_effect("file-system", WITHOUT_POWER_LOSSES);
+        }
     }
 
     /// Plans the campaign in `directory`. The plan is written last, when everything was checked.

@@ -20,12 +20,16 @@ use trials::Registry;
 use super::results::ResultArgs;
 use crate::cli::CliError;
 use crate::cli::run::JOBS_MAX;
+use crate::cli::warning::{no_effect, no_effect_of, warn};
 
 /// How often the scheduler gets shards that it did not finish.
 const ROUNDS_MAX: u32 = 5;
 
 /// The longest part of a directory's name in the name of a job, which has at most 63 characters.
 const JOB_NAME_CHARS_MAX: usize = 30;
+
+/// The default name of the image, and of the volume claim.
+const NAME_DEFAULT: &str = "tribunal";
 
 /// A cluster scheduler.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -60,12 +64,12 @@ pub(super) struct SchedulerArgs {
     /// Further options for the scheduler, such as "--partition=test" [Slurm and HyperQueue]
     #[arg(long, default_value = "", allow_hyphen_values = true, help_heading = "Scheduler")]
     options: String,
-    /// Image that has this program
-    #[arg(long, default_value = "tribunal", help_heading = "Kubernetes")]
-    image: String,
-    /// Volume claim with the directory
-    #[arg(long, default_value = "tribunal", help_heading = "Kubernetes")]
-    claim: String,
+    /// Image that has this program [default: tribunal]
+    #[arg(long, help_heading = "Kubernetes")]
+    image: Option<String>,
+    /// Volume claim with the directory [default: tribunal]
+    #[arg(long, help_heading = "Kubernetes")]
+    claim: Option<String>,
     /// Where the directory is in that volume, such as nights/nightly [default: it is the whole volume]
     #[arg(long, help_heading = "Kubernetes")]
     sub_path: Option<PathBuf>,
@@ -77,6 +81,13 @@ impl SchedulerArgs {
     /// Prints what would be handed to the scheduler.
     pub(super) fn emit(&self) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
+        self.warn_of_other_schedulers();
+        if self.results.needs_campaign() {
+            warn("--junit and --base have no effect on emit; give them to `campaign merge`");
+        }
+        if self.results.json.is_given() {
+            no_effect("json", "on emit; give it to `campaign merge`");
+        }
         let unfinished = Summary::of(&CampaignDirectory::at(&path))?.unfinished;
         let text = match self.round(&path, &unfinished) {
             Some(round) => format!("#!/bin/bash\n{round}\n{}\n", merge(&path)),
@@ -90,6 +101,7 @@ impl SchedulerArgs {
     /// give up on shards whose machine died, so it gets them several times.
     pub(super) fn submit(&self, registry: &Registry) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
+        self.warn_of_other_schedulers();
         self.check(shards)?;
         let directory = CampaignDirectory::at(&path).with_ledger(Ledger::of("store".as_ref()));
         let output = self.results.check_planned(&directory, registry)?;
@@ -107,6 +119,21 @@ impl SchedulerArgs {
             Command::new("bash").args(["-c", &round]).status()?;
         }
         Ok(output.conclude(&directory)?.exit_code)
+    }
+
+    /// Warns of the options that only other schedulers have.
+    fn warn_of_other_schedulers(&self) {
+        match self.engine {
+            Scheduler::Slurm | Scheduler::Hyperqueue => {
+                let options = [
+                    ("image", self.image.is_some()),
+                    ("claim", self.claim.is_some()),
+                    ("sub-path", self.sub_path.is_some()),
+                ];
+                no_effect_of(&options, "on Slurm and HyperQueue");
+            }
+            Scheduler::Kubernetes => no_effect_of(&[("options", !self.options.is_empty())], "on Kubernetes"),
+        }
     }
 
     /// Refuses at once what the scheduler would refuse each time.
@@ -191,12 +218,12 @@ impl SchedulerArgs {
                     "restartPolicy": "Never",
                     "containers": [{
                         "name": "work",
-                        "image": self.image,
+                        "image": self.image.as_deref().unwrap_or(NAME_DEFAULT),
                         "command": command,
                         "resources": {"requests": {"cpu": processors}},
                         "volumeMounts": [mount],
                     }],
-                    "volumes": [{"name": "campaign", "persistentVolumeClaim": {"claimName": self.claim}}],
+                    "volumes": [{"name": "campaign", "persistentVolumeClaim": {"claimName": self.claim.as_deref().unwrap_or(NAME_DEFAULT)}}],
                 }},
             },
         });

@@ -13,7 +13,7 @@ use trials::{Registry, SystemName};
 use super::Request;
 use crate::cli::project::Target;
 use crate::cli::shared_args::{SeedArgs, SharedArgs};
-use crate::cli::{CliError, duration};
+use crate::cli::{CliError, duration, warning};
 
 /// The most searches for a flaw.
 pub(in crate::cli) const STARTS_MAX: u64 = 1_000;
@@ -49,10 +49,10 @@ pub(super) struct Selection {
     #[arg(long, conflicts_with_all = ["workload", "nemesis", "world", "time_limit", "runs", "regressions", "upgrade_from", "upgrade_to"], help_heading = "Search for flaws")]
     flaws: bool,
     /// Only the flaw with this name
-    #[arg(long, requires = "flaws", help_heading = "Search for flaws")]
+    #[arg(long, help_heading = "Search for flaws")]
     flaw: Option<String>,
     /// Number of searches for each flaw, each from a different seed [default: 1]
-    #[arg(long, requires = "flaws", alias = "starts", value_name = "N", help_heading = "Search for flaws")]
+    #[arg(long, alias = "starts", value_name = "N", help_heading = "Search for flaws")]
     repetitions: Option<Count<STARTS_MAX>>,
     /// Number of real runs at a time on each machine [default: as many as keep its timers punctual]
     #[arg(long, value_name = "N", alias = "real-runs", help_heading = "Runs")]
@@ -80,6 +80,7 @@ impl Selection {
     }
 
     pub(super) fn request(self, store: &Path, registry: &Registry) -> Result<Request, CliError> {
+        self.check_search_for_flaws()?;
         let file = match self.target.as_deref().map(Target::of).transpose()? {
             Some(Target::Campaign(file)) => {
                 self.refuse_options_of_cells()?;
@@ -93,6 +94,26 @@ impl Selection {
         request.canaries = canaries;
         request.real_jobs = self.real_jobs.map(Count::size);
         Ok(request)
+    }
+
+    /// Clap would waive `requires = "flaws"` as soon as an option that conflicts with `--flaws` is given.
+    fn check_search_for_flaws(&self) -> Result<(), CliError> {
+        if self.flaws {
+            let options = [
+                ("budget", self.shared.budget.is_some()),
+                ("file-system", self.shared.file_system.is_some()),
+            ];
+            warning::no_effect_of(&options, "with --flaws");
+            Ok(())
+        } else if self.flaw.is_some() {
+            Err(CliError::arguments(
+                "--flaw needs --flaws, which chooses workloads and faults itself; to choose them, use `tribunal run --flaw`",
+            ))
+        } else if self.repetitions.is_some() {
+            Err(CliError::arguments("--repetitions needs --flaws; --runs sets the number of other runs"))
+        } else {
+            Ok(())
+        }
     }
 
     fn refuse_options_of_cells(&self) -> Result<(), CliError> {

@@ -15,7 +15,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use contract::Delivery;
+use contract::{Delivery, Object};
 use expectation::{Expectation, REFUSED};
 use histories::format::Vocabulary;
 use histories::promise::{Consistency, Initial, Subject};
@@ -35,6 +35,7 @@ use wanted_workload::WantedWorkload;
 
 use super::read_args::ReadArgs;
 use super::source::{self, HistorySource};
+use crate::cli::warning::{no_effect, no_effect_of};
 use crate::cli::{CliError, duration, memory, output};
 
 /// The value of `--certificate` for which no file is written.
@@ -130,18 +131,9 @@ impl CheckArgs {
     /// Checks every file, and returns the exit code for the worst verdict.
     pub fn execute(mut self) -> Result<u8, CliError> {
         self.interrupted = interrupt::flag()?;
-        if self.certificate.as_ref().is_some_and(|file| *file != *NO_CERTIFICATE) && self.histories.len() != 1
-        {
-            return Err(CliError::arguments(
-                "--certificate FILE: a file holds the certificate of one history",
-            ));
-        }
+        self.check_combination()?;
         if self.model == Some(WantedModel::Log) {
-            if !self.consistency.is_empty() || self.initial().is_some() || self.report.is_some() {
-                return Err(CliError::arguments(
-                    "--model log: instance logs have no --consistency, --initial or --report",
-                ));
-            }
+            self.check_for_instance_logs()?;
             return instance_logs::judge(
                 &self.histories,
                 if self.json { Output::Json } else { Output::Table },
@@ -156,6 +148,56 @@ impl CheckArgs {
             terminal::print_json(&documents)?;
         }
         Ok(code)
+    }
+
+    /// Refuses options that contradict each other, and warns of a report that would be incomplete.
+    fn check_combination(&self) -> Result<(), CliError> {
+        if self.expect.is_some() && !self.histories.is_empty() {
+            return Err(CliError::arguments(
+                "--expect judges only the histories in its file; check the others with a command of their own",
+            ));
+        }
+        if self.names_certificate() && self.histories.len() != 1 {
+            return Err(CliError::arguments(
+                "--certificate FILE: a file holds the certificate of one history",
+            ));
+        }
+        if let Some(WantedWorkload::BuiltIn(workload)) = &self.workload
+            && workload.definition().object != Object::Queue
+            && self.delivery.is_some()
+        {
+            return Err(CliError::arguments(format!(
+                "--delivery is a promise of queues, and the workload {workload} has none"
+            )));
+        }
+        if self.report.is_some() && self.expect.is_some() {
+            no_effect("report", "with --expect");
+        } else if self.report.is_some() && (1 < self.histories.len() || 1 < self.consistency.len()) {
+            no_effect("report", "on any verdict but the last");
+        }
+        Ok(())
+    }
+
+    fn check_for_instance_logs(&self) -> Result<(), CliError> {
+        if !self.consistency.is_empty() || self.initial().is_some() || self.report.is_some() {
+            return Err(CliError::arguments(
+                "--model log: instance logs have no --consistency, --initial or --report",
+            ));
+        }
+        if self.expect.is_some() {
+            return Err(CliError::arguments("--expect cannot be used with --model log"));
+        }
+        let options = [
+            ("negative-balances", self.negative_balances),
+            ("certificate", self.names_certificate()),
+            ("memory", self.memory.is_some()),
+        ];
+        no_effect_of(&[&options[..], &self.read.given()].concat(), "with --model log");
+        Ok(())
+    }
+
+    fn names_certificate(&self) -> bool {
+        self.certificate.as_ref().is_some_and(|file| *file != *NO_CERTIFICATE)
     }
 
     fn is_interrupted(&self) -> bool {

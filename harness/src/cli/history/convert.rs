@@ -1,18 +1,18 @@
 //! `tribunal convert`: writes a history in another format.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::PathBuf;
 use std::sync::atomic::AtomicBool;
 
 use clap::Args;
 use histories::format::{Format, write_under};
 use histories::journal::Header;
-use histories::plain;
 use record::exit_code::VALID;
 use record::store::files;
 
 use super::read_args::ReadArgs;
 use super::source;
+use crate::cli::warning::warn;
 use crate::cli::{CliError, output};
 
 #[derive(Debug, Args)]
@@ -41,10 +41,8 @@ impl ConvertArgs {
         let ignored = found.recording.warnings.iter().map(ToString::to_string);
         let assumed = history.assumptions().iter().map(ToString::to_string);
         let lost = history.marks_final_operations().then(|| "the :final? marks are not converted".to_owned());
-        for warning in ignored.chain(assumed).chain(lost) {
-            // If standard error is closed, the history is still converted.
-            drop(writeln!(io::stderr(), "warning: {}", plain(&warning)));
-        }
+        ignored.chain(assumed).chain(lost).for_each(|warning| warn(&warning));
+        self.read.warn_of_unused(&found);
         self.to.can_hold(history).map_err(|problem| found.refusal(problem))?;
         let header = found.header().unwrap_or_else(Header::of_unknown_start);
         if let Some(out) = &self.out {

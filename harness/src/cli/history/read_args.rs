@@ -6,6 +6,9 @@ use histories::format::{Answers, Format, Pairs, ReadOptions, ReadSettings, Ties}
 use record::store::Store;
 use record::text::quoting;
 
+use super::source::HistorySource;
+use crate::cli::warning::warn;
+
 /// How a file is read, where the file itself does not show it.
 #[derive(Debug, Clone, clap::Args)]
 pub(crate) struct ReadArgs {
@@ -84,6 +87,38 @@ impl ReadArgs {
         settings.renamed =
             self.rename.iter().map(|Renaming { old, new }| (old.clone(), new.clone())).collect();
         settings
+    }
+
+    /// A sentence for each of these options that was given, and does not apply to `found`.
+    pub(crate) fn unused(&self, found: &HistorySource) -> Vec<String> {
+        let has_operations = found.recording.history().is_some();
+        let is_jepsens = has_operations && found.recording.header.is_none();
+        let options = [
+            ("pairs", self.pairs != PairsArg::Auto && !is_jepsens),
+            ("ties", self.ties != TiesArg::Auto && !is_jepsens),
+            ("answers", self.answers != AnswersArg::Auto && !has_operations),
+            ("skip", !self.skip.is_empty() && !is_jepsens),
+            ("rename", !self.rename.is_empty() && !is_jepsens),
+        ];
+        let unused = options.into_iter().filter(|(_, is_unused)| *is_unused);
+        unused.map(|(option, _)| format!("--{option} has no effect on this kind of history")).collect()
+    }
+
+    /// Prints those sentences.
+    pub(crate) fn warn_of_unused(&self, found: &HistorySource) {
+        self.unused(found).iter().for_each(|sentence| warn(sentence));
+    }
+
+    /// Each option about the contents of a history, and whether it was given.
+    pub(crate) fn given(&self) -> [(&'static str, bool); 6] {
+        [
+            ("format", self.format != Format::Auto),
+            ("pairs", self.pairs != PairsArg::Auto),
+            ("ties", self.ties != TiesArg::Auto),
+            ("answers", self.answers != AnswersArg::Auto),
+            ("skip", !self.skip.is_empty()),
+            ("rename", !self.rename.is_empty()),
+        ]
     }
 
     /// The options about names, for a command that reads the file in the same way.

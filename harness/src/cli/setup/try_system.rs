@@ -31,7 +31,7 @@ use worlds::real::{Clocks, Disks, RealConfig, RealWorld, machine_time};
 use self::smoke_test::{KEY, SmokeTest, objects};
 use self::test_commands::TriedCommands;
 use crate::cli::output::json::JsonArg;
-use crate::cli::{CliError, project};
+use crate::cli::{CliError, project, warning};
 
 /// How long the replicas may take to agree.
 const CONVERGENCE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -83,6 +83,9 @@ impl TryArgs {
         self.json.reserve_stdout();
         let name = project::system(self.target.clone().or_else(|| self.system.clone()))?;
         let system = registry.installed(&name).map_err(CliError::arguments)?;
+        if self.workload.is_some() && !system.has_clients() {
+            warning::no_effect("workload", &format!("on {system}, which has no clients"));
+        }
         lab::check().map_err(CliError::harness)?;
         let _lock = directory::lock(&self.directory)?;
         let directory = directory::prepare(&self.directory)?;

@@ -25,6 +25,7 @@ use record::store::{RunDirectory, Store};
 use record::text::duration;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
+use report::progress_bar::ProgressMode;
 use report::terminal;
 use trials::config::fail_fast::FailFast;
 use trials::config::settings::SettingsError;
@@ -40,6 +41,7 @@ use crate::cli::CliError;
 use crate::cli::findings::retest::{RetestArgs, in_words, with_progress};
 use crate::cli::findings::{entry_of, resources};
 use crate::cli::output::json::JsonArg;
+use crate::cli::warning::{no_effect, no_effect_of};
 use crate::summary;
 
 /// The most repetitions.
@@ -87,6 +89,7 @@ impl ReplayArgs {
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         self.json.reserve_stdout();
         if self.is_finding_without_run() {
+            self.check_for_retest()?;
             return RetestArgs::of_finding(self.run, self.system, self.store, self.json).execute(registry);
         }
         let replayed = self.replay(registry)?;
@@ -151,6 +154,27 @@ impl ReplayArgs {
         Store::at(&self.store).find(&self.run).is_none() && (is_file || is_in_ledger())
     }
 
+    /// A finding without a run is retested, and a retest has none of the options of a replay.
+    fn check_for_retest(&self) -> Result<(), CliError> {
+        let of_runs =
+            [("recorded", self.recorded), ("calls", self.calls.is_some()), ("pcap", self.engine.pcap)];
+        if let Some((option, _)) = of_runs.into_iter().find(|(_, is_given)| *is_given) {
+            return Err(CliError::arguments(format!(
+                "--{option} needs a run, and this finding has none; to make one: tribunal retest {}{}",
+                shell(&self.run),
+                Ledger::of(&self.store).store_option()
+            )));
+        }
+        let options = [
+            ("runs", 1 < self.runs.get()),
+            ("fail-fast", self.fail_fast),
+            ("no-fail-fast", self.no_fail_fast),
+            ("progress", self.engine.progress != ProgressMode::Auto),
+        ];
+        no_effect_of(&options, "on a finding without a run, which is retested");
+        Ok(())
+    }
+
     /// The result for a changed program. If a failure has not shown again, a retest decides.
     fn after_change(
         &self,
@@ -207,7 +231,12 @@ impl ReplayArgs {
         case: &mut Case,
         registry: &Registry,
     ) -> Result<(), CliError> {
-        let Some(origin) = case.test.origin.clone() else { return Ok(()) };
+        let Some(origin) = case.test.origin.clone() else {
+            if self.recorded && case.test.system.manifest().is_none() {
+                no_effect("recorded", "on a system without a manifest");
+            }
+            return Ok(());
+        };
         let which = if self.recorded {
             if case.test.system.manifest().as_ref() == Some(&origin) {
                 return Err(CliError::arguments("--recorded: the case has no copy of its system"));
@@ -243,6 +272,12 @@ impl ReplayArgs {
             ));
         }
         crate::cli::run::check_for_simulation(self.engine)?;
+        let options = [
+            ("recorded", self.recorded),
+            ("no-fail-fast", self.no_fail_fast),
+            ("progress", self.engine.progress == ProgressMode::Plain),
+        ];
+        no_effect_of(&options, "on a simulated run of a built-in system");
         // The cases that a campaign keeps may have no results, and those of very old runs cannot be read.
         let before = Results::read(&directory.results()).ok();
         let mut endings = Outcomes::new(before.as_ref());

@@ -35,13 +35,14 @@ use trials::{Case, RunOptions, StoredRun, Test};
 use super::replay::find;
 use crate::cli::output::json::JsonArg;
 use crate::cli::output::next_steps;
-use crate::cli::{CliError, duration};
+use crate::cli::{CliError, duration, warning};
 use crate::summary;
 use conditions::unusual;
 use goal::Goal;
 
 /// The most repetitions of a real case.
 const REPETITIONS_MAX: u64 = 1_000;
+const REPETITIONS_DEFAULT: u64 = 3;
 
 /// How long smaller real cases are tried by default.
 const WITHIN_REAL: Duration = Duration::from_mins(10);
@@ -75,9 +76,9 @@ pub struct ShrinkArgs {
     /// Maximum number of smaller cases to run [default: 4000 simulated ones, 400 real ones]
     #[arg(long, alias = "tries", value_name = "N")]
     runs: Option<u64>,
-    /// How often a real case must pass until it counts as one that does not fail
-    #[arg(long, default_value = "3")]
-    repetitions: Count<REPETITIONS_MAX>,
+    /// How often a real case must pass until it counts as one that does not fail [default: 3]
+    #[arg(long)]
+    repetitions: Option<Count<REPETITIONS_MAX>>,
     /// How long smaller cases are tried [default: 10m for real ones, no limit for simulated ones]
     #[arg(long, value_parser = duration::parse, alias = "within")]
     budget: Option<Duration>,
@@ -107,6 +108,9 @@ impl ShrinkArgs {
                 "--jobs needs a run of real processes, or of a system with a manifest",
             ));
         }
+        if self.repetitions.is_some() && case.test.execution().is_deterministic() {
+            warning::no_effect("repetitions", "on a simulated run");
+        }
         let skipped = match results.faults.iter().filter(|fault| fault.skipped.is_some()).count() {
             0 => String::new(),
             skipped => format!(", {skipped} of them skipped"),
@@ -121,13 +125,17 @@ impl ShrinkArgs {
         Ok(self.real(&original, results, scratch.store.clone())?)
     }
 
+    fn repetitions(&self) -> u64 {
+        self.repetitions.map_or(REPETITIONS_DEFAULT, Count::get)
+    }
+
     /// Runs a `case` that has no results yet. A real one gets several attempts to fail.
     fn run_until_failure(&self, case: &Case) -> Result<StoredRun, CliError> {
         terminal::print("the case has no results, so it is run first\n")?;
         if case.test.execution().has_processes() {
             trials::check(slice::from_ref(case), RunOptions::SILENT)?;
         }
-        let attempts = if case.test.execution().is_deterministic() { 1 } else { self.repetitions.get() };
+        let attempts = if case.test.execution().is_deterministic() { 1 } else { self.repetitions() };
         let store = Store::at(&self.store);
         let mut run = trials::run(case, &store, RunOptions::SILENT)?;
         for _ in 1..attempts {
@@ -172,7 +180,7 @@ impl ShrinkArgs {
         let for_repetitions = (within / REPETITIONS_SHARE).min(REPETITIONS_TIME_MAX);
         let for_smaller_cases = if is_deterministic { within } else { within - for_repetitions };
         let mut tries = Attempts {
-            repetitions: self.repetitions.get(),
+            repetitions: self.repetitions(),
             interrupted: interrupt::flag()?,
             jobs: Jobs::new(jobs),
             ..Attempts::new(scratch, Some(for_smaller_cases))

@@ -10,10 +10,9 @@ use contract::{Delivery, Object};
 use histories::assumption::Assumption;
 use histories::bank::Negative;
 use histories::checker::delivery::Sequence;
-use histories::format::{Pairs, ReadOptions, Ties};
 use histories::judge::{Evidence, decide};
 use histories::promise::{Consistency, Initial, Subject};
-use histories::{Anomaly, Judged, Limits, Promise, Verdict, plain};
+use histories::{Anomaly, Function, Judged, Limits, Promise, Verdict, plain};
 use record::results::{Cause, NamedAnomaly, Results, VerdictKind};
 use record::store::files;
 use record::text::quoting;
@@ -254,25 +253,36 @@ impl<'a> CheckRequest<'a> {
         if let Some((loaded, history)) = self.plan.workload.as_ref().zip(self.found.recording.history()) {
             self.warnings.extend(Rules(loaded.workload.clone()).leniency(history));
         }
-        let settings = self.args.read.settings();
-        let ReadOptions { pairs, ties, .. } = settings.options;
-        let is_jepsens = self.found.recording.header.is_none() && self.found.recording.history().is_some();
-        let idle = [
-            ("--negative-balances", self.args.negative_balances && judged.subject != Subject::Bank),
-            ("--pairs", pairs != Pairs::Recognised && !is_jepsens),
-            ("--ties", ties != Ties::Recognised && !is_jepsens),
-            ("--skip", !settings.skipped.is_empty() && !is_jepsens),
-            ("--rename", !settings.renamed.is_empty() && !is_jepsens),
-        ];
-        for (option, _) in idle.iter().filter(|(_, is_idle)| *is_idle) {
-            self.warnings.push(format!("{option} has no effect on this kind of history"));
-        }
+        self.warn_of_unused_options(judged);
         if judged.verdict == Verdict::Valid
             && self.criteria.is_some()
             && self.run.is_none()
             && self.plan.workload.is_none()
         {
             self.warnings.extend(self.failure_of_run());
+        }
+    }
+
+    fn warn_of_unused_options(&mut self, judged: &Judged) {
+        let lacks_proof = judged.verdict == Verdict::Valid && judged.proof.is_none();
+        let options = [
+            ("negative-balances", self.args.negative_balances && judged.subject != Subject::Bank),
+            ("certificate", self.args.names_certificate() && lacks_proof),
+        ];
+        for (option, _) in options.iter().filter(|(_, is_unused)| *is_unused) {
+            self.warnings.push(format!("--{option} has no effect on this kind of history"));
+        }
+        self.warnings.extend(self.args.read.unused(self.found));
+        let Some(history) = self.found.recording.history() else { return };
+        for (key, _) in &self.args.initial_of {
+            // The keys of a transaction are in its value.
+            let may_be_used = history.operations().iter().any(|operation| {
+                operation.f == Function::Txn || operation.key.is_some_and(|used| *used.0 == **key)
+            });
+            if !may_be_used {
+                self.warnings
+                    .push(format!("--initial-of has no effect on {key:?}: no operation has that key"));
+            }
         }
     }
 
