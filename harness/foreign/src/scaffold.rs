@@ -63,9 +63,11 @@ const OWN_SERVER: &str = r#"# {name}, {names}, {ip}, {data} and {n1.ip} are repl
 # lists.peers = "{name}=http://{ip}:7000,"
 run = COMMAND
 # Succeeds when a node can serve:
-# ready = { http = "http://{ip}:7000/health" }
+# ready = { http = "http://{ip}:8000/health" }
 # Succeeds on the primary:
-# primary = { http = "http://{ip}:7000/role", pattern = "leader" }
+# primary = { http = "http://{ip}:8000/role", pattern = "leader" }
+# How long a failover takes, if that is more than a second:
+# detects-within = "3s"
 # HTTP and the protocols of etcd, Redis and PostgreSQL need no client program: tribunal help clients"#;
 
 impl Language {

@@ -41,7 +41,7 @@ fn tidy_removes_an_old_search_but_not_the_run_of_its_open_finding() {
     let name = text(&home.run("findings --json").json()[0]["finding"]["name"]).to_owned();
     home.run("campaign pb --workload register --nemesis none --runs 1").prints(0, &[]);
     assert_eq!(home.run("tidy --to 1KB --json").json()["campaigns_removed"], 1);
-    home.run(&format!("replay {name}")).prints(1, &["1 of 1"]);
+    home.run(&format!("replay {name}")).prints(1, &["A node served a stale read"]);
 }
 
 #[test]

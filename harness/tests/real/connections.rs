@@ -28,7 +28,7 @@ struct Scenario {
 
 const PARTITION: Scenario = Scenario {
     name: "partition",
-    fault: "fault = 'isolate'\ntarget = ['n1']\nlasts = '10s'",
+    fault: "fault = 'partition.one'\ntarget = ['n1']\nlasts = '10s'",
     expected: &[
         "data: b'x'",
         "reset: EAGAIN",
@@ -41,7 +41,7 @@ const PARTITION: Scenario = Scenario {
 /// Linux gives up on a closed socket after about 100 s.
 const LONG_PARTITION: Scenario = Scenario {
     name: "long-partition",
-    fault: "fault = 'isolate'\ntarget = ['n1']\nlasts = '150s'",
+    fault: "fault = 'partition.one'\ntarget = ['n1']\nlasts = '150s'",
     expected: &["close: EAGAIN"],
 };
 

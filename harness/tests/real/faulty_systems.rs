@@ -34,7 +34,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         let is_last_write =
             |it: &Value| it["sentence"].as_str().is_some_and(|it| it.contains("no write was accepted"));
         assert!(list(&results["anomalies"]).iter().any(is_last_write), "{}", ended.said);
-        ended.says(&["longest outage of writes", "no write was answered"]);
+        ended.says(&["longest downtime of writes", "no write was answered"]);
     }),
     Test::long("a_system_that_refuses_nearly_everything_gets_a_warning", || {
         let options = "--world sim --workload register --nemesis none --time-limit 3s";

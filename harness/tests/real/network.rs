@@ -36,8 +36,8 @@ fn forwarding(keys: &str, arguments: &str) -> Workdir {
         "{keys}\nmain = 'app'\ntimeout = '10s'\n\
          [client]\nprotocol = 'http'\nport = 8000\noperations.read.path = '/{{key}}'\n\
          operations.append = {{ method = 'POST', path = '/{{key}}/{{value|text}}' }}\n\
-         [service.store]\nnodes = 1\nrun = 'exec python3 forwarding.py {{name}}'\nready = {{ tcp = '{{ip}}:8000' }}\n\
-         [service.app]\nnodes = 1\nrun = 'exec python3 forwarding.py {{name}} {arguments}'\nready = {{ tcp = '{{ip}}:8000' }}"
+         [services.store]\nnodes = 1\nrun = 'exec python3 forwarding.py {{name}}'\nready = {{ tcp = '{{ip}}:8000' }}\n\
+         [services.app]\nnodes = 1\nrun = 'exec python3 forwarding.py {{name}} {arguments}'\nready = {{ tcp = '{{ip}}:8000' }}"
     );
     workdir.write("kv.toml", manifest);
     workdir
@@ -69,7 +69,7 @@ fn latency(world: &str) {
     let mut durations = Vec::new();
     for line in workdir.read("store/latest/journal.jsonl").lines() {
         let event: Value = serde_json::from_str(line).expect("a line of the journal is JSON");
-        let (Some(process), Some(time)) = (event["process"].as_u64(), event["time"].as_u64()) else {
+        let (Some(process), Some(time)) = (event["process"].as_u64(), event["t"].as_u64()) else {
             continue;
         };
         match event["type"].as_str() {

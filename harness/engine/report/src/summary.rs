@@ -215,7 +215,7 @@ fn faults(test: &TestFacts, results: &Results) -> String {
     let alone = results.longest_alone.as_ref();
     let alone =
         alone.map_or_else(String::new, |alone| format!(", of {} {:.2} s", alone.of, alone.ns as f64 / 1e9));
-    text + &format!("; longest outage{of} {longest:.2} s{alone}")
+    text + &format!("; longest downtime{of} {longest:.2} s{alone}")
 }
 
 fn time(results: &Results, clock: Clock) -> String {

@@ -93,7 +93,14 @@ fn the_longest_outage_of_a_sparse_load_spans_all_its_failures() {
 #[test]
 fn an_abandoned_run_is_never_valid() {
     let subject = Subject::all().into_iter().find(|subject| subject.name() == "append").expect("it exists");
-    let scenario = Scenario { recovery: Duration::ZERO, ..Scenario::five_minutes_late() };
+    let scenario = Scenario {
+        recovery: Duration::ZERO,
+        rate: 8.0,
+        time_limit_s: 60,
+        load: "steady",
+        affected: Affected::Writes,
+        ..Scenario::five_minutes_late()
+    };
     assert_eq!(scenario.run(&subject, Observations::clone).verdict, VerdictKind::Valid);
     let results = scenario.run(&subject, |seen| seen.clone().abandoned_after(&io::Error::other("no disk")));
     assert_eq!((results.verdict, results.reason.as_deref()), (VerdictKind::Unknown, Some("no disk")));

@@ -176,12 +176,12 @@ fn the_last_page_of_a_long_append_can_arrive_alone() {
 }
 
 #[test]
-fn a_short_append_leaves_zeros_only_if_that_is_chosen() {
+fn a_short_append_can_leave_zeros_on_ext4() {
     let mut machine = Machine::new();
     machine.rename("log", "short");
     machine.volume.sync_all();
     machine.volume.write(machine.log, 1, b"LL", NOW).unwrap();
-    assert_eq!(machine.outcomes().all, set(&["f=ooo short=L"]));
+    assert_eq!(machine.outcomes().on_ext4, set(&["f=ooo short=L", "f=ooo short=~"]));
     assert_eq!(
         machine.sentences(&[("the growth of `short` to length 3", Fate::Kept)]),
         ["`short` lost bytes 1-2; it now has zeros in bytes 1-2.", ON_EXT4]

@@ -193,7 +193,7 @@ mod tests {
             error,
             "unknown nemesis \"kil\", did you mean \"kill\"? (known: none, all, partition, pause, kill, packet, membership, power, disk, clock, resource, action, upgrade, stall, connection, one, majority, \
              minority-third, majorities-ring, bridge, one-way-in, one-way-out, single-link, client-to-node, \
-             primary-from-service, primaries, splits, turns, round, late-votes, common-node, unreliable-network, quick-restarts, stop, pause.one, kill.one, freeze, pause-primaries, pause-service, pause-clients, kill-primaries, kill-service, kill-last-copy, kill-all, \
+             primary-from-service, primaries, splits, turns, round, late-votes, common-node, unreliable-network, quick-restarts, stop, new-address, pause.one, kill.one, freeze, pause-primaries, pause-service, pause-clients, kill-primaries, kill-service, kill-last-copy, kill-all, \
              loss, delay, duplicate, reorder, hold, reply-loss, slow, corrupt, jitter, flapping, grow, shrink, replace, wipe, move, \
              slow-sync, stalled-sync, failed-sync, disk-full, read-only, skew, jump, strobe, drift, cpu, memory, descriptors, reset, partial-reply, silence, lying-sync, flipped-bits, old-state, truncation, bit-rot, \
              rolling, all-at-once, downgrade, lag, outage, kill-callers)"
