@@ -87,7 +87,8 @@ fn init(options: &str) -> Workdir {
 }
 
 fn tried() {
-    let expected = ["kv: 3 nodes are ready after", "10.0.0.1", "write ", "read ", "next: tribunal run"];
+    let expected =
+        ["kv: 3 nodes are ready after", "10.0.0.1", "write ", "read ", "next: tribunal search kv.toml"];
     let workdir = init("--nodes 3");
     // On a busy machine, any request may take longer than its timeout.
     workdir.write("kv.toml", format!("timeout = '1m'\n{}", workdir.read("kv.toml")));

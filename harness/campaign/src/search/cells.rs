@@ -343,6 +343,9 @@ impl Request<'_> {
         if self.has_services() && !has_stock_cluster(&roster) {
             sets.insert(1, WeightedSet::new([weights::named(NEW_ADDRESS)], set_weights.new_address));
         }
+        if self.has_services() {
+            sets.insert(1, WeightedSet::new(weights::broken_replies(), set_weights.broken_replies));
+        }
         let template = given.template_of(self.system.clone())?;
         if given.nemesis == Selection::ALL && is_alone && rules.single_node_spares_network {
             sets.retain(|set| !needs_network(set));

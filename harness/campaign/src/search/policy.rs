@@ -137,6 +137,8 @@ table!(FaultSetWeights of f64, read by "weight" {
     all_power = 1.0,
     disk = 0.5,
     connection = 1.0,
+    /// `reset,partial-reply`, for a system of several services.
+    broken_replies = 1.0,
     stalled_sync = 0.5,
     action = 1.0,
     /// Only for a system of several services.

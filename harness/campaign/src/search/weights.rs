@@ -7,6 +7,7 @@ use nemesis_policy::FaultFamily::{
     self, Action, Clock, Connection, Disk, Kill, Membership, Packet, Partition, Pause, Power, Resource,
     Stall, Upgrade,
 };
+use nemesis_policy::{ConnectionFault, Fault};
 use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
 
@@ -100,6 +101,13 @@ pub(super) fn fault_sets(families: &[FaultFamily], weights: &FaultSetWeights) ->
         }
     }
     sets
+}
+
+/// The faults of connections without `silence`. Many drivers wait for a silent connection for ever, which hides
+/// what they do with a broken reply.
+pub(super) fn broken_replies() -> [Member; 2] {
+    [ConnectionFault::Reset, ConnectionFault::PartialReply]
+        .map(|fault| named(Fault::Connection(fault).name()))
 }
 
 /// Leases are broken by delays and clocks.

@@ -263,8 +263,7 @@ impl Work<'_> {
         bucket.group.shrunk_details.extend(bucket.identity.detail.clone().zip(shrunk));
         let own = bucket.group.clone();
         if let Some(all) = self.shard.failures.get_mut(&own.failure.signature) {
-            all.shrunk = all.shrunk.take().or_else(|| own.shrunk.clone());
-            all.shrunk_details.extend(own.shrunk_details.clone());
+            all.add_shrunk_of(&own);
         }
         self.unneeded.extend(buckets::take_explained(&mut self.shard.buckets, id, self.plan, |bucket| {
             self.failures.is_diagnosing(bucket)

@@ -54,6 +54,7 @@ impl VerifyArgs {
         self.json.reserve_stdout();
         let interrupted = interrupt::flag()?;
         let found = source::read(self.read.locate(&self.history), self.read.settings(), &interrupted)?;
+        self.read.warn_of_unused(&found);
         let criteria = found.criteria()?;
         let should_continue = || !interrupted.load(Ordering::Relaxed);
         let limits =

@@ -8,6 +8,7 @@ use trials::Test;
 use trials::config::settings::{Settings, Swarm};
 use trials::config::template::CaseTemplate;
 use trials::config::test::WorldKind;
+use trials::generator::Load;
 use trials::workload::custom::WorkloadChoice;
 use trials::workload::mix::Part;
 
@@ -23,6 +24,9 @@ pub(super) fn warn(given: &Settings, template: &CaseTemplate) {
     warn_of_faults(given, template);
     if given.swarm == Swarm::On && given.world == WorldKind::Real {
         no_effect("swarm", "without --world sim");
+    }
+    if given.rate.is_some() && template.test.load == Load::Idle && template.test.has_clients() {
+        no_effect("rate", "with --load idle");
     }
     if given.net.is_some() {
         no_effect("net", "any more");

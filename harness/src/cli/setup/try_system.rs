@@ -222,8 +222,8 @@ impl TryInsideArgs {
         let nemeses =
             if system.roster(self.nodes).runbook.has_tasks() { "all" } else { "partition,pause,kill" };
         format!(
-            "next: tribunal run --system {} --workload {workload} --nemesis {nemeses}\n",
-            shell(&self.called)
+            "next: tribunal search {called}\n  or: tribunal run --system {called} --workload {workload} --nemesis {nemeses}\n",
+            called = shell(&self.called)
         )
     }
 }

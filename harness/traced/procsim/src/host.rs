@@ -434,10 +434,14 @@ impl Host {
     }
 
     fn pause_of_idle_loop(&mut self, thread: &mut Thread, idle_loops: IdleLoops) -> Option<Duration> {
-        if idle_loops == IdleLoops::Simulated {
-            return None;
-        }
-        let pause = thread.polling.take_pause(thread.tracee.pending_call())?;
+        let Thread { polling, tracee, .. } = thread;
+        let pause = match idle_loops {
+            IdleLoops::Simulated => None,
+            IdleLoops::PollingSkipped => polling.take_pause(tracee.pending_call()),
+            IdleLoops::Skipped => {
+                polling.take_pause(tracee.pending_call()).or_else(|| polling.take_pause_at_end_of_stream())
+            }
+        }?;
         let is_left_out = self.full_speed.leaves_out_pause();
         (!is_left_out).then_some(pause)
     }

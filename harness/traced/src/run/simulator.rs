@@ -130,6 +130,8 @@ impl Simulator {
             world.simulation().set_buffering(Buffering::Basic);
         } else if test.generator < GeneratorVersion::SKIPS_IDLE_LOOPS {
             world.simulation().set_buffering(Buffering::Extended);
+        } else if test.generator < GeneratorVersion::TIMES_RECOVERY {
+            world.simulation().set_idle_loops(IdleLoops::PollingSkipped);
         } else {
             world.simulation().set_idle_loops(IdleLoops::Skipped);
         }

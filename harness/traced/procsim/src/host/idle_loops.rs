@@ -4,6 +4,8 @@
 //! threshold the thread is parked between its rounds, for longer and longer, as if it had lost its CPU. So a
 //! program cannot do anything here that it could not do on a busy machine.
 //!
+//! A thread that logs the end of a stream and reads it again makes other calls too. Such rounds are counted apart.
+//!
 //! Some races need a loop to run at full speed. So in one run in 16, a host leaves out its first pauses.
 
 use std::time::Duration;
@@ -23,6 +25,10 @@ const EMPTY_POLL_POINTS: u32 = 1;
 const CLOCK_READS_POINTS: u32 = 32;
 const PROGRESS_POINTS: u32 = 32;
 
+/// After so many reads in a row that find the end of a stream, a thread is parked after each further one.
+const ENDS_OF_STREAM_MAX: u32 = 256;
+const END_OF_STREAM_PAUSE: Duration = Duration::from_millis(20);
+
 const FULL_SPEED_ONE_IN: u32 = 16;
 
 /// A loop that reads the clock makes so many rounds in about three seconds.
@@ -34,6 +40,8 @@ pub enum IdleLoops {
     /// Every round is simulated.
     Simulated,
     /// A thread that only polls is parked, and a host that keeps dialling a closed port is slowed down.
+    PollingSkipped,
+    /// So is a thread that keeps reading at the end of a stream.
     Skipped,
 }
 
@@ -43,6 +51,10 @@ pub(crate) struct Polling {
     score: u32,
     /// Whether its last call has found nothing to do, and it has not been parked since.
     is_idle: bool,
+    /// How many reads in a row have found the end of a stream, without a wait or a `close` between them.
+    ends_of_stream: u32,
+    /// Whether one of them has come after its last pause.
+    has_read_end: bool,
 }
 
 /// The pauses that a host still leaves out.
@@ -55,6 +67,12 @@ impl Polling {
     /// Notes a `call` that has returned without waiting. The `result` is `None` if only the kernel knows it.
     pub(super) fn note_call(&mut self, call: Call, result: Option<i64>) {
         let Some(kind) = call.kind() else { return };
+        if is_read(kind) && result == Some(0) {
+            self.ends_of_stream = self.ends_of_stream.saturating_add(1);
+            self.has_read_end = true;
+        } else if is_read(kind) || kind == Sysno::close {
+            self.ends_of_stream = 0;
+        }
         let is_empty =
             if is_poll(kind) { result == Some(0) } else { result == Some(-i64::from(libc::EAGAIN)) };
         if is_empty || kind == Sysno::sched_yield {
@@ -68,7 +86,12 @@ impl Polling {
         self.raise(CLOCK_READS_POINTS);
     }
 
-    pub(super) const fn note_progress(&mut self) {
+    pub(super) const fn note_wait(&mut self) {
+        self.ends_of_stream = 0;
+        self.note_progress();
+    }
+
+    const fn note_progress(&mut self) {
         self.score = self.score.saturating_sub(PROGRESS_POINTS);
         self.is_idle = false;
     }
@@ -79,6 +102,12 @@ impl Polling {
         let goes_on = next.and_then(Call::kind).is_some_and(may_find_nothing);
         let pause_us = self.score.saturating_sub(THRESHOLD);
         (was_idle && goes_on && pause_us > 0).then(|| Duration::from_micros(pause_us.into()))
+    }
+
+    /// How long the thread is parked because it keeps reading at the end of a stream.
+    pub(super) fn take_pause_at_end_of_stream(&mut self) -> Option<Duration> {
+        let has_read_end = std::mem::take(&mut self.has_read_end);
+        (has_read_end && self.ends_of_stream > ENDS_OF_STREAM_MAX).then_some(END_OF_STREAM_PAUSE)
     }
 
     fn raise(&mut self, points: u32) {
@@ -103,6 +132,10 @@ impl FullSpeed {
 const fn is_poll(kind: Sysno) -> bool {
     use Sysno::{epoll_pwait, epoll_pwait2, epoll_wait, poll, ppoll, pselect6, select};
     matches!(kind, epoll_wait | epoll_pwait | epoll_pwait2 | poll | ppoll | select | pselect6)
+}
+
+const fn is_read(kind: Sysno) -> bool {
+    matches!(kind, Sysno::read | Sysno::readv | Sysno::recvfrom | Sysno::recvmsg)
 }
 
 const fn is_clock_read(kind: Sysno) -> bool {

@@ -142,7 +142,7 @@ impl<'a> Step<'a> {
         let polling = &mut self.thread.polling;
         match *outcome {
             Outcome::Wait(_) | Outcome::Killed => {}
-            Outcome::Return(_) | Outcome::Yield(_) | Outcome::Pass if has_slept => polling.note_progress(),
+            Outcome::Return(_) | Outcome::Yield(_) | Outcome::Pass if has_slept => polling.note_wait(),
             Outcome::Return(result) | Outcome::Yield(result) => polling.note_call(call, Some(result)),
             Outcome::Pass => polling.note_call(call, None),
         }

@@ -16,7 +16,9 @@ fn rounds(probe: &str, idle_loops: IdleLoops) -> Option<u64> {
 
 #[test]
 fn a_loop_that_only_polls_or_redials_makes_few_rounds() {
-    for (probe, rounds_max) in [("clock_reads", 50_000), ("empty_reads", 20_000), ("refused_dials", 100)] {
+    for (probe, rounds_max) in
+        [("clock_reads", 50_000), ("empty_reads", 20_000), ("refused_dials", 100), ("ends_of_stream", 400)]
+    {
         let Some(rounds) = rounds(probe, IdleLoops::Skipped) else { return };
         assert!(rounds < rounds_max, "{probe}: {rounds}");
     }

@@ -48,12 +48,22 @@ static void clock_reads(void) { repeat(nothing); }
 
 static void empty_reads(void) { repeat(read_nothing); }
 
+static void log_end_of_stream(void) {
+    char byte;
+    if (read(descriptors[0], &byte, 1) == 0) write(STDERR_FILENO, "", 0);
+}
+
+static void ends_of_stream(void) {
+    close(descriptors[1]);
+    repeat(log_end_of_stream);
+}
+
 static void refused_dials(void) { repeat(dial); }
 
 static void work(void) { repeat(pass_a_byte); }
 
 int main(int count, char **arguments) {
     pipe2(descriptors, O_NONBLOCK);
-    PROBE(clock_reads) PROBE(empty_reads) PROBE(refused_dials) PROBE(work) PROBE(dials_with_progress)
+    PROBE(clock_reads) PROBE(empty_reads) PROBE(ends_of_stream) PROBE(refused_dials) PROBE(work) PROBE(dials_with_progress)
     return 2;
 }

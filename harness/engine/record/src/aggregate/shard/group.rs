@@ -44,7 +44,8 @@ pub struct Group {
     pub otherwise_unknown: BTreeMap<usize, Tally>,
     /// The smallest case that fails in the same way, and its size in words.
     pub shrunk: Option<Shrunk>,
-    /// The same for each detail of the failure that was shrunk, by that detail.
+    /// The same for each detail of the failure that was shrunk, by that detail. Further cases without a detail are here by their
+    /// directories.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub shrunk_details: BTreeMap<String, Shrunk>,
 }
@@ -178,6 +179,18 @@ impl Group {
         match own.and_then(|symptom| symptom.identity.detail.as_ref()) {
             Some(detail) if !self.shrunk_details.is_empty() => self.shrunk_details.get(detail),
             Some(_) | None => self.shrunk.as_ref(),
+        }
+    }
+
+    /// Lists the smallest case of some of its runs, which are a finding of their own.
+    pub fn add_shrunk_of(&mut self, finding: &Self) {
+        self.shrunk_details.extend(finding.shrunk_details.clone());
+        match (&self.shrunk, &finding.shrunk) {
+            (None, _) => self.shrunk.clone_from(&finding.shrunk),
+            (Some(_), Some(further)) if finding.shrunk_details.is_empty() => {
+                self.shrunk_details.insert(further.record.display().to_string(), further.clone());
+            }
+            (Some(_), _) => {}
         }
     }
 

@@ -41,7 +41,7 @@ impl Redials {
     }
 
     pub(super) fn note_refusal(&mut self, destination: SocketAddr, now: Time) {
-        if self.idle_loops == IdleLoops::Skipped {
+        if self.idle_loops != IdleLoops::Simulated {
             self.refusing.entry(destination).or_default().last_refusal = now;
         }
     }
