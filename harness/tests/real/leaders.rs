@@ -19,6 +19,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_dead_cluster_is_waited_for_once", dead_cluster),
     Test::long("the_load_of_a_shrunk_case_does_not_wait_for_a_dead_cluster", shrunk_downtime),
     Test::long("no_fault_crashes_more_nodes_than_the_manifest_promises", promised_crashes),
+    Test::long("a_report_says_that_a_permanent_crash_has_no_restart", permanent_crash),
     Test::long("a_failure_after_a_restart_without_memory_names_the_key_of_the_manifest", advice),
     Test::long("a_search_reports_the_loss_that_an_outage_has_hidden", hidden_loss),
     Test::long("a_simulated_server_that_polls_the_clock_is_replayed_exactly", polling),
@@ -130,6 +131,14 @@ fn promised_crashes() {
     run(&workdir, &format!("{SHORT_LOAD} --nemesis kill"))
         .exits(254)
         .says(&["`crashes` lets none of its nodes crash"]);
+}
+
+fn permanent_crash() {
+    let workdir = cluster(ONLY_N2, "crashes = 'permanent'");
+    workdir.write("kill.toml", "fault = [{ fault = 'kill', target = ['n2'], from = '1s', until = '1.2s' }]");
+    run(&workdir, &format!("{SHORT_LOAD} --seed 1 --schedule kill.toml"))
+        .exits(1)
+        .says(&["n2 was killed at 1.000 s, and never started again"]);
 }
 
 fn advice() {

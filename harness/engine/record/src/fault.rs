@@ -70,6 +70,9 @@ pub struct FaultRecord {
     /// Why it did not touch the system, although nothing went wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_effect: Option<NoEffect>,
+    /// Whether its nodes have crashed and never returned.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub permanent: bool,
     /// What was done. The journal has it too, so it is not written here.
     #[serde(skip)]
     pub action: Option<Action>,

@@ -56,6 +56,9 @@ impl FaultRecord {
             return format!("from {begin} to {end}, some connections of {nodes} {done}");
         }
         match self.family() {
+            Some(Family::Kill | Family::Power) if self.permanent => {
+                format!("{nodes} {were} killed at {begin}, and never started again")
+            }
             Some(Family::Kill) if self.is_stop() => {
                 format!("{nodes} {were} shut down at {begin} and started again at {end}")
             }

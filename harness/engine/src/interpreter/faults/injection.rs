@@ -146,6 +146,7 @@ impl Faults {
             record.no_effect = Some(NoEffect::NothingDropped);
         }
         self.recovery.note_fault(&record);
+        record.permanent = self.recovery.is_permanent(&record);
         self.records.push(record);
         let record = self.records.len() - 1;
         self.active.insert(id, Active { action, executor, family, record, use_before });
