@@ -16,6 +16,8 @@ pub(crate) const TESTS: &[Test] = &[
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("most_clients_move_on_to_the_leader_and_some_keep_asking_the_followers", followers),
     Test::long("the_last_write_is_tried_at_every_node", late_election),
+    Test::short("clients_find_the_successor_of_a_leader_that_never_returns", successor_of_dead_leader),
+    Test::short("a_branch_whose_fault_outlasts_its_load_ends", fault_beyond_branch),
     Test::long("a_dead_cluster_is_waited_for_once", dead_cluster),
     Test::long("the_load_of_a_shrunk_case_does_not_wait_for_a_dead_cluster", shrunk_downtime),
     Test::long("no_fault_crashes_more_nodes_than_the_manifest_promises", promised_crashes),
@@ -131,6 +133,27 @@ fn promised_crashes() {
     run(&workdir, &format!("{SHORT_LOAD} --nemesis kill"))
         .exits(254)
         .says(&["`crashes` lets none of its nodes crash"]);
+}
+
+const KILL_OF_N2: &str = "[[fault]]\nid = 1\nfault = 'kill'\ntarget = ['n2']\nfrom = '1s'\nuntil = '2s'\n";
+
+/// The next node after n2 is n3, which never serves.
+fn successor_of_dead_leader() {
+    let workdir =
+        cluster(&format!(r#"{ONLY_N2} && !(is_node("n1") && now() > began + 2)"#), "crashes = 'permanent'");
+    workdir.write("kill.toml", KILL_OF_N2);
+    run(&workdir, "--rate 20 --time-limit 10s --seed 1 --schedule kill.toml");
+    let downtime_ns = results(&workdir.latest())["longest_unavailable_ns"].as_u64();
+    assert!(downtime_ns.is_some_and(|downtime_ns| downtime_ns < 3_000_000_000), "{downtime_ns:?}");
+}
+
+fn fault_beyond_branch() {
+    let workdir = cluster(ONLY_N2, "crashes = 'permanent'\nrecovers-within = '2s'");
+    let branch = "[[branch]]\nat = '1.1s'\nseed = 6\nuntil = '1.5s'\nends.1 = '1.9s'";
+    workdir.write("branch.toml", format!("format = 4\n{KILL_OF_N2}{branch}"));
+    run(&workdir, &format!("{SHORT_LOAD} --seed 1 --schedule branch.toml"))
+        .exits(1)
+        .says(&["stopped answering"]);
 }
 
 fn permanent_crash() {

@@ -294,6 +294,7 @@ impl Faults {
 
     /// Records the faults that have not begun as skipped, because the load is over at `now`.
     pub(crate) fn skip_remaining(&mut self, now: Duration) {
+        self.branches.forget_ends();
         if let Some(reactive) = self.reactive.take() {
             if self.records.is_empty() {
                 self.skip_nemeses(reactive.nemeses(), now);

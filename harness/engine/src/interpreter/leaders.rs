@@ -16,7 +16,7 @@ use crate::runner::progress::Phase;
 pub(super) struct Leaders {
     /// The nodes that clients talk to, in the order in which they try them.
     entry_nodes: Vec<NodeId>,
-    /// The node that has served the latest operation.
+    /// The node that has served the latest operation, unless it may have failed one since.
     last_server: Option<NodeId>,
 }
 
@@ -63,6 +63,10 @@ impl Interpreter<'_> {
             Outcome::Fail { error, .. } if is_about_client(error) => return,
             Outcome::Fail { error, .. } | Outcome::Info { error } => error,
         };
+        // Clients that were sent to a dead leader again and again would never reach the node before it.
+        if self.test.generator.times_recovery() && (server.is_none() || server == leaders.last_server) {
+            leaders.last_server = None;
+        }
         let is_final = self.phase != Phase::Load;
         let has_moved = is_node_failure(error) || matches!(completion.outcome, Outcome::Info { .. });
         if !has_moved && !is_final && !displaced.note_failure(client_index, f) {

@@ -52,6 +52,11 @@ impl Branches {
         !self.pending.is_empty() || !self.ends.is_empty()
     }
 
+    /// After the load, all faults are healed at once. An end that stayed due would keep the time from advancing.
+    pub(super) fn forget_ends(&mut self) {
+        self.ends.clear();
+    }
+
     pub(super) fn next_due(&self) -> Option<Duration> {
         self.ends.values().min().copied()
     }
