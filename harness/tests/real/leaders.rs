@@ -24,6 +24,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_report_says_that_a_permanent_crash_has_no_restart", permanent_crash),
     Test::long("a_failure_after_a_restart_without_memory_names_the_key_of_the_manifest", advice),
     Test::long("a_search_reports_the_loss_that_an_outage_has_hidden", hidden_loss),
+    Test::long("a_search_names_the_loss_in_a_run_whose_node_has_crashed", loss_beside_crash),
     Test::long("a_simulated_server_that_polls_the_clock_is_replayed_exactly", polling),
 ];
 
@@ -188,6 +189,14 @@ fn hidden_loss() {
     workdir.call(&format!("{search} --nemesis power --fail-fast")).exits(1).says(&["lost-append"]);
     let total = &workdir.json("store/campaigns/latest/summary.json")["total"];
     assert!(total["other_work"]["cpu_s"].as_f64().is_some_and(|of_diagnoses| of_diagnoses > 0.0), "{total}");
+}
+
+/// After a restart the server has lost its data, and a second later it dies.
+fn loss_beside_crash() {
+    let workdir = built(&[r#"-DSTARTUP=if (access("log", F_OK) == 0) alarm(1);"#]);
+    describe(&workdir, "run = ['./server', 'forgets']\nnodes = 1\nrecovers-within = '2s'");
+    let search = "search kv.toml --workload append --nemesis kill --fail-fast --jobs 1 --seed 1";
+    workdir.call(search).exits(1).says(&["kv/departed", "lost-append"]);
 }
 
 fn polling() {

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use histories::AnomalyKind;
 use record::aggregate::identity::Identity;
 use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
@@ -297,8 +298,10 @@ impl Failure {
             .filter(|other| **other != self.signature && !self.also.contains(other))
             .map(Signature::failure)
             .collect();
-        // Nobody looks at the runs of a failure that does not count.
-        if matches!(self.status, Status::Old | Status::Known { .. }) && !others.is_empty() {
+        // Nobody looks at the runs of a failure that does not count, or expects a wrong answer behind a crash.
+        let is_excused = matches!(self.status, Status::Old | Status::Known { .. });
+        let is_crash = self.signature.failure() == AnomalyKind::Departed.name();
+        if (is_excused || is_crash) && !others.is_empty() {
             facts.push(("shows too", Vec::from_iter(others).join(", ")));
         }
         if let Some(Compared { runs, failed }) = self.base {

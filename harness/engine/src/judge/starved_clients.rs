@@ -18,6 +18,7 @@ use report::wording::Violation;
 
 use super::{Check, Facts, busy};
 use crate::generator::is_read;
+use crate::workload::mix::Mix;
 
 /// A client that gives up earlier may just have had bad luck.
 const WAIT_MIN: Duration = Duration::from_secs(2);
@@ -78,7 +79,7 @@ pub(super) fn clients(Facts { test, history, observations }: Facts<'_>) -> Check
         let is_forgotten = quiet < end
             && WAIT_MIN + conditions.stall()
                 <= busy::time_left(&observations.starvations, &busy::period(quiet, end))
-            && others_were_answered(history, &operation, Window { from: quiet, to: end });
+            && others_were_answered(history, test.mix(), &operation, Window { from: quiet, to: end });
         is_forgotten
             .then(|| Violation::StarvedClient { operation, quiet_since: quiet, gave_up: end }.anomaly(None))
     });
@@ -105,13 +106,15 @@ fn is_permanent(fault: &FaultRecord, roster: &Roster) -> bool {
     is_crash && fault.nodes.iter().all(|node| roster.crashes_of(*node) == Crashes::Permanent)
 }
 
-/// Whether operations of the same kind were called and answered in each part of the wait.
+/// Whether operations of the same kind, and of the same workload of a `mix`, were called and answered in each part of the wait.
 fn others_were_answered(
     history: &History,
+    mix: Option<&Mix>,
     forgotten: &Operation<'_>,
     Window { from: call, to: end }: Window,
 ) -> bool {
     let kind = Kind::of(forgotten.f);
+    let workload = mix.and_then(|mix| mix.parts().iter().find(|part| part.has(forgotten)));
     let part_ns = (end.0 - call.0).div_ceil(PARTS).max(1);
     let mut answered = [false; PARTS as usize];
     let operations = history.operations();
@@ -120,6 +123,7 @@ fn others_were_answered(
         let ret = operation.ret.filter(|ret| *ret < end && matches!(operation.ending, Ending::Ok(_)));
         if let Some(ret) = ret
             && kind.includes(operation.f)
+            && workload.is_none_or(|workload| workload.has(&operation))
         {
             answered[((ret.0 - call.0) / part_ns) as usize] = true;
         }

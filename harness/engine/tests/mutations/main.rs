@@ -92,7 +92,8 @@ fn a_lie_that_a_workload_notices_alone_is_noticed_in_a_mix_and_blamed_on_that_wo
                 continue;
             }
             let mut results = mix.run(Some(mutation), Spelling::Plain);
-            if results.verdict == VerdictKind::Valid {
+            // A short run may lack the operation that proves the lie.
+            if ![expected, VerdictKind::Invalid].contains(&results.verdict) {
                 results = mix.longer().run(Some(mutation), Spelling::Plain);
             }
             let invalid = results.checkers.iter().filter(|checker| checker.verdict == VerdictKind::Invalid);
