@@ -29,9 +29,13 @@ fn a_kept_finding_fails_until_it_is_fixed_and_its_state_follows() {
 #[test]
 fn a_fresh_checkout_lists_its_kept_findings() {
     let home = Home::with(&[("regressions/read.toml", KEPT)]);
-    home.run("findings").prints(0, &["stale", "kept, not tested here"]);
+    home.run("findings").prints(0, &["stale", "kept"]);
     assert_eq!(home.run("findings stale --json").json()["state"], "kept");
     home.run("findings stale --close").expect_sentence(254, &["delete its file"]);
+
+    home.write("other.toml", &KEPT.replacen("name = \"stale\"", "name = 'other'", 1));
+    home.run("retest other.toml").prints(1, &["NOT FIXED"]);
+    assert_eq!(items(&home.run("findings --json").json()).count(), 1, "only the store's findings are rows");
 }
 
 #[test]

@@ -1,12 +1,13 @@
 //! `tribunal findings`: lists the findings of a store and the committed ones, shows one, or closes one.
 
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 use campaign::regressions;
 use clap::Args;
 use jiff::Timestamp;
 use record::exit_code::VALID;
-use record::finding::{Entry, Ledger, Observation, State};
+use record::finding::{Catalog, Entry, Ledger, Observation, State};
 use record::text::quoting::{code, code_block, markdown, path, plain, shell};
 use report::terminal::{print, print_exactly, print_json};
 
@@ -35,7 +36,7 @@ impl FindingsArgs {
     pub(in crate::cli) fn execute(self) -> Result<u8, CliError> {
         let ledger = Ledger::of(&self.store);
         let Some(name) = &self.name else {
-            let all = all_entries(&ledger)?;
+            let all = listed_entries(&ledger)?;
             let mut entries = Vec::from_iter(&all);
             entries.sort_by_key(|entry| (!entry.is_open(), entry.finding.system()));
             match (self.json, entries.is_empty()) {
@@ -64,7 +65,7 @@ impl FindingsArgs {
         let stored = ledger.read().map_err(CliError::arguments)?.get(name).cloned();
         let entry = match stored {
             Some(entry) => Some(entry),
-            None => all_entries(ledger)?.into_iter().find(|entry| entry.finding.name == name),
+            None => only_committed(&Catalog::default())?.into_iter().find(|entry| entry.finding.name == name),
         };
         entry.ok_or_else(|| {
             CliError::arguments(format!("there is no finding {name:?} in {}", path(&self.store)))
@@ -72,12 +73,26 @@ impl FindingsArgs {
     }
 }
 
-/// The findings of the store, and then the committed ones that the store does not have.
-fn all_entries(ledger: &Ledger) -> Result<Vec<Entry>, CliError> {
+/// The findings of the store, or in a fresh checkout the committed ones. Scripts count the rows of a store that are not
+/// fixed, so further committed findings are only named on standard error.
+fn listed_entries(ledger: &Ledger) -> Result<Vec<Entry>, CliError> {
     let catalog = ledger.read().map_err(CliError::arguments)?;
+    let committed = only_committed(&catalog)?;
+    if catalog.entries().next().is_none() {
+        return Ok(committed);
+    }
+    if !committed.is_empty() {
+        let names = Vec::from_iter(committed.iter().map(|entry| plain(&entry.finding.name))).join(", ");
+        // If standard error is closed, the list is still printed.
+        drop(writeln!(io::stderr(), "also kept among the regressions: {names}"));
+    }
+    Ok(catalog.entries().cloned().collect())
+}
+
+/// The committed findings that `catalog` does not have.
+fn only_committed(catalog: &Catalog) -> Result<Vec<Entry>, CliError> {
     let committed = regressions::findings_in(&project::regressions()?).into_values();
-    let untested = committed.filter(|finding| catalog.entry_for(finding).is_none()).map(Entry::of_kept);
-    Ok(catalog.entries().cloned().chain(untested).collect())
+    Ok(committed.filter(|finding| catalog.entry_for(finding).is_none()).map(Entry::of_kept).collect())
 }
 
 fn close(entry: &Entry, ledger: &Ledger) -> Result<(), CliError> {
@@ -142,7 +157,7 @@ fn details(entry @ Entry { finding, evidence, run, .. }: &Entry, ledger: &Ledger
 }
 
 /// It has no path of the store, and contains the finding's file, so its reader needs only the system and its manifest.
-fn bug_report(entry @ Entry { finding, evidence, .. }: &Entry) -> std::io::Result<String> {
+fn bug_report(entry @ Entry { finding, evidence, .. }: &Entry) -> io::Result<String> {
     let mut text = format!(
         "## {}: {}\n\n{}\n\n",
         markdown(finding.system()),

@@ -34,7 +34,7 @@ pub enum State {
     Fixed,
     /// It has failed after it was fixed.
     Back,
-    /// It is committed among the regressions, and the store has not tested it. No store has an entry in this state.
+    /// It is committed among the regressions, and has not failed in this store. No store has an entry in this state.
     Kept,
 }
 
@@ -224,7 +224,7 @@ fn describes_better(finding: &Finding, stored: &Finding) -> bool {
 }
 
 impl Entry {
-    /// What is known of a committed `finding` that the store has not tested.
+    /// What is known of a committed `finding` that has not failed in this store.
     pub fn of_kept(finding: Finding) -> Self {
         let evidence = Evidence { reason: finding.headline.clone(), ..Evidence::default() };
         Self { state: State::Kept, since: String::new(), tested_ms: 0, run: None, evidence, finding }
@@ -238,7 +238,7 @@ impl Entry {
     pub fn state_in_words(&self) -> String {
         match self.state {
             State::New => "new".to_owned(),
-            State::Kept => "kept, not tested here".to_owned(),
+            State::Kept => "kept".to_owned(),
             State::Ongoing => format!("ongoing since {}", self.since),
             State::Fixed => format!("fixed since {}", self.since),
             State::Back => format!("back again since {}", self.since),
