@@ -1,6 +1,5 @@
 //! What programs see of TCP during partitions and pauses. The simulation must show what the real kernel shows.
 
-use super::needs;
 use super::program::Workdir;
 use super::runner::Test;
 
@@ -58,7 +57,6 @@ const PAUSE: Scenario = Scenario {
 };
 
 fn check(Scenario { name, fault, expected }: &Scenario, world: &str) {
-    needs::program("servers", "python3");
     let workdir = Workdir::new();
     workdir.write("connections.py", include_str!("connections.py"));
     workdir.write(

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::needs;
 use super::program::Workdir;
 use super::runner::Test;
 
@@ -28,7 +27,6 @@ const RUN: &str = "kv.toml --workload append --rate 20 --time-limit 4s --seed 1"
 
 /// An application that forwards all requests to a store. `arguments` are for the application.
 fn forwarding(keys: &str, arguments: &str) -> Workdir {
-    needs::program("servers", "python3");
     let workdir = Workdir::new();
     workdir.write("forwarding.py", include_str!("forwarding.py"));
     workdir.write("fault.toml", NEW_ADDRESS);

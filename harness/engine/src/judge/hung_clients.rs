@@ -47,7 +47,7 @@ pub(super) fn check(
     let last_call = history.operations().iter().next_back()?.call;
     let has_ended_early = answered.is_none() && Duration::from_nanos(last_call.0) < deadline;
     if was_fault_over && has_ended_early && test.generator.times_recovery() {
-        let advice = "but the run has ended before its backoff must have; raise --time-limit";
+        let advice = "but the run ended while it could still be backing off; raise --time-limit";
         return Some(Check::unknown(Cause::Unavailable, format!("{violation}; {advice}")));
     }
     Some(Check::found(Cause::Unavailable, [violation.anomaly(Some(Duration::from_nanos(noticed.0)))]))

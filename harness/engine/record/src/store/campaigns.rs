@@ -5,9 +5,11 @@ use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use jiff::civil::DateTime;
+
 use super::file_list::FileList;
-use super::tidy::{directories, remove_links, remove_run};
-use super::{CAMPAIGNS, RunDirectory, Store};
+use super::tidy::{directories, remove_links, remove_store_except};
+use super::{CAMPAIGNS, NAME_TIME, Store};
 
 const PLAN: &str = "plan.json";
 
@@ -36,10 +38,9 @@ pub fn list(directory: &Path) -> io::Result<()> {
 pub(super) fn removable(root: &Path) -> io::Result<Vec<PathBuf>> {
     let mut campaigns = Vec::new();
     for parent in [root.to_owned(), root.join(CAMPAIGNS)] {
-        // A directory that a user has planned for a scheduler has no `latest` beside it.
         let Ok(latest) = std::fs::read_link(parent.join("latest")) else { continue };
         for directory in directories(&parent)? {
-            if directory.join(PLAN).is_file() && !directory.ends_with(&latest) && !is_in_use(&directory)? {
+            if is_local_campaign(&directory) && !directory.ends_with(&latest) && !is_in_use(&directory)? {
                 campaigns.push(directory);
             }
         }
@@ -54,7 +55,7 @@ pub(super) fn remove(campaign: &Path, needed: &BTreeSet<PathBuf>) -> io::Result<
     let mut stores = Vec::from_iter(shards(campaign)?.iter().map(|shard| shard.join(SHARD_RUNS)));
     stores.push(campaign.join(BASE_RUNS));
     for store in stores.iter().filter(|store| !store.is_symlink()) {
-        remove_runs(store, needed)?;
+        remove_store_except(&Store::at(store), needed)?;
     }
     remove_links(&Store::at(campaign))?;
     // Earlier versions left no list, so their copies cannot be told from files that a user has added.
@@ -66,21 +67,10 @@ pub(super) fn remove(campaign: &Path, needed: &BTreeSet<PathBuf>) -> io::Result<
     Ok(())
 }
 
-fn remove_runs(store: &Path, needed: &BTreeSet<PathBuf>) -> io::Result<()> {
-    let kinds = directories(store)?;
-    for kind in &kinds {
-        for run in directories(kind)? {
-            if !needed.contains(&fs_err::canonicalize(&run)?) {
-                remove_run(&RunDirectory::open(run));
-            }
-        }
-    }
-    remove_links(&Store::at(store))?;
-    for directory in kinds.iter().map(PathBuf::as_path).chain([store]) {
-        // It stays if it has anything else.
-        drop(std::fs::remove_dir(directory));
-    }
-    Ok(())
+/// A campaign that is planned for a scheduler has a name of the user's choice, and may still wait for its workers.
+fn is_local_campaign(directory: &Path) -> bool {
+    let name = directory.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    DateTime::strptime(NAME_TIME, name).is_ok() && directory.join(PLAN).is_file()
 }
 
 fn shards(campaign: &Path) -> io::Result<Vec<PathBuf>> {

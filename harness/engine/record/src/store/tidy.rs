@@ -137,10 +137,17 @@ pub fn remove_run(run: &RunDirectory) -> u64 {
 
 /// Removes a `store` that a command has made for itself: all runs in it, their links, and the directories that are empty then.
 pub fn remove_store(store: &Store) -> io::Result<()> {
+    remove_store_except(store, &BTreeSet::new())
+}
+
+/// The same, but the `needed` runs stay. Their paths are canonical.
+pub(super) fn remove_store_except(store: &Store, needed: &BTreeSet<PathBuf>) -> io::Result<()> {
     let kinds = directories(store.root())?;
     for kind in &kinds {
         for run in directories(kind)? {
-            remove_run(&RunDirectory::open(run));
+            if !run.canonicalize().is_ok_and(|run| needed.contains(&run)) {
+                remove_run(&RunDirectory::open(run));
+            }
         }
     }
     remove_links(store)?;
@@ -329,14 +336,17 @@ mod tests {
     fn old_searches_count_and_go_but_the_latest_and_what_people_added_stay() {
         let root = tempfile::tempdir().unwrap();
         let root = root.path();
-        let [old, latest] = ["1", "2"].map(|name| search(root, name));
-        let added = root.join("campaigns/1/systems/0/notes.txt");
+        let names = ["for-slurm", "20270101T000000.000Z", "20270102T000000.000Z"];
+        let [scheduled, old, latest] = names.map(|name| search(root, name));
+        let of_old = root.join("campaigns").join(names[1]);
+        let added = of_old.join("systems/0/notes.txt");
         fs::write(&added, "mine").unwrap();
 
         let tidied = tidy(root, 0, Extent::ValidRuns).unwrap();
         assert_eq!((tidied.campaigns, tidied.bytes_left()), (1, bytes_of(root)));
-        assert!(!old.path().exists() && !root.join("campaigns/1/systems/0/kv.toml").exists());
-        assert!(latest.results().exists() && added.exists() && root.join("campaigns/1/summary.md").exists());
+        assert!(!old.path().exists() && !of_old.join("systems/0/kv.toml").exists());
+        assert!(latest.results().exists() && added.exists() && of_old.join("summary.md").exists());
+        assert!(scheduled.results().exists(), "a campaign for a scheduler may not have run yet");
         assert_eq!(tidy(root, 0, Extent::ValidRuns).unwrap().campaigns, 0);
     }
 
