@@ -189,7 +189,7 @@ impl Goals {
         self.current_known().any(|known| known.finding.is_some())
     }
 
-    pub(crate) fn has_search(&self) -> bool {
+    pub fn has_search(&self) -> bool {
         self.cells.iter().any(|cell| cell.is_of_search)
     }
 

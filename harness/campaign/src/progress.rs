@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use histories::plain;
-use record::aggregate::shard::{Counts, Group, Shard};
+use record::aggregate::shard::{Bucket, Counts, Group, Shard};
 use record::counted;
 
 use crate::Plan;
@@ -32,6 +32,13 @@ pub fn line(plan: &Plan, shard: &Shard, rate: f64) -> String {
 pub fn table(plan: &Plan, shard: &Shard, rate: f64) -> String {
     let runs = Table::of_runs(plan, shard).map(|table| table.text()).unwrap_or_default();
     format!("{}\n\n{runs}\n{}", pace(plan, shard, rate), failures(shard))
+}
+
+/// The lines about a `bucket` of `shard` that has just been opened.
+pub fn found(bucket: &Bucket, shard: &Shard) -> String {
+    let failure = &bucket.group.failure;
+    let signature = plain(&failure.signature.to_string());
+    format!("{} found {signature}: {}\n", clock(shard.seconds), plain(&failure.reason))
 }
 
 /// Time, number of runs and rate.

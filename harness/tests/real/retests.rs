@@ -11,6 +11,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("each_attempt_draws_anew_what_a_program_draws_at_its_start", own_starts),
     Test::long("a_retest_follows_what_the_manifest_promises_today", changed_promise),
     Test::long("a_retest_keeps_the_rate_that_it_has_measured_on_the_old_build", kept_rate),
+    Test::long("another_failure_ends_a_retest_before_the_old_build_is_measured", early_other_failure),
     Test::long("a_retest_without_time_says_that_the_time_ran_out", out_of_time),
     Test::long("an_exit_with_a_random_name_is_one_finding", random_name),
     Test::long("a_base_that_does_not_start_is_not_compared", base_without_start),
@@ -73,6 +74,12 @@ fn kept_rate() {
     let workdir = with_short_measurement(1, 2);
     workdir.call("retest").exits(0).says(&["FIXED", "6 of 7 attempts before"]);
     assert_eq!(*rate_in(&mut workdir.json("store/findings.json")), json!({ "failed": 6, "attempts": 7 }));
+}
+
+fn early_other_failure() {
+    let workdir = with_short_measurement(1, 2);
+    describe(&workdir, "kv.toml", "[ -e started ] && exit 3; touch started", "");
+    workdir.call("retest").exits(1).says(&["ANOTHER FAILURE", "1 of 2 attempts before, and in 0 of 6 now"]);
 }
 
 fn out_of_time() {

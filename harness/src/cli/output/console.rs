@@ -1,7 +1,7 @@
 //! Shows the events of runs and campaigns: progress on standard error, results on standard output.
 
 use std::collections::BTreeSet;
-use std::io;
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -40,7 +40,7 @@ pub(crate) struct Console {
     began: Duration,
     /// Number of runs that a shard had when this process continued it.
     runs_before: Option<u64>,
-    /// A series prints each failure once. Its summary names all seeds.
+    /// A series or a search prints each failure once. Its summary names all seeds.
     printed: BTreeSet<Identity>,
 }
 
@@ -57,6 +57,20 @@ impl Console {
 
     fn took(&self) -> Duration {
         machine_time().saturating_sub(self.began)
+    }
+
+    /// Tells of each new failure of a search at once, because its diagnosis can take minutes.
+    fn announce(&mut self, plan: &Plan, shard: &Shard) -> io::Result<()> {
+        if !plan.goals.has_search() || matches!(self.display, ProgressDisplay::None) {
+            return Ok(());
+        }
+        for bucket in shard.buckets.iter().filter(|bucket| !bucket.group.failure.is_known) {
+            if self.printed.insert(bucket.identity.clone()) {
+                let line = progress::found(bucket, shard);
+                self.display.beside(|| io::stderr().write_all(line.as_bytes()))?;
+            }
+        }
+        Ok(())
     }
 
     fn show(&mut self, plan: &Plan, shard: &Shard) {
@@ -97,7 +111,10 @@ impl Reporter for Console {
             (Event::Ran { .. } | Event::Failed { .. }, _) => {}
             (Event::Problem(sentence), _) => drop(CliError::harness(sentence).report()),
             (Event::Counted(totals), _) => self.display.show(took, || progress::of_series(totals, took)),
-            (Event::Worked { plan, shard }, _) => self.show(plan, shard),
+            (Event::Worked { plan, shard }, _) => {
+                self.announce(plan, shard)?;
+                self.show(plan, shard);
+            }
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 //! all use it.
 //!
 //! 1. The recorded case runs as it is.
-//! 2. If no rate is known, a few variations run, and then the rate is measured on the [`old_build`].
+//! 2. If no rate is known, a few variations run. If none fails in any way, the rate is measured on the [`old_build`].
 //! 3. Variations run until one fails, or until as many have passed as the rate calls for.
 //! 4. The [probes](super::probes) run, in case the fix has only moved a window or raised a limit.
 
@@ -184,26 +184,25 @@ impl Retest<'_> {
             observed.tally.add(observed.seen.add(first, None, experiments));
             return Ok(observed);
         }
+        let mut early = Observed::default();
         // The uncertainty of a rate with few failures costs more attempts than another measurement.
         if plan.before().failed < RELIABLE_FAILURES
             && let Some(recorded) = self.recorded_build()
         {
-            let mut sample = Sample::of(&plan.template, experiments);
-            let tally = find_failure(&mut sample, EARLY_ATTEMPTS)?;
-            let seen = sample.end();
-            if seen.failing.is_some() {
-                return Ok(Observed { tally, seen, ..Observed::default() });
+            early = early_attempts(&plan.template, experiments, watch)?;
+            // After another failure, no rate can make the verdict a pass. Only a bisection needs to know more.
+            let has_other_failure = !early.seen.others.is_empty() && self.moments == Moments::Any;
+            if early.seen.failing.is_some() || has_other_failure {
+                return Ok(early);
             }
+            let template = plan.template.clone();
             plan.adopt(self.measure(recorded, experiments, watch)?)?;
+            if plan.template != template {
+                early = Observed::default();
+            }
         }
-        let needed = plan.attempts_needed().min(self.attempts_max.unwrap_or(u64::MAX));
-        let began = machine_time();
-        let mut sample = Sample::of(&plan.template, experiments);
-        let mut tally = test_fix(&mut sample, needed, self.failures_max, &mut |rate| {
-            watch.report(Stage::Attempts { rate, needed, took: machine_time().saturating_sub(began) });
-        })?;
-        let mut seen = sample.end();
-        let took = machine_time().saturating_sub(began);
+        let Observed { mut tally, mut seen, took, .. } =
+            self.attempts_after(early, plan, experiments, watch)?;
         let is_only_attempt = plan.standard == Standard::NoFailingBuild && tally.rate.attempts == 0;
         if is_only_attempt && is_complete(&first.results) {
             tally.rate.count_pass();
@@ -220,6 +219,24 @@ impl Retest<'_> {
             probes = self.probe(&plan.template, &mut seen, experiments, watch)?;
         }
         Ok(Observed { tally, seen, took, probes })
+    }
+
+    /// Adds as many variations to the `early` ones as the rate calls for.
+    fn attempts_after(
+        self,
+        early: Observed,
+        plan: &Plan,
+        experiments: &mut Experiments<'_>,
+        watch: &mut Watch<'_>,
+    ) -> io::Result<Observed> {
+        let needed = plan.attempts_needed().min(self.attempts_max.unwrap_or(u64::MAX));
+        let began = machine_time().saturating_sub(early.took);
+        let mut sample = Sample::continuing(early.tally, early.seen, &plan.template, experiments);
+        let tally = test_fix(early.tally, &mut sample, needed, self.failures_max, &mut |rate| {
+            watch.report(Stage::Attempts { rate, needed, took: machine_time().saturating_sub(began) });
+        })?;
+        let took = machine_time().saturating_sub(began);
+        Ok(Observed { tally, seen: sample.end(), took, ..Observed::default() })
     }
 
     /// Runs the probes of `template`. A probe that shows the failure is added to what was `seen`.
@@ -429,6 +446,24 @@ impl Plan {
         };
         Ok(experiments.reproduce(milder)?.is_some())
     }
+}
+
+/// The first variations on the build under test.
+fn early_attempts(
+    template: &Case,
+    experiments: &mut Experiments<'_>,
+    watch: &mut Watch<'_>,
+) -> io::Result<Observed> {
+    watch.report(Stage::EarlyAttempts);
+    let began = machine_time();
+    let mut sample = Sample::of(template, experiments);
+    let tally = find_failure(&mut sample, EARLY_ATTEMPTS)?;
+    Ok(Observed {
+        tally,
+        seen: sample.end(),
+        took: machine_time().saturating_sub(began),
+        ..Observed::default()
+    })
 }
 
 /// The failure of a run that is nearest to its cause.

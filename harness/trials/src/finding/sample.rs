@@ -11,7 +11,7 @@ use record::results::Cause;
 use record::store::tidy::remove_run;
 
 use super::experiments::{Attempt, Experiments};
-use super::statistics::{Attempts, Ending, find_failure};
+use super::statistics::{Attempts, Ending, Tally, find_failure};
 use super::variations::Variations;
 use crate::Case;
 
@@ -48,6 +48,21 @@ impl<'a, 'b> Sample<'a, 'b> {
     pub(super) fn after(earlier: Rate, template: &Case, experiments: &'a mut Experiments<'b>) -> Self {
         let mut sample = Self::of(template, experiments);
         sample.variations.skip_measured(earlier.attempts);
+        sample
+    }
+
+    /// A sample that goes on after the variations that have given this `tally`, and in which this was `seen`.
+    pub(super) fn continuing(
+        tally: Tally,
+        seen: Seen,
+        template: &Case,
+        experiments: &'a mut Experiments<'b>,
+    ) -> Self {
+        let mut sample = Self::of(template, experiments);
+        for _ in 0..tally.rate.attempts + tally.uncounted() {
+            sample.variations.next();
+        }
+        sample.seen = seen;
         sample
     }
 

@@ -150,14 +150,15 @@ pub(super) fn test_need(rate: Rate, milder: &mut dyn Attempts) -> io::Result<Nec
     })
 }
 
-/// Ends after `needed` attempts that count, or after `failures_max` failures. `watch` gets each new rate.
+/// Adds to an `earlier` tally until `needed` attempts count, or `failures_max` have failed. `watch` gets each new rate.
 pub(super) fn test_fix(
+    earlier: Tally,
     attempts: &mut dyn Attempts,
     needed: u64,
     failures_max: u64,
     watch: &mut dyn FnMut(Rate),
 ) -> io::Result<Tally> {
-    count_until(attempts, |tally| {
+    add_until(earlier, attempts, |tally| {
         watch(tally.rate);
         // After another failure, the verdict can no longer be that the bug is fixed.
         let uncounted = if tally.other_failures > 0 { tally.uncounted() } else { 0 };
@@ -165,8 +166,15 @@ pub(super) fn test_fix(
     })
 }
 
-fn count_until(attempts: &mut dyn Attempts, mut is_enough: impl FnMut(Tally) -> bool) -> io::Result<Tally> {
-    let mut tally = Tally::default();
+fn count_until(attempts: &mut dyn Attempts, is_enough: impl FnMut(Tally) -> bool) -> io::Result<Tally> {
+    add_until(Tally::default(), attempts, is_enough)
+}
+
+fn add_until(
+    mut tally: Tally,
+    attempts: &mut dyn Attempts,
+    mut is_enough: impl FnMut(Tally) -> bool,
+) -> io::Result<Tally> {
     while !is_enough(tally) && !tally.has_given_up() {
         let Some(ending) = attempts.next_ending()? else { break };
         tally.add(ending);

@@ -1,7 +1,8 @@
 //! Measures a finding on the build with its bug, if the search had too little time for that.
 //!
-//! A finding that fails often enough only gets further attempts, which are added to its rate. Any other is
-//! diagnosed again: first briefly, and at length if its variations still rarely fail.
+//! A finding that fails often enough only gets further attempts, which are added to its rate. If its case is not
+//! shrunk, shrinking would cost more attempts than it saves. Any other finding is diagnosed again: first briefly,
+//! and at length if its variations still rarely fail.
 
 use std::io;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use super::{EARLY_ATTEMPTS, Retest, first_symptom};
 use crate::finding::diagnosis::{Request, diagnose};
 use crate::finding::experiments::{Experiments, Resources};
 use crate::finding::sample::{Sample, first_failing};
-use crate::finding::statistics::{RELIABLE_FAILURES, extend_rate};
+use crate::finding::statistics::{RELIABLE_FAILURES, extend_rate, find_failure};
 use crate::finding::subject::{Origin, Subject};
 use crate::shrink::exact_schedule;
 use crate::{Case, Test};
@@ -30,6 +31,9 @@ const ATTEMPTS_SHARE: f64 = 0.2;
 
 /// Below this rate, a diagnosis is likely to find a case that needs fewer attempts.
 const USEFUL_RATE_MIN: f64 = 0.05;
+
+/// The same for a case that is not shrunk, whose attempts are longer.
+const USEFUL_RATE_UNSHRUNK_MIN: f64 = 0.2;
 
 /// What the build with the bug has shown.
 pub(super) struct Measurement {
@@ -71,9 +75,14 @@ impl Retest<'_> {
         watch: &mut Watch<'_>,
     ) -> io::Result<Option<Finding>> {
         let case = Case::load(recorded, self.registry)?;
-        let known = self.subject.finding().filter(|finding| finding.reduced && fails_often(finding));
-        let finding = match known {
-            Some(finding) => Some(finding.clone()),
+        let mut known = self.subject.finding().cloned();
+        if let Some(finding) = known.as_mut().filter(|finding| finding.rate.attempts < EARLY_ATTEMPTS) {
+            watch.report(Stage::OldBuild(finding.rate));
+            let mut sample = Sample::after(finding.rate, &template_in(finding, &case.test)?, experiments);
+            finding.rate = finding.rate + find_failure(&mut sample, EARLY_ATTEMPTS)?.rate;
+        }
+        let finding = match known.filter(fails_often) {
+            Some(finding) => Some(finding),
             None => self.diagnose_again(&case, recorded, experiments, watch)?,
         };
         let Some(mut finding) = finding else { return Ok(None) };
@@ -137,5 +146,5 @@ pub(super) fn template_in(finding: &Finding, test: &Test) -> io::Result<Case> {
 }
 
 fn fails_often(finding: &Finding) -> bool {
-    finding.rate.share() >= USEFUL_RATE_MIN
+    finding.rate.share() >= if finding.reduced { USEFUL_RATE_MIN } else { USEFUL_RATE_UNSHRUNK_MIN }
 }

@@ -16,6 +16,8 @@ pub struct Progress {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
     RecordedCase,
+    /// A few variations run before time is spent on the build with the bug.
+    EarlyAttempts,
     /// The case is shrunk on the build with the bug.
     Diagnosis,
     /// The rate is measured on the build with the bug.
@@ -48,6 +50,7 @@ impl fmt::Display for Progress {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.stage {
             Stage::RecordedCase => write!(f, "runs the recorded case")?,
+            Stage::EarlyAttempts => write!(f, "runs the first variations")?,
             Stage::Diagnosis => write!(f, "shrinks the case on the build with the bug")?,
             Stage::OldBuild(rate) => write!(f, "measures the build with the bug: {rate} failed")?,
             Stage::Attempts { rate: Rate { attempts: 0, .. }, needed, .. } => {

@@ -3,7 +3,7 @@
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use super::{Attempts, Ending, Necessity, Rate, io, measure_rate, p_value, test_fix, test_need};
+use super::{Attempts, Ending, Necessity, Rate, Tally, io, measure_rate, p_value, test_fix, test_need};
 
 /// The shares of the attempts that fail on the build with the bug.
 const SHARES: [f64; 4] = [1.0, 0.5, 0.1, 0.02];
@@ -55,7 +55,8 @@ impl Bug {
 }
 
 fn is_called_fixed(rate: Rate, attempts: &mut dyn Attempts) -> bool {
-    test_fix(attempts, rate.attempts_needed().unwrap(), 1, &mut |_| {}).unwrap().rate.failed == 0
+    test_fix(Tally::default(), attempts, rate.attempts_needed().unwrap(), 1, &mut |_| {}).unwrap().rate.failed
+        == 0
 }
 
 fn is_confirmed(rate: Rate, milder: &mut dyn Attempts) -> bool {
@@ -102,7 +103,8 @@ fn one_failure_confirms_no_need() {
 fn attempts_without_a_verdict_prove_nothing() {
     let certain = Rate { failed: 10, attempts: 10 };
     assert_eq!(test_need(certain, &mut std::iter::repeat(Ending::Undecided)).unwrap(), Necessity::Undecided);
-    let tally = test_fix(&mut std::iter::repeat(Ending::Missed), 30, 1, &mut |_| {}).unwrap();
+    let tally =
+        test_fix(Tally::default(), &mut std::iter::repeat(Ending::Missed), 30, 1, &mut |_| {}).unwrap();
     assert!(tally.has_given_up() && tally.rate.attempts == 0);
 }
 
