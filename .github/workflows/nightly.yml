@@ -171,7 +171,7 @@ jobs:
         if: failure()
         with:
           name: fuzz
-          path: "*/fuzz/artifacts"
+          path: "**/fuzz/artifacts"
   advisories:
     runs-on: ubuntu-24.04
     timeout-minutes: 20

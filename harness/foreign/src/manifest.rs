@@ -108,6 +108,9 @@ pub struct Manifest {
     /// Further files and directories that the server or the client needs.
     #[serde(default)]
     pub include: Vec<PathBuf>,
+    /// The files that name the fields of its messages in Protocol Buffers.
+    #[serde(default)]
+    pub proto: Vec<PathBuf>,
     /// The variables of a Compose file whose values are in this manifest. `pack` names them.
     #[serde(default)]
     pub replaced_variables: Vec<String>,

@@ -16,6 +16,7 @@ use contract::program_files::{SEPARATORS, copy_file, create_parent, inside};
 use contract::system::ONLY_NEW_VERSION;
 use nemesis::programs::program_directories;
 use nemesis::toml_error;
+use traffic::Schema;
 
 use self::mounted::Mounted;
 use crate::compose::{self, Converted};
@@ -69,7 +70,21 @@ impl Package {
         let refuse = |message| ManifestError { file: path.display().to_string(), line: None, message };
         package.notes.extend(package.note_on_links());
         package.add_mounted_files().map_err(refuse)?;
+        let proto_files = package.proto_files().map_err(refuse)?;
+        Schema::parse(proto_files.iter().map(|(name, text)| (name.as_str(), text.as_str())))
+            .map_err(|error| refuse(format!("proto: {error}")))?;
         Ok(package)
+    }
+
+    /// The name and the text of each file of the key `proto`.
+    pub(crate) fn proto_files(&self) -> Result<Vec<(String, String)>, String> {
+        let read = |name: &PathBuf| {
+            let path = self.directory.as_deref().unwrap_or(Path::new(".")).join(name);
+            let text = toml_error::read(&path)
+                .map_err(|error| format!("proto: {} cannot be read: {error}", name.display()))?;
+            Ok((name.display().to_string(), text))
+        };
+        self.manifest.proto.iter().map(read).collect()
     }
 
     /// The same without the files that are mounted in images, which can be many.

@@ -4,15 +4,14 @@ mod before_recovery;
 mod outside_volumes;
 
 use std::cell::OnceCell;
-use std::ops::RangeInclusive;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::{io, mem};
 
+use contract::MessageTotals;
 use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
 use contract::observations::Observations;
-use contract::{MessageTotals, ProcessSystem};
 use engine::judge::analyzed_run::{AnalyzedRun, RunRecord};
 use engine::runner::artifacts::{NodeArtifacts, log_checker_of};
 use engine::runner::finish;
@@ -20,29 +19,21 @@ use engine::workload::custom::Rules;
 use engine::{Case, Test};
 use histories::History;
 use histories::checker::progress::Window;
+use record::NodeOutput;
 use record::fault::FaultRecord;
 use record::results::net::Net;
 use record::results::stable_latency::StableLatencies;
 use record::results::{Property, Results, VerdictKind};
 use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
-use record::{Message, NodeOutput};
 use replication_core::NodeId;
 
 use self::outside_volumes::OutsideVolumes;
 use crate::cluster::DiskState;
 
-/// The packets of a run.
-pub trait Capture {
-    /// The messages that were sent at one of `times`, which are nanoseconds since the load began.
-    fn messages(&self, system: &dyn ProcessSystem, times: &[RangeInclusive<i64>]) -> Vec<Message>;
-}
-
 /// What a world knows beside the files, after its processes have ended.
 pub struct Ended<'a> {
     pub began_ns: u64,
-    /// `None` if the packets were not captured.
-    pub network: Option<&'a dyn Capture>,
     pub shortages: Vec<Shortage>,
     pub disk_states: Vec<DiskState>,
     pub totals: Option<MessageTotals>,
@@ -200,10 +191,5 @@ impl NodeArtifacts for Artifacts<'_> {
 
     fn traces(&mut self) -> Option<NodeOutput> {
         Some(mem::take(&mut self.traces))
-    }
-
-    fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message> {
-        let captured = self.ended.network.zip(self.test.system.as_processes());
-        captured.map(|(network, system)| network.messages(system, times)).unwrap_or_default()
     }
 }

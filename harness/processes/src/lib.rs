@@ -6,6 +6,7 @@
 #[cfg(target_os = "linux")]
 pub mod clients;
 #[cfg(target_os = "linux")]
+pub mod clues;
 pub mod cluster;
 pub mod host;
 pub mod interrupt;

@@ -14,6 +14,7 @@ use processes::cluster::OUTPUTS;
 use processes::runner::{CausalityError, FuturePlan, Futures, Past, Round};
 use procsim::HostId;
 use record::causality::{Excerpt, Jump};
+use record::features::Features;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 use replication_core::NodeId;
@@ -21,7 +22,7 @@ use replication_core::NodeId;
 use crate::branches::{Branches, Plan, Trial};
 use crate::run::{SimulationProgress, Simulator};
 use crate::stored_cases::StoredCases;
-use crate::world::TracedWorld;
+use crate::world::{Observing, TracedWorld};
 
 /// The limits of an excerpt of a node's output.
 const LINES_BEFORE_MAX: usize = 2;
@@ -60,6 +61,8 @@ impl Futures for FromSnapshots<'_> {
         let Past { run, scratch, jobs, .. } = self.past;
         let mut simulator = Simulator::new(&self.case, SimulationProgress::silent())?;
         simulator.compare_with(&run.folder)?;
+        simulator.world.simulation().capture_packets();
+        simulator.world.observing = Observing::Features;
         let nodes = self.case.test.roster().all_nodes();
         let points =
             Points { times: times.into(), plan: plan.clone(), nodes, lengths: LogLengths::default() };
@@ -78,10 +81,11 @@ impl Futures for FromSnapshots<'_> {
         if let Some(divergence) = divergence? {
             return Err(CausalityError::NotExact(divergence.to_string()));
         }
+        let features = finished.trials.iter().map(|future| Features::of(&future.directory())).collect();
         finished.trials.iter().for_each(|future| _ = remove_run(&future.directory()));
         let futures =
             finished.trials.into_iter().map(|future| (future.branched_at, future.results)).collect();
-        Ok(Round { futures, refusal: finished.refusal })
+        Ok(Round { futures, features, refusal: finished.refusal })
     }
 
     fn excerpts(&self, jump: Option<Jump>) -> Option<BTreeMap<String, Excerpt>> {

@@ -18,19 +18,21 @@ use contract::World;
 use contract::observations::Observations;
 use engine::config::test_file::TestFile;
 use engine::{AnalyzedRun, Case, StoredRun, Test};
+use processes::clues::{self, Focus, Observed};
 use processes::host::machine_time;
 use processes::judge::{self, Ended};
 use processes::{interrupt, stopwatch};
-use procsim::{CallLog, MONOTONIC_AT_START};
+use procsim::{CallLog, MONOTONIC_AT_START, UNIX_TIME_AT_START};
 use record::aggregate::time_use::Activity;
 use record::results::{Repetition, Results, VerdictKind};
-use record::store::{RunDirectory, Store, layout};
+use record::store::{RunDirectory, Store, files, layout};
 use record::text::duration::nanos;
+use report::Run;
 use report::progress_bar::ProgressMode;
 
 use self::costs::Costs;
 use crate::stored_cases::StoredCases;
-use crate::world::TracedWorld;
+use crate::world::{Observing, TracedWorld};
 
 pub(crate) use self::output::Outputs;
 pub(crate) use self::progress::SimulationProgress;
@@ -43,6 +45,7 @@ pub struct Replay<'a> {
     /// The earlier run. Without one, a run that is invalid is made a second time, and compared with that.
     pub of: Option<&'a RunDirectory>,
     pub log_calls: Option<LoggedCalls>,
+    pub writes_pcap: bool,
 }
 
 /// The system calls that are listed in `calls.log`.
@@ -91,7 +94,7 @@ pub(crate) fn run_again(cases: &StoredCases, earlier: &RunDirectory, store: &Sto
         &cases.load_exact(earlier)?,
         store,
         ProgressMode::None,
-        &Replay { of: Some(earlier), log_calls: None },
+        &Replay { of: Some(earlier), ..Replay::default() },
     )
 }
 
@@ -129,8 +132,12 @@ fn attempt(
     let line = SimulationProgress::new(progress, "simulated", case.test.time_limit);
     let mut simulator = Simulator::new(case, line)?;
     simulator.outputs.move_to(directory)?;
+    simulator.world.simulation().capture_packets();
     if let Some(earlier) = replay.of {
         simulator.compare_with(earlier)?;
+        simulator.world.observing = focus_of(earlier).map_or(Observing::Nothing, Observing::Focus);
+    } else if directory.features().exists() {
+        simulator.world.observing = Observing::Features;
     }
     if let Some(LoggedCalls { began, period }) = &replay.log_calls {
         let origin = began.saturating_sub(MONOTONIC_AT_START);
@@ -146,6 +153,12 @@ fn attempt(
     conclude(case, directory, simulator.world, simulated, Purpose::Record(replay), progress)
 }
 
+/// `None` unless the run in `directory` is invalid.
+fn focus_of(directory: &RunDirectory) -> Option<Focus> {
+    let run = Run::read(directory.path()).ok()?;
+    (run.results.verdict == VerdictKind::Invalid).then(|| Focus::of(&run))
+}
+
 /// Runs `case` in a `simulator` that may have started its cluster already, and writes the run to `directory`.
 pub(crate) fn run_with(
     mut simulator: Simulator,
@@ -154,6 +167,9 @@ pub(crate) fn run_with(
     purpose: Purpose<'_>,
 ) -> io::Result<Results> {
     simulator.outputs.move_to(directory)?;
+    if directory.features().exists() {
+        simulator.world.observing = Observing::Features;
+    }
     let simulated = simulator.simulate(case);
     keep(case, directory, conclude(case, directory, simulator.world, simulated, purpose, ProgressMode::None))
 }
@@ -174,27 +190,18 @@ pub(crate) fn conclude(
     if !simulated.was_interrupted() {
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
-    let is_first_run = matches!(purpose, Purpose::Search | Purpose::Record(Replay { of: None, .. }));
-    let mut analyzed = match &simulated.error {
-        // As in a real run, what has happened before Ctrl-C counts. A trial or a replay is of use only if it is complete.
-        Some(_) if is_first_run && simulated.was_interrupted() && simulated.observations.interrupted => {
-            judge(case, directory, &world, &simulated.observations)?
-        }
-        Some(error) if simulated.was_interrupted() || simulated.journal.is_empty() => {
-            judge::failed(case, directory, error, &simulated.observations)
-        }
-        Some(error) => {
-            let observations = &simulated.observations.clone().abandoned_after(error);
-            judge::abandoned(
-                case,
-                directory,
-                error,
-                observations,
-                judge(case, directory, &world, observations),
-            )
-        }
-        None => judge(case, directory, &world, &simulated.observations)?,
-    };
+    let mut analyzed = judge_ended(case, directory, &world, &simulated, purpose)?;
+    if matches!(world.observing, Observing::Features)
+        && let Some(capture) = world.capture()
+    {
+        clues::features::write(&analyzed, directory, &capture, &world.entered_functions())?;
+    }
+    if let Purpose::Record(Replay { writes_pcap: true, .. }) = purpose
+        && let Some(capture) = world.capture()
+    {
+        let began = UNIX_TIME_AT_START + world.began().saturating_sub(MONOTONIC_AT_START);
+        files::write_with(&directory.packets(), |out| capture.write_pcap(began, out))?;
+    }
     let (earlier, is_worth_repeating) = match purpose {
         // A case that is being shrunk is repeated at the end.
         Purpose::Record(replay) => (replay.of, !case.test.shrunk),
@@ -209,17 +216,52 @@ pub(crate) fn conclude(
             .notes
             .push(format!("the data directories of the nodes were not kept completely: {error}"));
     }
+    let capture = if clues::needs_packets(&analyzed) { world.capture() } else { None };
+    let mut observed = world.observed();
     drop(world);
     let repetition = match earlier {
         _ if simulated.was_interrupted() => None,
         Some(earlier) => Some(recording::compare(earlier, &simulated.trace, &simulated.journal)?),
         None if analyzed.results.verdict == VerdictKind::Invalid && is_worth_repeating => {
-            repeat(case, directory, progress)
+            let focus = analyzed.report().map(Focus::of).unwrap_or_default();
+            repeat(case, directory, focus, progress).map(|second| {
+                observed = second.observed;
+                second.repetition
+            })
         }
         None => None,
     };
+    if let Some(capture) = capture {
+        clues::add(&mut analyzed, &capture, observed.as_ref());
+    }
     analyzed.set_repetition(repetition);
     Ok(analyzed)
+}
+
+/// Judges a simulation as far as it got.
+fn judge_ended(
+    case: &Case,
+    directory: &RunDirectory,
+    world: &TracedWorld,
+    simulated: &Simulated,
+    purpose: Purpose<'_>,
+) -> io::Result<AnalyzedRun> {
+    let is_first_run = matches!(purpose, Purpose::Search | Purpose::Record(Replay { of: None, .. }));
+    match &simulated.error {
+        // As in a real run, what has happened before Ctrl-C counts. A trial or a replay is of use only if it is complete.
+        Some(_) if is_first_run && simulated.was_interrupted() && simulated.observations.interrupted => {
+            judge(case, directory, world, &simulated.observations)
+        }
+        Some(error) if simulated.was_interrupted() || simulated.journal.is_empty() => {
+            Ok(judge::failed(case, directory, error, &simulated.observations))
+        }
+        Some(error) => {
+            let observations = &simulated.observations.clone().abandoned_after(error);
+            let judged = judge(case, directory, world, observations);
+            Ok(judge::abandoned(case, directory, error, observations, judged))
+        }
+        None => judge(case, directory, world, &simulated.observations),
+    }
 }
 
 /// If a series has stopped the run, changes `case` and its copy in `directory` so that they stop there by themselves.
@@ -262,7 +304,6 @@ fn judge(
     system.flush_logs(&roster, directory.path())?;
     let ended = Ended {
         began_ns: nanos(world.began()),
-        network: None,
         shortages: world.shortages(),
         disk_states: world.disk_states(),
         totals: system.message_totals(&roster, directory.path()),
@@ -271,21 +312,41 @@ fn judge(
     judge::judge(case, directory, observations, ended, &interrupt::shared_flag()?)
 }
 
-/// Simulates `case` a second time, and compares that with the run in `first`. `None` if the user interrupts it.
-fn repeat(case: &Case, first: &RunDirectory, progress: ProgressMode) -> Option<Repetition> {
-    let second = || {
-        let progress = SimulationProgress::new(progress, "second run, simulated", case.test.time_limit);
-        let mut simulator = Simulator::new(case, progress)?;
-        simulator.compare_with(first)?;
-        let simulated = simulator.simulate(case)?;
-        match simulated.error {
-            Some(error) if error.kind() == io::ErrorKind::Interrupted => Err(error),
-            Some(_) | None => recording::compare(first, &simulated.trace, &simulated.journal),
-        }
-    };
-    match second() {
-        Ok(repetition) => Some(repetition),
+/// The second run of a case.
+struct SecondRun {
+    repetition: Repetition,
+    /// `None` unless it was the same as the first.
+    observed: Option<Observed>,
+}
+
+/// Simulates `case` a second time with this `focus`, and compares that with the run in `first`. `None` if the user interrupts it.
+fn repeat(case: &Case, first: &RunDirectory, focus: Focus, progress: ProgressMode) -> Option<SecondRun> {
+    match try_to_repeat(case, first, focus, progress) {
+        Ok(second) => Some(second),
         Err(error) if error.kind() == io::ErrorKind::Interrupted => None,
-        Err(error) => Some(Repetition::Differs { first_difference: format!("its end: {error}") }),
+        Err(error) => {
+            let repetition = Repetition::Differs { first_difference: format!("its end: {error}") };
+            Some(SecondRun { repetition, observed: None })
+        }
     }
+}
+
+fn try_to_repeat(
+    case: &Case,
+    first: &RunDirectory,
+    focus: Focus,
+    progress: ProgressMode,
+) -> io::Result<SecondRun> {
+    let progress = SimulationProgress::new(progress, "second run, simulated", case.test.time_limit);
+    let mut simulator = Simulator::new(case, progress)?;
+    simulator.compare_with(first)?;
+    simulator.world.observing = Observing::Focus(focus);
+    let simulated = simulator.simulate(case)?;
+    if let Some(error) = simulated.error.filter(|error| error.kind() == io::ErrorKind::Interrupted) {
+        return Err(error);
+    }
+    let repetition = recording::compare(first, &simulated.trace, &simulated.journal)?;
+    let observed =
+        if matches!(repetition, Repetition::Exact { .. }) { simulator.world.observed() } else { None };
+    Ok(SecondRun { repetition, observed })
 }

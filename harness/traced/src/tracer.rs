@@ -25,17 +25,35 @@ use crate::{explore, world};
 pub struct Tracer {
     cases: StoredCases,
     progress: ProgressMode,
+    writes_pcap: bool,
     snapshots: Snapshots,
 }
 
 impl Tracer {
     pub fn new(systems: impl SystemLookup + 'static, progress: ProgressMode) -> Self {
-        Self { cases: StoredCases(Rc::new(systems)), progress, snapshots: Snapshots::default() }
+        Self {
+            cases: StoredCases(Rc::new(systems)),
+            progress,
+            writes_pcap: false,
+            snapshots: Snapshots::default(),
+        }
+    }
+
+    /// The same, but each run writes its packets to a file. A branch has none, so a series then makes no branches.
+    #[must_use]
+    pub fn with_pcap(self) -> Self {
+        Self { writes_pcap: true, ..self }
     }
 
     /// Like [`Executor::run`], and compares the run as `replay` says.
     pub fn replay(&self, case: &Case, store: &Store, replay: &Replay<'_>) -> io::Result<StoredRun> {
-        run::run(&self.cases, case, store, self.progress, replay)
+        run::run(
+            &self.cases,
+            case,
+            store,
+            self.progress,
+            &Replay { writes_pcap: self.writes_pcap, ..replay.clone() },
+        )
     }
 }
 
@@ -49,7 +67,12 @@ impl Executor for Tracer {
     }
 
     fn run_in(&self, case: &Case, directory: &RunDirectory) -> io::Result<Results> {
-        run::run_in(case, directory, self.progress, &Replay::default())
+        run::run_in(
+            case,
+            directory,
+            self.progress,
+            &Replay { writes_pcap: self.writes_pcap, ..Replay::default() },
+        )
     }
 
     /// Repeats the run, so that the results of the new one say whether it was the same. If it ends otherwise, such as at Ctrl-C, the earlier
@@ -73,6 +96,9 @@ impl Executor for Tracer {
 
 impl Runner for Tracer {
     fn explore(&mut self, case: &Case, store: &Store, options: &ExploreOptions) -> io::Result<Explored> {
+        if self.writes_pcap {
+            return self.run(case, store).map(Explored::from);
+        }
         explore::explore(&self.cases, &mut self.snapshots, case, store, options)
     }
 

@@ -14,6 +14,8 @@ mod fork;
 mod hosts;
 mod lifetimes;
 mod logs;
+mod observing;
+mod packets;
 mod protocol;
 
 use std::collections::BTreeMap;
@@ -50,6 +52,7 @@ pub use contract::NotSimulated;
 pub use self::brancher::Brancher;
 pub use self::environment::Environment;
 pub use self::fork::Forked;
+pub(crate) use self::observing::Observing;
 
 /// The longest virtual time for which the simulation runs at once, so that logs are measured and progress is shown.
 const ADVANCE_MAX: Duration = Duration::from_millis(100);
@@ -101,6 +104,7 @@ pub struct TracedWorld {
     /// What branches have done that no fault records.
     notes: Vec<String>,
     debugger: Option<Debugger>,
+    pub(crate) observing: Observing,
 }
 
 /// What the programs of a run did and read.
@@ -128,6 +132,7 @@ impl TracedWorld {
             brancher: None,
             notes: Vec::new(),
             debugger: None,
+            observing: Observing::Nothing,
         })
     }
 

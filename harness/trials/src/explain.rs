@@ -11,12 +11,14 @@ use record::Moment;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::causality::Causality;
+use record::clues::Clues;
 use record::fault::FaultRecord;
+use record::features::Spectrum;
 use record::results::Cause;
 use record::store::{RunDirectory, Store, files};
 use record::text::duration::nanos;
 
-use crate::judge::analyzed_run::rewrite_page;
+use crate::judge::analyzed_run::{add_comparison, rewrite_page};
 use crate::runner::executors::runner;
 use crate::{Case, RunOptions, StoredRun};
 
@@ -61,6 +63,7 @@ impl Question<'_> {
             runner(case.test.execution(), RunOptions::SILENT)?.futures(Past { run, case, scratch, jobs })?;
         let mut causality = Causality::new(self.failure.to_string(), Vec::new(), None);
         causality.until = Some(Moment::after_begin(nanos(shown)));
+        let mut spectrum = Spectrum::default();
         for _ in 0..ROUNDS_MAX {
             let times = bisection.next_round();
             let planned = times.len();
@@ -69,14 +72,22 @@ impl Question<'_> {
             }
             let round = if plan.is_over() { Round::default() } else { futures.run(times, &mut plan)? };
             causality.is_unfinished = plan.is_over() && round.futures.len() < planned;
+            let mut features = round.features.into_iter();
             for (at, results) in &round.futures {
+                let features = features.next().flatten();
                 match results.cause {
                     Some(Cause::Interrupted) => causality.is_unfinished = true,
                     Some(Cause::Harness | Cause::Unsupported | Cause::BrokenProgram) => {
                         causality.undecided += 1
                     }
-                    _ if self.failure.recurs_in(&symptoms, results) => bisection.record(*at, Ending::Failed),
-                    _ => bisection.record(*at, Ending::Passed),
+                    _ if self.failure.recurs_in(&symptoms, results) => {
+                        bisection.record(*at, Ending::Failed);
+                        features.into_iter().for_each(|features| spectrum.add_failing(features));
+                    }
+                    _ => {
+                        bisection.record(*at, Ending::Passed);
+                        features.into_iter().for_each(|features| spectrum.add_passing(features));
+                    }
                 }
             }
             causality.points = bisection.points();
@@ -86,6 +97,7 @@ impl Question<'_> {
             }
             watch(&causality, round.refusal.as_deref());
         }
+        causality.comparison = spectrum.comparison();
         match futures.excerpts(causality.jump) {
             Some(logs) => causality.logs = logs,
             None => causality.is_in_process = true,
@@ -97,5 +109,11 @@ impl Question<'_> {
 /// Stores `causality` with the run in `directory`, and adds it to the page.
 pub fn keep(causality: &Causality, directory: &RunDirectory) -> io::Result<()> {
     files::write(&directory.causality(), files::json(causality)?)?;
-    rewrite_page(directory)
+    // The variations of a diagnosis keep the faults, so their comparison says more.
+    match &causality.comparison {
+        Some(comparison) if Clues::of(directory).comparison.is_none() => {
+            add_comparison(directory, comparison.clone())
+        }
+        Some(_) | None => rewrite_page(directory),
+    }
 }

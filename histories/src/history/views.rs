@@ -7,7 +7,7 @@ use hashbrown::HashMap;
 use rustc_hash::FxBuildHasher;
 
 use super::builder::transactions::join;
-use super::row::{NO_KEY, StoredOutcome, Tables};
+use super::row::{NO_KEY, NO_NODE, StoredOutcome, Tables};
 use super::{FOREVER, History, Operation};
 use crate::journal::Index;
 use crate::micro_op::{Kind, MicroOp, key_name};
@@ -15,6 +15,19 @@ use crate::op::{Function, Key};
 use crate::values::{Datum, Item, Symbol};
 
 impl History {
+    /// The same history, in which the operations that these events have called were answered by these nodes.
+    #[must_use]
+    pub fn answered_by<'a>(&self, nodes: impl IntoIterator<Item = (Index, Option<&'a str>)>) -> Self {
+        let mut history = self.clone();
+        for (index, node) in nodes {
+            if let Ok(position) = self.rows.binary_search_by_key(&index, |row| row.index) {
+                let number = node.map(|node| Arc::make_mut(&mut history.tables).nodes.number(node));
+                Arc::make_mut(&mut history.rows)[position].node = number.map_or(NO_NODE, super::row::node);
+            }
+        }
+        history
+    }
+
     /// The history of the operations for which `keep` holds. Each keeps its [`Index`], so an anomaly of the result names operations of
     /// this history.
     #[must_use]

@@ -3,15 +3,7 @@
 use std::borrow::Cow;
 
 pub use record::Message;
-
-/// The kind of clients' requests.
-pub const REQUEST: &str = "request";
-
-/// The kind of the answers to them.
-pub const RESPONSE: &str = "response";
-
-/// The kind of the first message of a connection, which says who opened it.
-pub const HELLO: &str = "hello";
+pub use record::message::{HELLO, REQUEST, RESPONSE, Route};
 
 /// The message that some bytes of a connection begin with.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,8 +11,10 @@ use nemesis_policy::Roster;
 use nemesis_policy::node_files::{Files, Root};
 pub use record::services::{Part, ServiceNodes};
 use replication_core::NodeId;
+use serde_json::Value;
 
 use crate::log_checker::LogChecker;
+use crate::message::Route;
 use crate::test_commands::CommandSettings;
 use crate::{
     Addresses, Administration, Clients, ClientsConfig, Framed, LogObserver, MessageTotals, NodeConfig, System,
@@ -118,9 +120,14 @@ pub trait ProcessSystem: System {
         None
     }
 
-    /// The beginning of the body of that message, if its messages are text.
-    fn message_body(&self, _bytes: &[u8]) -> Option<String> {
+    /// The fields of that message. A string is shown as it is.
+    fn message_content(&self, _bytes: &[u8], _route: Route) -> Option<Value> {
         None
+    }
+
+    /// The name and the text of each file that describes its messages in Protocol Buffers.
+    fn proto_files(&self) -> Vec<(String, String)> {
+        Vec::new()
     }
 
     /// How many messages were sent in the real run in `directory`, if its nodes count them.

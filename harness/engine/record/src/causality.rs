@@ -6,6 +6,7 @@ use std::ops::Range;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
+use crate::clues::Comparison;
 
 /// A run can branch at least every 100 ms, so a shorter part has no point of its own.
 const RESOLUTION_NS: i64 = 120_000_000;
@@ -32,6 +33,9 @@ pub struct Causality {
     pub is_in_process: bool,
     /// What each node printed around the jump.
     pub logs: BTreeMap<String, Excerpt>,
+    /// What separates the futures that fail from the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub comparison: Option<Comparison>,
 }
 
 /// The futures that branched at one moment.
@@ -79,6 +83,7 @@ impl Causality {
             undecided: 0,
             is_in_process: false,
             logs: BTreeMap::new(),
+            comparison: None,
         }
     }
 

@@ -4,12 +4,15 @@
 //! judge fills these types and the reports read them, in memory or from the files of any earlier version.
 
 pub mod aggregate;
+pub mod backtrace;
 pub mod causality;
+pub mod clues;
 mod compat;
 pub mod crash;
 pub mod crash_test;
 pub mod exit_code;
 pub mod fault;
+pub mod features;
 pub mod finding;
 pub mod message;
 pub mod moment;

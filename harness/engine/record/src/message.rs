@@ -5,6 +5,27 @@ use std::borrow::Cow;
 use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
+/// The kind of clients' requests, if they name none.
+pub const REQUEST: &str = "request";
+
+/// The kind of the answers to them.
+pub const RESPONSE: &str = "response";
+
+/// The kind of the first message of a connection of a built-in system, which says who opened it.
+pub const HELLO: &str = "hello";
+
+// The kinds of the packets that open and end a connection.
+pub const CONNECT: &str = "connect";
+pub const RESET: &str = "connection refused or reset";
+pub const CLOSE: &str = "end of connection";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Route {
+    FromClient,
+    ToClient,
+    BetweenNodes,
+}
+
 /// A message on the network. Times are nanoseconds since the load began.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
@@ -16,9 +37,16 @@ pub struct Message {
     /// Its length, where it is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bytes: Option<usize>,
-    /// The beginning of its body, if the system's messages are text.
+    /// The beginning of its fields or its text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub body: Option<String>,
-    /// When it arrived; `None` if a fault lost or held it.
+    /// When it arrived; `None` if it never did.
     pub arrives: Option<i64>,
+}
+
+impl Message {
+    /// Whether it only opens or ends a connection.
+    pub fn is_of_connection(&self) -> bool {
+        [HELLO, CONNECT, RESET, CLOSE].contains(&&*self.kind)
+    }
 }

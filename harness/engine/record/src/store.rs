@@ -207,7 +207,7 @@ impl RunDirectory {
         self.path.join("results.json")
     }
 
-    /// `packets.pcapng`: all packets of a real run, for Wireshark.
+    /// `packets.pcapng`: all packets, for Wireshark.
     pub fn packets(&self) -> PathBuf {
         self.path.join("packets.pcapng")
     }
@@ -230,6 +230,16 @@ impl RunDirectory {
     /// `causality.json`: when its failure became inevitable.
     pub fn causality(&self) -> PathBuf {
         self.path.join("causality.json")
+    }
+
+    /// `clues.json`: what points to the cause of its failure.
+    pub fn clues(&self) -> PathBuf {
+        self.path.join("clues.json")
+    }
+
+    /// `features.json`: what it is compared by. A run fills this file if it exists when the run begins.
+    pub fn features(&self) -> PathBuf {
+        self.path.join("features.json")
     }
 
     /// `services.json`: what reached each service, if the system has several.

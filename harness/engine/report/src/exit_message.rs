@@ -1,8 +1,9 @@
 //! What a node printed before it exited by itself.
 
-use record::Moment;
+use record::clues::Frame;
 use record::crash::{SIGNAL_CODE_MIN, error_line, last_words};
 use record::results::NodeExit;
+use record::{Moment, backtrace};
 
 use crate::node_log::NodeLog;
 use crate::run::Run;
@@ -26,6 +27,25 @@ impl Run {
             return error;
         }
         last_words(&output)
+    }
+
+    /// The program's own frames in the backtrace that it has printed before this `exit`.
+    pub fn backtrace(&self, exit: &NodeExit) -> Vec<Frame> {
+        let at = Moment::after_begin(exit.at_ns);
+        let name = exit.node.as_str();
+        let has_crashed_again = self.exits(name).any(|(later, _)| at < later);
+        let printed = self.logs.iter().find(|log| log.name == name).map(|log| output_before(log, at));
+        // The event log has only the first and the last lines of a long backtrace. Standard error may end with a later one.
+        let outputs = if has_crashed_again {
+            [printed.as_ref(), None]
+        } else {
+            [self.stderr.get(name), printed.as_ref()]
+        };
+        let with_error = outputs.into_iter().flatten().filter(|output| error_line(output).is_some());
+        with_error
+            .map(|output| backtrace::frames(output))
+            .find(|frames| !frames.is_empty())
+            .unwrap_or_default()
     }
 }
 

@@ -11,6 +11,7 @@ mod campaign;
 #[cfg(feature = "terminal")]
 pub mod campaign_history;
 pub mod causality;
+pub mod clues;
 #[cfg(feature = "terminal")]
 mod compat;
 #[cfg(feature = "terminal")]
@@ -23,6 +24,7 @@ mod explanation;
 #[cfg(feature = "terminal")]
 pub mod index;
 mod legacy_clock;
+mod messages;
 pub mod node_log;
 pub mod page;
 pub mod power_losses;

@@ -119,6 +119,16 @@ impl NodeLog {
         self.notable().any(|event| event.position(&self.name).is_some_and(|position| position.leads()))
     }
 
+    /// When the node began to consider itself primary.
+    pub(crate) fn takeovers(&self) -> Vec<Moment> {
+        let leading = self
+            .notable()
+            .filter(|event| event.position(&self.name).is_some_and(|position| position.leads()));
+        let mut times = Vec::from_iter(leading.map(|event| event.at).filter(|at| !self.leads(at.minus(1))));
+        times.dedup();
+        times
+    }
+
     /// When the node last started before `moment`, if it has logged little since then.
     pub(crate) fn started(&self, moment: Moment) -> Option<Moment> {
         let mut events =

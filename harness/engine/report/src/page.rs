@@ -2,6 +2,7 @@
 //! `harness/engine/report/page` from [`data::Data`].
 
 mod causality;
+mod clues;
 #[cfg(feature = "terminal")]
 mod crash_test;
 mod cycles;
@@ -50,6 +51,9 @@ const CHARTS: &str = include_str!("../page/vendor/uPlot.iife.min.js");
 /// Sections that the scripts fill.
 const SECTIONS: &str = include_str!("../page/sections.html");
 
+/// The same for the diagram of the messages, which follows the story.
+const MESSAGES: &str = include_str!("../page/messages.html");
+
 /// The page about the run in `directory`, beside the smallest case if there is one.
 pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> String {
     let mut page = page(run, story, again);
@@ -87,6 +91,7 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     // Within a script only `</script` and `<!--` could end it.
     let data = data.replace('<', "\\u003c");
     let story = story::html(story, &cycles::html(&results.cycles));
+    let clues = clues::html(run.clues());
     let commands = failed_commands::html(run);
     let facts = facts(run, again);
     let latencies = latencies(results);
@@ -94,7 +99,7 @@ pub fn page(run: &Run, story: &Story, again: &str) -> String {
     let scripts = SCRIPTS.concat();
     let properties = properties::html(&results.properties);
     format!(
-        "{head}<main>\n{story}{commands}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
+        "{head}<main>\n{story}{MESSAGES}{clues}{commands}<dl class=\"facts\">\n{facts}</dl>\n{losses}{latencies}{properties}{SECTIONS}</main>\n\
          <script type=\"application/json\" id=\"run\">{data}</script>\n<script>{CHARTS}</script>\n\
          <script>\n\"use strict\";\n(() => {{\n{scripts}}})();\n</script>\n</body>\n</html>\n"
     )

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -9,15 +10,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use histories::history::{Operation, OperationId};
 use histories::journal::{Header, Index};
 use histories::{History, Verdict};
-use record::Moment;
+use record::clues::Clues;
 use record::message::Message;
 use record::results::Results;
 use record::store::RunDirectory;
 use record::store::files::optional;
 use record::store::node_output::NodeOutput;
+use record::{Moment, NodeId};
 
 use crate::legacy_clock;
 use crate::node_log::NodeLog;
+
+/// [`Run::log_lines`] has so many of the last lines of each node.
+const LOG_LINES_MAX: usize = 5_000;
 
 /// A recorded run.
 #[derive(Debug, Clone)]
@@ -34,6 +39,7 @@ pub struct Run {
     pub messages: Vec<Message>,
     /// The end of what each node wrote to stderr, where it wrote anything.
     pub stderr: BTreeMap<String, String>,
+    clues: Clues,
     /// Whether it is known to be still running.
     pub(crate) is_in_progress: bool,
     /// Ends the searches that its page needs.
@@ -48,7 +54,8 @@ impl Run {
         let journal = fs_err::read(directory.journal());
         // A run that failed before its first operation has no journal.
         let journal = if results.is_some() { optional(journal)?.unwrap_or_default() } else { journal? };
-        Self::parse(results.as_deref(), &journal, NodeOutput::read(directory.path())?)
+        let run = Self::parse(results.as_deref(), &journal, NodeOutput::read(directory.path())?)?;
+        Ok(run.with_clues(Clues::of(&directory)))
     }
 
     /// The run with these files.
@@ -85,6 +92,7 @@ impl Run {
             logs,
             messages,
             stderr,
+            clues: Clues::default(),
             is_in_progress: false,
             interrupted: Arc::default(),
         }
@@ -100,6 +108,18 @@ impl Run {
         }
         results.count(&history);
         Self { title: title.to_owned(), ..Self::new(results, history, 0, NodeOutput::default()) }
+    }
+
+    /// The same run with these `clues`. Its operations have the nodes that have really answered.
+    #[must_use]
+    pub fn with_clues(self, clues: Clues) -> Self {
+        let nodes =
+            clues.answered_by.iter().map(|(index, node)| (Index(*index), node.as_ref().map(NodeId::as_str)));
+        Self { history: self.history.answered_by(nodes), clues, ..self }
+    }
+
+    pub const fn clues(&self) -> &Clues {
+        &self.clues
     }
 
     /// The same run, whose page omits what would need a search once `interrupted` is set.
@@ -138,6 +158,30 @@ impl Run {
             if operations.get(middle)?.index < index { from = middle + 1 } else { to = middle }
         }
         operations.get(from).filter(|operation| operation.index == index)
+    }
+
+    /// The call and the answer of the operation that the event `index` called: `read = [t1, t2]`.
+    pub fn describe(&self, index: Index) -> String {
+        let found = self.operations().find(|(_, operation)| operation.index == index);
+        found.map(|(id, _)| histories::report::describe(&self.history, id)).unwrap_or_default()
+    }
+
+    /// When nodes began to consider themselves primary, in chronological order.
+    pub fn new_primaries(&self) -> Vec<(Moment, NodeId)> {
+        let mut all = Vec::new();
+        for log in &self.logs {
+            let Ok(node) = log.name.parse::<NodeId>() else { continue };
+            all.extend(log.takeovers().into_iter().map(|at| (at, node)));
+        }
+        all.sort_unstable();
+        all
+    }
+
+    /// What the nodes have logged in `period`, without routine events.
+    pub fn log_lines(&self, period: &RangeInclusive<Moment>) -> Vec<String> {
+        let events = self.logs.iter().flat_map(|log| log.notable_before(*period.end(), LOG_LINES_MAX));
+        let events = events.filter(|event| period.contains(&event.at));
+        events.map(|event| event.line().map_or_else(|| event.words(), str::to_owned)).collect()
     }
 
     /// When the operations of a proof were called.

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use record::clues::Clues;
 use record::fault::FINAL_KILL;
 use record::results::{DeliveryCounts, Gap, OpCounts, Property, Results, VerdictKind};
 use record::store::RunDirectory;
@@ -9,6 +10,7 @@ use record::text::quantity::Rate;
 use record::text::quoting::path;
 use record::{Moment, counted};
 
+use crate::clues::{self, Detail};
 use crate::services;
 use crate::terminal::{self, REPORT_LINES_MAX, banner, coloured};
 
@@ -82,13 +84,15 @@ pub fn text(
         facts.extend([row("record", path(directory.path())), row("report", path(&directory.report()))]);
     }
     facts.extend(next.map(|next| row("next", next) + "\n"));
+    let clues = directory.map(Clues::of).unwrap_or_default();
+    let clues = terminal::with_bold_headings(&clues::text(&clues::sections(&clues, Detail::Brief)));
     // Two lines are empty.
-    let room = REPORT_LINES_MAX.saturating_sub(facts.lines().count() + 2);
+    let room = REPORT_LINES_MAX.saturating_sub(facts.lines().count() + clues.lines().count() + 2);
     let head = match &results.story {
         Some(story) => terminal::story_within(results.verdict, story, room),
         None => head(results),
     };
-    format!("\n{head}\n{facts}")
+    format!("\n{head}{clues}\n{facts}")
 }
 
 fn head(results: &Results) -> String {

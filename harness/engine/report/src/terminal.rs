@@ -110,7 +110,7 @@ fn one_story(verdict: VerdictKind, story: &Story) -> String {
 }
 
 /// `text` with the lines that are not indented in bold.
-pub(crate) fn with_bold_headings(text: &str) -> String {
+pub fn with_bold_headings(text: &str) -> String {
     let lines = text.lines().map(|line| {
         let is_heading = !line.is_empty() && !line.starts_with(' ');
         let style = if is_heading { Style::new().bold() } else { Style::new() };

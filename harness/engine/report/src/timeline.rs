@@ -1,15 +1,19 @@
-//! Operations, node events and faults around a moment, merged in chronological order.
+//! Operations, messages, syncs, node events and faults around a moment, merged in chronological order.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use histories::history::{Ending, Operation, OperationId};
 use histories::plain;
 use histories::report::describe;
-use record::Moment;
-use record::fault::FaultRecord;
+use record::clues::{Step, StepEvent};
+use record::fault::{CLIENTS, FaultRecord};
 use record::story::NodeState;
+use record::{Message, Moment};
 
+use crate::clues::{fate, step_in_words};
 use crate::event::Event;
+use crate::messages::Importance;
 use crate::run::Run;
 use crate::story::states;
 
@@ -74,6 +78,8 @@ impl Timeline {
         lines.extend(calls.into_iter().map(|(at, id)| asked(run, at, id)));
         if selection.wants_nodes() {
             lines.extend(nodes(run, selection, around));
+            lines.extend(messages(run, selection));
+            lines.extend(files(run, selection));
         }
         let all = lines.len();
         keep_nearest(&mut lines, around, |line| line.at);
@@ -127,6 +133,56 @@ fn nodes(run: &Run, selection: &Selection, around: Moment) -> Vec<Line> {
         }
     }
     lines
+}
+
+/// A message that repeats the previous one of its kind is counted with that.
+fn messages(run: &Run, selection: &Selection) -> Vec<Line> {
+    let mut shown: Vec<(&Message, u64)> = Vec::new();
+    let mut latest = BTreeMap::new();
+    for (message, importance) in run.messages.iter().zip(run.importance_of_messages()) {
+        let is_selected = selection
+            .node
+            .as_ref()
+            .is_none_or(|node| [message.from, message.to].iter().any(|host| host.as_str() == node));
+        // The operations of the clients have lines of their own.
+        let is_of_clients = [message.from, message.to].iter().any(|host| host.as_str() == CLIENTS);
+        if !is_selected || (is_of_clients || message.is_of_connection()) && importance != Importance::Marked {
+            continue;
+        }
+        let series = (message.from, message.to, &message.kind);
+        if let Some(&first) = latest.get(&series).filter(|_| importance == Importance::Repeated) {
+            let (_, repeats): &mut (_, u64) = &mut shown[first];
+            *repeats += 1;
+        } else {
+            latest.insert(series, shown.len());
+            shown.push((message, 0));
+        }
+    }
+    let line = |(message, repeats): (&Message, u64)| {
+        let Message { t, from, to, kind, body, arrives, .. } = message;
+        let body = body.as_ref().map_or_else(String::new, |body| format!(" {body}"));
+        let repeats = if repeats == 0 { String::new() } else { format!(" (and {repeats} more like it)") };
+        let what = format!("{kind}{body}{}{repeats}", fate(Moment(*t), arrives.map(Moment)));
+        Line { at: Moment(*t), who: format!("{from} > {to}"), what }
+    };
+    shown.into_iter().map(line).collect()
+}
+
+/// What has become of the value that was followed.
+fn files(run: &Run, selection: &Selection) -> Vec<Line> {
+    let Some(path) = &run.clues().path else { return Vec::new() };
+    let line = |step: &Step| {
+        let (StepEvent::Written { node, .. } | StepEvent::Removed { node, .. }) = step.event else {
+            return None;
+        };
+        let what = format!("{}: {}", path.value, step_in_words(step));
+        selection.node.as_ref().is_none_or(|wanted| wanted == node.as_str()).then(|| Line {
+            at: step.at,
+            who: node.to_string(),
+            what,
+        })
+    };
+    path.steps.iter().filter_map(line).collect()
 }
 
 fn faults(run: &Run) -> Vec<Line> {

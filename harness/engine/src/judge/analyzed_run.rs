@@ -10,12 +10,12 @@ use std::time::Duration;
 
 use contract::NotSimulated;
 use contract::Object;
-use contract::message::HELLO;
 use contract::observations::Observations;
 use contract::{BrokenProgram, Message};
 use histories::Certificate;
 use histories::History;
 use histories::format::{certificate, edn};
+use record::clues::{Clues, Comparison};
 use record::fault::FaultRecord;
 use record::results::Repetition;
 use record::results::latency::Latency;
@@ -33,10 +33,6 @@ use crate::judge::run_log::RunLog;
 use crate::judge::validity::under_fault;
 use crate::judge::{Budget, transactions};
 use crate::workload::criteria::WorkloadHistory;
-
-/// If nothing went wrong, the page of a program written for Maelstrom shows the first messages of this time.
-const FIRST_MESSAGES_NS: RangeInclusive<i64> = i64::MIN..=3_000_000_000;
-const FIRST_MESSAGES_MAX: usize = 2_000;
 
 /// What was recorded of a run.
 #[derive(Debug, Clone)]
@@ -150,18 +146,25 @@ impl AnalyzedRun {
         for exit in &mut self.results.exits {
             exit.message = run.exit_message(exit);
         }
-        let mut times = Vec::new();
         if self.results.verdict != VerdictKind::Valid {
-            times = run.times_to_explain(self.results.story.insert(run.story()));
-        }
-        if times.is_empty() && self.results.net.is_some() {
-            run.messages = messages(&[FIRST_MESSAGES_NS]);
-            run.messages.retain(|message| message.body.is_some() && message.kind != HELLO);
-            run.messages.truncate(FIRST_MESSAGES_MAX);
-        } else if self.results.verdict != VerdictKind::Valid {
-            run.messages = messages(&times);
+            run.messages = messages(&run.times_to_explain(self.results.story.insert(run.story())));
         }
         self.run = Some(run);
+    }
+
+    /// What reports show of it. `None` if nobody will read about this run.
+    pub const fn report(&self) -> Option<&Run> {
+        self.run.as_ref()
+    }
+
+    /// Adds its `messages` and `clues`, and tells the story anew: they may name other nodes than the journal does.
+    pub fn add_clues(&mut self, messages: Vec<Message>, clues: Clues) {
+        let Some(run) = self.run.take() else { return };
+        let run = self.run.insert(run.with_clues(clues));
+        run.messages = messages;
+        if let Some(story) = &mut self.results.story {
+            *story = run.story();
+        }
     }
 
     /// Replaces the records of the faults by ones that say more, and tells the story anew.
@@ -248,6 +251,9 @@ impl AnalyzedRun {
                 run.messages.iter().map(|message| serde_json::to_string(message).map(|line| line + "\n"));
             files::write(&directory.messages(), lines.collect::<Result<String, _>>()?)?;
         }
+        if !run.clues().is_empty() {
+            files::write(&directory.clues(), files::json(run.clues())?)?;
+        }
         // The name, not the path: the store may be moved.
         write_page(
             directory,
@@ -264,6 +270,13 @@ fn write_page(directory: &RunDirectory, name: &Path, run: &Run, story: &Story) -
     files::write(&directory.report(), report::page::page_in(directory.path(), run, story, &again))
 }
 
+/// Adds a `comparison` with other runs to the clues of the run in `directory`, and to its page.
+pub fn add_comparison(directory: &RunDirectory, comparison: Comparison) -> io::Result<()> {
+    let clues = Clues { comparison: Some(comparison), ..Clues::of(directory) };
+    files::write(&directory.clues(), files::json(&clues)?)?;
+    rewrite_page(directory)
+}
+
 /// Writes the page of the run in `directory` anew, because something beside the run has changed.
 pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
     let run = Run::read(directory.path())?;
@@ -271,7 +284,7 @@ pub fn rewrite_page(directory: &RunDirectory) -> io::Result<()> {
         directory.name().to_str().is_some_and(|name| Store::at("store").find(name).is_some());
     let name = if is_in_default_store { directory.name() } else { directory.path().to_owned() };
     write_page(directory, &name, &run, &run.story())?;
-    FileList::update(directory.path(), &["report.html", "causality.json", SHRUNK, ORIGINAL])
+    FileList::update(directory.path(), &["report.html", "causality.json", "clues.json", SHRUNK, ORIGINAL])
 }
 
 /// The certificates of a mix whose keys are of this kind of `object`.

@@ -27,8 +27,10 @@ pub trait NodeArtifacts {
     /// Takes what the nodes wrote. `None` if it was not recorded, because nobody will read about this run.
     fn traces(&mut self) -> Option<NodeOutput>;
 
-    /// The messages of these times, in nanoseconds since the load began.
-    fn messages(&self, times: &[RangeInclusive<i64>]) -> Vec<Message>;
+    /// The messages of these times, in nanoseconds since the load began. Those of processes are decoded after the verdict.
+    fn messages(&self, _times: &[RangeInclusive<i64>]) -> Vec<Message> {
+        Vec::new()
+    }
 }
 
 /// The log checker of the system, after it has read the event logs in `traces`. `None` if the system has none.

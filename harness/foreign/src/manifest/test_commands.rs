@@ -22,7 +22,7 @@ impl Manifest {
         let on_machine = self.services.iter().filter(|service| service.image.is_none());
         let templates = on_machine.flat_map(|service| &service.templates);
         let of_versions = self.services_of_all_versions().flat_map(|service| &service.directory);
-        self.include.iter().chain(templates).chain(of_versions).cloned().collect()
+        self.include.iter().chain(&self.proto).chain(templates).chain(of_versions).cloned().collect()
     }
 }
 

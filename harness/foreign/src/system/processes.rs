@@ -175,8 +175,16 @@ impl ProcessSystem for ExternalSystem {
     }
 
     #[cfg(feature = "maelstrom")]
-    fn message_body(&self, bytes: &[u8]) -> Option<String> {
-        self.package.manifest.protocol.and_then(|Protocol::Maelstrom| message::shown_body(bytes))
+    fn message_content(&self, bytes: &[u8], _: contract::message::Route) -> Option<serde_json::Value> {
+        self.package
+            .manifest
+            .protocol
+            .and_then(|Protocol::Maelstrom| message::shown_body(bytes))
+            .map(Into::into)
+    }
+
+    fn proto_files(&self) -> Vec<(String, String)> {
+        self.package.proto_files().unwrap_or_default()
     }
 
     #[cfg(feature = "maelstrom")]

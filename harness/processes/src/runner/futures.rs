@@ -10,6 +10,7 @@ use engine::{Case, StoredRun, future};
 use nemesis::schedule::Branch;
 use record::causality::{Excerpt, Jump};
 use record::fault::FaultRecord;
+use record::features::Features;
 use record::results::Results;
 use record::store::Store;
 
@@ -64,6 +65,8 @@ pub struct FuturePlan {
 pub struct Round {
     /// The results of each, with the time at which it has left the run.
     pub futures: Vec<(Duration, Results)>,
+    /// The features of each in the same order, as far as they were recorded.
+    pub features: Vec<Option<Features>>,
     /// Why a future had no snapshot, if one had none.
     pub refusal: Option<String>,
 }

@@ -87,7 +87,7 @@ impl ExplainArgs {
             Ok(causality) => {
                 let decided =
                     causality.jump.map(|jump| json!({"from_ns": jump.before.at, "until_ns": jump.after.at}));
-                self.json.print(&json!({"decided": decided, "futures": causality.trials()}))?;
+                self.json.print(&json!({"decided": decided, "futures": causality.trials(), "comparison": causality.comparison}))?;
                 Ok(conclude(&run, &causality)?)
             }
             Err(CausalityError::Io(error)) => Err(error.into()),
@@ -111,7 +111,9 @@ fn show_progress(causality: &Causality, refusal: Option<&str>) {
 
 fn conclude(StoredRun { folder: directory, results }: &StoredRun, causality: &Causality) -> io::Result<u8> {
     terminal::print(&format!("\n{}", report::causality::text(causality, results, &shell(directory.path()))))?;
+    let compared = Vec::from_iter(causality.comparison.as_ref().map(report::clues::of_comparison));
     trials::explain::keep(causality, directory)?;
     terminal::print(&format!("  page      {}\n", path(&directory.report())))?;
+    terminal::print(&report::clues::text(&compared))?;
     Ok(if causality.jump.is_some() { INVALID } else { UNKNOWN })
 }

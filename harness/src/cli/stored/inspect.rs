@@ -5,17 +5,26 @@ mod debug;
 mod json;
 mod moment;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use clap::Args;
+use histories::plain;
+use nemesis::UnknownName;
+use record::counted;
+use record::results::{OpCounts, VerdictKind};
 use record::store::{RunDirectory, SHRUNK, Store};
 use record::text::quoting::shell;
+use report::clues::{self, Detail};
 use report::{Run, Selection, Timeline, terminal};
 
 use self::moment::At;
 use super::replay;
 use crate::cli::CliError;
 use crate::cli::output::next_steps;
+
+/// The overview of a valid run lists so many faults.
+const FAULTS_MAX: usize = 20;
 
 /// Which run, and what of it.
 #[derive(Debug, Args)]
@@ -111,12 +120,18 @@ impl InspectArgs {
         }
         if is_whole {
             terminal::print(&terminal::story(run.results.verdict, &run.story()))?;
+            let sections = clues::sections(run.clues(), Detail::Full);
+            terminal::print(&terminal::with_bold_headings(&clues::text(&sections)))?;
+            if run.results.verdict == VerdictKind::Valid {
+                terminal::print(&overview(&run))?;
+            }
             terminal::print(&format!("\n  replay    {}\n", next_steps::replay(directory.path())))?;
             let smallest = directory.path().join(SHRUNK);
             if smallest.exists() {
                 terminal::print(&format!("  smallest  tribunal inspect {}\n", shell(smallest)))?;
             }
         } else {
+            self.node.iter().try_for_each(|node| check_node(node, &run))?;
             let around = self.around.and_then(At::time);
             let commands = self.commands_for_moment(&directory);
             let selection = Selection { key: self.key, process: self.process, node: self.node, around };
@@ -139,6 +154,31 @@ impl InspectArgs {
              gdb       {of_node} --gdb\n  shell     {of_node} --shell\n"
         )
     }
+}
+
+fn check_node(wanted: &str, run: &Run) -> Result<(), CliError> {
+    let answering = run.history.operations().iter().filter_map(|operation| operation.node);
+    let nodes = BTreeSet::from_iter(run.logs.iter().map(|log| log.name.as_str()).chain(answering));
+    if nodes.contains(wanted) {
+        return Ok(());
+    }
+    Err(CliError::arguments(UnknownName::new("node", wanted, nodes).to_string()))
+}
+
+/// What a valid run has done.
+fn overview(run: &Run) -> String {
+    let OpCounts { invoked, ok, fail, info } = run.results.ops;
+    let mut text = format!("\n  run       {}\n", plain(&run.title));
+    text += &format!("  done      {}: {ok} ok, {fail} fail, {info} info\n", counted(invoked, "operation"));
+    let labels = ["faults"].into_iter().chain(std::iter::repeat(""));
+    let faults = Vec::from_iter(run.results.applied_faults().map(|fault| plain(&fault.sentence())));
+    text.extend(
+        labels.zip(faults.iter().take(FAULTS_MAX)).map(|(label, fault)| format!("  {label:<9} {fault}\n")),
+    );
+    if FAULTS_MAX < faults.len() {
+        text += &format!("            and {} more; see the report\n", faults.len() - FAULTS_MAX);
+    }
+    text
 }
 
 impl InsideArgs {

@@ -10,7 +10,7 @@ mod children;
 mod datagrams;
 mod descriptors;
 mod directories;
-mod files;
+pub(crate) mod files;
 mod futex;
 mod locks;
 pub(crate) mod machine;

@@ -5,6 +5,7 @@
 //! makes the same calls with breakpoints as without.
 
 pub(crate) mod coverage;
+pub(crate) mod entries;
 pub(crate) mod files;
 pub(crate) mod jvm;
 pub(crate) mod stalls;
@@ -14,10 +15,11 @@ use std::io;
 use std::ops::Range;
 use std::rc::Rc;
 
-use binaries::Binary;
+use binaries::{Binary, Origin, SourceFrame};
 use nemesis_policy::fault::FunctionName;
 use nix::unistd::Pid;
 
+use self::entries::EntryBreakpoints;
 use self::files::{Binaries, Language};
 use self::stalls::{Place, Site};
 use self::trap_signal::TrapAction;
@@ -39,6 +41,7 @@ pub(crate) struct ProcessCode {
     /// The last round of its host's search for a stall in which it got breakpoints.
     round: u64,
     trap_action: Option<TrapAction>,
+    entries: EntryBreakpoints,
 }
 
 /// A mapping of a program or a library.
@@ -198,13 +201,37 @@ impl Step<'_> {
         self.restore_trap_signal(regs)?;
         self.thread.tracee.set_registers(regs)?;
         match function {
-            Some(function) => self.shared.coverage.add(&loaded.binary, function)?,
+            Some(function) => {
+                self.shared.coverage.add(&loaded.binary, function)?;
+                self.log_entry(&loaded, function, original);
+            }
             None => {
                 let site = Site { file: loaded.name.to_string(), address: linked };
                 return Ok(self.reach_site(site, Place::In(loaded.binary)));
             }
         }
         Ok(AfterTrap::GoesOn)
+    }
+
+    /// Those of the functions at `addresses` that are the program's own, each after its own functions that were inlined there.
+    pub(crate) fn own_functions_at(&mut self, addresses: &[u64]) -> Vec<SourceFrame> {
+        let code = self.complete_code().unwrap_or_default();
+        let mut frames = Vec::new();
+        for address in addresses {
+            let Some(loaded) = code.iter().find(|loaded| loaded.addresses.contains(address)) else {
+                continue;
+            };
+            let binary = &loaded.binary;
+            let linked = address.wrapping_sub(loaded.bias);
+            if binary.function_at(linked).is_some_and(|index| binary.functions()[index].origin == Origin::Own)
+            {
+                frames.push(binary.own_source(linked));
+                frames.extend(binary.source(linked).pop());
+            }
+        }
+        frames.dedup();
+        frames.retain(|frame| frame.function.is_some());
+        frames
     }
 
     /// The code of the thread's process, with all that it has mapped.

@@ -31,6 +31,7 @@ use crate::buffered::{Buffer, Buffering};
 use crate::calls::FutexQueue;
 use crate::clock::{Clock, Readings};
 use crate::code::coverage::Coverage;
+use crate::code::entries::FunctionLog;
 use crate::code::files::Binaries;
 use crate::code::stalls::{Site, Stalls};
 use crate::descriptor::{Descriptor, DescriptorsVersion, FlagsVersion, Inode};
@@ -55,6 +56,7 @@ use crate::spin::Detector;
 use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
+use crate::watch::CallWatch;
 
 pub use idle_loops::IdleLoops;
 pub(crate) use process::{AfterStop, Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
@@ -125,6 +127,8 @@ pub(crate) struct Shared {
     pub(crate) profiler: Profiler,
     pub(crate) binaries: Binaries,
     pub(crate) coverage: Coverage,
+    pub(crate) function_log: Option<FunctionLog>,
+    pub(crate) call_watch: Option<CallWatch>,
     /// The environment variable that marks the programs under test. Without one, all are.
     pub(crate) variable_under_test: Option<&'static str>,
     pub(crate) cpus_of_go: u8,

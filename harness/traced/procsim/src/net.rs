@@ -1,5 +1,6 @@
 //! TCP and UDP between hosts, without the kernel's, whose timers run in real time.
 
+mod capture;
 mod end;
 mod link;
 mod liveness;
@@ -11,6 +12,8 @@ mod status;
 mod stream;
 mod table;
 
+pub(crate) use capture::Capture;
+pub use capture::{CapturedPacket, PacketKind};
 pub use link::{Hold, LinkConditions, LinkProbe, Traffic};
 pub(crate) use link::{LATENCY_MIN, Network};
 pub(crate) use options::SocketOption;

@@ -3,6 +3,7 @@
 mod code;
 mod debug;
 mod fork;
+mod recording;
 
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
@@ -26,7 +27,7 @@ use crate::descriptor::Inode;
 use crate::disk::Disk;
 use crate::host::{Host, Shared};
 use crate::inputs::Inputs;
-use crate::net::{LATENCY_MIN, Network, Packet};
+use crate::net::{Capture, LATENCY_MIN, Network, Packet};
 use crate::profile::Profiler;
 use crate::readiness::Change;
 use crate::spin::Detector;
@@ -69,6 +70,7 @@ pub struct Simulation {
     hosts: Vec<Host>,
     network: Network,
     shared: Shared,
+    capture: Option<Capture>,
     /// Data between these causes [`Event::Sent`].
     watched_senders: BTreeSet<HostId>,
     /// Replies to these cause [`Event::Replied`].
@@ -114,6 +116,8 @@ impl Simulation {
                 profiler: Profiler::new(),
                 binaries: Binaries::new(),
                 coverage: Coverage::default(),
+                function_log: None,
+                call_watch: None,
                 variable_under_test: None,
                 cpus_of_go: 1,
                 has_go_counted_cpus: false,
@@ -123,6 +127,7 @@ impl Simulation {
                 buffering: Buffering::Connections,
                 idle_loops: IdleLoops::Simulated,
             },
+            capture: None,
             watched_senders: BTreeSet::new(),
             watched_callers: BTreeSet::new(),
             interrupted: Arc::clone(&config.interrupted),
@@ -449,6 +454,16 @@ impl Simulation {
             host.now = time;
             if self.network.next_arrival(id) <= time {
                 while let Some((from, body)) = self.network.receive(time, id) {
+                    if let Some(capture) = &mut self.capture
+                        && !host.network.would_refuse(&body)
+                    {
+                        capture.note_arrival(time, &body);
+                    }
+                    if let Some(log) = &mut self.shared.function_log
+                        && !body.payload().is_empty()
+                    {
+                        log.note_arrival(time, id);
+                    }
                     host.network.receive(time, from, body)?;
                 }
                 host.network.collect(time)?;
@@ -524,6 +539,9 @@ impl Simulation {
         let host = &mut self.hosts[usize::from(id.0)];
         for packet in host.network.outbox.drain(..) {
             self.shared.trace.add_bytes(packet.body.payload());
+            if let Some(capture) = &mut self.capture {
+                capture.note_departure(host.now, id, &packet);
+            }
             self.network.send(host.now, id, packet);
         }
         for (remote, endpoint) in host.network.abandoned.drain(..) {

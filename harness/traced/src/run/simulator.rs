@@ -226,6 +226,7 @@ impl Simulator {
         self.start_error.take().map_or(Ok(()), Err)?;
         self.world.reseed(test.seed);
         let commands = TestCommands::set_up(test, &mut self.world)?;
+        self.world.begin_observing();
         let mut journal = Journal::create(self.outputs.journal.clone(), &header(test, &self.world))?;
         let mut check = PeriodicCheck::new(test, &self.early_stop, &self.outputs.journal, &self.world);
         let context = FaultContext { world: &mut self.world, recorder: &mut SizeLimited::new(&mut journal) };

@@ -37,9 +37,8 @@ use crate::workload::Workload;
 use crate::workload::custom::{NoWorkload, WorkloadChoice};
 use crate::{Registry, SystemName, Test};
 
-/// Why `--pcap` is refused for a simulation.
-pub const NO_PACKETS: &str =
-    "--pcap: a simulated run has no packets; its report shows the messages, and messages.jsonl has them";
+/// Why `--pcap` is refused for a protocol that is simulated without processes.
+pub const NO_PACKETS: &str = "--pcap: a simulated run has no packets unless its nodes are processes; its report shows the messages, and messages.jsonl has them";
 
 /// The options that a command line begins with, whatever their values.
 const ALWAYS_SHOWN: [&str; 4] = ["system", "workload", "nemesis", "world"];
@@ -143,7 +142,7 @@ pub struct Settings {
     #[arg(long, value_parser = value::parse_tcp_rto_max, help_heading = "Faults")]
     #[serde(serialize_with = "value::write_duration", deserialize_with = "value::tcp_rto_max")]
     pub tcp_rto_max: Option<Duration>,
-    /// Write all packets of a real run to packets.pcapng, for Wireshark
+    /// Write all packets to packets.pcapng, for Wireshark
     #[arg(long, help_heading = "Output")]
     pub pcap: bool,
     /// Ignored; earlier versions could use another network
@@ -276,7 +275,7 @@ impl Settings {
     /// When a file has an error, or the settings are inconsistent.
     pub fn template_of(&self, system: SystemUnderTest) -> Result<CaseTemplate, SettingsError> {
         let workload = self.chosen_workload(&system)?;
-        if self.world == WorldKind::Sim && self.pcap {
+        if self.world == WorldKind::Sim && self.pcap && system.as_simulated().is_some() {
             return Err(SettingsError::new("pcap", &NO_PACKETS));
         }
         if self.world == WorldKind::Sim && self.tcp_rto_max.is_some() {

@@ -6,7 +6,7 @@
 //! 3. Otherwise the run is shrunk.
 //! 4. [`moment`] finds the file operation at which a crash has to strike, if there is one.
 //! 5. The rate of the variations is measured.
-//! 6. [`necessity`] compares that rate with the rate under milder faults.
+//! 6. [`necessity`] compares that rate with the rate under milder faults. The runs of the steps 4 to 6 are also compared by their features.
 //! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
 //! 8. [`second_cause`] reports a wrong answer that an outage has hidden, or looks for another bug with the same symptom.
 //!
@@ -41,7 +41,7 @@ use super::file::{case_of, schedule_text, settings};
 use super::sample::{Sample, Seen, first_failing};
 use super::statistics::{RELIABLE_FAILURES, measure_rate};
 use super::variations::template_of;
-use crate::judge::analyzed_run::rewrite_page;
+use crate::judge::analyzed_run::{add_comparison, rewrite_page};
 use crate::shrink::{Attempts, End, Shrinker, exact_schedule};
 use crate::workload::custom::CustomWorkload;
 use crate::{Case, Registry, StoredRun, Test};
@@ -111,10 +111,12 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
         .within(OTHER_FAULTS_SHARE, |investigation| investigation.try_faults_of(request.others, registry))?;
     if relative.is_none() {
         investigation.shrink(resources, registry)?;
+        investigation.experiments.jobs.are_compared = true;
         investigation.try_milder_faults_once()?;
         investigation.find_moment(request.others)?;
         investigation.measure()?;
         investigation.confirm_needs()?;
+        investigation.experiments.jobs.are_compared = false;
     }
     let is_original =
         investigation.run.directory.as_ref().is_some_and(|run| run.path() == request.run.path());
@@ -124,6 +126,11 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
         investigation.run.results = results.clone();
         request.run.link_shrunk(folder)?;
         rewrite_page(folder)?;
+    }
+    if let Some((run, comparison)) =
+        investigation.run.directory.as_ref().zip(investigation.experiments.spectrum.comparison())
+    {
+        add_comparison(run, comparison)?;
     }
     let mut diagnosis = investigation.conclude(request.workload)?;
     diagnosis.evidence.file_systems = investigation.find_file_systems()?;

@@ -10,6 +10,7 @@ use record::aggregate::failure::Failure;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
+use record::features::{Features, Spectrum};
 use record::finding::{Description, Finding, Needs, Relation, is_shown_in};
 use record::results::{Results, VerdictKind};
 use record::store::scratch::Scratch;
@@ -49,6 +50,8 @@ pub(super) struct Experiments<'a> {
     pub(super) excused: IdentitySet,
     /// The other findings of the system. Their failures are of no interest either.
     pub(super) findings: Vec<Finding>,
+    /// Of the runs that have recorded their features.
+    pub(super) spectrum: Spectrum,
 }
 
 #[derive(Debug, Clone)]
@@ -84,6 +87,7 @@ impl<'a> Experiments<'a> {
             symptom,
             excused: IdentitySet::default(),
             findings: Vec::new(),
+            spectrum: Spectrum::default(),
         })
     }
 
@@ -167,6 +171,15 @@ impl<'a> Experiments<'a> {
         case
     }
 
+    fn add_to_spectrum(&mut self, attempt: &Attempt) {
+        let Some(features) = attempt.directory.as_ref().and_then(Features::of) else { return };
+        if self.has_failed(attempt) {
+            self.spectrum.add_failing(features);
+        } else if attempt.results.verdict == VerdictKind::Valid {
+            self.spectrum.add_passing(features);
+        }
+    }
+
     /// Starts as many of the `cases` as there is room for, and waits for one. `None` if all have ended, or if
     /// the time is up.
     pub(super) fn next_ended(
@@ -188,7 +201,9 @@ impl<'a> Experiments<'a> {
                 return Ok(None);
             }
             if let Some((case, StoredRun { folder, results })) = self.jobs.poll()? {
-                return Ok(Some(Attempt { case, results, directory: Some(folder) }));
+                let attempt = Attempt { case, results, directory: Some(folder) };
+                self.add_to_spectrum(&attempt);
+                return Ok(Some(attempt));
             }
         }
         self.jobs.cancel_all();

@@ -17,7 +17,7 @@ pub struct RunOptions {
     /// How progress is shown
     #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
     pub progress: ProgressMode,
-    /// Write all packets of a real run to packets.pcapng, for Wireshark
+    /// Write all packets to packets.pcapng, for Wireshark
     #[arg(long, help_heading = "Output")]
     pub pcap: bool,
 }

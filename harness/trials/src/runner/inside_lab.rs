@@ -11,6 +11,7 @@ use engine::commands::TestCommands;
 use engine::runner::{Aborted, execute_with_commands};
 use histories::journal::Journal;
 use nemesis::node_files::Root;
+use processes::clues;
 use processes::judge::{self, Ended};
 use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
@@ -90,12 +91,20 @@ impl Engine {
         let network = world.close();
         let teardown = since(ended);
         let layer_of = &|node| directory.node(node).join(Root::LAYER);
-        let ended = Ended { began_ns, network: Some(&network), shortages, disk_states, totals, layer_of };
+        let ended = Ended { began_ns, shortages, disk_states, totals, layer_of };
         let judged = judge::judge(case, directory, &observations, ended, &interrupted);
         let mut analyzed = match &error {
             Some(error) => judge::abandoned(case, directory, error, &observations, judged),
             None => judged?,
         };
+        let is_compared = directory.features().exists();
+        if is_compared || clues::needs_packets(&analyzed) {
+            let capture = network.capture();
+            clues::add(&mut analyzed, &capture, None);
+            if is_compared {
+                clues::features::write(&analyzed, directory, &capture, &[])?;
+            }
+        }
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);
         Ok((analyzed, network))

@@ -23,7 +23,8 @@ pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>)
 }
 
 pub(super) fn runner(options: RunOptions) -> Tracer {
-    Tracer::new(Registry::standard(), options.progress)
+    let tracer = Tracer::new(Registry::standard(), options.progress);
+    if options.pcap { tracer.with_pcap() } else { tracer }
 }
 
 /// `tribunal clients`: runs the clients of the test in `directory`, inside a simulation.

@@ -27,6 +27,8 @@ thread_local! {
 pub struct Jobs {
     /// Those of the original run. A smaller run must show the same alarm, exit, invariant or assertion.
     pub(super) symptoms: Option<Symptoms>,
+    /// Whether the runs record their features.
+    pub(crate) are_compared: bool,
     count_max: usize,
     pool: Pool<Job>,
     /// Number of those in the pool that were asked to end.
@@ -43,7 +45,7 @@ struct Job {
 impl Jobs {
     /// Makes at most this many runs at a time.
     pub const fn new(count_max: usize) -> Self {
-        Self { symptoms: None, count_max, pool: Pool::EMPTY, cancelled: 0 }
+        Self { symptoms: None, are_compared: false, count_max, pool: Pool::EMPTY, cancelled: 0 }
     }
 
     pub(crate) const fn has_room(&self) -> bool {
@@ -57,6 +59,9 @@ impl Jobs {
     /// Starts a run of `case` in `store`, from a snapshot if there can be one.
     pub(crate) fn start(&mut self, case: Case, store: &Store) -> io::Result<()> {
         let directory = create_beside_others(&case, store)?;
+        if self.are_compared {
+            fs_err::write(directory.features(), "")?;
+        }
         let mut runner = RUNNER.take();
         let fork = runner.runner_of(&case, RunOptions::SILENT)?.fork_for(&case, &directory)?;
         RUNNER.set(runner);

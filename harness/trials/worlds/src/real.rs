@@ -5,7 +5,6 @@ mod admin;
 pub mod clients;
 mod cluster;
 mod network_log;
-mod pcap;
 mod readiness;
 mod runtime_thread;
 mod starvation;
@@ -142,8 +141,7 @@ impl RealWorld {
     pub fn close(self) -> NetworkLog {
         let Self { start, clients, cluster, .. } = self;
         drop(clients);
-        let clients = cluster.roster().clients;
-        NetworkLog { capture: cluster.close(), began: start, clients }
+        NetworkLog { capture: cluster.close(), began: start }
     }
 
     /// Addresses of all nodes.

@@ -12,7 +12,7 @@ use super::headers::VNET_HEADER_BYTES;
 use super::time::SwitchTime;
 
 /// The most bytes that are kept of one packet.
-const KEPT_BYTES_MAX: usize = 2 << 10;
+const KEPT_BYTES_MAX: usize = 16 << 10;
 
 /// Packets are kept in blocks of this size, and forgotten a block at a time.
 const BLOCK_BYTES: usize = 1 << 20;

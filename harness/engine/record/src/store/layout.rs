@@ -20,7 +20,7 @@ use crate::store::{NAME_TIME, ORIGINAL, RunDirectory, SHRUNK};
 const SETTINGS: [&str; 2] = ["test.toml", "schedule.toml"];
 
 /// The other files at the top.
-const FILES: [&str; 20] = [
+const FILES: [&str; 22] = [
     "journal.jsonl",
     "run-log.json",
     "results.json",
@@ -34,6 +34,8 @@ const FILES: [&str; 20] = [
     "calls.bin",
     "calls.log",
     "causality.json",
+    "clues.json",
+    "features.json",
     "services.json",
     UNREACHED,
     COVERAGE,

@@ -8,15 +8,18 @@ use histories::journal::Index;
 use histories::op::Function;
 use histories::values::{Datum, Symbol};
 use histories::{Limits, ModelName};
-use record::Moment;
+use record::clues::StepEvent;
 use record::fault::FaultRecord;
 use record::message::Message;
 use record::story::Story;
+use record::{Moment, NodeId};
 use serde::Serialize;
 
 use super::numbers::Numbers;
+use crate::clues::step_in_words;
 use crate::event::Event;
 use crate::explanation::Explanation;
+use crate::messages::Importance;
 use crate::node_log::NodeLog;
 use crate::run::Run;
 use crate::test_commands::{Execution, Outcome};
@@ -61,6 +64,10 @@ pub(super) struct Data<'a> {
     /// The executions of each test command.
     commands: BTreeMap<String, Vec<CommandRow>>,
     messages: &'a [Message],
+    /// That of each message.
+    importance: Vec<Importance>,
+    /// What else the diagram of the messages shows: time, node and words.
+    notes: Vec<(i64, Option<NodeId>, String)>,
     explanations: BTreeMap<&'a str, Explained>,
 }
 
@@ -175,6 +182,8 @@ impl<'a> Data<'a> {
             nodes: run.logs.iter().map(|log| Node::of(run, log, story.at.unwrap_or_default())).collect(),
             commands: commands(run),
             messages: &run.messages,
+            importance: run.importance_of_messages(),
+            notes: notes(run),
             explanations: explanations(run, story, &shown),
         }
     }
@@ -284,6 +293,26 @@ fn changes_of_values(log: &NodeLog) -> BTreeMap<String, Vec<(i64, String)>> {
         *changes = changes.iter().step_by(changes.len().div_ceil(CHANGES_MAX)).cloned().collect();
     }
     values
+}
+
+fn notes(run: &Run) -> Vec<(i64, Option<NodeId>, String)> {
+    let mut notes = Vec::from_iter(
+        run.new_primaries()
+            .into_iter()
+            .map(|(at, node)| (micros(at), Some(node), "becomes primary".to_owned())),
+    );
+    for fault in run.results.applied_faults() {
+        notes.push((micros(fault.begin()), None, fault.label()));
+        notes.extend(
+            (!fault.is_final()).then(|| (micros(fault.end()), None, format!("ends: {}", fault.label()))),
+        );
+    }
+    for step in run.clues().path.iter().flat_map(|path| &path.steps) {
+        if let StepEvent::Written { node, .. } | StepEvent::Removed { node, .. } = step.event {
+            notes.push((micros(step.at), Some(node), step_in_words(step).replace('`', "")));
+        }
+    }
+    notes
 }
 
 fn micros(moment: Moment) -> i64 {

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use histories::journal::Index;
 use histories::{Anomaly, AnomalyKind, plain};
 use record::Moment;
+use record::clues::Frame;
 use record::crash::{error_line, last_words};
 use record::story::{EvidenceSource, Finding};
 
@@ -185,7 +186,16 @@ fn exit_details(run: &Run, Symptom { at, stopped, anomaly }: &Symptom) -> String
     };
     if let Some(error) = error {
         let file = if errors[0].is_some() { "stderr.log" } else { "stdout.log" };
-        return format!("{}; its error was \"{error}\"", see(file));
+        let exit = run
+            .results
+            .exits
+            .iter()
+            .find(|exit| exit.node.as_str() == name && Moment::after_begin(exit.at_ns) == at);
+        let frame = exit.and_then(|exit| run.backtrace(exit).into_iter().next());
+        let is_named = |frame: &Frame| frame.source.as_ref().is_some_and(|source| error.contains(source));
+        let place =
+            frame.filter(|frame| !is_named(frame)).map_or_else(String::new, |frame| format!(", in {frame}"));
+        return format!("{}; its error was \"{error}\"{place}", see(file));
     }
     let ends_with = |file, words| format!("{}, which ends with \"{words}\"", see(file));
     let is_last_on_stderr = output.lines().last().is_none_or(|line| stderr.contains(line.trim()));

@@ -6,8 +6,6 @@
 mod api;
 pub(super) mod frame;
 mod grpc;
-pub(super) mod hpack;
-pub(super) mod protobuf;
 mod watch;
 mod workloads;
 
@@ -22,13 +20,13 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use self::api::{Action, Change, Condition, Consistency, Entry, Request};
 use self::grpc::{Channel, Reply};
-use self::protobuf::Fields;
 use self::watch::Watch;
 use super::Shared;
 use super::attempt::{Access, Attempt, Failure, Scope};
 use super::connection::Server;
 use super::operation::Operation;
 use crate::manifest::{EtcdSettings, Time};
+use traffic::protobuf::wire::Fields;
 
 /// How many times a lease is renewed within its duration.
 const RENEWALS_PER_LEASE: u32 = 4;

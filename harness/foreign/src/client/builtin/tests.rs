@@ -15,10 +15,11 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::task::{LocalSet, spawn_local};
 
-use super::etcd::protobuf::{Fields, Message};
-use super::etcd::{frame, hpack};
+use super::etcd::frame;
 use super::*;
 use crate::http::{Parsed, Stream};
+use traffic::hpack;
+use traffic::protobuf::wire::{Fields, Message};
 
 /// What a server does after it has read a request.
 #[derive(Debug, Clone)]

@@ -37,6 +37,11 @@ pub(super) fn of(directory: &Path, run: &Run, story: &Story) -> Value {
         "story": story,
         "operations": operations.map(|operation| operation_json(&run.history, &operation, naming)).collect::<Vec<Value>>(),
         "faults": results.faults,
+        "suspects": run.clues().suspects(),
+        "path": run.clues().path,
+        "calls": run.clues().calls,
+        "comparison": run.clues().comparison,
+        "messages": run.clues().marked.iter().filter_map(|line| run.messages.get(*line)).collect::<Vec<_>>(),
         "next": {
             "replay": next_steps::replay(directory),
             "shrink": format!("tribunal shrink {}", shell(directory)),

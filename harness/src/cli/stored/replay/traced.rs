@@ -29,7 +29,6 @@ impl ReplayArgs {
         mut case: Case,
         registry: &Registry,
     ) -> Result<Replayed, CliError> {
-        crate::cli::run::check_for_simulation(self.engine)?;
         trials::check(slice::from_ref(&case), self.engine)?;
         // `latest` will soon be another run.
         let directory = RunDirectory::open(fs_err::canonicalize(directory.path())?);
@@ -43,7 +42,7 @@ impl ReplayArgs {
         let began =
             Duration::from_nanos(before.as_ref().and_then(|results| results.began_ns).unwrap_or_default());
         let log_calls = self.calls.clone().map(|period| LoggedCalls { began, period });
-        let replay = Replay { of: recorded.is_some().then_some(&directory), log_calls };
+        let replay = Replay { of: recorded.is_some().then_some(&directory), log_calls, ..Replay::default() };
         let mut outcomes = Outcomes::new(before.as_ref());
         let has_changed = recorded.as_ref().is_none_or(|recorded| !changes(recorded, &case).is_empty());
         let mut exact = 0;

@@ -362,7 +362,7 @@ fn end_of_transfer(call: Call, descriptor: &Descriptor, length: u64) -> Result<u
 }
 
 /// The offset of a read or a write that does not use the position of its descriptor.
-pub(super) fn explicit_offset(call: Call) -> Option<u64> {
+pub(crate) fn explicit_offset(call: Call) -> Option<u64> {
     use Sysno::{pread64, preadv, preadv2, pwrite64, pwritev, pwritev2};
     let has_offset = matches!(call.kind(), Some(pread64 | preadv | preadv2 | pwrite64 | pwritev | pwritev2));
     (has_offset && call.args[3] != u64::MAX).then_some(call.args[3])

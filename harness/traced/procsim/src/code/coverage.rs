@@ -63,11 +63,15 @@ impl Step<'_> {
         };
         let mut addresses = self.shared.coverage.missing(&program.binary)?;
         addresses.iter_mut().for_each(|address| *address = address.wrapping_add(program.bias));
-        let tracee = &self.thread.tracee;
-        // A kernel may refuse to write to code through `/proc`.
-        set_many(tracee, &addresses)
-            .or_else(|_| addresses.iter().try_for_each(|address| tracee.write_code(*address, &[BREAKPOINT])))
+        set_breakpoints(&self.thread.tracee, &addresses)
     }
+}
+
+/// The `addresses` are in order.
+pub(super) fn set_breakpoints(tracee: &Tracee, addresses: &[u64]) -> io::Result<()> {
+    // A kernel may refuse to write to code through `/proc`.
+    set_many(tracee, addresses)
+        .or_else(|_| addresses.iter().try_for_each(|address| tracee.write_code(*address, &[BREAKPOINT])))
 }
 
 /// Sets breakpoints at these `addresses`, which are in order. Only the pages that have one are copied.

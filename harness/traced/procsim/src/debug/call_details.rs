@@ -101,28 +101,21 @@ impl Describer {
         }
     }
 
-    /// At a stop before or after a call that the seccomp filter allows.
-    fn observe(&mut self, tracee: &Tracee, regs: &user_regs_struct) {
-        let call =
-            Call { number: regs.orig_rax, args: [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] };
+    /// After a call that will be among the records of the buffer.
+    fn observe(&mut self, tracee: &Tracee, call: Call, regs: &user_regs_struct) {
         let result = regs.rax as i64;
-        let is_before = result == -i64::from(libc::ENOSYS);
-        let is_marked = |index: usize| call.args[index] >> 32 == u64::from(MARK);
-        let is_recorded = match call.kind() {
-            // An empty poll may be made again with a stop.
-            Some(Sysno::epoll_wait | Sysno::epoll_pwait) => is_marked(3) && result != 0,
-            Some(Sysno::poll) => is_marked(2) && result != 0,
-            Some(Sysno::close) => is_marked(0),
-            _ => is_marked(0) && (is_read(call) || is_write(call)),
-        };
-        if is_recorded && !is_before {
-            let data = data(tracee, call, result.try_into().unwrap_or(0));
-            let details = Details { data, callers: self.callers(tracee, regs) };
-            self.buffered.push_back(Seen { call, result, details });
-        }
+        let data = data(tracee, call, result.try_into().unwrap_or(0));
+        let details = Details { data, callers: self.callers(tracee, regs) };
+        self.buffered.push_back(Seen { call, result, details });
     }
 
-    fn callers(&mut self, tracee: &Tracee, regs: &user_regs_struct) -> String {
+    /// The innermost comes first.
+    pub(crate) fn frames(
+        &mut self,
+        tracee: &Tracee,
+        regs: &user_regs_struct,
+        count_max: usize,
+    ) -> Vec<Frame> {
         let tid = tracee.tid();
         if self.spaces.get(&tid).is_none_or(|space| space.mapping(regs.rip).is_none()) {
             if SPACES_MAX <= self.spaces.len() {
@@ -130,9 +123,13 @@ impl Describer {
             }
             self.spaces.extend(AddressSpace::of(tid).map(|space| (tid, space)));
         }
-        let Some(space) = self.spaces.get(&tid) else { return String::new() };
-        let frames = Unwinder { tracee, space, modules: &mut self.modules, detail: Detail::Function }
-            .frames(regs, 2 * CALLERS_MAX);
+        let Some(space) = self.spaces.get(&tid) else { return Vec::new() };
+        Unwinder { tracee, space, modules: &mut self.modules, detail: Detail::Function }
+            .frames(regs, count_max)
+    }
+
+    fn callers(&mut self, tracee: &Tracee, regs: &user_regs_struct) -> String {
+        let frames = self.frames(tracee, regs, 2 * CALLERS_MAX);
         let is_wrapper = |name: &String| GO_WRAPPERS.iter().any(|prefix| name.starts_with(prefix));
         let names: Vec<String> =
             frames.iter().map(Frame::name).skip_while(is_wrapper).take(CALLERS_MAX).collect();
@@ -141,7 +138,7 @@ impl Describer {
 }
 
 impl Step<'_> {
-    /// Resumes the thread and waits for it, while calls are listed.
+    /// Resumes the thread and waits for it, while calls are listed or watched.
     pub(crate) fn resume_and_observe(&mut self, mut signal: i32) -> Result<Halt, StepError> {
         if let Some(call) = self.thread.tracee.pending_call() {
             if !only_returns(call) {
@@ -152,18 +149,28 @@ impl Step<'_> {
             self.list_result(call, result)?;
             self.thread.tracee.set_result(result)?;
         }
-        let tracee = &self.thread.tracee;
         for _ in 0..EXTRA_STOPS_MAX {
-            sys::resume(tracee.tid(), Resume::ToSyscall, std::mem::take(&mut signal))?;
-            match self.shared.spins.wait(tracee)? {
-                Halt::Stop(Stop::SyscallBoundary) => {
-                    self.shared.trace.describer.observe(tracee, &tracee.registers()?)
-                }
+            sys::resume(self.thread.tracee.tid(), Resume::ToSyscall, std::mem::take(&mut signal))?;
+            match self.shared.spins.wait(&self.thread.tracee)? {
+                Halt::Stop(Stop::SyscallBoundary) => self.observe_buffered_call()?,
                 halt => return Ok(halt),
             }
         }
-        tracee.run_on()?;
-        self.shared.spins.wait(tracee)
+        self.thread.tracee.run_on()?;
+        self.shared.spins.wait(&self.thread.tracee)
+    }
+
+    /// At a stop before or after a call that the seccomp filter allows.
+    fn observe_buffered_call(&mut self) -> std::io::Result<()> {
+        let regs = self.thread.tracee.registers()?;
+        let Some(call) = buffered_call(&regs) else { return Ok(()) };
+        if self.shared.trace.is_listing(self.host.now) {
+            self.shared.trace.describer.observe(&self.thread.tracee, call, &regs);
+        }
+        if self.watches_sends() {
+            self.watch_send(call, Some(&regs));
+        }
+        Ok(())
     }
 
     /// Adds the result of a read to the list, with its data.
@@ -177,6 +184,23 @@ impl Step<'_> {
             format!("{} {} {}", self.host.name, self.thread.id.0, super::threads::name(tracee.tid()));
         self.shared.trace.list_result(self.host.now, &thread, call, &format!("= {result}{data}"))
     }
+}
+
+/// The call that has just returned at this stop, if it will be among the records of the buffer.
+fn buffered_call(regs: &user_regs_struct) -> Option<Call> {
+    let call =
+        Call { number: regs.orig_rax, args: [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] };
+    let result = regs.rax as i64;
+    let is_before = result == -i64::from(libc::ENOSYS);
+    let is_marked = |index: usize| call.args[index] >> 32 == u64::from(MARK);
+    let is_recorded = match call.kind() {
+        // An empty poll may be made again with a stop.
+        Some(Sysno::epoll_wait | Sysno::epoll_pwait) => is_marked(3) && result != 0,
+        Some(Sysno::poll) => is_marked(2) && result != 0,
+        Some(Sysno::close) => is_marked(0),
+        _ => is_marked(0) && (is_read(call) || is_write(call)),
+    };
+    (is_recorded && !is_before).then_some(call)
 }
 
 /// The first three arguments of a pending call, and the data that it writes.
@@ -193,7 +217,7 @@ fn data_written(tracee: &Tracee, call: Call) -> String {
 /// The beginning of the first `length` bytes in the buffers of a call, in quotes. Empty if there are none.
 fn data(tracee: &Tracee, call: Call, length: u64) -> String {
     let mut bytes = Vec::new();
-    for [address, size] in buffers(tracee, call) {
+    for [address, size] in buffers(tracee, call, BUFFERS_MAX) {
         // One more shows whether there are more.
         let wanted = size.min(length.min(DATA_BYTES_MAX as u64 + 1) - bytes.len() as u64);
         bytes.extend(tracee.read(address, wanted as usize).unwrap_or_default());
@@ -206,7 +230,7 @@ fn data(tracee: &Tracee, call: Call, length: u64) -> String {
 }
 
 /// The address and the size of each.
-fn buffers(tracee: &Tracee, call: Call) -> Vec<[u64; 2]> {
+pub(crate) fn buffers(tracee: &Tracee, call: Call, count_max: u64) -> Vec<[u64; 2]> {
     use Sysno::{
         pread64, preadv, preadv2, pwrite64, pwritev, pwritev2, read, readv, recvfrom, recvmsg, sendmsg,
         sendto, write, writev,
@@ -221,7 +245,7 @@ fn buffers(tracee: &Tracee, call: Call) -> Vec<[u64; 2]> {
         }
         _ => return Vec::new(),
     };
-    (0..count.min(BUFFERS_MAX))
+    (0..count.min(count_max))
         .map_while(|index| tracee.read_words(vector.wrapping_add(16 * index)).ok())
         .collect()
 }
@@ -231,7 +255,7 @@ fn is_read(call: Call) -> bool {
     matches!(call.kind(), Some(pread64 | preadv | preadv2 | read | readv | recvfrom | recvmsg))
 }
 
-fn is_write(call: Call) -> bool {
+pub(crate) fn is_write(call: Call) -> bool {
     use Sysno::{pwrite64, pwritev, pwritev2, sendmsg, sendto, write, writev};
     matches!(call.kind(), Some(pwrite64 | pwritev | pwritev2 | sendmsg | sendto | write | writev))
 }

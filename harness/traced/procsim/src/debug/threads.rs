@@ -14,7 +14,7 @@ use crate::tracee::{SYSCALL_INSTRUCTION, Tracee};
 use crate::{procfs, sys};
 
 /// Of a deeper stack, only the innermost frames are given.
-pub(super) const FRAMES_MAX: usize = 128;
+pub(crate) const FRAMES_MAX: usize = 128;
 
 /// What a thread is doing.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -114,7 +114,7 @@ pub(crate) fn name(tid: Pid) -> String {
 }
 
 /// Without the traces of calls that the simulation has made in its name, and outside any trampoline.
-pub(super) fn registers(tracee: &Tracee) -> io::Result<user_regs_struct> {
+pub(crate) fn registers(tracee: &Tracee) -> io::Result<user_regs_struct> {
     let mut regs = tracee.registers()?;
     if let Some(call) = tracee.pending_call() {
         [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] = call.args;

@@ -83,6 +83,7 @@ impl<'a> Step<'a> {
             self.need_monitor_until(Time::NEVER);
         }
         self.set_breakpoints()?;
+        self.set_entry_breakpoints()?;
         if let Some(spin) = self.thread.spin.take() {
             return self.continue_spin(spin);
         }
@@ -90,6 +91,7 @@ impl<'a> Step<'a> {
         if !self.thread.progress.has_waited && self.rewrite_site_if_frequent(call)? {
             return self.run_on(None);
         }
+        let change = self.watched_change_by(call);
         let outcome = match self.handle_with_original_file(call) {
             Err(StepError::Errno(errno)) => Outcome::Return(-(errno as i64)),
             // After another call has been made in its place, the kernel no longer makes the pending one by itself.
@@ -99,6 +101,7 @@ impl<'a> Step<'a> {
             outcome => outcome?,
         };
         self.note_polling(call, &outcome);
+        self.watch_outcome(call, change, &outcome);
         let must_yield = match outcome {
             Outcome::Yield(_) => true,
             // A call that a signal has ended must be followed by that signal at once.
@@ -191,7 +194,7 @@ impl<'a> Step<'a> {
     fn resume_past_breakpoints(&mut self, mut signal: i32) -> Result<Option<Halt>, StepError> {
         self.shared.trace.describer.forget_buffered();
         loop {
-            let halt = if self.shared.trace.is_listing(self.host.now) {
+            let halt = if self.shared.trace.is_listing(self.host.now) || self.watches_sends() {
                 self.resume_and_observe(signal)?
             } else {
                 self.thread.tracee.resume(signal)?;
@@ -318,6 +321,7 @@ impl<'a> Step<'a> {
         self.shared.trace.annotate(|| format!("signal {signal} to thread {}", self.thread.id.0))?;
         self.move_thread(trampoline::original_address)?;
         self.check_breakpoint_at_signal(signal)?;
+        self.watch_signal(signal);
         self.refresh_own_signalfds()?;
         // The first thread of a process can be reaped only after the others.
         let has_siblings = self.host.threads.values().any(|other| other.process == self.thread.process);

@@ -303,6 +303,11 @@ impl Stack {
         Ok(())
     }
 
+    /// Whether `body` is data for a connection that this host no longer has.
+    pub(crate) fn would_refuse(&self, body: &Body) -> bool {
+        matches!(body, Body::Segment { to, segment: Segment::Data(_), .. } if !self.streams.contains_key(to))
+    }
+
     fn receive_reset(&mut self, now: Time, endpoint: Endpoint) {
         let Some(socket) = self.streams.get(&endpoint).cloned() else { return };
         let error = match &socket.get().state {

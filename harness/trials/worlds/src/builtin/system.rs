@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use contract::log_checker::LogChecker;
-use contract::message::HELLO;
+use contract::message::{HELLO, Route};
 use contract::oracle::LogFileChecker;
 use contract::{
     Addresses, Administration, Clients, ClientsConfig, ClusterConfig, FlawNote, Framed, LogObserver,
@@ -14,9 +14,12 @@ use contract::{
 use histories::Function;
 use nemesis::Roster;
 use nemesis::node_files::Files;
-use replication::NodeId;
 use replication::claims::Claims;
 use replication::codec::{self, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
+use replication::{NodeId, Replica};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 
 use crate::builtin::{BuiltinSystem, description, tcp};
 
@@ -118,4 +121,22 @@ impl<S: BuiltinSystem> ProcessSystem for Builtin<S> {
         let kind = S::KINDS.get(usize::from(*bytes.get(FRAME_HEADER_LENGTH)?));
         Some(Framed { kind: (*kind.unwrap_or(&HELLO)).into(), bytes: length })
     }
+
+    fn message_content(&self, bytes: &[u8], route: Route) -> Option<Value> {
+        let payload = bytes.get(FRAME_HEADER_LENGTH..)?;
+        match route {
+            Route::FromClient => as_json::<<S::Replica as Replica>::Request>(payload),
+            Route::ToClient => as_json::<<S::Replica as Replica>::Response>(payload),
+            // The kind of the message is its variant.
+            Route::BetweenNodes => match as_json::<<S::Replica as Replica>::Message>(payload)? {
+                Value::Object(variant) if variant.len() == 1 => variant.into_values().next(),
+                Value::String(_) => None,
+                other => Some(other),
+            },
+        }
+    }
+}
+
+fn as_json<T: Serialize + DeserializeOwned>(payload: &[u8]) -> Option<Value> {
+    serde_json::to_value(codec::decode::<T>(payload).ok()?).ok()
 }

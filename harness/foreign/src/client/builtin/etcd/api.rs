@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::protobuf::{Fields, Message};
 use crate::client::builtin::operation::stored;
+use traffic::protobuf::wire::{Fields, Message};
 
 /// The values of `Compare.target`.
 const MOD_REVISION: i64 = 2;

@@ -8,11 +8,11 @@ use super::frame::{
     self, ACK, CONTINUATION, DATA, END_HEADERS, END_STREAM, Frame, GOAWAY, HEADERS, PAYLOAD_BYTES_MAX, PING,
     RST_STREAM, SETTINGS, WINDOW_UPDATE,
 };
-use super::hpack::{self, Decoder, Header};
 use crate::client::builtin::Servers;
 use crate::client::builtin::attempt::{Failure, excerpt};
 use crate::client::builtin::connection::{Connection, REPLY_BYTES_MAX, Server};
 use crate::http::Stream;
+use traffic::hpack::{self, Decoder, Header};
 
 pub(super) use self::streaming::StreamingCall;
 

@@ -1,4 +1,4 @@
-//! The compression of HTTP/2's headers (RFC 7541). Of the static table, only its length is needed.
+//! The compression of HTTP/2's headers (RFC 7541). Only the headers that name a call of gRPC and its outcome are decoded.
 
 use std::collections::VecDeque;
 
@@ -6,11 +6,15 @@ use std::collections::VecDeque;
 const TABLE_BYTES_MAX: usize = 4_096;
 const DYNAMIC_ENTRIES_MAX: usize = TABLE_BYTES_MAX / 32;
 
-pub(super) const STATUS: &str = "grpc-status";
-pub(super) const MESSAGE: &str = "grpc-message";
+pub const PATH: &str = ":path";
+pub const STATUS: &str = "grpc-status";
+pub const MESSAGE: &str = "grpc-message";
 
 /// Indexes above this refer to the dynamic table.
 const STATIC_ENTRIES: usize = 61;
+
+/// The entries of the static table that are named [`PATH`].
+const STATIC_PATHS: [usize; 2] = [4, 5];
 
 /// The characters of the Huffman code by the length of their code, from one bit on. The code is canonical, so that determines it. Longer
 /// codes than these are for bytes that gRPC percent-encodes.
@@ -38,23 +42,22 @@ const BY_CODE_LENGTH: [&str; 19] = [
 
 /// Reads the blocks of headers of one connection, in their order.
 ///
-/// The client asks for no dynamic table, but etcd 3.2 uses it anyway. A server refers only to entries that it has not evicted, so it does
-/// no harm to keep too many.
+/// A sender refers only to entries that it has not evicted, so it does no harm to keep too many.
 #[derive(Debug, Default)]
-pub(in crate::client::builtin) struct Decoder {
+pub struct Decoder {
     /// The newest first.
     table: VecDeque<Header>,
 }
 
-/// What comes from the static table is empty.
+/// What comes from the static table is empty, except the name [`PATH`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(in crate::client::builtin) struct Header {
-    pub(super) name: String,
-    pub(super) value: String,
+pub struct Header {
+    pub name: String,
+    pub value: String,
 }
 
 /// Adds a header that is neither indexed nor compressed.
-pub(in crate::client::builtin) fn encode(name: &str, value: &str, block: &mut Vec<u8>) {
+pub fn encode(name: &str, value: &str, block: &mut Vec<u8>) {
     block.push(0);
     for text in [name, value] {
         let mut length = text.len();
@@ -73,7 +76,7 @@ pub(in crate::client::builtin) fn encode(name: &str, value: &str, block: &mut Ve
 
 impl Decoder {
     /// The headers of gRPC in `block`, each name once. `None` if it is malformed.
-    pub(in crate::client::builtin) fn decode(&mut self, mut block: &[u8]) -> Option<Vec<Header>> {
+    pub fn decode(&mut self, mut block: &[u8]) -> Option<Vec<Header>> {
         let mut headers: Vec<Header> = Vec::new();
         while let Some(first) = block.first() {
             let header = match first.leading_zeros() {
@@ -87,7 +90,7 @@ impl Decoder {
                 2 => take_integer(&mut block, 5).map(|_| Header::default())?,
                 _ => self.take_literal(&mut block, 4)?,
             };
-            let is_wanted = [STATUS, MESSAGE].contains(&header.name.as_str());
+            let is_wanted = [PATH, STATUS, MESSAGE].contains(&header.name.as_str());
             if is_wanted && headers.iter().all(|known| known.name != header.name) {
                 headers.push(header);
             }
@@ -104,6 +107,9 @@ impl Decoder {
     }
 
     fn entry(&self, index: usize) -> Option<Header> {
+        if STATIC_PATHS.contains(&index) {
+            return Some(Header { name: PATH.to_owned(), value: String::new() });
+        }
         index
             .checked_sub(STATIC_ENTRIES + 1)
             .map_or(Some(Header::default()), |index| self.table.get(index).cloned())

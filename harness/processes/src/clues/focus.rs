@@ -1,0 +1,110 @@
+//! Which operations of a failing run are worth a closer look.
+
+use std::ops::Range;
+
+use histories::history::Operation;
+use histories::journal::Index;
+use histories::report::scene::Part;
+use histories::values::Datum;
+use histories::{Function, History};
+use record::Moment;
+use report::Run;
+use serde_json::Value;
+use traffic::Needle;
+
+/// An operation that takes longer is watched only at its beginning and its end, for this long.
+const WATCHED_NS_MAX: i64 = 300_000_000;
+
+/// The messages of so many operations of a proof are marked.
+const PROOF_MAX: usize = 6;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Focus {
+    /// The write whose value was lost, repeated or missed.
+    pub write: Option<Write>,
+    /// The answer that shows the failure.
+    pub(super) answer: Option<Index>,
+    pub(super) proof: Vec<Index>,
+    /// When the nodes handled that write and that answer.
+    pub periods: Vec<Range<Moment>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Write {
+    pub(super) operation: Index,
+    pub needle: Needle,
+}
+
+impl Focus {
+    pub fn of(run: &Run) -> Self {
+        let story = run.story();
+        let rows = story
+            .with_others()
+            .find_map(|story| story.scene.as_ref())
+            .into_iter()
+            .flat_map(|scene| &scene.rows);
+        let proof = Vec::from_iter(
+            rows.filter(|row| row.part == Part::Proof).filter_map(|row| run.operation(row.index)),
+        );
+        let answer = proof
+            .iter()
+            .filter(|operation| operation.completed.is_some())
+            .max_by_key(|operation| operation.call);
+        let others =
+            proof.iter().filter(|operation| answer.is_none_or(|answer| answer.index != operation.index));
+        let writes = others.filter_map(|operation| Some((operation, needle_of(&run.history, operation)?)));
+        // A value that the answer has exactly once is neither lost nor repeated.
+        let write = writes.max_by_key(|(operation, needle)| {
+            let is_odd =
+                answer.is_some_and(|answer| count_in_answer(&run.history, answer, &needle.value) != 1);
+            (is_odd, operation.answer().is_some(), operation.call)
+        });
+        let watched = write.iter().map(|(operation, _)| *operation).chain(answer);
+        Self {
+            periods: watched.flat_map(periods_of).collect(),
+            write: write.map(|(operation, needle)| Write { operation: operation.index, needle }),
+            answer: answer.map(|answer| answer.index),
+            proof: proof.iter().rev().take(PROOF_MAX).map(|operation| operation.index).collect(),
+        }
+    }
+}
+
+/// The value that `operation` writes, if that is unique in the workloads that have such operations.
+pub(super) fn needle_of(history: &History, operation: &Operation<'_>) -> Option<Needle> {
+    use Function::{Add, Append, Cas, Enqueue, Push, Put, Write};
+    let text = |symbol| text_of(&history.values().get(symbol));
+    let (value, expected) = match (operation.f, operation.value) {
+        (Write | Append | Add | Enqueue | Push | Put, Datum::One(value)) => (text(value)?, None),
+        (Cas, Datum::Many(&[expected, value])) => (text(value)?, text(expected)),
+        _ => return None,
+    };
+    Some(Needle { value, key: operation.key.map(ToString::to_string), expected })
+}
+
+/// The values that `operation` has returned.
+pub(super) fn answered_values(history: &History, operation: &Operation<'_>) -> Vec<String> {
+    let symbols = match operation.answer() {
+        Some(Datum::One(symbol)) => std::slice::from_ref(symbol),
+        Some(Datum::Many(symbols)) => symbols,
+        None => &[],
+    };
+    symbols.iter().filter_map(|symbol| text_of(&history.values().get(*symbol))).collect()
+}
+
+fn count_in_answer(history: &History, answer: &Operation<'_>, value: &str) -> usize {
+    answered_values(history, answer).iter().filter(|answered| *answered == value).count()
+}
+
+fn text_of(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) if !text.is_empty() => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    }
+}
+
+fn periods_of(operation: &Operation<'_>) -> [Range<Moment>; 2] {
+    let call = Moment::from(operation.call);
+    let end = operation.completed.map_or(call.plus(WATCHED_NS_MAX), Moment::from);
+    [call..end.min(call.plus(WATCHED_NS_MAX)), call.max(end.minus(WATCHED_NS_MAX))..end]
+}

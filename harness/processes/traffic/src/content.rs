@@ -1,0 +1,182 @@
+//! The kind of a decoded message, and its fields as one line of text: `term=3 entries=[{key=k1 value=t14}]`.
+
+use std::fmt::Write;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use histories::plain;
+use serde_json::{Map, Value};
+
+use crate::payload::{as_text, json};
+use crate::secrets::{self, HIDDEN};
+
+/// The fields that usually have the kind of a message, the most specific first. They are compared without case and underscores.
+const KIND_FIELDS: [&str; 13] = [
+    "msgtype",
+    "messagetype",
+    "type",
+    "kind",
+    "servicemethod",
+    "method",
+    "rpc",
+    "action",
+    "op",
+    "operation",
+    "cmd",
+    "command",
+    "t",
+];
+
+const KIND_CHARS_MAX: usize = 60;
+
+/// The text of a message ends after so many bytes.
+const TEXT_BYTES_MAX: usize = 256 << 10;
+
+/// Deeper values are shown as three dots.
+const DEPTH_MAX: usize = 24;
+
+/// A shorter string is too often valid Base64 by chance.
+const BASE64_CHARS_MIN: usize = 12;
+
+/// Takes the field with its kind out of a message.
+pub(crate) fn take_kind(content: &mut Value) -> Option<String> {
+    let kind = match content {
+        Value::Object(fields) => match kind_field(fields) {
+            Some(name) => fields.shift_remove(&name)?.as_str()?.to_owned(),
+            None => return take_variant(content),
+        },
+        Value::Array(items) if items.first()?.as_str().is_some_and(is_name) => {
+            items.remove(0).as_str()?.to_owned()
+        }
+        Value::String(text) => {
+            let (first, rest) = text.split_once(' ').unwrap_or((text, ""));
+            if !is_name(first) || secrets::is_secret_name(first) {
+                return None;
+            }
+            let kind = first.to_owned();
+            *text = rest.to_owned();
+            kind
+        }
+        _ => return None,
+    };
+    Some(shown_kind(&kind))
+}
+
+pub(crate) fn has_kind(content: &Value) -> bool {
+    content.as_object().and_then(kind_field).is_some()
+}
+
+pub(crate) fn shown_kind(kind: &str) -> String {
+    plain(&kind.chars().take(KIND_CHARS_MAX).collect::<String>())
+}
+
+/// The outermost object has no braces, and the outermost list no brackets.
+pub(crate) fn text(content: &Value) -> String {
+    let mut line = Line(String::new());
+    match content {
+        Value::Null => {}
+        Value::String(text) => line.0 = secrets::hide_in(text),
+        Value::Object(fields) => line.add_fields(fields, 0),
+        Value::Array(items) => line.add_items(items, " ", 0),
+        Value::Bool(_) | Value::Number(_) => line.add(content, 0),
+    }
+    plain(&line.0[..line.0.floor_char_boundary(TEXT_BYTES_MAX)])
+}
+
+fn kind_field(fields: &Map<String, Value>) -> Option<String> {
+    let named = fields.iter().filter(|(_, value)| value.as_str().is_some_and(is_name));
+    let rank = |name: &str| {
+        KIND_FIELDS.iter().position(|known| name.replace(['_', '-'], "").eq_ignore_ascii_case(known))
+    };
+    named.filter_map(|(name, _)| Some((rank(name)?, name))).min().map(|(_, name)| name.clone())
+}
+
+/// Serde writes a variant of an enum as an object with one field.
+fn take_variant(content: &mut Value) -> Option<String> {
+    let fields = content.as_object_mut().filter(|fields| fields.len() == 1)?;
+    let (name, inner) = fields.iter_mut().next()?;
+    if !is_name(name) || !inner.is_object() || secrets::is_secret_name(name) {
+        return None;
+    }
+    let kind = shown_kind(name);
+    *content = inner.take();
+    Some(kind)
+}
+
+/// Whether `text` may name a kind of message. Keys and values of workloads end with a digit.
+fn is_name(text: &str) -> bool {
+    let is_allowed = |char: char| char.is_ascii_alphanumeric() || matches!(char, '_' | '-' | '.' | '/');
+    let has_lone_prefix = text.get(1..).is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()));
+    text.len() <= KIND_CHARS_MAX
+        && text.starts_with(|char: char| char.is_ascii_alphabetic())
+        && text.chars().all(is_allowed)
+        && !has_lone_prefix
+}
+
+struct Line(String);
+
+impl Line {
+    fn add(&mut self, value: &Value, depth: usize) {
+        match value {
+            Value::Object(_) | Value::Array(_) if DEPTH_MAX < depth => self.0 += "...",
+            Value::Object(fields) => {
+                self.0.push('{');
+                self.add_fields(fields, depth + 1);
+                self.0.push('}');
+            }
+            Value::Array(items) => {
+                self.0.push('[');
+                self.add_items(items, ", ", depth + 1);
+                self.0.push(']');
+            }
+            Value::String(text) => match encoded_in(text) {
+                Some(inner) if depth <= DEPTH_MAX => self.add(&inner, depth + 1),
+                Some(_) | None => self.add_string(&secrets::hide_in(text)),
+            },
+            Value::Null | Value::Bool(_) | Value::Number(_) => {
+                write!(self.0, "{value}").expect("writing to a string cannot fail");
+            }
+        }
+    }
+
+    fn add_fields(&mut self, fields: &Map<String, Value>, depth: usize) {
+        for (index, (name, value)) in fields.iter().enumerate() {
+            if TEXT_BYTES_MAX < self.0.len() {
+                return;
+            }
+            self.0 += if index == 0 { "" } else { " " };
+            self.add_string(name);
+            self.0.push('=');
+            if secrets::is_secret(name, value) { self.0 += HIDDEN } else { self.add(value, depth) }
+        }
+    }
+
+    fn add_items(&mut self, items: &[Value], separator: &str, depth: usize) {
+        for (index, item) in items.iter().enumerate() {
+            if TEXT_BYTES_MAX < self.0.len() {
+                return;
+            }
+            self.0 += if index == 0 { "" } else { separator };
+            self.add(item, depth);
+        }
+    }
+
+    fn add_string(&mut self, text: &str) {
+        let needs_quotes =
+            text.is_empty() || text.contains(|char: char| char.is_whitespace() || "={}[],\"".contains(char));
+        let quote = if needs_quotes { "\"" } else { "" };
+        self.0.extend([quote, text, quote]);
+    }
+}
+
+/// The JSON or the text that a string holds. Go and gateways of gRPC write bytes in Base64.
+fn encoded_in(text: &str) -> Option<Value> {
+    if let Some(inner) = json(text.as_bytes()) {
+        return Some(inner);
+    }
+    if text.len() < BASE64_CHARS_MIN {
+        return None;
+    }
+    let bytes = STANDARD.decode(text).ok().filter(|bytes| bytes.is_ascii())?;
+    as_text(&bytes).map(Value::from)
+}

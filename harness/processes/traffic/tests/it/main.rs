@@ -1,0 +1,6 @@
+//! Decodes conversations whose bytes are written out here.
+
+mod hostile;
+mod protocols;
+mod streams;
+mod wire;

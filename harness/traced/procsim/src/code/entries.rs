@@ -1,0 +1,169 @@
+//! Logs the functions of their own that the programs under test enter, with the one-shot breakpoints of [`code`](super).
+
+use std::collections::BTreeMap;
+use std::io;
+use std::ops::Range;
+use std::rc::Rc;
+use std::time::Duration;
+
+use binaries::coverage::CODE_BYTES_MAX;
+use binaries::{Binary, Origin, SourceFrame};
+
+use super::Loaded;
+use super::coverage::set_breakpoints;
+use crate::HostId;
+use crate::buffered::trampoline::BREAKPOINT;
+use crate::host::Step;
+use crate::time::Time;
+use crate::tracee::Tracee;
+
+/// The log ends after so many entries.
+const ENTRIES_MAX: usize = 1 << 20;
+
+/// A function gets no breakpoint if the code so near its start has been rewritten for a trampoline.
+const REWRITTEN_BYTES_MAX: usize = 16;
+
+/// Which entries into functions are logged.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Entries {
+    /// The first one of each function in each process.
+    First,
+    /// Within these periods, the first one after each arrival of data at the host.
+    AfterArrivals(Vec<Range<Duration>>),
+}
+
+#[derive(Debug, Clone)]
+pub struct EnteredFunction {
+    /// Since the start of the simulation.
+    pub time: Duration,
+    pub host: HostId,
+    binary: Rc<Binary>,
+    code: Range<u64>,
+}
+
+#[derive(Debug)]
+pub(crate) struct FunctionLog {
+    entries: Entries,
+    /// For each host, how often its breakpoints were to be set.
+    rounds: BTreeMap<HostId, u64>,
+    pub(crate) entered: Vec<EnteredFunction>,
+}
+
+/// The breakpoints of the log in one process.
+#[derive(Debug, Clone, Default)]
+pub(super) struct EntryBreakpoints {
+    /// 0 until they are first set.
+    round: u64,
+    /// The addresses of those that threads have met since, and the bytes that belong there.
+    removed: Vec<(u64, u8)>,
+}
+
+impl EnteredFunction {
+    pub fn name(&self) -> Option<String> {
+        self.binary.symbol(self.code.start).map(|(name, _)| name)
+    }
+
+    /// The same with the line at which it begins.
+    pub fn source(&self) -> SourceFrame {
+        self.binary.source(self.code.start).pop().unwrap_or_default()
+    }
+
+    /// The bytes of its code.
+    pub const fn size(&self) -> u64 {
+        self.code.end - self.code.start
+    }
+}
+
+impl FunctionLog {
+    pub(crate) fn new(hosts: impl IntoIterator<Item = HostId>, entries: Entries) -> Self {
+        let round = u64::from(entries == Entries::First);
+        Self { entries, rounds: hosts.into_iter().map(|host| (host, round)).collect(), entered: Vec::new() }
+    }
+
+    pub(crate) fn note_arrival(&mut self, now: Time, host: HostId) {
+        if self.entries != Entries::First
+            && self.covers(now)
+            && let Some(round) = self.rounds.get_mut(&host)
+        {
+            *round += 1;
+        }
+    }
+
+    fn covers(&self, now: Time) -> bool {
+        match &self.entries {
+            Entries::First => true,
+            Entries::AfterArrivals(periods) => {
+                periods.iter().any(|period| period.contains(&now.since_start()))
+            }
+        }
+    }
+}
+
+impl Step<'_> {
+    /// Before the thread runs.
+    pub(crate) fn set_entry_breakpoints(&mut self) -> io::Result<()> {
+        let Some(&round) = self.shared.function_log.as_ref().and_then(|log| log.rounds.get(&self.host.id))
+        else {
+            return Ok(());
+        };
+        let process = self.process();
+        // After `vfork`, the memory is also that of the parent.
+        if process.code.entries.round == round || process.vfork_parent.is_some() {
+            return Ok(());
+        }
+        let before =
+            std::mem::replace(&mut process.code.entries, EntryBreakpoints { round, removed: Vec::new() });
+        for (address, original) in before.removed {
+            self.thread.tracee.replace_code_byte(address, original, BREAKPOINT);
+        }
+        if before.round == 0
+            && let Some(program) = self.complete_code()?.iter().find(|loaded| loaded.is_program)
+        {
+            set_breakpoints(&self.thread.tracee, &program.own_entries(&self.thread.tracee))?;
+        }
+        Ok(())
+    }
+
+    /// The thread has met a breakpoint at the start of the `function` with this position, where the file has the byte `original`.
+    pub(super) fn log_entry(&mut self, loaded: &Loaded, function: usize, original: u8) {
+        let Some(log) = &mut self.shared.function_log else { return };
+        let code = loaded.binary.functions()[function].code.clone();
+        let address = code.start.wrapping_add(loaded.bias);
+        if log.covers(self.host.now) && log.entered.len() < ENTRIES_MAX {
+            let time = self.host.now.since_start();
+            log.entered.push(EnteredFunction {
+                time,
+                host: self.host.id,
+                binary: Rc::clone(&loaded.binary),
+                code,
+            });
+        }
+        self.process().code.entries.removed.push((address, original));
+    }
+}
+
+impl Loaded {
+    /// The first addresses of the program's own functions in the process of `tracee`. A stripped program has none.
+    fn own_entries(&self, tracee: &Tracee) -> Vec<u64> {
+        let text = self.binary.text();
+        let mut own =
+            self.binary.functions().iter().filter(|function| function.origin == Origin::Own).peekable();
+        let has_names = own.clone().any(|function| self.binary.symbol(function.code.start).is_some());
+        if CODE_BYTES_MAX < text.end - text.start || own.peek().is_none() || !has_names {
+            return Vec::new();
+        }
+        let original = self.binary.read(text.clone()).unwrap_or_default();
+        let present = tracee.read(text.start.wrapping_add(self.bias), original.len()).unwrap_or_default();
+        let is_unchanged = |start: &u64| {
+            let offset = (start - text.start) as usize;
+            let near =
+                offset.saturating_sub(REWRITTEN_BYTES_MAX)..present.len().min(offset + REWRITTEN_BYTES_MAX);
+            offset < present.len()
+                && near.into_iter().all(|at| [original[at], BREAKPOINT].contains(&present[at]))
+        };
+        own.map(|function| function.code.start)
+            .filter(is_unchanged)
+            .map(|start| start.wrapping_add(self.bias))
+            .collect()
+    }
+}
