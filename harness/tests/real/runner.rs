@@ -8,7 +8,7 @@ use rustix::process::geteuid;
 use super::needs;
 use super::turns::Kind;
 use super::{
-    applications, basics, branches, builtin_clients, builtin_processes, cases, causality, cluster,
+    applications, basics, branches, builtin_clients, builtin_processes, cases, causality, clues, cluster,
     combinations, compose, connections, coverage, crash, deaths, debug, directories, fail_fast,
     faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library,
     machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator, ordinary_servers,
@@ -46,6 +46,7 @@ const WAITING: &[&[Test]] = &[
     runs::TESTS,
     cases::TESTS,
     findings::REAL,
+    clues::REAL,
     machines::TESTS,
     faulty_systems::TESTS,
     maelstrom::TESTS,
@@ -112,6 +113,7 @@ const COMPUTING: &[&[Test]] = &[
     crash::reports::TESTS,
     cluster::TESTS,
     basics::SIMULATED,
+    clues::SIMULATED,
     ordinary_servers::SIMULATED,
     leaders::SIMULATED,
     connections::SIMULATED,

@@ -16,6 +16,7 @@ mod builtin_processes;
 mod cases;
 mod causality;
 mod clients;
+mod clues;
 mod cluster;
 mod combinations;
 mod compose;

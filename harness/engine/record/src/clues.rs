@@ -190,7 +190,7 @@ impl Clues {
 
     /// The functions and the kinds of messages to look at first. Each source of clues gets its turn, the most telling first.
     pub fn suspects(&self) -> Vec<String> {
-        let mut sources = Vec::from_iter(self.calls.iter().map(DecisiveCall::suspects));
+        let mut sources = Vec::from_iter(self.calls.iter().map(|call| call.suspects(&self.calls)));
         if let Some(comparison) = &self.comparison {
             let position = sources.len().min(1);
             sources.splice(position..position, [comparison.suspects()]);
@@ -209,13 +209,18 @@ impl Clues {
 }
 
 impl DecisiveCall {
-    fn suspects(&self) -> Vec<String> {
-        let functions = self.stack.iter().chain(&self.entered).map(|frame| frame.function.clone());
-        let mut names = Vec::from_iter(functions);
-        if names.is_empty() {
-            names.extend(self.request.as_deref().map(handler_of));
-        }
-        names
+    /// A function that one of the other `calls` has too is more likely to dispatch than to decide, so it comes last.
+    fn suspects(&self, calls: &[Self]) -> Vec<String> {
+        let is_shared = |name: &&String| {
+            calls.iter().any(|other| other != self && other.functions().any(|it| it == *name))
+        };
+        let (shared, own): (Vec<&String>, Vec<&String>) = self.functions().partition(is_shared);
+        let handler = self.request.as_deref().map(handler_of);
+        handler.into_iter().chain(own.into_iter().chain(shared).cloned()).collect()
+    }
+
+    fn functions(&self) -> impl Iterator<Item = &String> {
+        self.stack.iter().chain(&self.entered).map(|frame| &frame.function)
     }
 }
 

@@ -13,7 +13,7 @@ use gimli::UnwindTableRow;
 use crate::call_frames::CallFrames;
 use crate::dwarf::Dwarf;
 use crate::elf::Elf;
-use crate::origin::{GoPackages, RustCrates, have_same_owner, is_of_library};
+use crate::origin::{GoPackages, RustCrates, go_root, have_same_owner, is_of_library, is_outside_go_root};
 use crate::symbols::{Symbols, demangle};
 use crate::{Origin, Site, go, printable, sites};
 
@@ -30,6 +30,7 @@ pub struct Binary {
     symbols: OnceCell<Symbols>,
     call_frames: OnceCell<Option<CallFrames>>,
     go: OnceCell<Option<go::Table>>,
+    go_root: OnceCell<Option<String>>,
     dwarf: OnceCell<Option<Dwarf>>,
     functions: OnceCell<Vec<Function>>,
     /// By the start of their function.
@@ -66,6 +67,7 @@ impl Binary {
             symbols: OnceCell::new(),
             call_frames: OnceCell::new(),
             go: OnceCell::new(),
+            go_root: OnceCell::new(),
             dwarf: OnceCell::new(),
             functions: OnceCell::new(),
             sites: RefCell::default(),
@@ -124,6 +126,17 @@ impl Binary {
         let functions = self.functions();
         let index = functions.partition_point(|function| function.code.start <= address).checked_sub(1)?;
         functions[index].code.contains(&address).then_some(index)
+    }
+
+    /// Whether a report should name `function` as part of the program. In Go, a program of `GOPATH` may have packages of several
+    /// owners, which [`Origin`] cannot tell from the standard library. That must not change, because recorded stalls depend on it.
+    pub fn is_own(&self, function: &Function) -> bool {
+        let (Origin::Runtime, Some(table)) = (function.origin, self.go()) else {
+            return function.origin == Origin::Own;
+        };
+        let root = self.go_root.get_or_init(|| go_root(table).map(str::to_owned));
+        let place = table.find(function.code.start);
+        root.as_ref().zip(place).is_some_and(|(root, place)| is_outside_go_root(place, root))
     }
 
     /// The instructions of `function` at which a thread can be stalled.

@@ -82,9 +82,9 @@ impl GoPackages {
     pub(crate) fn of(table: &Table) -> Self {
         let file_of = |name| table.function_named(name).and_then(|(_, place)| text(place.file()));
         let main = file_of("main.main").unwrap_or_default();
-        let standard = file_of("runtime.main").and_then(|file| file.strip_suffix("runtime/proc.go"));
+        let standard = go_root(table);
         let is_foreign = |file: &str| {
-            let is_standard = standard.is_some_and(|root| !root.is_empty() && file.starts_with(root));
+            let is_standard = standard.is_some_and(|root| file.starts_with(root));
             is_standard || file.contains("/vendor/") || file.contains('@') && !main.contains('@')
         };
         let candidate = |(_, place): (_, Place<'_>)| {
@@ -154,6 +154,18 @@ impl RustCrates {
             Origin::Own
         }
     }
+}
+
+/// The directory of the sources of the standard library. `None` if the paths were trimmed.
+pub(crate) fn go_root(table: &Table) -> Option<&str> {
+    let (_, place) = table.function_named("runtime.main")?;
+    text(place.file())?.strip_suffix("runtime/proc.go").filter(|root| !root.is_empty())
+}
+
+/// Whether a person has written `function`, and not for the standard library at `root`.
+pub(crate) fn is_outside_go_root(function: Place<'_>, root: &str) -> bool {
+    text(function.file())
+        .is_some_and(|file| file.starts_with('/') && !file.starts_with(root) && !is_generated(file))
 }
 
 /// Whether a source file has a name that code generators use.

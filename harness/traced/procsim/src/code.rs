@@ -15,7 +15,7 @@ use std::io;
 use std::ops::Range;
 use std::rc::Rc;
 
-use binaries::{Binary, Origin, SourceFrame};
+use binaries::{Binary, SourceFrame};
 use nemesis_policy::fault::FunctionName;
 use nix::unistd::Pid;
 
@@ -223,8 +223,7 @@ impl Step<'_> {
             };
             let binary = &loaded.binary;
             let linked = address.wrapping_sub(loaded.bias);
-            if binary.function_at(linked).is_some_and(|index| binary.functions()[index].origin == Origin::Own)
-            {
+            if binary.function_at(linked).is_some_and(|index| binary.is_own(&binary.functions()[index])) {
                 frames.push(binary.own_source(linked));
                 frames.extend(binary.source(linked).pop());
             }

@@ -307,9 +307,14 @@ fn notes(run: &Run) -> Vec<(i64, Option<NodeId>, String)> {
             (!fault.is_final()).then(|| (micros(fault.end()), None, format!("ends: {}", fault.label()))),
         );
     }
-    for step in run.clues().path.iter().flat_map(|path| &path.steps) {
+    let Some(path) = &run.clues().path else { return notes };
+    for step in &path.steps {
         if let StepEvent::Written { node, .. } | StepEvent::Removed { node, .. } = step.event {
-            notes.push((micros(step.at), Some(node), step_in_words(step).replace('`', "")));
+            notes.push((
+                micros(step.at),
+                Some(node),
+                format!("{}: {}", path.value, step_in_words(step).replace('`', "")),
+            ));
         }
     }
     notes

@@ -38,7 +38,11 @@ pub(crate) fn examples() -> [Example; 8] {
 
 fn check(Example { of_client, of_server }: &Example, schema: &Schema, expected: &[&str]) {
     for size in [1, 7, 60_000] {
-        assert_eq!(lines(&decode(conversation(of_client, of_server, size), schema)), expected, "in packets of {size}");
+        assert_eq!(
+            lines(&decode(conversation(of_client, of_server, size), schema)),
+            expected,
+            "in packets of {size}"
+        );
     }
 }
 
@@ -71,7 +75,9 @@ fn append_request() -> Message {
 }
 
 fn grpc() -> Example {
-    let frame = |kind: u8, flags: u8, stream: u8, payload: &[u8]| [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, stream], payload].concat();
+    let frame = |kind: u8, flags: u8, stream: u8, payload: &[u8]| {
+        [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, stream], payload].concat()
+    };
     let headers = |name, value| {
         let mut block = Vec::new();
         hpack::encode(name, value, &mut block);
@@ -81,15 +87,30 @@ fn grpc() -> Example {
     let request = data(append_request());
     let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
     example(
-        [preface, headers(hpack::PATH, "/raft.Raft/Append"), frame(0, 0, 1, &request[..9]), frame(0, 1, 1, &request[9..])].concat(),
-        [frame(4, 0, 0, &[]), frame(0, 0, 1, &data(Message::default().integer(7, 1))), headers(hpack::STATUS, "14")].concat(),
+        [
+            preface,
+            headers(hpack::PATH, "/raft.Raft/Append"),
+            frame(0, 0, 1, &request[..9]),
+            frame(0, 1, 1, &request[9..]),
+        ]
+        .concat(),
+        [
+            frame(4, 0, 0, &[]),
+            frame(0, 0, 1, &data(Message::default().integer(7, 1))),
+            headers(hpack::STATUS, "14"),
+        ]
+        .concat(),
     )
 }
 
 #[test]
 fn grpc_has_numbers_or_the_names_of_its_schema() {
     let failure = "Raft/Append reply: grpc-status=14 error=null";
-    check(&grpc(), &Schema::default(), &["Raft/Append: 1=6 2={1=k1 2=t14} 3=1", "Raft/Append reply: 7=1", failure]);
+    check(
+        &grpc(),
+        &Schema::default(),
+        &["Raft/Append: 1=6 2={1=k1 2=t14} 3=1", "Raft/Append reply: 7=1", failure],
+    );
     let named = "Raft/Append: term=3 entries={key=k1 value=t14} why=RETRY";
     check(&grpc(), &schema(), &[named, "Raft/Append reply: success=true", failure]);
 }
@@ -107,7 +128,8 @@ fn a_message_outside_grpc_gets_names_if_only_one_type_fits() {
 
 #[test]
 fn an_error_in_a_schema_has_its_line() {
-    let error = Schema::parse([("kv.proto", "\u{feff}syntax = 'proto3';\r\nmessage {")]).expect_err("a name is missing");
+    let error = Schema::parse([("kv.proto", "\u{feff}syntax = 'proto3';\r\nmessage {")])
+        .expect_err("a name is missing");
     assert!(error.to_string().starts_with("kv.proto:2: "), "{error}");
 }
 
@@ -132,7 +154,14 @@ fn redis() -> Example {
 
 #[test]
 fn redis_has_commands_in_both_directions_and_no_password() {
-    let expected = ["AUTH: <hidden>", "RPUSH: k1 t14", "reply: OK", "reply: \"error: MOVED 7 n3\"", "reply: [t13, null]", "PING:"];
+    let expected = [
+        "AUTH: <hidden>",
+        "RPUSH: k1 t14",
+        "reply: OK",
+        "reply: \"error: MOVED 7 n3\"",
+        "reply: [t13, null]",
+        "PING:",
+    ];
     check(&redis(), &Schema::default(), &expected);
 }
 
@@ -145,7 +174,12 @@ fn postgres() -> Example {
         message(b"Q", b"ALTER ROLE kv PASSWORD 'hunter2'\0"),
         message(b"B", b"\0\0\0\0\0\x02\0\0\0\x02k1\xff\xff\xff\xff\0\0"),
     ];
-    let of_server = [b"N".to_vec(), message(b"R", b"\0\0\0\0"), message(b"D", b"\0\x01\0\0\0\x03t14"), message(b"E", b"SERROR\0C40001\0Mretry\0\0")];
+    let of_server = [
+        b"N".to_vec(),
+        message(b"R", b"\0\0\0\0"),
+        message(b"D", b"\0\x01\0\0\0\x03t14"),
+        message(b"E", b"SERROR\0C40001\0Mretry\0\0"),
+    ];
     example(of_client.concat(), of_server.concat())
 }
 
@@ -172,7 +206,12 @@ fn framed_json() -> Example {
 
 #[test]
 fn json_in_frames_or_lines_is_named_by_its_type_and_stays_text() {
-    let expected = ["Prepare: view=2 op={key=k1}", "ping: 7", "ok: token=12 secret=<hidden>", "port 7000: text=\"\\u{1b}[2J\""];
+    let expected = [
+        "Prepare: view=2 op={key=k1}",
+        "ping: 7",
+        "ok: token=12 secret=<hidden>",
+        "port 7000: text=\"\\u{1b}[2J\"",
+    ];
     check(&framed_json(), &Schema::default(), &expected);
 }
 

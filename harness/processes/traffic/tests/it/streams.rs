@@ -13,7 +13,9 @@ fn check(packets: &[(u32, &str, i64, Option<i64>)], expected: &[(&str, i64, Opti
         ..segment(Sender::Client, sequence, text.as_bytes())
     };
     let messages = decode(packets.iter().map(packet).collect(), &Schema::default());
-    let found = messages.iter().map(|message| (message.kind.as_str(), message.sent.0, message.arrived.map(|at| at.0)));
+    let found = messages
+        .iter()
+        .map(|message| (message.kind.as_str(), message.sent.0, message.arrived.map(|at| at.0)));
     assert_eq!(Vec::from_iter(found), expected);
 }
 
@@ -24,7 +26,12 @@ fn a_retransmitted_message_is_one_message_that_arrives_late() {
 
 #[test]
 fn a_message_cannot_be_read_before_those_that_it_has_overtaken() {
-    let packets = [(0, "one\n", 1, Some(9)), (4, "two\n", 2, Some(3)), (8, "lost\n", 10, None), (13, "after\n", 11, Some(12))];
+    let packets = [
+        (0, "one\n", 1, Some(9)),
+        (4, "two\n", 2, Some(3)),
+        (8, "lost\n", 10, None),
+        (13, "after\n", 11, Some(12)),
+    ];
     check(&packets, &[("one", 1, Some(9)), ("two", 2, Some(9)), ("lost", 10, None), ("after", 11, None)]);
 }
 

@@ -32,7 +32,8 @@ pub(crate) fn segment(sender: Sender, sequence: u32, payload: &[u8]) -> Packet<'
     }
     let [(from, source), (to, destination)] = ends;
     let mut bytes = Vec::new();
-    let tcp = PacketBuilder::ipv4([10, 0, 0, 1], [10, 0, 0, 2], 64).tcp(source, destination, sequence, 99).ack(1);
+    let tcp =
+        PacketBuilder::ipv4([10, 0, 0, 1], [10, 0, 0, 2], 64).tcp(source, destination, sequence, 99).ack(1);
     tcp.write(&mut bytes, payload).expect("it fits");
     Packet { from, to, sent: Moment(0), arrived: Some(Moment(0)), length: bytes.len(), bytes: bytes.into() }
 }
@@ -55,5 +56,8 @@ pub(crate) fn decode(packets: Vec<Packet<'_>>, schema: &Schema) -> Vec<Decoded> 
 
 /// `kind: text` of each message.
 pub(crate) fn lines(messages: &[Decoded]) -> Vec<String> {
-    messages.iter().map(|message| format!("{}: {}", message.kind, message.text).trim_end().to_owned()).collect()
+    messages
+        .iter()
+        .map(|message| format!("{}: {}", message.kind, message.text).trim_end().to_owned())
+        .collect()
 }

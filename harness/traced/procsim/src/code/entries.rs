@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use binaries::coverage::CODE_BYTES_MAX;
-use binaries::{Binary, Origin, SourceFrame};
+use binaries::{Binary, SourceFrame};
 
 use super::Loaded;
 use super::coverage::set_breakpoints;
@@ -146,10 +146,9 @@ impl Loaded {
     /// The first addresses of the program's own functions in the process of `tracee`. A stripped program has none.
     fn own_entries(&self, tracee: &Tracee) -> Vec<u64> {
         let text = self.binary.text();
-        let mut own =
-            self.binary.functions().iter().filter(|function| function.origin == Origin::Own).peekable();
+        let own = self.binary.functions().iter().filter(|function| self.binary.is_own(function));
         let has_names = own.clone().any(|function| self.binary.symbol(function.code.start).is_some());
-        if CODE_BYTES_MAX < text.end - text.start || own.peek().is_none() || !has_names {
+        if CODE_BYTES_MAX < text.end - text.start || !has_names {
             return Vec::new();
         }
         let original = self.binary.read(text.clone()).unwrap_or_default();

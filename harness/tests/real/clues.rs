@@ -1,0 +1,158 @@
+//! What reports show of the cause of a failure. The server of `clues.c` and the built-in systems have known bugs.
+
+use std::fs;
+
+use serde_json::Value;
+
+use super::program::{Ended, Workdir};
+use super::runner::Test;
+
+pub(crate) const SIMULATED: &[Test] = &[
+    Test::short("a_lost_write_is_followed_to_the_function_that_truncates_it", truncation),
+    Test::long("a_crash_without_output_has_its_stack", crash),
+    Test::long("a_simulation_writes_its_packets_for_wireshark", pcap),
+    Test::long("a_proto_file_with_an_error_is_refused_with_its_line", broken_proto),
+    Test::long("a_diagnosis_names_the_function_that_only_failing_runs_enter", comparison),
+    Test::long("the_path_of_a_value_is_true_of_the_built_in_servers", truth),
+];
+
+pub(crate) const REAL: &[Test] =
+    &[Test::long("a_real_run_has_decoded_messages_and_the_path_of_its_value", real)];
+
+fn with_flaw(flaw: &str) -> Workdir {
+    let workdir = Workdir::new();
+    workdir.write("server.c", include_str!("clues.c"));
+    workdir.spawn(workdir.command("cc").args(["-g", "server.c", "-o", "server"])).end().exits(0);
+    let manifest = format!(
+        "nodes = 2\nrun = ['./server', '{{name}}', '{flaw}']\nready = {{ tcp = '{{ip}}:8000' }}\nreplicas = false\n\
+         client = 'exec ./server client'\noffers = ['read', 'append']\nrecovers-within = '2s'"
+    );
+    workdir.write("kv.toml", manifest);
+    workdir
+}
+
+fn run(workdir: &Workdir, options: &str) -> Ended {
+    workdir.run(&format!(
+        "-s kv.toml -w append --nemesis none --keys 1 -c 2 -r 40 --time-limit 1s --seed 1 {options}"
+    ))
+}
+
+fn truncation() {
+    let workdir = with_flaw("truncates");
+    run(&workdir, "--world sim").exits(1).says(&[
+        "the client sent it to n1 in `POST /*/*`",
+        "n1 wrote it to `log`, and synced that at",
+        "n1 sent it to n2 in `Replicate`",
+        "n2 wrote it to `log`, without a sync",
+        "n1 truncated `log`",
+        "only n1 synced it; n1 removed it",
+        "`compact_log` server.c:",
+        "repeated  it is exact",
+    ]);
+    assert_eq!(workdir.call("inspect --json").json()["suspects"][0], "compact_log");
+    workdir.call("inspect").says(&["acknowledged the write", "`append_value` server.c:"]);
+
+    // The journal has the node that each client was given.
+    assert!(workdir.read("store/latest/journal.jsonl").contains(r#""node":"n2""#));
+    let timeline = workdir.call("inspect --node n2").exits(0);
+    timeline.says(&["n1 > n2", "Replicate key=k1 value=t", "password=<hidden>"]).omits(&[" by n2"]);
+    for file in ["messages.jsonl", "report.html", "clues.json"] {
+        assert!(!workdir.read(&format!("store/latest/{file}")).contains("hunter2"), "{file}");
+    }
+    workdir.call("inspect --node n9").exits(254).says(&["n9", "n1"]);
+}
+
+fn crash() {
+    let workdir = with_flaw("crashes");
+    run(&workdir, "--world sim").exits(1).says(&[
+        "Where n1 crashed",
+        "`look_up` server.c:",
+        "`serve` server.c:",
+    ]);
+}
+
+fn pcap() {
+    let workdir = with_flaw("none");
+    run(&workdir, "--world sim --pcap").finds_nothing();
+    let packets = fs::read(workdir.latest().join("packets.pcapng")).expect("--pcap writes the packets");
+    assert_eq!(packets.first_chunk(), Some(&[0x0a, 0x0d, 0x0d, 0x0a]), "a file in the format pcapng");
+    assert!(packets.windows(9).any(|bytes| bytes == b"Replicate"));
+}
+
+fn broken_proto() {
+    let workdir = with_flaw("none");
+    workdir.write("kv.toml", workdir.read("kv.toml") + "\nproto = ['kv.proto']");
+    workdir.write("kv.proto", "syntax = 'proto3';\nmessage {");
+    run(&workdir, "--world sim").exits(254).says(&["kv.proto:2"]);
+    workdir.write("kv.proto", "syntax = 'proto3';\nmessage Put { string key = 1; }");
+    run(&workdir, "--world sim").finds_nothing();
+    assert!(workdir.latest().join("system/kv.proto").exists());
+}
+
+fn real() {
+    let workdir = with_flaw("truncates");
+    // However slow the machine is, the load reaches its twentieth request.
+    let options = "-s kv.toml -w append --nemesis none --keys 1 -c 1 -r 40 --time-limit 10m --fail-fast";
+    workdir.run(options).exits(1).says(&["n1 sent it to n2 in `Replicate`"]).omits(&["to a file"]);
+}
+
+fn comparison() {
+    let workdir = Workdir::new();
+    let server = "#include <stdio.h>\n#include <unistd.h>\n\
+        void recover(void) { puts(\"recovering\\nALARM corrupt\"); }\n\
+        void wait_for_power(void) { while (access(\"flag\", F_OK)) usleep(50000); }\n\
+        int main(void) { setlinebuf(stdout); puts(\"up\"); if (!access(\"started\", F_OK)) recover(); fopen(\"started\", \"w\"); wait_for_power(); }";
+    workdir.write("server.c", server);
+    workdir.spawn(workdir.command("cc").args(["server.c", "-o", "server"])).end().exits(0);
+    workdir.write(
+        "kv.toml",
+        "nodes = 1\nrun = ['./server']\nready = 'grep -q up {log}'\ntests.ok = 'true'\nalarms = ['ALARM']",
+    );
+    workdir.write("faults.toml", "fault = [{ fault = 'kill', from = '0.3s', until = '0.4s' }]");
+    let search = "run -s kv.toml --world sim -c 1 -r 2 --time-limit 1s --schedule faults.toml --seed 1";
+    workdir.call(search).exits(1);
+    workdir.call("keep --output regressions/bug.toml").exits(0);
+    let report = workdir.call("inspect --json").json();
+    let differences =
+        report["comparison"]["differences"].as_array().expect("the diagnosis has compared its runs");
+    let is_listed = |kind: &str, name: &str| {
+        differences.iter().any(|it| it["kind"] == kind && it["name"] == name && it["passing"] == 0)
+    };
+    assert!(is_listed("function", "recover") && is_listed("log-line", "recovering"), "{differences:?}");
+}
+
+/// The protocol is correct apart from its reads. So a majority has synced a write before it is acknowledged, the deposed primary
+/// that answers the read has never got it, and a node has it in its files only after a message has brought it there.
+fn truth() {
+    let mut paths = 0;
+    for seed in 1..=4 {
+        let workdir = Workdir::new();
+        let options = "--workload append --nemesis primaries --time-limit 4s --rate 50";
+        workdir.call(&format!(
+            "run --world sim --system vr-processes --flaw vr-read-without-lease {options} --seed {seed}"
+        ));
+        let report = workdir.call("inspect --json").json();
+        let Some(steps) = report["path"]["steps"].as_array() else { continue };
+        let of = |event: &'static str| steps.iter().filter(move |step| step["event"] == event);
+        let time = |value: &Value| value.as_i64().unwrap_or(i64::MAX);
+        let acknowledged =
+            time(&of("acknowledged").next().expect("a stale read misses an acknowledged write")["at_ns"]);
+        assert!(
+            2 <= of("written").filter(|step| time(&step["synced_ns"]) < acknowledged).count(),
+            "{steps:#?}"
+        );
+        for written in of("written") {
+            let has_brought_it = |sent: &Value| {
+                sent["to"] == written["node"] && time(&sent["arrived_ns"]) <= time(&written["at_ns"])
+            };
+            assert!(of("sent").any(has_brought_it), "{steps:#?}");
+        }
+        let reader = &of("answered").next().expect("the read is the last step")["node"];
+        assert!(
+            report["path"]["not_reached"].as_array().is_some_and(|nodes| nodes.contains(reader)),
+            "{report:#}"
+        );
+        paths += 1;
+    }
+    assert!(0 < paths, "no run has failed");
+}
