@@ -79,8 +79,8 @@ pub struct Span {
 /// The width of that column, in characters. Only texts without lists can be longer.
 pub(super) const BRIEF_CHARS_MAX: usize = 32;
 
-/// Operations that are not part of the proof are added up to this total.
-const ROWS_MAX: usize = 14;
+/// The most operations that are added to a proof which does not explain itself.
+const CONTEXT_MAX: usize = 2;
 
 #[derive(Clone, Copy)]
 struct Shown<'a> {
@@ -148,6 +148,22 @@ impl Scene {
 impl Shown<'_> {
     fn end(&self) -> Time {
         self.operation.completed.unwrap_or(self.operation.call)
+    }
+
+    fn written(&self) -> Option<Symbol> {
+        match (self.operation.f, self.operation.value) {
+            (Function::Write | Function::Append | Function::Add, Datum::One(new))
+            | (Function::Cas, Datum::Many(&[_, new])) => Some(new),
+            _ => None,
+        }
+    }
+
+    fn has_read(&self, value: Symbol) -> bool {
+        match (self.operation.f, self.operation.ending) {
+            (Function::Read, Ending::Ok(Datum::One(answer))) => answer == value,
+            (Function::Read, Ending::Ok(Datum::Many(items))) => items.contains(&value),
+            _ => false,
+        }
     }
 
     /// Whether both are reads to which one node gave the same answer.
@@ -230,7 +246,7 @@ fn position_of_append(history: &History, proof: &[Shown<'_>]) -> Option<usize> {
     Some(its_own.or_else(next).unwrap_or(list.len()))
 }
 
-/// Adds the other operations on the object between the two times; if there are too many, the last ones. A repeated read is only counted.
+/// Adds those other operations on the object between the two times that help to understand the proof, and counts the rest.
 fn with_those_around<'a>(
     history: &'a History,
     mut shown: Vec<Shown<'a>>,
@@ -255,17 +271,27 @@ fn with_those_around<'a>(
     around.retain(|shown| !matches!(shown.operation.ending, Ending::Fail { saw: None, .. }));
     around.shared_sort_by_key(|shown| Reverse(shown.end()));
     let proof = shown.len();
-    for candidate in around {
-        if ROWS_MAX <= shown.len() {
-            break;
+    if is_own || proof == 1 {
+        for candidate in around {
+            if shown.len() < proof + CONTEXT_MAX && !shown.iter().any(|other| candidate.repeats(other)) {
+                shown.push(candidate);
+            }
         }
-        if !shown.iter().any(|other| candidate.repeats(other)) {
-            shown.push(candidate);
-        }
+    } else {
+        let missing = missing_values(&shown);
+        let last_sighting = around.iter().find(|read| missing.iter().any(|value| read.has_read(*value)));
+        shown.extend(last_sighting);
     }
     let hidden = all - (shown.len() - proof);
     shown.shared_sort_by_key(|shown| (shown.operation.call, shown.id));
     (shown, hidden)
+}
+
+/// The values that the `proof` writes, and that the read with which it ends lacks.
+fn missing_values(proof: &[Shown<'_>]) -> Vec<Symbol> {
+    let last = proof.iter().max_by_key(|shown| shown.end());
+    let Some(read) = last.filter(|last| last.operation.f == Function::Read) else { return Vec::new() };
+    proof.iter().filter_map(Shown::written).filter(|value| !read.has_read(*value)).collect()
 }
 
 /// The call and its answer: `read = [t1, t2]`.
@@ -328,7 +354,7 @@ mod tests {
         let key = Some("k".to_owned());
         let anomaly = Anomaly { kind, key, ops, sentence: String::new(), at_ns: None };
         let scene = Scene::of(&history, &anomaly, &[]).expect("operations prove it");
-        draw(&scene).into_iter().map(|line| line.text).filter(|line| line.starts_with("> ")).collect()
+        draw(&scene).into_iter().map(|line| line.text).collect()
     }
 
     fn without(value: u64) -> Vec<u64> {
@@ -352,7 +378,14 @@ mod tests {
     }
 
     #[test]
-    fn a_read_that_repeats_another_is_only_counted() {
+    fn the_appends_between_a_lost_one_and_its_read_are_only_counted() {
+        let lines = drawn(&[without(1_004)], Some(1_004));
+        assert_eq!(lines.len(), 3, "{lines:?}");
+        assert!(lines[2].contains("(26 more operations)"), "{lines:?}");
+    }
+
+    #[test]
+    fn the_last_read_that_saw_the_missing_write_is_shown() {
         let operations =
             [("write", 1), ("read", 1), ("read", 1), ("write", 2), ("read", 2), ("read", 2), ("read", 1)];
         let mut journal = String::new();
