@@ -287,6 +287,18 @@ fn a_file_that_was_renamed_without_a_sync_is_described_with_its_old_name() {
 }
 
 #[test]
+fn a_repeated_change_is_told_once_with_its_count() {
+    let mut machine = Machine::new();
+    for (from, to) in [("f", "g"), ("g", "f"), ("f", "g")] {
+        machine.rename(from, to);
+    }
+    assert_eq!(
+        machine.sentences(&[]),
+        ["The rename of `f` to `g` was lost (2 times).", "The rename of `g` to `f` was lost.", ON_ALL]
+    );
+}
+
+#[test]
 fn changes_out_of_order_are_said_to_be_impossible_on_ext4() {
     let mut machine = Machine::new();
     machine.rename("f", "g");

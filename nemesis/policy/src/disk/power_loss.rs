@@ -112,10 +112,10 @@ impl PowerLoss {
 
     /// The description as plain text, with paths in backticks.
     pub fn sentences(&self) -> Vec<String> {
-        let mut sentences: Vec<String> =
-            self.in_flight.iter().map(|call| format!("The power failed during {call}.")).collect();
-        sentences.extend(self.files.iter().map(|file| format!("{file}.")));
-        sentences.extend(self.names.iter().map(|name| format!("{name}.")));
+        let calls = self.in_flight.iter().map(|call| format!("The power failed during {call}"));
+        let files = self.files.iter().map(FileLoss::to_string);
+        let names = self.names.iter().map(NameLoss::to_string);
+        let mut sentences = each_once(calls.chain(files).chain(names));
         if 0 < self.omitted {
             sentences.push(format!("{} more files and names were affected.", self.omitted));
         }
@@ -284,4 +284,20 @@ impl fmt::Display for ByteRanges<'_> {
 
 fn bytes(count: u64) -> String {
     if count == 1 { "1 byte".to_owned() } else { format!("{count} bytes") }
+}
+
+/// Each of the `statements` as one sentence, with its count if it is repeated.
+fn each_once(statements: impl Iterator<Item = String>) -> Vec<String> {
+    let mut counts: Vec<(String, usize)> = Vec::new();
+    for statement in statements {
+        match counts.iter_mut().find(|(known, _)| *known == statement) {
+            Some((_, count)) => *count += 1,
+            None => counts.push((statement, 1)),
+        }
+    }
+    let sentence = |(statement, count)| match count {
+        1 => format!("{statement}."),
+        _ => format!("{statement} ({count} times)."),
+    };
+    counts.into_iter().map(sentence).collect()
 }
