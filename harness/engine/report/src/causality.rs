@@ -10,6 +10,9 @@ use record::results::Results;
 /// The width of a full bar.
 const BAR_CHARS: f64 = 20.0;
 
+/// The least width of the column of times.
+const LABEL_CHARS_MIN: usize = 10;
+
 /// A longer line of a log is cut.
 const LINE_CHARS_MAX: usize = 200;
 
@@ -53,10 +56,13 @@ pub fn evidence(causality: &Causality) -> String {
         all += " The search is unfinished: give it a larger --budget.";
     }
     match causality.jump {
-        Some(Jump { before, after }) => format!(
-            "{} of {} futures from {} fail in the same way, and {} of {} from {}. {all}",
-            before.failed, before.trials, before.at, after.failed, after.trials, after.at
-        ),
+        Some(Jump { before, after }) => {
+            let [from, until] = [before, after].map(|point| moment(point.at, causality.jump));
+            format!(
+                "{} of {} futures from {from} fail in the same way, and {} of {} from {until}. {all}",
+                before.failed, before.trials, after.failed, after.trials
+            )
+        }
         None => all,
     }
 }
@@ -119,13 +125,8 @@ pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
         let lines: String = lines.iter().map(|line| format!("  {line}\n")).collect();
         if lines.is_empty() { lines } else { format!("\n{heading}\n{lines}") }
     };
-    let row = |point: &Point| {
-        let bar = "#".repeat((BAR_CHARS * point.share()).round() as usize);
-        let at = point.at.to_string();
-        format!("{at:>10}  {:>2} of {:<2}  {bar}", point.failed, point.trials).trim_end().to_owned()
-    };
     let mut text = format!("{}\n  {}\n", headline(causality), evidence(causality));
-    text += &section("Futures that fail", causality.points.iter().map(row).collect());
+    text += &section("Futures that fail", rows(causality));
     if let Some(jump) = causality.jump {
         text += &section("Faults then", faults(jump, results).iter().map(|fault| plain(fault)).collect());
         text += &section(
@@ -138,6 +139,31 @@ pub fn text(causality: &Causality, results: &Results, name: &str) -> String {
         );
     }
     text
+}
+
+/// A bar for each moment. Points whose times read the same are counted together.
+fn rows(causality: &Causality) -> Vec<String> {
+    let label = |point: &Point| moment(point.at, causality.jump);
+    let width = causality.points.iter().map(|point| label(point).len()).fold(LABEL_CHARS_MIN, usize::max);
+    let row = |points: &[Point]| {
+        let trials = points.iter().map(|point| point.trials).sum();
+        let failed = points.iter().map(|point| point.failed).sum();
+        let sum = Point { trials, failed, ..points[0] };
+        let bar = "#".repeat((BAR_CHARS * sum.share()).round() as usize);
+        format!("{:>width$}  {failed:>2} of {trials:<2}  {bar}", label(&sum)).trim_end().to_owned()
+    };
+    causality.points.chunk_by(|one, other| label(one) == label(other)).map(row).collect()
+}
+
+/// The time `at`. If both sides of the `jump` read like that, it says on which side it is.
+fn moment(at: Moment, jump: Option<Jump>) -> String {
+    let time = at.to_string();
+    match jump {
+        Some(Jump { before, after }) if before.at.to_string() == time && after.at.to_string() == time => {
+            format!("just {} {time}", if at < after.at { "before" } else { "after" })
+        }
+        Some(_) | None => time,
+    }
 }
 
 #[cfg(test)]
@@ -160,5 +186,24 @@ mod tests {
         );
         causality.is_unfinished = true;
         assert!(headline(&causality).starts_with("The time ran out"));
+    }
+
+    #[test]
+    fn no_two_rows_have_the_same_moment() {
+        let points = [(0, 0), (1_500_000_000, 0), (1_500_000_001, 2), (2_000_000_000, 2), (2_000_000_001, 1)]
+            .map(|(ns, failed)| Point { at: Moment(ns), trials: 2, failed });
+        let jump = Jump { before: points[1], after: points[2] };
+        let causality = Causality::new(String::new(), points.into(), Some(jump));
+        let rows = rows(&causality);
+        assert_eq!(
+            Vec::from_iter(rows.iter().map(|row| row.trim_matches([' ', '#']))),
+            [
+                "0.000 s   0 of 2",
+                "just before 1.500 s   0 of 2",
+                "just after 1.500 s   2 of 2",
+                "2.000 s   3 of 4"
+            ]
+        );
+        assert!(evidence(&causality).starts_with("0 of 2 futures from just before 1.500 s fail"));
     }
 }
