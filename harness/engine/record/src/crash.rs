@@ -35,13 +35,20 @@ const FATAL_HEADINGS: [&str; 2] = ["terminate called after throwing", "=== ASSER
 const TRACE_PREFIXES: [&str; 7] =
     ["note: ", "stack backtrace:", "goroutine ", "Caused by: ", "Node.js v", "[signal ", "exit status "];
 
+/// A backtrace in no known format has at least this many frames, and its error is at most this many lines above them.
+const FRAMES_MIN: usize = 3;
+const LINES_ABOVE_FRAMES_MAX: usize = 5;
+
+/// With these and [`ERROR_WORDS`], such an error is told from the log before it.
+const CRASH_WORDS: [&str; 5] = ["panic", "assert", "abort", "exception", "segmentation fault"];
+
 /// The last fatal error in `output`, in one line that is safe to print. `None` if it has none in a known form.
 pub fn error_line(output: &str) -> Option<String> {
     let lines: Vec<&str> = output.lines().collect();
     let (index, error) =
         (0..lines.len()).rev().find_map(|index| Some((index, fatal(&lines[index..])?))).unzip();
     let after_fatal = &lines[index.map_or(0, |index| index + 1)..];
-    let error = exception(after_fatal).or(error)?;
+    let error = exception(after_fatal).or(error).or_else(|| error_above_frames(&lines))?;
     Some(plain(&error.chars().take(CHARS_MAX).collect::<String>()))
 }
 
@@ -60,6 +67,10 @@ pub fn last_words(output: &str) -> Option<String> {
 
 /// Whether `line` looks like a part of a backtrace.
 pub fn is_of_backtrace(line: &str) -> bool {
+    is_of_known_backtrace(line) || is_native_frame(line)
+}
+
+fn is_of_known_backtrace(line: &str) -> bool {
     line.trim().is_empty()
         || line.starts_with(char::is_whitespace)
         || line == "}"
@@ -87,7 +98,7 @@ fn fatal(lines: &[&str]) -> Option<String> {
 /// The exception of Python, Java or Node.js with which `lines` end.
 fn exception(lines: &[&str]) -> Option<String> {
     let last_frame = lines.iter().rposition(|line| is_python_frame(line) || is_frame(line))?;
-    let mut after = lines[last_frame..].iter().filter(|line| !is_of_backtrace(line));
+    let mut after = lines[last_frame..].iter().filter(|line| !is_of_known_backtrace(line));
     if is_python_frame(lines[last_frame]) {
         let error = after.next()?;
         return (after.count() <= LINES_AFTER_MAX).then(|| (*error).to_owned());
@@ -96,13 +107,41 @@ fn exception(lines: &[&str]) -> Option<String> {
         return None;
     }
     let before = &lines[..last_frame];
-    let message_end = before.iter().rposition(|line| !is_of_backtrace(line))?;
+    let message_end = before.iter().rposition(|line| !is_of_known_backtrace(line))?;
     let mut message = before[..=message_end].iter().rev().take(MESSAGE_LINES_MAX);
     let names_error =
-        |line: &&&str| !is_of_backtrace(line) && (line.contains("Error") || line.contains("Exception"));
+        |line: &&&str| !is_of_known_backtrace(line) && (line.contains("Error") || line.contains("Exception"));
     let error = message.find(names_error).unwrap_or(&before[message_end]);
     let root_cause = before[message_end..].iter().rev().find_map(|line| line.strip_prefix("Caused by: "));
     Some(root_cause.map_or_else(|| (*error).to_owned(), |cause| format!("{error}; caused by {cause}")))
+}
+
+/// The error of a program that prints its own backtrace, as many in C and C++ do, if `lines` end with that.
+fn error_above_frames(lines: &[&str]) -> Option<String> {
+    let last_frame = lines.iter().rposition(|line| is_native_frame(line))?;
+    let logged_after = lines[last_frame..].iter().filter(|line| !is_of_backtrace(line)).count();
+    let above = lines[..last_frame].iter().rposition(|line| !is_of_backtrace(line))?;
+    let frames = lines[above..=last_frame].iter().filter(|line| is_native_frame(line)).count();
+    if LINES_AFTER_MAX < logged_after || frames < FRAMES_MIN {
+        return None;
+    }
+    let mut candidates = lines[..=above].iter().rev().take(LINES_ABOVE_FRAMES_MAX);
+    let names_crash = |line: &&&str| {
+        let line = line.to_lowercase();
+        ERROR_WORDS.iter().chain(&CRASH_WORDS).any(|word| line.contains(word))
+    };
+    candidates.find(names_crash).map(|line| line.trim().to_owned())
+}
+
+/// Whether it has an address in the manner of gdb, glog or `backtrace_symbols`, or of a numbered frame. A logger may have put
+/// anything before that.
+fn is_native_frame(line: &str) -> bool {
+    let is_number = |word: &str| !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit());
+    let is_mark = |word: &str| {
+        word == "@" || word.starts_with('#') && is_number(&word[1..]) || word.eq_ignore_ascii_case("frame")
+    };
+    let has_mark = || line.split_whitespace().any(is_mark);
+    line.contains("0x") && (line.contains("[0x") && line.ends_with(']') || has_mark())
 }
 
 fn is_python_frame(line: &str) -> bool {
@@ -144,6 +183,24 @@ mod tests {
         {
             check(&format!("{assertion}\nAborted (core dumped)\n"), assertion);
         }
+    }
+
+    #[test]
+    fn the_failed_check_above_frames_of_any_format_is_quoted() {
+        let error = "0.512 PANIC serve (kv.c:80): check `primary != me' failed";
+        for frame in [
+            "0.513 ! frame 3: 0x1003",
+            "#3  0x000055d0 in on_error (code=7) at kv.c:80",
+            "./kv(serve+0x1d) [0x55d0a1]",
+            "    @     0x7f3a2c  serve()",
+        ] {
+            let frames = format!("{frame}\n").repeat(8);
+            check(&format!("{error}\n{frames}"), error);
+            check(&format!("{error}\nBacktrace:\n{frames}Exiting\n"), error);
+            assert_eq!(error_line(&format!("{error}\n{frames}{}", "served\n".repeat(5))), None);
+            assert_eq!(error_line(&format!("served\n{frames}")), None);
+        }
+        assert_eq!(error_line(&format!("a read failed\n{}", "accepted 0x55d0\n".repeat(5))), None);
     }
 
     #[test]
