@@ -74,11 +74,15 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     // An outage that CPU contention does not explain takes precedence, even if another one was longer.
     let (selection, QuorumOutage { outage, quorum }) = first_too_long(&long, &connected, bound, left_ns)
         .or_else(|| first_too_long(&long, &connected, bound, Outage::length_ns))?;
+    let exits = observations.unexpected_exits.iter().map(|exit| (exit.node, Time(nanos(exit.at))));
+    let exits = exits.filter(|(node, at)| quorum.nodes.contains(node) && *at < quorum.window.to);
+    let exit = exits.min_by_key(|(_, at)| *at);
     let violation = Violation::Outage {
         kind: format!("{}{}", selection.kind.noun(), selection.suffix()),
         outage,
         quorum: quorum.nodes,
         connected: quorum.window,
+        exit,
         bound,
     };
     if outage.length_ns() <= nanos(bound) + time_to_find_leader_ns(facts, outage) {

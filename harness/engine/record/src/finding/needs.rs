@@ -221,7 +221,7 @@ impl fmt::Display for Need {
         match &self.at {
             Some(function) if self.class() == FaultClass::Stall => write!(f, "stall in {function}"),
             Some(operation) => write!(f, "{fault} at {operation}"),
-            None if self.fault == FINAL_KILL => f.write_str("the final kill of the primary"),
+            None if self.fault == FINAL_KILL => f.write_str("the final kill"),
             None => f.write_str(&fault),
         }
     }

@@ -21,6 +21,7 @@ pub(super) fn on(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Str
         missing_write(run, finding, suspects)
             .or_else(|| failed_recovery(finding, suspects))
             .or_else(|| without_failover(run, finding))
+            .or_else(|| without_primary(run, finding))
     };
     let general = finding.kind.meaning().advice;
     special.unwrap_or_else(|| is_known.then(fitting).flatten().unwrap_or(general).to_owned())
@@ -80,6 +81,28 @@ fn without_failover(run: &Run, finding: &Finding) -> Option<&'static str> {
         _ => return None,
     };
     (!may_have_failed_over(run, finding)).then_some(advice)
+}
+
+/// The advice for kinds whose usual one speaks of a primary, if no node has logged that it is one.
+fn without_primary(run: &Run, finding: &Finding) -> Option<&'static str> {
+    let advice = match finding.kind {
+        AnomalyKind::LostAppend | AnomalyKind::LostElement => {
+            "Look at the faults between the write and the read: which nodes had the write, and why did the one that answered lack it?"
+        }
+        AnomalyKind::DuplicateAppend | AnomalyKind::AppliedTwice => {
+            "Check how a repeated request is recognised, also after a restart and at another node."
+        }
+        AnomalyKind::Resurrected => {
+            "Reads were answered by nodes with different data: find out why both answered."
+        }
+        AnomalyKind::MutualExclusion | AnomalyKind::LostLock => {
+            "Check who may release or expire a lock, and what the other nodes know of it."
+        }
+        AnomalyKind::Fencing => "Check where the last token is stored, and whether the other nodes know it.",
+        _ => return None,
+    };
+    let has_no_primary = !run.logs.is_empty() && !run.logs.iter().any(NodeLog::has_led);
+    has_no_primary.then_some(advice)
 }
 
 fn is_single_node(run: &Run) -> bool {

@@ -25,6 +25,8 @@ pub enum Violation<'a> {
         outage: Outage,
         quorum: Vec<NodeId>,
         connected: Window,
+        /// The first node of the quorum that had exited before the end of that window, and when.
+        exit: Option<(NodeId, Time)>,
         bound: Duration,
     },
     /// After healing, no node became ready to replace the primary.
@@ -117,19 +119,16 @@ impl Violation<'_> {
 impl fmt::Display for Violation<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Outage { kind, outage, quorum, connected, bound } => write!(
+            Self::Outage { kind, outage, quorum, connected, exit, bound } => write!(
                 f,
-                "no {kind} was answered from {:.3} s to {:.3} s, though {} {} to the clients from {:.3} s to {:.3} s; the system claims to answer within {:.1} s",
+                "no {kind} was answered from {:.3} s to {:.3} s, though {}; the system claims to answer within {:.1} s",
                 seconds(outage.from),
                 seconds(outage.to),
-                names(quorum),
-                if quorum.len() == 1 { "was up and connected" } else { "were up and connected to each other and" },
-                seconds(connected.from),
-                seconds(connected.to),
+                undisturbed(quorum, *connected, *exit),
                 bound.as_secs_f64()
             ),
             Self::NoSuccessor => f.write_str(
-                "after everything had been healed, no node was ready to take over from the primary within the recovery time",
+                "after everything had been healed, no node was ready to take over from another within the recovery time",
             ),
             Self::StuckTask { task: UnfinishedTask { node, task, failure, .. }, waited } => {
                 let what = match task {
@@ -189,8 +188,21 @@ impl fmt::Display for Phase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Healing => "everything had been healed",
-            Self::PrimaryKill => "the primary had been killed",
+            Self::PrimaryKill => "the final kill",
         })
+    }
+}
+
+/// Why the `quorum` had to answer. The faults say that it was connected, but a node may have exited by itself.
+fn undisturbed(quorum: &[NodeId], Window { from, to }: Window, exit: Option<(NodeId, Time)>) -> String {
+    let nodes = names(quorum);
+    let when = format!("from {:.3} s to {:.3} s", seconds(from), seconds(to));
+    match (exit, quorum) {
+        (Some((node, at)), _) => {
+            format!("no fault kept {nodes} from answering {when} ({node} exited at {:.3} s)", seconds(at))
+        }
+        (None, [_]) => format!("{nodes} was up and connected to the clients {when}"),
+        (None, _) => format!("{nodes} were up and connected to each other and to the clients {when}"),
     }
 }
 
@@ -217,4 +229,20 @@ fn starved_client(operation: &Operation<'_>, quiet_since: Time, gave_up: Time) -
         seconds(operation.call),
         seconds(gave_up)
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_has_exited_is_not_said_to_be_up() {
+        let node = NodeId::replica(1);
+        let window = Window { from: Time(0), to: Time(6_000_000_000) };
+        assert!(undisturbed(&[node], window, None).contains(" was up and connected "));
+        assert_eq!(
+            undisturbed(&[node], window, Some((node, Time(1_000_000_000)))),
+            format!("no fault kept {node} from answering from 0.000 s to 6.000 s ({node} exited at 1.000 s)")
+        );
+    }
 }

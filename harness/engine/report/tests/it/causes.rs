@@ -135,7 +135,10 @@ fn advice_speaks_of_primaries_only_where_one_can_have_changed() {
         run(&[(1, json!("a")), (9, json!([]))], faults, &[lost(1)], logs).story().advice.unwrap()
     };
     assert!(advice(&[fault("kill", 4)], two_nodes()).contains("changes of primary"));
-    for advice in [advice(&[fault("kill", 4)], n1()), advice(&[], two_nodes())] {
+    let peers = log("n1", &[]).into_iter().chain(log("n2", &[])).collect();
+    for advice in
+        [advice(&[fault("kill", 4)], n1()), advice(&[], two_nodes()), advice(&[fault("kill", 4)], peers)]
+    {
         assert!(!advice.contains("primary"), "{advice}");
     }
 }

@@ -42,10 +42,12 @@ impl Situation {
     pub fn gap_in(self, history: &History) -> Option<Gap> {
         match self {
             Self::Success(f) => without_success(history, f).map(|(gap, _)| gap),
-            Self::SuccessIfOffered(f) => without_success(history, f).map(|(gap, outcomes)| Gap {
-                essential: gap.essential && !outcomes.are_not_offered(),
-                ..gap
-            }),
+            Self::SuccessIfOffered(f) => {
+                let (gap, outcomes) = without_success(history, f)?;
+                let essential = gap.essential && !outcomes.are_not_offered();
+                // A generator does not draw what the manifest leaves out.
+                (0 < outcomes.attempts()).then_some(Gap { essential, ..gap })
+            }
             Self::ReadBack => without_read_back(history),
             Self::RefusedCas => without_refused_cas(history),
             Self::ContendedLock => without_contention(history),
@@ -164,4 +166,31 @@ fn without_concurrent_transactions(history: &History) -> Option<Gap> {
         last_end = transaction.completed.unwrap_or(last_end);
     }
     Some(Gap::minor("two transactions at the same time".to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use contract::client::NOT_OFFERED;
+    use histories::Outcome;
+
+    use super::*;
+
+    /// Whether a history in which each `cas` ends with one of these `errors` lacks a successful one.
+    fn check(errors: &[&str], expected: bool) {
+        let mut builder = History::builder();
+        for (process, error) in (0..).zip(errors) {
+            builder.invoke_with(Time(0), process, Function::Cas, "k", json!([1, 2])).unwrap();
+            let outcome = Outcome::Fail { error: (*error).to_owned(), saw: None };
+            builder.complete_with(Time(0), process, outcome).unwrap();
+        }
+        let gap = Situation::SuccessIfOffered(Function::Cas).gap_in(&builder.finish());
+        assert_eq!(gap.is_some(), expected, "{errors:?}");
+    }
+
+    #[test]
+    fn a_cas_is_a_gap_only_if_it_was_tried() {
+        check(&[], false);
+        check(&[NOT_OFFERED], true);
+        check(&["connection-refused"], true);
+    }
 }
