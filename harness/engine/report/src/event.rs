@@ -229,7 +229,7 @@ fn brief(value: &Value) -> String {
         Value::Array(items) if items.len() <= ITEMS_MAX && items.iter().all(Value::is_string) => {
             items.iter().map(brief).collect::<Vec<_>>().join(" ")
         }
-        Value::Array(items) => format!("({} items)", items.len()),
+        Value::Array(items) => format!("({})", record::counted(items.len() as u64, "item")),
         Value::Object(fields) => object(fields, value),
         Value::Bool(_) | Value::Number(_) => value.to_string(),
     }

@@ -180,7 +180,7 @@ fn operations(test: &TestFacts, results: &Results) -> String {
     }
     let operations = counted(invoked, "operation");
     let clients = counted(test.clients, "client");
-    let rate = format!("{:.0} of {} operations per second", results.called_per_s, test.rate);
+    let rate = format!("{:.0} per second ({} planned)", results.called_per_s, test.rate);
     format!("{operations} by {clients}: {ok} ok, {fail} fail, {info} info; {rate} for {load_s:.1} s")
 }
 

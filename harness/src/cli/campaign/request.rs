@@ -198,7 +198,6 @@ fn copy_regressions(
 ) -> Result<BTreeMap<String, Subject>, CliError> {
     let Some(from) = from else { return Ok(BTreeMap::new()) };
     if is_yet_to_be_made(from) {
-        terminal::print(&format!("{} does not exist yet: no recorded cases\n", from.display()))?;
         return Ok(BTreeMap::new());
     }
     let subjects = to.copy_regressions(from, systems, registry).map_err(CliError::arguments)?;

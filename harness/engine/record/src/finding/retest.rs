@@ -109,10 +109,36 @@ impl fmt::Display for Retested {
     /// `failed in 14 of 40 attempts before, and in 0 of 43 now`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { before, now, .. } = self;
-        if before.attempts == 0 {
+        if now.attempts == 0 && before.attempts == 0 {
+            f.write_str("has had no attempt that counts")
+        } else if now.attempts == 0 {
+            write!(f, "failed in {before} before, and has had no attempt that counts now")
+        } else if before.attempts == 0 {
             write!(f, "failed in {now}")
         } else {
             write!(f, "failed in {before} before, and in {} of {} now", now.failed, now.attempts)
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_retest_without_attempts_states_no_rate() {
+        let retested = Retested {
+            verdict: RetestVerdict::Unknown,
+            before: Rate { failed: 3, attempts: 4 },
+            now: Rate::default(),
+            missed: 0,
+            reason: None,
+            run: None,
+            measured: None,
+        };
+        assert_eq!(
+            retested.to_string(),
+            "failed in 3 of 4 attempts before, and has had no attempt that counts now"
+        );
     }
 }

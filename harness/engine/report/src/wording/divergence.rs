@@ -90,7 +90,9 @@ fn shown(value: &Value) -> String {
     }
     let end: String = text.chars().skip(length - SHOWN_MAX).collect();
     match value {
-        Value::Array(items) => format!("{} items that end with {end}", items.len()),
+        Value::Array(items) => {
+            format!("a list of {} that ends with {end}", record::counted(items.len() as u64, "item"))
+        }
         _ => format!("...{end}"),
     }
 }
