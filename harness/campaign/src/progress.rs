@@ -38,7 +38,7 @@ pub fn table(plan: &Plan, shard: &Shard, rate: f64) -> String {
 pub fn found(bucket: &Bucket, shard: &Shard) -> String {
     let failure = &bucket.group.failure;
     let signature = plain(&failure.signature.to_string());
-    format!("{} found {signature}: {}\n", clock(shard.seconds), plain(&failure.reason))
+    format!("{}  found {signature}: {}\n", clock(shard.seconds), plain(&failure.reason))
 }
 
 /// Time, number of runs and rate.

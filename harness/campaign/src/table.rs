@@ -12,6 +12,12 @@ use trials::config::test::WorldKind;
 use crate::flaw_stats::{FlawStats, Runs};
 use crate::plan::{Cell, Plan};
 
+/// The widest table for a terminal, in characters.
+const WIDTH_MAX: usize = 100;
+
+/// Precedes each column.
+const GAP: &str = "  ";
+
 /// Rows of cells. The first row is the head.
 pub(crate) struct Table(Vec<Vec<String>>);
 
@@ -56,8 +62,25 @@ impl Table {
         distinct(flaws.iter().map(|stats| stats.system.clone())).into_iter().map(table).collect()
     }
 
+    /// A table that is too wide for a terminal is transposed if it then fits. Otherwise its columns continue below.
     pub(crate) fn text(&self) -> String {
-        self.aligned(plain).map(|cells| format!("  {}\n", cells.join("  "))).collect()
+        let all = Vec::from_iter(1..self.0[0].len());
+        let transposed = self.transposed();
+        if self.fits() || all.len() < 2 {
+            return self.lines();
+        }
+        if transposed.fits() {
+            return transposed.lines();
+        }
+        let mut parts = Vec::new();
+        let mut rest = &all[..];
+        while !rest.is_empty() {
+            let count = (2..=rest.len()).take_while(|count| self.part(&rest[..*count]).fits()).last();
+            let (columns, later) = rest.split_at(count.unwrap_or(1));
+            parts.push(self.part(columns).lines());
+            rest = later;
+        }
+        parts.join("\n")
     }
 
     pub(crate) fn markdown(&self) -> String {
@@ -74,7 +97,7 @@ impl Table {
             format!("<tr>{}\n", cells.collect::<String>())
         };
         format!(
-            "<table class=\"counts\">\n{}</table>\n",
+            "<div class=\"wide\"><table class=\"counts\">\n{}</table></div>\n",
             self.0.iter().enumerate().map(line).collect::<String>()
         )
     }
@@ -96,6 +119,27 @@ impl Table {
             ]
         });
         (0.0 < time.total_s()).then(|| Self(once(head).chain(rows).collect()))
+    }
+
+    fn lines(&self) -> String {
+        self.aligned(plain)
+            .map(|cells| format!("{GAP}{}", cells.join(GAP)).trim_end().to_owned() + "\n")
+            .collect()
+    }
+
+    fn fits(&self) -> bool {
+        self.lines().lines().all(|line| line.chars().count() <= WIDTH_MAX)
+    }
+
+    fn transposed(&self) -> Self {
+        let column = |index: usize| self.0.iter().map(|row| row[index].clone()).collect();
+        Self((0..self.0[0].len()).map(column).collect())
+    }
+
+    /// The first column and these `columns`, without the rows that have nothing in them.
+    fn part(&self, columns: &[usize]) -> Self {
+        let rows = self.0.iter().filter(|row| columns.iter().any(|column| !row[*column].is_empty()));
+        Self(rows.map(|row| once(&0).chain(columns).map(|column| row[*column].clone()).collect()).collect())
     }
 
     /// The rows with cells as `quote` prepares them, in columns of equal width: the first one to the left and the others to the right.
@@ -134,7 +178,7 @@ pub(crate) fn distinct<T: Ord + Clone>(names: impl Iterator<Item = T>) -> Vec<T>
 
 #[cfg(test)]
 mod tests {
-    use super::Table;
+    use super::*;
 
     #[test]
     fn columns_are_aligned() {
@@ -145,5 +189,21 @@ mod tests {
             table.markdown(),
             "| runs  | append |\n|---|---:|\n| pb    |     12 |\n| paxos |      3 |\n"
         );
+    }
+
+    /// The lines of a table of so many `systems` and `workloads`, which must fit and have every cell.
+    fn lines_of(systems: usize, workloads: usize) -> usize {
+        let cell = |row: usize, column: usize| format!("{row}.{column} (2 invalid)");
+        let row = |row| (0..=workloads).map(|column| cell(row, column)).collect();
+        let table = Table((0..=systems).map(row).collect());
+        let text = table.text();
+        assert!(text.lines().all(|line| line.len() <= WIDTH_MAX), "{text}");
+        assert!(table.0.iter().flatten().all(|cell| text.contains(cell)), "{text}");
+        text.lines().count()
+    }
+
+    #[test]
+    fn a_wide_table_is_transposed_or_continued() {
+        assert_eq!([lines_of(1, 4), lines_of(1, 8), lines_of(6, 8)], [2, 9, 15]);
     }
 }

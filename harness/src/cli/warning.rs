@@ -3,10 +3,12 @@
 use std::io::{self, Write};
 
 use histories::plain;
+use report::terminal::fitted;
 
 pub(super) fn warn(sentence: &str) {
+    let line = fitted(&format!("warning: {}", plain(sentence)), io::stderr());
     // If standard error is closed, the command still runs.
-    drop(writeln!(io::stderr(), "warning: {}", plain(sentence)));
+    drop(writeln!(io::stderr(), "{line}"));
 }
 
 /// Warns that `option` has no effect in some `circumstances`, such as `without --nemesis`.

@@ -13,7 +13,7 @@ use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::Shard;
 use record::results::VerdictKind;
 use report::progress_bar::ProgressDisplay;
-use report::terminal::{print, print_json};
+use report::terminal::{fitted, print, print_json};
 use trials::config::test::COMMIT;
 use worlds::host::machine_time;
 
@@ -66,7 +66,7 @@ impl Console {
         }
         for bucket in shard.buckets.iter().filter(|bucket| !bucket.group.failure.is_known) {
             if self.printed.insert(bucket.identity.clone()) {
-                let line = progress::found(bucket, shard);
+                let line = fitted(&progress::found(bucket, shard), io::stderr());
                 self.display.beside(|| io::stderr().write_all(line.as_bytes()))?;
             }
         }
