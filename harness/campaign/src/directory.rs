@@ -58,7 +58,7 @@ impl CampaignDirectory {
     /// A new directory in `parent`.
     pub fn create_in(parent: &Path, now: Timestamp) -> io::Result<Self> {
         let name = now.strftime("%Y%m%dT%H%M%S%.3fZ").to_string();
-        fs_err::create_dir_all(parent)?;
+        files::create_in_store(parent)?;
         match fs_err::create_dir(parent.join(&name)) {
             // Another campaign has begun in the same millisecond.
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {

@@ -8,6 +8,7 @@ use foreign::Package;
 use foreign::package::OtherVersions;
 use nemesis::{FaultFamily, Selection};
 use record::finding::checkout::UPGRADES;
+use record::store::files;
 use tempfile::TempDir;
 use trials::{Registry, SystemName};
 
@@ -70,7 +71,7 @@ pub(super) fn with_upgrades(nemeses: &str) -> String {
 
 /// Writes the combined package to a directory in `parent` that is named after its contents. Returns the path of its manifest.
 fn save(package: &Package, versions: OtherVersions<'_>, parent: &Path) -> io::Result<PathBuf> {
-    fs::create_dir_all(parent)?;
+    files::create_in_store(parent)?;
     let draft = TempDir::new_in(parent)?;
     let manifest = package.save_with_upgrade(versions, draft.path())?;
     let combined = Package::load(&manifest).map_err(|error| io::Error::other(error.message))?;

@@ -74,7 +74,7 @@ impl Store {
     /// Lets `make` put a directory at the path of the run called `name`, and points `latest` to it.
     fn add(&self, name: &Path, make: impl FnOnce(&Path) -> io::Result<()>) -> io::Result<RunDirectory> {
         let path = self.root.join(name);
-        fs_err::create_dir_all(path.parent().unwrap_or(&self.root))?;
+        files::create_in_store(path.parent().unwrap_or(&self.root))?;
         make(&path)?;
         self.make_latest(name)?;
         Ok(RunDirectory { path })

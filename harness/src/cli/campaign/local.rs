@@ -6,7 +6,7 @@ use campaign::plan::{Goals, Program};
 use campaign::{CampaignDirectory, Plan, history};
 use jiff::Timestamp;
 use record::finding::Ledger;
-use record::store::Store;
+use record::store::{Store, files};
 use record::text::quoting::path;
 use report::terminal;
 use trials::Registry;
@@ -26,7 +26,7 @@ impl LocalCampaign {
     pub(in crate::cli) fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         let mut goals = self.what.goals(registry)?;
         // The JUnit file may be meant to go into the store.
-        fs_err::create_dir_all(&self.store)?;
+        files::create_in_store(&self.store)?;
         let output = self.results.check(&goals, registry)?;
         goals.completes_diagnoses |= output.has_base();
         if !goals.completes_diagnoses {

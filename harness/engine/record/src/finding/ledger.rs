@@ -59,7 +59,7 @@ impl Ledger {
 
     /// Applies `change` to the catalog, and stores the result.
     pub fn update<T>(&self, change: impl FnOnce(&mut Catalog) -> T) -> io::Result<T> {
-        fs_err::create_dir_all(&self.store)?;
+        files::create_in_store(&self.store)?;
         let lock = File::create(self.store.join("findings.lock"))?;
         // On a file system without locks, the later of two simultaneous writers wins.
         drop(lock.file().lock());

@@ -38,6 +38,15 @@ pub fn write_with(path: &Path, fill: impl FnOnce(&mut BufWriter<&File>) -> io::R
         .map_err(|error| io::Error::new(error.kind(), format!("failed to write {}: {error}", path.display())))
 }
 
+/// Creates `directory` and its parents. If one of them is a new `store`, the default one, Git will ignore that. A directory that
+/// exists, or whose name the user has chosen, may be meant to be committed.
+pub fn create_in_store(directory: &Path) -> io::Result<()> {
+    let new_store =
+        directory.ancestors().take_while(|path| !path.exists()).find(|path| *path == Path::new("store"));
+    fs_err::create_dir_all(directory)?;
+    new_store.map_or(Ok(()), |store| fs_err::write(store.join(".gitignore"), "*\n"))
+}
+
 /// Checks that [`write`] can create the file at `path`, without touching an existing one.
 pub fn check_writable(path: &Path) -> io::Result<()> {
     let checked = match path.metadata() {

@@ -9,7 +9,7 @@ use std::path::Path;
 use jiff::Timestamp;
 
 use super::tidy::{directories, remove_store};
-use super::{Store, layout};
+use super::{Store, files, layout};
 
 const LOCK_FILE: &str = "scratch.lock";
 
@@ -23,7 +23,7 @@ pub struct Scratch {
 impl Scratch {
     /// Makes one for `command` in the store at `root`.
     pub fn create(root: &Path, command: &str) -> io::Result<Self> {
-        fs_err::create_dir_all(root)?;
+        files::create_in_store(root)?;
         remove_abandoned(root)?;
         let name = format!("{command}-{}-{}", Timestamp::now().as_millisecond(), std::process::id());
         let store = Store::at(root.join(name));
