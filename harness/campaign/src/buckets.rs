@@ -104,7 +104,9 @@ impl Candidate<'_> {
         let is_crowded = buckets.iter().filter(|bucket| self.waits_beside(bucket)).count() >= WAITING_MAX;
         let waiting = buckets.iter().position(|bucket| {
             let has_same_faults = bucket.group.failure.faults == self.run.failure.faults;
-            self.waits_beside(bucket) && (has_same_faults || (is_crowded && self.has_faults_of(bucket)))
+            self.waits_beside(bucket)
+                && !self.shows_more_than(bucket)
+                && (has_same_faults || (is_crowded && self.has_faults_of(bucket)))
         });
         let is_lost = self.run.failure.record.is_none() && self.run.failure.digest.is_none();
         let has_room = buckets.iter().filter(|bucket| self.has_signature_of(bucket)).count() < BUCKETS_MAX;
@@ -142,6 +144,12 @@ impl Candidate<'_> {
 
     fn waits_beside(self, bucket: &Bucket) -> bool {
         self.has_signature_of(bucket) && bucket.identity == *self.identity && bucket.diagnosis.is_none()
+    }
+
+    /// Whether clients saw the bug in the run, and not in that of the bucket. It is then diagnosed first.
+    fn shows_more_than(self, bucket: &Bucket) -> bool {
+        self.run.failure.symptoms.seen_by_clients().is_some()
+            && bucket.group.failure.symptoms.are_only_in_logs()
     }
 
     /// Whether the run has all faults of the bucket's first run, and no stronger one.
@@ -184,6 +192,20 @@ mod tests {
         assert_eq!(Vec::from_iter(buckets.iter().map(|bucket| bucket.group.count())), expected, "{runs:?}");
     }
 
+    fn run_with(kinds: &[AnomalyKind]) -> Group {
+        let anomaly =
+            |&kind| Anomaly { kind, key: None, ops: Vec::new(), at_ns: None, sentence: String::new() };
+        let results = Results {
+            system: "kv".to_owned(),
+            verdict: VerdictKind::Invalid,
+            cause: Some(Cause::Violation),
+            anomalies: kinds.iter().map(anomaly).collect(),
+            ..Results::default()
+        };
+        let failure = Outcome::of(&results, None).failure.unwrap();
+        Group::of(FailingRun { cell: 0, seed: 0 }, VerdictKind::Invalid, failure)
+    }
+
     #[test]
     fn a_run_without_the_faults_of_all_earlier_ones_always_waits_for_its_own_diagnosis() {
         check(&["power", "power"], &[2]);
@@ -198,17 +220,7 @@ mod tests {
              symptom.signature = 'kv/lost-append'\nrate = { failed = 1, attempts = 1 }",
         )
         .unwrap();
-        let anomaly =
-            |kind| Anomaly { kind, key: None, ops: Vec::new(), at_ns: None, sentence: String::new() };
-        let results = Results {
-            system: "kv".to_owned(),
-            verdict: VerdictKind::Invalid,
-            cause: Some(Cause::Violation),
-            anomalies: [AnomalyKind::LostAppend, AnomalyKind::StaleRead].map(anomaly).into(),
-            ..Results::default()
-        };
-        let failure = Outcome::of(&results, None).failure.unwrap();
-        let run = Group::of(FailingRun { cell: 0, seed: 0 }, VerdictKind::Invalid, failure);
+        let run = run_with(&[AnomalyKind::LostAppend, AnomalyKind::StaleRead]);
         let mut plan = Plan::of_goals(Goals::default());
         assert_eq!(super::identity_of(&run, &[], &plan).to_string(), "kv/lost-append");
         plan.findings.excused.push(known);
@@ -218,5 +230,20 @@ mod tests {
     #[test]
     fn a_run_with_a_stronger_fault_always_waits_for_its_own_diagnosis() {
         check(&["kill", "power", "pause", "kill,action.compact"], &[1; 4]);
+    }
+
+    #[test]
+    fn a_run_in_which_clients_saw_the_bug_does_not_wait_behind_one_in_which_they_did_not() {
+        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
+        let plan = Plan::of_goals(Goals { cells: vec![cell], ..Goals::default() });
+        let unseen = &[AnomalyKind::BrokenSuccession][..];
+        let seen = &[AnomalyKind::BrokenSuccession, AnomalyKind::LostAppend][..];
+        let mut buckets = Vec::new();
+        for kinds in [unseen, seen, seen, unseen, seen] {
+            let mut run = run_with(kinds);
+            run.failure.record = Some("run".into());
+            super::add(&mut buckets, run, &plan);
+        }
+        assert_eq!(Vec::from_iter(buckets.iter().map(|bucket| bucket.group.count())), [2, 3]);
     }
 }

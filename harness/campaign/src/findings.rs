@@ -154,7 +154,7 @@ fn note(plan: &Plan, shard: &Shard, catalog: &mut Catalog) -> Vec<Option<Entry>>
         diagnoses.extend(bucket.diagnosis.clone().map(|diagnosis| (index, diagnosis)));
     }
     // The best descriptions come first, so that the vague ones join them.
-    diagnoses.sort_by_key(|(_, diagnosis)| Reverse(diagnosis.finding.quality()));
+    diagnoses.sort_by_key(|(_, diagnosis)| Reverse(diagnosis.quality()));
     let mut entries = vec![None; shard.buckets.len()];
     for (index, mut diagnosis) in diagnoses {
         localize(&mut diagnosis.finding);

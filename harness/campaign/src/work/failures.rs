@@ -181,6 +181,7 @@ impl Failures {
                 failure.is_known,
                 novelty(bucket),
                 failure.cause != Cause::Violation,
+                failure.symptoms.are_only_in_logs(),
                 failure.faults.classes().len(),
             )
         });

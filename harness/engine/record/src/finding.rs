@@ -101,6 +101,11 @@ impl Finding {
         (self.reduced, self.is_confirmed(), self.rate.attempts_needed().map(std::cmp::Reverse))
     }
 
+    /// The same, but among equally certain descriptions, one whose `evidence` has operations that prove the bug is greater.
+    pub fn quality_with(&self, evidence: &Evidence) -> impl Ord + use<> {
+        (self.reduced, self.is_confirmed(), !evidence.proof.is_empty(), self.quality())
+    }
+
     /// Whether its diagnosis had enough time, and its variations fail reliably.
     pub const fn is_complete(&self) -> bool {
         self.reduced && self.exact_schedule.is_none()
@@ -127,6 +132,11 @@ impl Finding {
 }
 
 impl Diagnosis {
+    /// [`Finding::quality_with`] its evidence.
+    pub fn quality(&self) -> impl Ord + use<> {
+        self.finding.quality_with(&self.evidence)
+    }
+
     /// The known `finding` with a new `run` that shows it.
     pub fn of_run(finding: &Finding, run: &Path) -> io::Result<Self> {
         let directory = RunDirectory::open(run);

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::aggregate::identity::{Identity, IdentitySet, details_match};
 use crate::aggregate::signature::Signature;
+use crate::finding::is_wrong_answer;
 use crate::results::{AnomalyDetail, NodeExit, Results};
 use crate::text::wording;
 
@@ -78,6 +79,16 @@ impl Symptoms {
         self.iter().any(|it| {
             it.identity.signature == *signature && is_same(detail.as_deref(), it.identity.detail.as_deref())
         })
+    }
+
+    /// The first wrong answer that a client got.
+    pub fn seen_by_clients(&self) -> Option<&Symptom> {
+        self.iter().find(|symptom| !symptom.kind.is_inside() && is_wrong_answer(&symptom.identity))
+    }
+
+    /// Whether only oracles have found anything. An alarm, an exit or an assertion of a user speaks for itself.
+    pub fn are_only_in_logs(&self) -> bool {
+        !self.0.is_empty() && self.iter().all(|it| it.kind.is_inside() && it.identity.detail.is_none())
     }
 
     /// The first one that is not among the `known` failures.

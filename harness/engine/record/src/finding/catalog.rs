@@ -95,7 +95,9 @@ impl Catalog {
         }
         let is_same_case = finding.schedule == entry.finding.schedule && finding.test == entry.finding.test;
         // The case of a fixed finding no longer fails.
-        let is_better = entry.state == State::Fixed || describes_better(finding, &entry.finding);
+        let is_better = entry.state == State::Fixed
+            || (may_replace(finding, &entry.finding)
+                && finding.quality_with(evidence) > entry.finding.quality_with(&entry.evidence));
         if is_same_case || (is_better && !is_known) {
             entry.finding = named;
             entry.evidence = evidence.clone();
@@ -179,8 +181,9 @@ impl Catalog {
         let stored = &entry.finding;
         let has_same_case = measured.schedule == stored.schedule && measured.test == stored.test;
         let has_more_attempts = has_same_case && measured.rate.attempts > stored.rate.attempts;
-        let is_better =
-            Relation::between(stored, finding).may_be_same() && describes_better(measured, stored);
+        let is_better = Relation::between(stored, finding).may_be_same()
+            && may_replace(measured, stored)
+            && measured.quality() > stored.quality();
         if has_more_attempts || is_better {
             entry.finding = Finding { name: finding.name.clone(), ..measured.clone() };
         }
@@ -215,11 +218,10 @@ impl Catalog {
     }
 }
 
-/// Whether `finding` should replace the `stored` description. Needs that experiments have left are replaced
+/// Whether a better `finding` may replace the `stored` description. Needs that experiments have left are replaced
 /// only by the same needs.
-fn describes_better(finding: &Finding, stored: &Finding) -> bool {
+fn may_replace(finding: &Finding, stored: &Finding) -> bool {
     finding.symptom.matches(&stored.symptom)
-        && finding.quality() > stored.quality()
         && (!stored.is_complete() || Relation::between(stored, finding).is_same())
 }
 

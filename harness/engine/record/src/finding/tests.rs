@@ -257,3 +257,16 @@ fn a_rarer_or_less_certain_failure_needs_more_attempts() {
     );
     assert_eq!(needed(0, 40), None);
 }
+
+#[test]
+fn a_run_in_which_clients_saw_the_bug_represents_its_finding() {
+    let unseen = lost_append("kill");
+    let evidence = Evidence { proof: vec!["> append".to_owned()], ..Evidence::default() };
+    let mut seen = Diagnosis { evidence, run: "seen".into(), ..unseen.clone() };
+    seen.finding.schedule += " again";
+    for order in [[&unseen, &seen], [&seen, &unseen]] {
+        let mut catalog = Catalog::default();
+        catalog.note_failure(order[0], &[], &night(1));
+        assert_eq!(catalog.note_failure(order[1], &[], &night(2)).run, Some("seen".into()));
+    }
+}
