@@ -7,7 +7,7 @@ pub(crate) mod terminal;
 use record::store::layout::UNREACHED;
 use record::text::quoting::{annotation, code, code_block, markdown, plain};
 
-use self::terminal::TerminalSummary;
+use self::terminal::{TerminalSummary, rows};
 use crate::summary::{Failure, Summary};
 use crate::unreached;
 
@@ -26,7 +26,7 @@ pub enum Format {
 
 impl Format {
     pub fn of(self, summary: &Summary) -> String {
-        let error = |failure: &Failure| annotation(&failure.name(), &failure.reason);
+        let error = |failure: &Failure| annotation(&failure.name(), failure.reason_of_run());
         match self {
             Self::Terminal => for_terminals(summary),
             Self::Markdown => in_markdown(summary),
@@ -39,7 +39,7 @@ impl Format {
 fn for_terminals(summary: &Summary) -> String {
     let mut text = String::new();
     for failure in summary.notable_failures() {
-        text += &format!("\n{}\n  {}\n", plain(&failure.headline()), plain(&failure.reason));
+        text += &format!("\n{}\n  {}\n", plain(&failure.heading()), plain(failure.sentence()));
         text.extend(failure.proof().iter().map(|line| format!("    {}\n", plain(line))));
         text.extend(failure.facts().iter().map(|(name, fact)| format!("  {name:<10}{}\n", plain(fact))));
     }
@@ -54,7 +54,8 @@ fn for_terminals(summary: &Summary) -> String {
         paragraphs: text,
         runs: summary.verdicts_of_runs(),
         counts: &summary.total.sum(),
-        notes: unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results"))),
+        notes: rows("flaw", summary.flaws_of_cells().as_deref().map(plain))
+            + &unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results"))),
         seconds: summary.total.seconds,
         cpu_s: summary.total.cpu_s(),
     }
@@ -69,7 +70,7 @@ fn in_markdown(summary: &Summary) -> String {
         text += &format!("{}.\n\n", markdown(&summary.reasons.join(", ")));
     }
     for failure in summary.notable_failures() {
-        text += &format!("### {}\n\n{}\n\n", markdown(&failure.headline()), markdown(&failure.reason));
+        text += &format!("### {}\n\n{}\n\n", markdown(&failure.heading()), markdown(failure.sentence()));
         text += &code_block(failure.proof());
         text.extend(failure.facts().iter().map(|(name, fact)| format!("* {name}: {}\n", code(fact))));
         text.push('\n');
@@ -78,6 +79,7 @@ fn in_markdown(summary: &Summary) -> String {
         text += &format!("* {}: {}\n", markdown(&check.name), markdown(&check.result));
     }
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.markdown())));
+    text.extend(summary.flaws_of_cells().map(|flaws| format!("\nFlaw: {}.\n", markdown(&flaws))));
     text.extend(summary.total.sum().gaps().map(|gaps| format!("\nNot exercised: {}.\n", markdown(&gaps))));
     text.extend(summary.warnings.iter().map(|warning| format!("\nWarning: {}.\n", markdown(warning))));
     format!("{text}\n{}; commit {}.\n", summary.runs(), markdown(&summary.plan.commit_under_test()))

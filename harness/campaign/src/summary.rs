@@ -14,13 +14,14 @@ use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Bucket, Counts, Group, Shard, Symptoms};
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID};
-use record::finding::{Entry, Finding, Ledger, RetestVerdict, Retested};
+use record::finding::{Entry, Finding, RetestVerdict, Retested};
 use record::results::{Cause, VerdictKind};
 use record::text::pace::pace;
 use record::text::quoting::shell;
 use serde::Serialize;
 
 pub use self::failure::{Detail, Failure, NamedFinding};
+pub(crate) use self::failure::{frequency, headline};
 use crate::base::Base;
 use crate::directory::CampaignDirectory;
 use crate::excuse::unexcused;
@@ -28,7 +29,7 @@ use crate::findings;
 use crate::flaw_stats::FlawStats;
 use crate::plan::Plan;
 use crate::search::Search;
-use crate::table::Table;
+use crate::table::{Table, distinct};
 
 /// The most details of a failure that are printed.
 const DETAILS_MAX: usize = 10;
@@ -131,8 +132,10 @@ impl Summary {
         };
         let mut summary = Self::with_entries(plan, total, &entries, problems);
         summary.warnings.extend(error.map(|error| format!("the findings were not stored: {error}")));
-        for finding in summary.failures.iter_mut().flat_map(|failure| &mut failure.finding) {
-            finding.store_option = directory.ledger.as_ref().map(Ledger::store_option).unwrap_or_default();
+        if let Some(ledger) = &directory.ledger {
+            // Without the catalog, commands name their runs by path.
+            let catalog = ledger.read().unwrap_or_default();
+            summary.failures.iter_mut().for_each(|failure| failure.refer_to(ledger, &catalog));
         }
         Ok(summary)
     }
@@ -219,6 +222,12 @@ impl Summary {
     /// The run that `latest` stands for: that of the first new failure, or else of any failure.
     pub fn first_run(&self) -> Option<&Path> {
         self.new_failures().chain(self.notable_failures()).find_map(Failure::run)
+    }
+
+    /// The flaws that are switched on in its cells, if there are any.
+    pub(crate) fn flaws_of_cells(&self) -> Option<String> {
+        let flaws = distinct(self.plan.goals.cells.iter().filter_map(|cell| cell.settings.flaw.as_deref()));
+        (!flaws.is_empty()).then(|| flaws.join(", "))
     }
 
     /// Number and rate of the runs, in a sentence.

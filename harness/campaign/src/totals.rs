@@ -10,7 +10,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use histories::plain;
-use record::aggregate::identity::Identity;
 use record::aggregate::outcome::{FailureInfo, Outcome};
 use record::aggregate::shard::Counts;
 use record::aggregate::tally::{Tally, Thresholds};
@@ -23,6 +22,7 @@ use serde_json::{Value, json};
 use trials::config::fail_fast::FailFast;
 
 use crate::format::terminal::{TerminalSummary, rows};
+use crate::summary::headline;
 use crate::unreached::{self, UnreachedCode};
 
 /// The runs of a series so far, counted in the order of their seeds.
@@ -58,9 +58,17 @@ struct NotValid {
     seed: u64,
     failure: String,
     /// The same for people: its signature, and each failure that has a detail.
-    in_words: BTreeSet<String>,
+    in_words: BTreeMap<String, FailureName>,
     record: Option<PathBuf>,
     reason: String,
+}
+
+/// What the page calls a failure.
+#[derive(Debug)]
+struct FailureName {
+    headline: String,
+    /// Its signature or its identity.
+    name: String,
 }
 
 impl Totals {
@@ -189,17 +197,11 @@ impl Totals {
         runs.sort_by_key(|run| Reverse(run.verdict));
         let mut named = BTreeSet::new();
         for failure in runs.into_iter().filter_map(|run| run.failure.as_ref()) {
-            let mut in_words = BTreeSet::new();
-            for Identity { signature, detail } in failure.symptoms.identities() {
-                in_words.extend(detail.map(|detail| format!("{}, namely {detail:?}", signature.in_words())));
-            }
-            if failure.symptoms.iter().next().is_none_or(|first| first.identity.detail.is_none()) {
-                in_words.insert(failure.signature.in_words());
-            }
-            if in_words.is_subset(&named) && failure.record.is_none() {
+            let in_words = in_words(failure);
+            if in_words.keys().all(|words| named.contains(words)) && failure.record.is_none() {
                 continue;
             }
-            named.extend(in_words.clone());
+            named.extend(in_words.keys().cloned());
             let FailureInfo { failure, reason, record, .. } = failure.clone();
             self.kept.entry(outcome.seed).or_default().extend(record.clone());
             self.not_valid.push(NotValid { seed: outcome.seed, failure, in_words, record, reason });
@@ -228,7 +230,8 @@ impl Totals {
         self.not_judged += 1;
         self.code = self.exit_code();
         let failure = "not judged".to_owned();
-        let in_words = [format!("the harness failed ({})", plain(&reason))].into();
+        let name = FailureName { headline: "The harness failed".to_owned(), name: failure.clone() };
+        let in_words = [(format!("the harness failed ({})", plain(&reason)), name)].into();
         self.not_valid.push(NotValid { seed: self.last_seed(), failure, in_words, record: None, reason });
     }
 
@@ -262,4 +265,22 @@ impl Totals {
         };
         self.runs_by_failure().into_iter().map(line).collect()
     }
+}
+
+/// Each failure of a run that has a detail, and its signature unless one of those stands for it.
+fn in_words(failure: &FailureInfo) -> BTreeMap<String, FailureName> {
+    let mut in_words = BTreeMap::new();
+    for symptom in failure.symptoms.iter() {
+        let Some(detail) = &symptom.identity.detail else { continue };
+        let headline = symptom.kind.meaning().headline.to_owned();
+        in_words.insert(
+            format!("{}, namely {detail:?}", symptom.identity.signature.in_words()),
+            FailureName { headline, name: symptom.identity.to_string() },
+        );
+    }
+    if failure.symptoms.iter().next().is_none_or(|first| first.identity.detail.is_none()) {
+        let name = FailureName { headline: headline(failure), name: failure.signature.to_string() };
+        in_words.insert(failure.signature.in_words(), name);
+    }
+    in_words
 }

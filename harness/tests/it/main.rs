@@ -29,6 +29,7 @@ mod references;
 mod release_files;
 mod released;
 mod screens;
+mod search_output;
 mod series;
 mod sim;
 mod transactions;

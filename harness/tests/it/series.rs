@@ -106,7 +106,13 @@ fn a_series_has_a_page_with_its_failures_and_the_index_counts_its_valid_runs() {
     let page = home.read("store/latest/series.html");
     contains(
         &page,
-        &["INVALID", "In 1 run, ", &format!("{} valid", summary["valid"]), "tribunal replay store/"],
+        &[
+            "verdict invalid",
+            "<table class=\"scene\">",
+            ", in 1 ",
+            &format!("{} valid", summary["valid"]),
+            "tribunal replay store/",
+        ],
     );
     let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
     assert!(home.path().join("store/latest").join(link).is_file(), "{link}");

@@ -139,10 +139,15 @@ fn base_of_another_system() {
         "shrink = '1ms'\n[[cells]]\nsystem = 'one.toml,two.toml'\nworkload = 'echo.toml'\nnemesis = 'none'\nruns = 1\n\
          concurrency = 1\nrate = 50\ntime-limit = '1s'\npcap = true\n",
     );
-    workdir
-        .call("campaign ci.toml --base base/one.toml")
-        .exits(1)
-        .says(&["(old): 1 run of one ", "(new): 1 run of two "]);
+    workdir.call("campaign ci.toml --base base/one.toml").exits(1).says(&["(old): ", "(new): "]);
+    let failures = &workdir.json("store/campaigns/latest/summary.json")["failures"];
+    for (index, (signature, status)) in [("two/alarm", "new"), ("one/alarm", "old")].into_iter().enumerate() {
+        let failure = &failures[index];
+        assert!(
+            failure["signature"] == signature && failure["status"] == status && failure["runs"] == 1,
+            "{failure}"
+        );
+    }
 
     // A case needs neither results nor a copy of its system.
     let summary = workdir.json("store/campaigns/latest/summary.json");

@@ -52,9 +52,9 @@ fn with_usual_attributes(mut suite: TestSuite) -> TestSuite {
 }
 
 fn of_failure(failure: &Failure) -> TestCase {
-    let headline = xml(&failure.headline());
+    let headline = xml(&failure.heading());
     let facts = failure.facts().into_iter().map(|(name, fact)| format!("\n{name}: {fact}"));
-    let how = failure.reason.clone()
+    let how = failure.reason_of_run().to_owned()
         + &facts.chain(failure.proof().iter().map(|line| format!("\n{line}"))).collect::<String>();
     let status = match failure.status {
         Status::New => with(NonSuccessKind::Failure, &headline, &how),

@@ -6,10 +6,12 @@ use std::path::{Path, PathBuf};
 
 use histories::AnomalyKind;
 use record::aggregate::identity::Identity;
+use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
 use record::counted;
-use record::finding::{Diagnosis, Entry, Finding, Relation, State};
+use record::finding::{Catalog, Diagnosis, Entry, Finding, Ledger, Relation, State};
+use record::results::Cause;
 use record::text::quoting::{path, shell};
 use serde::Serialize;
 
@@ -25,6 +27,8 @@ pub struct Failure {
     /// `None` if no run was diagnosed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub finding: Option<NamedFinding>,
+    /// What happened, in a few words.
+    pub headline: String,
     /// The signature of the run that represents it.
     pub signature: Signature,
     /// The signatures of other runs with the same cause.
@@ -42,11 +46,17 @@ pub struct Failure {
     pub runs: u64,
     /// The cells it was found in.
     pub cells: Vec<String>,
+    /// `seed`, `reason`, `record` and `command` are of one run.
     pub seed: u64,
     pub reason: String,
     pub record: Option<PathBuf>,
     pub shrunk: Option<Shrunk>,
-
+    /// The number of all runs and branches of its system.
+    #[serde(skip)]
+    runs_of_system: u64,
+    /// Set if clients saw nothing in the run to look at, but did in another: what they saw, and the command that repeats that.
+    #[serde(skip)]
+    seen_elsewhere: Option<[String; 2]>,
     /// Set if it has shown only with a number of nodes that the search has chosen.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) only_with: Option<String>,
@@ -79,7 +89,10 @@ pub struct NamedFinding {
     state_in_words: String,
     /// The option with which other commands find the ledger.
     #[serde(skip)]
-    pub(super) store_option: String,
+    store_option: String,
+    /// The run that its name stands for in other commands, as a canonical path.
+    #[serde(skip)]
+    run: Option<PathBuf>,
 }
 
 /// A failure with a detail, and the first run that shows it.
@@ -114,20 +127,35 @@ impl Failure {
             groups.into_iter().partition(|group| Status::of(group, plan) == Status::New);
         let unnamed = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
         let named = findings.into_values().map(|(entry, buckets)| Self::of_finding(entry, buckets, plan));
-        named.chain(unnamed.map(|groups| Self::of(&groups, plan))).collect()
+        let mut failures = Vec::from_iter(named.chain(unnamed.map(|groups| Self::of(&groups, plan))));
+        for failure in &mut failures {
+            let cells = plan.goals.cells.iter().zip(&total.cells);
+            let own = cells.filter(|(cell, _)| cell.system == failure.signature.system());
+            failure.runs_of_system = own.map(|(_, counts)| counts.runs + counts.branches).sum();
+        }
+        failures
+    }
+
+    /// Lets its commands name the finding as the `ledger` does, whose contents are `catalog`.
+    pub(super) fn refer_to(&mut self, ledger: &Ledger, catalog: &Catalog) {
+        let Some(finding) = &mut self.finding else { return };
+        finding.store_option = ledger.store_option();
+        finding.run = catalog.get(&finding.name).and_then(|entry| entry.run.as_ref()?.canonicalize().ok());
     }
 
     fn of_finding(entry: &Entry, mut buckets: Vec<&Bucket>, plan: &Plan) -> Self {
         buckets.sort_by_key(|bucket| {
-            let quality = bucket.diagnosis.as_ref().map(|diagnosis| diagnosis.finding.quality());
+            let quality = bucket.diagnosis.as_ref().map(Diagnosis::quality);
             (bucket.identity != entry.finding.symptom, Reverse(quality), bucket.group.shrunk.is_none())
         });
         let diagnoses = Vec::from_iter(buckets.iter().filter_map(|bucket| bucket.diagnosis.clone()));
         let mut signatures = distinct(buckets.iter().map(|bucket| bucket.identity.signature.clone()));
         let of_groups = Self::of(&Vec::from_iter(buckets.iter().map(|bucket| &bucket.group)), plan);
         let shrunk = buckets[0].group.shrunk.clone();
-        let is_of_first_run = shrunk.is_none()
-            && of_groups.groups[0].symptom_sets()[0].own_identity() == Some(&buckets[0].identity);
+        let first_run = &buckets[0].group.failure;
+        let mut later_symptoms = first_run.symptoms.iter().skip(1);
+        let symptom = later_symptoms.find(|symptom| symptom.identity == buckets[0].identity);
+        let is_unseen = first_run.symptoms.are_only_in_logs() && diagnoses[0].evidence.proof.is_empty();
         Self {
             finding: Some(NamedFinding {
                 name: entry.finding.name.clone(),
@@ -135,11 +163,14 @@ impl Failure {
                 since: entry.since.clone(),
                 state_in_words: entry.state_in_words(),
                 store_option: String::new(),
+                run: None,
             }),
+            headline: diagnoses[0].finding.headline.clone(),
+            seen_elsewhere: if is_unseen { seen_by_clients(&of_groups.groups, plan) } else { None },
             signature: signatures.remove(0),
             also: signatures,
             status: Status::of_bucket(buckets[0], plan),
-            reason: if is_of_first_run { &of_groups.reason } else { &diagnoses[0].evidence.reason }.clone(),
+            reason: symptom.map_or(&first_run.reason, |symptom| &symptom.sentence).clone(),
             shrunk,
             not_known: why_not_known(&diagnoses[0].finding, plan),
             diagnoses,
@@ -176,6 +207,9 @@ impl Failure {
         let first = group.first();
         let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
         Self {
+            headline: headline(&group.failure),
+            runs_of_system: 0,
+            seen_elsewhere: None,
             signature: group.failure.signature.clone(),
             finding: None,
             diagnoses: Vec::new(),
@@ -208,6 +242,20 @@ impl Failure {
     /// The diagnosis of the run to look at.
     fn diagnosis(&self) -> Option<&Diagnosis> {
         self.diagnoses.iter().find(|diagnosis| Some(diagnosis.run.as_path()) == self.run())
+    }
+
+    /// What went wrong in the run to look at.
+    pub(crate) fn reason_of_run(&self) -> &str {
+        match self.diagnosis() {
+            Some(diagnosis) if self.shrunk.is_some() => &diagnosis.evidence.reason,
+            Some(_) | None => &self.reason,
+        }
+    }
+
+    /// The same without the headline, with which it may begin.
+    pub(crate) fn sentence(&self) -> &str {
+        let reason = self.reason_of_run();
+        reason.strip_prefix(&self.headline).and_then(|rest| rest.strip_prefix(": ")).unwrap_or(reason)
     }
 
     /// The lines of the drawing of the operations that prove it.
@@ -247,6 +295,8 @@ impl Failure {
                 && ((group, index) != (0, 0)
                     || self.diagnosis().map_or(0 < position, |it| it.finding.symptom != symptom.identity))
             {
+                symptom.kind.meaning().headline.clone_into(&mut self.headline);
+                self.seen_elsewhere = None;
                 self.reason.clone_from(&symptom.sentence);
                 self.seed = symptoms.run.seed;
                 self.command = command(plan, &symptoms);
@@ -261,23 +311,25 @@ impl Failure {
         self.diagnosis().is_some_and(|it| it.evidence.stock_node.is_some())
     }
 
-    /// The name, what it means, and where it was found.
-    pub(crate) fn headline(&self) -> String {
-        let cells = match &self.cells[..] {
-            [cell] => cell.clone(),
-            [cell, rest @ ..] => format!("{cell}, and {}", counted(rest.len() as u64, "other cell")),
-            [] => String::new(),
-        };
-        let status = match (&self.finding, &self.status) {
-            (Some(finding), Status::New) => finding.state_in_words.clone(),
-            (_, status) => status.to_string(),
-        };
-        format!("{} ({status}): {} of {cells}", self.name(), counted(self.runs, "run"))
+    /// `kv/lost-append-3f2a (new): An acknowledged append was lost (in 3 of 16 runs)`.
+    pub(crate) fn heading(&self) -> String {
+        format!("{}: {} ({})", self.name_and_status(), self.headline, self.frequency())
+    }
+
+    pub(crate) fn name_and_status(&self) -> String {
+        match (&self.finding, &self.status) {
+            (Some(finding), Status::New) => format!("{} ({})", self.name(), finding.state_in_words),
+            (_, status) => format!("{} ({status})", self.name()),
+        }
+    }
+
+    pub(crate) fn frequency(&self) -> String {
+        frequency(self.runs, self.runs_of_system)
     }
 
     /// Where to look, and what to type.
     pub(crate) fn facts(&self) -> Vec<(&'static str, String)> {
-        let mut facts = Vec::new();
+        let mut facts = self.occurrences();
         if !self.also.is_empty() {
             facts.push(("also as", Vec::from_iter(self.also.iter().map(Signature::to_string)).join(", ")));
         }
@@ -350,6 +402,23 @@ impl Failure {
         facts
     }
 
+    /// Where it has shown.
+    fn occurrences(&self) -> Vec<(&'static str, String)> {
+        let mut facts = Vec::new();
+        match &self.cells[..] {
+            [] => {}
+            [cell] => facts.push(("found in", cell.clone())),
+            [cell, rest @ ..] => {
+                facts.push(("found in", format!("{cell}, and {}", counted(rest.len() as u64, "other cell"))));
+            }
+        }
+        if let Some([sentence, command]) = &self.seen_elsewhere {
+            facts.push(("clients", format!("saw it only in other runs, such as this one: {sentence}")));
+            facts.push(("that run", command.clone()));
+        }
+        facts
+    }
+
     /// A diagnosis that had too little time to show that its run is of the same bug as the run to look at.
     fn unsure_diagnosis(&self) -> Option<&Diagnosis> {
         let finding =
@@ -376,7 +445,7 @@ impl Failure {
         }
         if let Some(record) = self.run() {
             facts.push(("report", path(&record.join("report.html"))));
-            facts.push(("replay", format!("tribunal replay {}", shell(record))));
+            facts.push(("replay", self.replay(record)));
         }
         match &self.finding {
             Some(NamedFinding { name, store_option, .. }) => {
@@ -386,6 +455,18 @@ impl Failure {
             None => facts.push(("run again", self.command.clone())),
         }
         facts
+    }
+
+    /// The name of a finding may stand for a better run of an earlier search.
+    fn replay(&self, record: &Path) -> String {
+        match &self.finding {
+            Some(NamedFinding { name, store_option, run: Some(run), .. })
+                if record.canonicalize().is_ok_and(|record| record == *run) =>
+            {
+                format!("tribunal replay {}{store_option}", shell(name))
+            }
+            Some(_) | None => format!("tribunal replay {}", shell(record)),
+        }
     }
 }
 
@@ -413,6 +494,32 @@ impl Detail {
     }
 }
 
+/// `in 3 of 16 runs`. A diagnosis may add failing runs that are not among `all`.
+pub(crate) fn frequency(runs: u64, all: u64) -> String {
+    if runs <= all && 1 < all {
+        format!("in {runs} of {all} runs")
+    } else {
+        format!("in {}", counted(runs, "run"))
+    }
+}
+
+pub(crate) fn headline(failure: &FailureInfo) -> String {
+    let own = failure.symptoms.iter().find(|symptom| symptom.identity.signature == failure.signature);
+    let headline = match own {
+        Some(symptom) => symptom.kind.meaning().headline,
+        None if failure.cause == Cause::Violation => "A promise was broken",
+        None if failure.cause == Cause::Harness => "A run could not be judged",
+        None => "Nothing could be decided",
+    };
+    headline.to_owned()
+}
+
+/// The first wrong answer that a client got in a run of these `groups`, and the command that repeats that run.
+fn seen_by_clients(groups: &[Group], plan: &Plan) -> Option<[String; 2]> {
+    let mut runs = groups.iter().flat_map(Group::symptom_sets);
+    runs.find_map(|run| Some([run.failures.seen_by_clients()?.sentence.clone(), command(plan, &run)]))
+}
+
 fn why_not_known(finding: &Finding, plan: &Plan) -> Option<String> {
     if plan.findings.excuse_for(finding).is_some() {
         return None;
@@ -428,5 +535,65 @@ fn command(plan: &Plan, Symptoms { run, is_of_branch, record, .. }: &Symptoms) -
         (false, _) => cell.command(run.seed),
         (true, Some(record)) => format!("tribunal replay {}", shell(record)),
         (true, None) => cell.command(run.seed) + " --runs 2",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use histories::Anomaly;
+    use record::aggregate::outcome::Outcome;
+    use record::aggregate::shard::FailingRun;
+    use record::finding::Evidence;
+    use record::results::{Results, VerdictKind};
+    use trials::Settings;
+
+    use super::*;
+    use crate::plan::{Cell, Goals};
+
+    const FINDING: &str = "format = 1\nname = 'bug'\nheadline = 'It broke'\nreduced = true\nschedule = ''\nneeds = []\n\
+        test = {}\nsymptom.signature = 'kv/broken-succession'\nrate = { failed = 1, attempts = 1 }";
+
+    fn run(seed: u64, kinds: &[AnomalyKind]) -> Group {
+        let sentence = |kind| format!("{kind} with seed {seed}");
+        let anomaly =
+            |&kind| Anomaly { kind, key: None, ops: Vec::new(), at_ns: None, sentence: sentence(kind) };
+        let results = Results {
+            system: "kv".to_owned(),
+            verdict: VerdictKind::Invalid,
+            cause: Some(Cause::Violation),
+            reason: Some(sentence(kinds[0])),
+            anomalies: kinds.iter().map(anomaly).collect(),
+            ..Results::default()
+        };
+        let failure = Outcome::of(&results, None).failure.unwrap();
+        Group::of(FailingRun { cell: 0, seed }, VerdictKind::Invalid, failure)
+    }
+
+    /// The failure of a `group` whose first run has been shrunk.
+    fn failure(mut group: Group) -> Failure {
+        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
+        let plan = Plan::of_goals(Goals { cells: vec![cell], ..Goals::default() });
+        let finding: Finding = toml::from_str(FINDING).unwrap();
+        let evidence = Evidence { reason: "It broke: in the smallest run".to_owned(), ..Evidence::default() };
+        group.shrunk = Some(serde_json::from_str(r#"{"record": "smallest", "size": ""}"#).unwrap());
+        let diagnosis = Diagnosis { finding: finding.clone(), evidence, run: "smallest".into() };
+        let bucket = Bucket { id: 0, identity: finding.symptom.clone(), group, diagnosis: Some(diagnosis) };
+        Failure::of_finding(&Entry::of_kept(finding), vec![&bucket], &plan)
+    }
+
+    #[test]
+    fn scripts_get_the_first_run_and_people_the_smallest() {
+        let failure = failure(run(7, &[AnomalyKind::BrokenSuccession]));
+        assert_eq!((failure.seed, failure.reason.as_str()), (7, "broken-succession with seed 7"));
+        assert_eq!(failure.sentence(), "in the smallest run");
+    }
+
+    #[test]
+    fn a_finding_without_operations_names_a_run_in_which_clients_saw_it() {
+        let mut group = run(7, &[AnomalyKind::BrokenSuccession]);
+        group.absorb(&run(8, &[AnomalyKind::BrokenSuccession, AnomalyKind::LostAppend]));
+        let facts = BTreeMap::from_iter(failure(group).facts());
+        assert!(facts["clients"].ends_with("lost-append with seed 8"), "{facts:?}");
+        assert!(facts["that run"].ends_with("--seed 8"), "{facts:?}");
     }
 }

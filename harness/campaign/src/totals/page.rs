@@ -11,8 +11,9 @@ use record::text::quoting::shell;
 use trials::Test;
 use trials::config::test::COMMIT;
 
-use super::{NotValid, Totals};
+use super::{FailureName, NotValid, Totals};
 use crate::format::page::{Finding, Page};
+use crate::summary::frequency;
 
 /// A finding lists so many seeds.
 const SEEDS_MAX: usize = 20;
@@ -54,10 +55,13 @@ impl Totals {
         );
         let interruption =
             self.interrupted.then(|| format!("interrupted after {} of {} runs", counts.runs, self.asked));
+        let flaw = test.flaw.as_ref().map_or_else(String::new, |flaw| format!(", flaw {flaw}"));
         Page {
-            title: format!("series of {}", test.system.name()),
+            title: format!("series of {}{flaw}", test.system.name()),
             verdict: VerdictKind::of_exit_code(self.exit_code()),
-            remarks: Vec::from_iter(interruption),
+            reasons: Vec::from_iter(interruption),
+            checks: Vec::new(),
+            warnings: Vec::new(),
             findings: self.findings(),
             runs,
             tables: Vec::new(),
@@ -68,31 +72,35 @@ impl Totals {
     }
 
     fn findings(&self) -> Vec<Finding> {
-        self.runs_by_failure().into_iter().map(|(failure, runs)| finding(failure, &runs)).collect()
+        self.runs_by_failure()
+            .into_iter()
+            .map(|(failure, runs)| finding(failure, &runs, self.counts.runs))
+            .collect()
     }
 
     /// The first run of each seed with each failure.
     pub(super) fn runs_by_failure(&self) -> BTreeMap<&str, Vec<&NotValid>> {
         let mut runs: BTreeMap<&str, Vec<&NotValid>> = BTreeMap::new();
         for run in &self.not_valid {
-            run.in_words.iter().for_each(|words| runs.entry(words).or_default().push(run));
+            run.in_words.keys().for_each(|words| runs.entry(words).or_default().push(run));
         }
         runs.values_mut().for_each(|runs| runs.dedup_by_key(|run| run.seed));
         runs
     }
 }
 
-/// The first of the `runs` that was kept represents them.
-fn finding(failure: &str, runs: &[&NotValid]) -> Finding {
+/// The first of the `runs` that was kept represents them. The series has `all` runs.
+fn finding(failure: &str, runs: &[&NotValid], all: u64) -> Finding {
     let first = runs.iter().find(|run| run.record.is_some()).unwrap_or(&runs[0]);
     let seeds = Vec::from_iter(runs.iter().take(SEEDS_MAX).map(|run| run.seed.to_string())).join(", ");
     let mut facts = vec![(if SEEDS_MAX < runs.len() { "first seeds" } else { "seeds" }, seeds)];
-    if let Some(record) = &first.record {
-        facts.extend([("report", String::new()), ("replay", format!("tribunal replay {}", shell(record)))]);
-    }
+    facts
+        .extend(first.record.as_ref().map(|record| ("replay", format!("tribunal replay {}", shell(record)))));
+    let FailureName { headline, name } = &first.in_words[failure];
     Finding {
         proof: Vec::new(),
-        headline: format!("In {}, {failure}", counted(runs.len() as u64, "run")),
+        headline: headline.clone(),
+        caption: format!("{name}, {}", frequency(runs.len() as u64, all)),
         reason: first.reason.clone(),
         facts,
         run: first.record.clone(),

@@ -1,41 +1,22 @@
 //! The page of the campaigns of a directory: what was run, what failed, and since which commit.
 
 use record::aggregate::history::Entry;
+use record::results::VerdictKind;
 use record::text::quoting::html;
 
-const HEAD: &str = "<!doctype html>
-<html lang=\"en\">
-<meta charset=\"utf-8\">
-<meta name=\"viewport\" content=\"width=device-width\">
-<style>
-:root { color-scheme: light dark; font: 15px/1.5 system-ui, sans-serif }
-body { margin: 2rem auto; max-width: 70rem; padding: 0 1rem }
-table { border-collapse: collapse; width: 100% }
-th, td { padding: .3rem .8rem .3rem 0; text-align: left; vertical-align: top; border-bottom: 1px solid #8884 }
-td.number { text-align: right; font-variant-numeric: tabular-nums }
-table.counts { width: auto; margin: 1rem 0 }
-.counts :is(th, td):not(:first-child) { text-align: right; font-variant-numeric: tabular-nums }
-pre { white-space: pre-wrap; overflow-wrap: anywhere } pre.proof { white-space: pre; overflow-x: auto }
-th { white-space: nowrap } td { overflow-wrap: anywhere } h2 { font-size: 1.15rem; margin-top: 2rem }
-h1 small { color: CanvasText; font-weight: normal; margin-left: .5rem }
-.valid { color: #2a8a3e } .invalid { color: #d33 } .unknown { color: #b80 }
-</style>
-";
+use crate::page::many_runs::{END, head};
 
 const TABLE: &str = "<h1>Campaigns</h1>
-<table>
-<tr><th>start<th>commit<th>verdict<th>runs<th>CPU time<th>failures<th>flaws caught<th>runs until caught
+<div class=\"wide\"><table id=\"campaigns\">
+<tr><th>Start<th>Commit<th>Verdict<th>Runs<th>CPU time<th>Failures<th>Flaws caught<th>Runs until caught
 ";
 
-/// The page with a row for each of `entries`.
+/// The page with a row for each of `entries`, the latest first.
 pub fn page(entries: impl Iterator<Item = Entry>) -> String {
+    let mut entries = entries.peekable();
+    let verdict = entries.peek().map_or(VerdictKind::Unknown, |latest| latest.verdict);
     let rows: String = entries.map(row).collect();
-    format!("{}{TABLE}{rows}</table>\n</html>\n", head("campaigns"))
-}
-
-/// The beginning of this page, and of that of a campaign.
-pub fn head(title: &str) -> String {
-    format!("{HEAD}<title>tribunal: {}</title>\n", html(title))
+    format!("{}{TABLE}{rows}</table></div>\n{END}", head(verdict, "the latest campaign"))
 }
 
 fn row(entry: Entry) -> String {
@@ -50,7 +31,7 @@ fn row(entry: Entry) -> String {
         (all, found) => format!("{found} of {all}<td class=\"number\">{runs_until_found}"),
     };
     format!(
-        "<tr><td><a href=\"{directory}/summary.md\">{directory}</a><td><code>{commit}</code><td class=\"{verdict}\">{verdict}\
+        "<tr><td><a href=\"{directory}/summary.md\">{directory}</a><td><code>{commit}</code><td class=\"verdict {verdict}\">{verdict}\
          <td class=\"number\">{runs}<td class=\"number\">{cpu_s:.0} s<td>{failures}<td>{canaries}\n"
     )
 }

@@ -8,6 +8,8 @@ mod cycles;
 mod data;
 mod failed_commands;
 mod losses;
+#[cfg(feature = "terminal")]
+pub mod many_runs;
 mod numbers;
 mod properties;
 mod story;

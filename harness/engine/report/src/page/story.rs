@@ -78,7 +78,7 @@ fn nodes(story: &Story) -> String {
 }
 
 /// A row for each operation and fault, along an axis that has the order of events but no scale.
-fn drawing(scene: &Scene) -> String {
+pub(super) fn drawing(scene: &Scene) -> String {
     let operation = |row: &Row| {
         let class = if row.part == Part::Proof { "proof" } else { "around" };
         let node = escaped(row.node.as_deref().unwrap_or_default());
