@@ -176,21 +176,20 @@ mod tests {
     use super::*;
 
     /// Whether a history in which each `cas` ends with one of these `errors` lacks a successful one.
-    fn check(errors: &[&str], expected: bool) {
+    fn has_gap(errors: &[&str]) -> bool {
         let mut builder = History::builder();
         for (process, error) in (0..).zip(errors) {
             builder.invoke_with(Time(0), process, Function::Cas, "k", json!([1, 2])).unwrap();
             let outcome = Outcome::Fail { error: (*error).to_owned(), saw: None };
             builder.complete_with(Time(0), process, outcome).unwrap();
         }
-        let gap = Situation::SuccessIfOffered(Function::Cas).gap_in(&builder.finish());
-        assert_eq!(gap.is_some(), expected, "{errors:?}");
+        Situation::SuccessIfOffered(Function::Cas).gap_in(&builder.finish()).is_some()
     }
 
     #[test]
     fn a_cas_is_a_gap_only_if_it_was_tried() {
-        check(&[], false);
-        check(&[NOT_OFFERED], true);
-        check(&["connection-refused"], true);
+        assert!(!has_gap(&[]));
+        assert!(has_gap(&[NOT_OFFERED]));
+        assert!(has_gap(&["connection-refused"]));
     }
 }
