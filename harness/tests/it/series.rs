@@ -104,16 +104,10 @@ fn a_series_has_a_page_with_its_failures_and_the_index_counts_its_valid_runs() {
     let home = Home::new();
     let summary = home.run(&format!("{} --json --fail-fast", series(40))).prints(1, &[]).json();
     let page = home.read("store/latest/series.html");
-    contains(
-        &page,
-        &[
-            "verdict invalid",
-            "<table class=\"scene\">",
-            ", in 1 ",
-            &format!("{} valid", summary["valid"]),
-            "tribunal replay store/",
-        ],
-    );
+    let valid = format!("{} valid", summary["valid"]);
+    contains(&page, &["<span class=\"verdict invalid\">", ", in 1 ", &valid, "tribunal replay store/"]);
+    let has_proof = |page: &str| page.contains("<h2>The operations that prove it</h2>");
+    assert_eq!(has_proof(&page), has_proof(&home.read("store/latest/report.html")));
     let link = page.split("href=\"").nth(1).and_then(|rest| rest.split('"').next()).expect(&page);
     assert!(home.path().join("store/latest").join(link).is_file(), "{link}");
 
