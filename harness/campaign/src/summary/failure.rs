@@ -9,7 +9,10 @@ use record::aggregate::identity::Identity;
 use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
+use record::clues::Clues;
 use record::counted;
+use record::store::RunDirectory;
+use report::clues::summary_of;
 use record::finding::{Catalog, Diagnosis, Entry, Finding, Ledger, Relation, State};
 use record::results::Cause;
 use record::text::quoting::{path, shell};
@@ -29,6 +32,9 @@ pub struct Failure {
     pub finding: Option<NamedFinding>,
     /// What happened, in a few words.
     pub headline: String,
+    /// The functions and handlers to look at first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub suspects: Vec<String>,
     /// The signature of the run that represents it.
     pub signature: Signature,
     /// The signatures of other runs with the same cause.
@@ -132,6 +138,7 @@ impl Failure {
             let cells = plan.goals.cells.iter().zip(&total.cells);
             let own = cells.filter(|(cell, _)| cell.system == failure.signature.system());
             failure.runs_of_system = own.map(|(_, counts)| counts.runs + counts.branches).sum();
+            failure.suspects = failure.clues().suspects();
         }
         failures
     }
@@ -208,6 +215,7 @@ impl Failure {
         let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
         Self {
             headline: headline(&group.failure),
+            suspects: Vec::new(),
             runs_of_system: 0,
             seen_elsewhere: None,
             signature: group.failure.signature.clone(),
@@ -238,6 +246,11 @@ impl Failure {
     pub fn run(&self) -> Option<&Path> {
         self.shrunk.as_ref().map(|shrunk| &shrunk.record).or(self.record.as_ref()).map(PathBuf::as_path)
     }
+
+    /// Those of the run to look at.
+    fn clues(&self) -> Clues {
+ self.run().map(|run| Clues::of(&RunDirectory::open(run))).unwrap_or_default()
+}
 
     /// The diagnosis of the run to look at.
     fn diagnosis(&self) -> Option<&Diagnosis> {
@@ -443,6 +456,10 @@ impl Failure {
             facts.push(("smallest", shrunk.size.clone()));
             facts.extend(shrunk.decided.clone().map(|decided| ("decided", decided)));
         }
+        let clues = self.clues();
+        facts.extend(clues.path.as_ref().map(|path| ("value", summary_of(path))));
+        let suspects = clues.suspects();
+        facts.extend((!suspects.is_empty()).then(|| ("look at", suspects.join(", "))));
         if let Some(record) = self.run() {
             facts.push(("report", path(&record.join("report.html"))));
             facts.push(("replay", self.replay(record)));
