@@ -23,7 +23,12 @@ const NAMES: [(&str, &str); 5] = [
 ];
 
 /// The names of pages that were merged into others, each with the page that has its text.
-const MERGED: [(&str, &str); 2] = [("simulate", "simulation"), ("unknown", "verdicts")];
+const MERGED: [(&str, &str); 4] = [
+    ("blind-spots", "coverage"),
+    ("search-policy", "searching"),
+    ("simulate", "simulation"),
+    ("unknown", "verdicts"),
+];
 
 impl Page {
     /// The word after `tribunal help`.

@@ -1,4 +1,16 @@
 //! Generates the cells of a search. Whatever the user has set is the same in all of them.
+//!
+//! * The two main workloads, usually `append` and `register`, run alone, and so does `lease`. The others share
+//!   a mix, each at half the usual rate. A mix finds bugs no sooner than its workloads do alone, but gives each
+//!   of them runs early. It needs a built-in client or `offers`, because one missing operation would keep it
+//!   from starting. The `log` workloads are left out: they are `append` at fixed rates.
+//! * The main workloads also get runs that are three times as long, to fit several elections, and runs at eight
+//!   times the rate, to provoke races. `lease` gets long runs, so that a fault can outlast a lease.
+//! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. Such
+//!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
+//!   start, the search warns and goes on without it.
+//! * A set with `power` also runs without it. Each fault that the user has named also runs by itself.
+//! * For a built-in system, each seed draws the faults, the nodes and the load instead.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -2,6 +2,16 @@
 //!
 //! Each of these gets CPU time by its weight. A weight falls as runs fail, because their failures have been
 //! found, and may hide others. [`Rank`] lists the criteria in their order.
+//!
+//! * The first run restarts no node, because restarts can take the whole budget of a slow system.
+//! * The first workload meets every fault before another one starts. Until another feature has done so too, it
+//!   has at least half the weight of that workload. A workload gets half its share if an earlier one uses its
+//!   feature.
+//! * The seed changes the order of the sets. Otherwise short searches in CI would all leave out the same ones.
+//! * Faults that affect nothing are dropped. If three runs with `stall` find no native code, the sets with it
+//!   end, except one that alone combines its other faults. The same holds for `connection`, `disk`, `kill` and
+//!   `power` without a target, and for `stalled-sync` if no program syncs during it.
+//! * If one long or fast run would take a tenth of the budget, only the default load runs.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

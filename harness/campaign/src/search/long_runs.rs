@@ -2,6 +2,11 @@
 //!
 //! One such run can cost as much as a short search. So each kind gets a share of the CPU time that has been
 //! spent, a run begins only when that share pays for it, and a search can be valid without any.
+//!
+//! Outages last up to a minute, ten minutes and an hour, and get a larger share in a system of several
+//! services. Bulk loads have 4,800 and 24,000 operations, so that flushes, compactions and rotations happen
+//! without lowered thresholds. They branch with a power loss at the first rename or sync of each kind of file.
+//! Both kinds are only simulated, and only with the first workload.
 
 use std::time::Duration;
 

@@ -8,6 +8,10 @@
 //!
 //! The plan stores the policy, so all shards follow the same one. How a run chooses its faults is not part
 //! of it, and neither is how a failure is diagnosed.
+//!
+//! The keys are meant for experiments, and are not stable. The file is read once, when the search is planned.
+//! Unknown keys are refused, as are weights outside 0.000001 to 1,000,000 and shares outside 0.000001 to 0.99.
+//! The summary warns of each key that differs from the default.
 
 use std::num::NonZeroU8;
 use std::ops::RangeInclusive;

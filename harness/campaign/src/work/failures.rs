@@ -1,4 +1,9 @@
 //! The first run of each bucket is repeated with the nodes' event logs, kept, and diagnosed.
+//!
+//! A search diagnoses once every fault has had a run, so that a shallow bug does not delay the others.
+//! Diagnoses get about a fifth of the time. One needs about 20 runs, so an early one waits until that share is
+//! large enough. In the second half of the budget, failures with a new symptom or other faults get all the time
+//! that they need.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -2,7 +2,7 @@
 //!
 //! A run takes the usual path: the workload's generator, the interpreter, the parser of replies, and the judge. Only the cluster is
 //! replaced, by a [`store`] in virtual time. A misbehavior that leaves a run valid must be listed with its reason in
-//! `docs/explanation/blind-spots.md`. The workloads come from the registries, and the store refuses an operation that it does not know, so a new
+//! `harness/engine/blind-spots.md`. The workloads come from the registries, and the store refuses an operation that it does not know, so a new
 //! workload joins this test.
 
 mod cluster;

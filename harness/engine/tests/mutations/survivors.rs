@@ -1,11 +1,11 @@
-//! The table of the reference that explains which misbehaviors leave a run valid.
+//! The table of `blind-spots.md`, which explains which misbehaviors leave a run valid.
 
 use std::path::Path;
 
 use super::misbehavior::{Mutation, Scope};
 use super::wire::Protocol;
 
-const REFERENCE: &str = "../../docs/explanation/blind-spots.md";
+const REFERENCE: &str = "blind-spots.md";
 const HEADER: &str = "| workload | operation | lie | why the run stays valid |";
 
 /// The entries of the table that concern one protocol.

@@ -3,6 +3,16 @@
 //! A gateway that gave up after 2 failed checks, and now does after 30, passes every variation of an outage of
 //! 5 s. It fails the probe whose outage is a hundred times as long. Probes are not part of any rate: they run
 //! after the variations have passed, and count only if they fail.
+//!
+//! | the probe has | it notices, for example |
+//! |---|---|
+//! | its crashes at other writes, syncs and renames | a crash window that has moved from before a rename to after it |
+//! | faults 10 and 100 times as long, for at most 10 minutes | a higher limit of retries |
+//! | 50 rounds of its faults, for at most 2 minutes | a file descriptor that leaks in each reconnection |
+//! | 50 times the operations, up to 3,000 | a buffer that has only become larger |
+//!
+//! In real runs, each of the last three adds at most a minute. Only the symptom of the finding counts: another
+//! failure is named below the verdict, and a run without a verdict is ignored.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! The variations of a case as [`Attempts`]: runs them, and says how each has ended.
+//!
+//! An attempt counts only if it has a verdict, and if its faults really took place: the last three, and the
+//! last one of each kind. An action must complete, a crash must strike at its event, and a slow sync must delay
+//! a sync.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

@@ -1,6 +1,17 @@
 //! Scenarios that lead to rare elections. Each returns `None` if the system does not take a step that the rest depends on.
 //!
 //! The comments speak of terms, votes and logs as in Raft. Views and ballots behave alike.
+//!
+//! | scenario | what happens | needs |
+//! |---|---|---|
+//! | succession | Three or four primaries are removed in a row, each before or just after its first commit. The nodes removed earlier return at that moment. | `partition`, `pause`, `kill` or `power` |
+//! | same term | The primary crashes, and its successor is cut off as it wins. The voters restart, and the old primary asks for their votes in the same term. | `kill` or `power` |
+//! | unheard winner | The primary crashes. When it restarts it hears the voters but not its successor, and asks for votes in the term that has just been won. | `partition`, and `kill` or `power` |
+//! | second term | A primary is deposed, elected again, and then cut off and replaced. Only then does it get replies from its first term. | `partition` and `packet` |
+//! | simultaneous candidates | All election timers expire at once. | `partition` or `pause` |
+//! | late votes | A candidate receives its votes after another primary has committed writes. | `partition` or `packet` |
+//! | outdated messages | The primary stops while its messages are reordered and duplicated. | `packet`, and `pause`, `kill` or `power` |
+//! | held link | One link's messages are held across a leader change, and released when the first leader is back in charge. | `partition` or `packet` |
 
 use replication_core::NodeId;
 

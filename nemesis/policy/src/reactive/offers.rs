@@ -1,4 +1,12 @@
 //! Chooses the [moments](super::windows) at which a run offers a branch, and those at which that branch offers a second one.
+//!
+//! A run uses each kind of moment once. It makes at most one branch per 1.5 s of its time limit, and as many
+//! again for values and assertions. Some seeds skip moments, to reach the end of a long recovery.
+//!
+//! A second branch crashes a node at a rare moment: before a file operation of a kind that the run had not
+//! shown before the first branch, although a node had restarted, or before any file operation once a value has
+//! changed or an assertion has passed for the first time. A branch has at most three, and those do not branch
+//! again. A search makes none in its first 16 runs, because nearly every moment is rare then.
 
 use std::time::Duration;
 

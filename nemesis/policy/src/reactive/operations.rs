@@ -1,4 +1,12 @@
 //! Scenarios in which the operator acts, alone or while another fault strikes. Each returns `None` if it cannot continue.
+//!
+//! | scenario | what happens | needs |
+//! |---|---|---|
+//! | restart after actions | Once, early: every action without `undo`, then a total crash. | `action`, and `kill` or `power` |
+//! | overlap | Another fault hits a node or the primary during an action, a join, a leave or the restart of an upgrade. | `action`, `membership` or `upgrade`, and another name |
+//!
+//! With `action`, half of all scenarios begin with one. An `upgrade` comes first, and is paced to reach all
+//! members in the first 70 % of the run.
 
 use std::time::Duration;
 

@@ -1,4 +1,17 @@
 //! Scenarios that test what nodes keep across a restart, and how they catch up. Each returns `None` if it cannot continue.
+//!
+//! | scenario | what happens | needs |
+//! |---|---|---|
+//! | interrupted changes | Two to four times in a row, the power fails just before a file is fsynced or renamed, and part of the unsynced data survives. The nemesis notes which files the nodes fsync and rename, and prefers the rare ones, so that it hits checkpoints. A single node spends most of the run on this. | `power` |
+//! | total crash | All nodes crash right after an acknowledged write. Half of the time, the backups restart first. | `kill` or `power` |
+//! | service restart | The services, such as a view service, crash and restart. Half of the time, the primary is cut off meanwhile. | a service, and `kill` or `power` |
+//! | last copy | All replicas are killed, half of the time after one primary after another. Only for built-in systems that still respond, in the last fifth of nine runs in ten. | `kill` |
+//! | lag | A backup misses twice `snapshot-after` writes. The primary runs its actions before the backup returns. | `partition`, `pause`, `kill` or `power` |
+//! | catch-up | Backups miss many writes. On their first message after restarting, the primary fails or they crash again. | `partition`, `pause`, `kill` or `power` |
+//!
+//! With `power`, the nodes that restart after a single fault, a total crash or a catch-up lose power again half
+//! of the time, as soon as they are ready. That tests the files that they have repaired or rewritten at their
+//! start. If both `kill` and `power` are named, one crash in three is a kill.
 
 use std::time::Duration;
 

@@ -1,4 +1,9 @@
 //! Scenarios with the faults of one name of `--nemesis`, alone or two at a time.
+//!
+//! | scenario | what happens | needs |
+//! |---|---|---|
+//! | single fault | One fault, which ends before the failure detector fires or soon after the system has reacted. Half of all pauses, kills and power losses come right after an acknowledged write. Power also fails just before a file is written, fsynced or renamed. | |
+//! | pair | A second fault hits the node that starts or wins the election. | two names |
 
 use std::cell::RefCell;
 use std::time::Duration;

@@ -1,6 +1,8 @@
 //! Scenarios in which a thread stalls. The world chooses its place among the code that runs at the time, so these choose the time.
 //!
 //! Each returns `None` if it cannot continue.
+//!
+//! Threads stall under load, or during a restart, an election or a task of the operator.
 
 use std::time::Duration;
 

@@ -5,6 +5,12 @@
 //! A window also opens when one of the `values` changes, an assertion is reached, or a task of the operator begins, for the first time in the run.
 //! The time before the first fault is a window too, in which only the first write and sync of each kind of file count.
 //! In a branch, a moment is *rare* if the run has shown nothing like it before the branch, not even in a restart.
+//!
+//! | when | the moments are |
+//! |---|---|
+//! | from a restart, candidacy or election until one failover time after the node is ready, and for that long after the operator's first task of each kind | just before its first three writes, syncs and renames of each kind of file, and just after its first three sends to other nodes |
+//! | for 200 ms after one of its `values` first changes, or an assertion first passes | the same, without the sends |
+//! | at other times | each kind of rename, and each kind of sync that the nemesis notices |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

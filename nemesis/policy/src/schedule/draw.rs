@@ -3,6 +3,11 @@
 //! Each nemesis draws its faults from its own random stream, so that adding another nemesis does not change them. Faults of different
 //! nemeses overlap by chance. With two nemeses or more, *compositions* also put a fault of one deliberately into, or right behind, a fault
 //! of another, and some runs have a [`staged`] fault. Times are whole milliseconds.
+//!
+//! * Partitions last 0.3 to 1 interval.
+//! * Half of all pauses and kills are shorter than the failure detector's timeout (up to 0.8 times), and half
+//!   are longer (1.5 to 6 times). One in four is triggered by an event instead of a time.
+//! * There is one composition per two intervals, and a third of the runs have a staged fault.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,4 +1,8 @@
 //! The faults that a failure needs, without their times and nodes.
+//!
+//! Partitions, pauses and disturbed packets count as one need, because each only delays a node. `silence` and
+//! `partial-reply` are different needs. In a system with several roles, a crash names its role, so a kill of a
+//! worker and a kill of its database differ too.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -2,6 +2,9 @@
 //!
 //! For example, a power loss becomes a kill. If the case still fails, the kill becomes a pause. If the case now
 //! passes more often than chance explains, the failure needs a kill.
+//!
+//! The test is Fisher's exact test, at 1 %. A need that it does not confirm is printed with `at most` or
+//! `perhaps`.
 
 use std::io;
 
