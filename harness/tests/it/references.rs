@@ -34,7 +34,28 @@ fn cell(text: &str) -> String {
     ignore = "this platform lacks some commands"
 )]
 fn the_reference_of_commands_is_current() {
-    check_page("commands.md", &sections_of_commands(&Cli::command(), "tribunal"));
+    let help = Home::new().run("--help").out;
+    let sections = groups_of_commands(&help) + &sections_of_commands(&Cli::command(), "tribunal");
+    check_page("commands.md", &sections);
+}
+
+/// A table of the groups in which `help` lists the commands.
+fn groups_of_commands(help: &str) -> String {
+    let program = Cli::command();
+    let mut text = "\n## Overview\n\n| group | commands |\n|---|---|\n".to_owned();
+    for (title, lines) in help.split("\n\n").filter_map(|paragraph| paragraph.split_once(":\n")) {
+        // The further lines of a description are indented more deeply.
+        let names = lines.lines().filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+        let names = names.filter(|name| program.find_subcommand(name).is_some());
+        let links = Vec::from_iter(names.map(|name| format!("[`{name}`](#tribunal-{name})")));
+        if !links.is_empty() {
+            text += &format!("| {title} | {} |\n", links.join(", "));
+        }
+    }
+    for command in program.get_subcommands().filter(|command| !command.is_hide_set()) {
+        assert!(text.contains(&format!("[`{command}`]")), "{command} is in no group:\n{help}");
+    }
+    text
 }
 
 fn sections_of_commands(parent: &Command, prefix: &str) -> String {
@@ -42,6 +63,7 @@ fn sections_of_commands(parent: &Command, prefix: &str) -> String {
     for command in parent.get_subcommands().filter(|command| !command.is_hide_set()) {
         let name = format!("{prefix} {command}");
         text += &format!("\n## {name}\n\n{}.\n", command.get_about().expect("each command is explained"));
+        text += &examples(command);
         let mut options = Vec::from_iter(command.get_arguments().filter(|option| !option.is_hide_set()));
         options.sort_by_key(|option| option.get_long());
         if !options.is_empty() {
@@ -51,6 +73,15 @@ fn sections_of_commands(parent: &Command, prefix: &str) -> String {
         text += &sections_of_commands(command, &name);
     }
     text
+}
+
+/// The examples at the end of the help of `command`, as a code block.
+fn examples(command: &Command) -> String {
+    let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let Some((_, rest)) = help.split_once("Example") else { return String::new() };
+    let paragraph = rest.split("\n\n").next().unwrap_or_default().trim_start_matches(['s', ':']);
+    let lines = Vec::from_iter(paragraph.trim().lines().map(str::trim));
+    format!("\n```sh\n{}\n```\n", lines.join("\n"))
 }
 
 fn row_of_option(option: &Arg) -> String {
