@@ -10,6 +10,7 @@ use super::image_builder::ImageBuilder;
 use super::needs;
 use super::program::{Ended, Workdir};
 use super::runner::Test;
+use super::tutorials::{SIMULATION, commands};
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("the_compose_file_of_the_tutorial_is_valid_and_loses_writes_without_fsync", tutorial),
@@ -31,13 +32,16 @@ pub(crate) const SIMULATED: &[Test] = &[
 fn tutorial() {
     needs::program("servers", "etcd");
     needs::program("servers", "etcdctl");
-    let compose = block(include_str!("../../../docs/tutorial/compose-file.md"), "Save this as");
+    let page = include_str!("../../../docs/tutorial/compose-file.md");
+    let [init, try_once, run_correct, run_broken, pack, _try_shop, _run_shop] = commands(page);
+    let compose = block(page, "Save this as");
     let workdir = Workdir::new();
     workdir.write("compose.yaml", &compose);
     workdir.write(".env", "ETCD_IMAGE=etcd:local");
     workdir.write("etcd.tar", ImageBuilder::with(&["etcd", "etcdctl"]).archive("etcd:local"));
-    workdir.call("init compose.yaml").exits(0).says(&["compose.toml"]);
-    workdir.call("try compose.yaml").exits(0).says(&["3 nodes are ready", "primary"]);
+    workdir.call(&init).exits(0).says(&["compose.toml"]);
+    workdir.call(&try_once).exits(0).says(&["3 nodes are ready", "primary"]);
+    workdir.call(&format!("{run_correct} {SIMULATION} --rate 20")).exits(0);
 
     workdir
         .write("power.toml", "[[fault]]\nfrom = '1s'\nuntil = '1500ms'\nfault = 'power'\ntarget = 'all'\n");
@@ -48,8 +52,9 @@ fn tutorial() {
         "compose.yaml",
         compose.replace("  environment:\n", "  environment:\n    ETCD_UNSAFE_NO_FSYNC: \"true\"\n"),
     );
+    workdir.call(&format!("{run_broken} --seed 1 --fail-fast")).exits(1);
     workdir.call(run).exits(1);
-    workdir.call("pack latest --output packed").exits(0);
+    workdir.call(&format!("{pack} --output packed")).exits(0);
     workdir.write("compose.yaml", "no longer needed");
     workdir.call("replay packed").exits(1).says(&["exact"]);
 }

@@ -81,6 +81,9 @@ fn tutorial(workdir: &Workdir) {
             found.printed
         );
     }
+    found.shows(&block(page, "tribunal runs the workload once"));
+    let examine = block(page, "The state of each failure");
+    workdir.spawn(workdir.command("sh").args(["-ec", &examine])).end().says(&["the check failed"]);
 
     let insert = |program: &str, call: &str, paragraph: &str| {
         let line = program.lines().find(|line| line.contains(call)).expect("the program makes this call");
@@ -90,7 +93,7 @@ fn tutorial(workdir: &Workdir) {
     workdir.write("counter.py", &program);
     run().exits(1).says(&["fsync the directory"]).omits(&["The check fails"]);
     workdir.write("counter.py", insert(&program, "os.rename", "Run the same command again"));
-    expect_complete(run());
+    expect_complete(run().shows(&block(page, "Now the test passes")));
 }
 
 fn evidence(workdir: &Workdir) {

@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::foreign::block;
 use super::program::{Ended, Workdir};
 use super::runner::Test;
+use super::tutorials::search_until_found;
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("the_tutorial_goes_from_a_finding_to_its_fix_and_to_the_commit_that_undoes_it", tutorial),
@@ -54,19 +55,26 @@ fn tutorial() {
     workdir.write("server.py", &server);
     workdir.write("kv.toml", block(page, "Describe it"));
     follow("Commit both").exits(0);
+    let search = block(page, "The server never calls");
+    search_until_found(&workdir, search.trim().trim_start_matches("tribunal "))
+        .says(&["found kv/lost-append"]);
+    fs::remove_dir_all(workdir.path("store")).expect("the search has made it");
     // How far a search gets with its diagnosis depends on the speed of the machine. So this run stands in for its first failure.
     workdir.write(
         "faults.toml",
         "fault = [{ from = '0.5s', until = '1s', on = 'file-write', lasts = '1ms', fault = 'kill' }]",
     );
     workdir.run("-s kv.toml -w append --world sim -c 1 --keys 1 -r 10 --time-limit 1.5s --schedule faults.toml --seed 1").exits(1);
-    follow("Write the finding").exits(0).says(&["lost-append-8b9c", "needs     kill at file-write lists"]);
+    follow("Write the finding")
+        .exits(0)
+        .says(&["lost-append-8b9c", "needs     kill at file-write lists"])
+        .shows(&block(page, "The search ends"));
     assert!(workdir.read("regressions/lost-append.toml").contains("system = \"kv.toml\""));
     replace_save("Data was lost");
-    follow("Then ask").exits(1).says(&["NOT FIXED  lost-append-8b9c"]);
+    follow("Then ask").exits(1).says(&["NOT FIXED  lost-append-8b9c"]).shows(&block(page, "The window"));
     workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
     replace_save("Write a new file");
-    follow("Commit the change").exits(0).says(&["FIXED  lost-append-8b9c"]);
+    follow("Commit the change").exits(0).says(&["FIXED  lost-append-8b9c"]).shows(&block(page, "Now all"));
     follow("Suppose that").exits(0);
     follow("`tribunal retest` fails").exits(0).says(&["is the first bad commit", "This reverts commit"]);
     workdir.call("findings").says(&["fixed since"]);

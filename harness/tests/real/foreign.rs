@@ -7,6 +7,7 @@ use std::path::Path;
 use super::program::{Ended, SCHEDULES, UNTIL_FOUND, Workdir};
 use super::results::results;
 use super::runner::Test;
+use super::tutorials::{SIMULATION, commands, search_until_found};
 
 pub(crate) const TESTS: &[Test] = &[
     Test::short("the_files_of_init_work_at_once", tried),
@@ -23,6 +24,7 @@ pub(crate) const TESTS: &[Test] = &[
 
 pub(crate) const SIMULATED: &[Test] = &[
     Test::long("the_fix_of_the_tutorial_is_valid_in_a_simulation", || fix(&init(""), "sim")),
+    Test::long("the_commands_of_the_tutorial_on_your_system_print_what_is_quoted", simulated_tutorial),
     Test::long("the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid", bank),
     Test::long("what_fails_on_the_base_branch_too_does_not_count", base),
     Test::long("the_stop_of_a_simulated_node_that_ends_by_itself_is_verified", || stopped("sim")),
@@ -45,13 +47,16 @@ fn bank() {
     for name in ["bank.py", "client.py", "kv.toml"] {
         workdir.write(name, block(page, &format!("`{name}`")));
     }
-    workdir.call("init --workload bank").exits(0);
-    let tried = workdir.call("try kv.toml --workload bank.toml");
+    let [init, try_once, run] = commands(page);
+    workdir.call(&init).exits(0);
+    let written = workdir.read("bank.toml");
+    for paragraph in ["This writes `bank.toml`", "Names in braces"] {
+        assert!(block(page, paragraph).lines().all(|line| written.contains(line)), "{written}");
+    }
+    let tried = workdir.call(&try_once).exits(0).shows(&block(page, "The responses show"));
     assert!(tried.printed.contains("read      null = {\"ann\":100,"), "{}", tried.said);
-    let run =
-        "run --system kv.toml --workload bank.toml --world sim --seed 1 --time-limit 3s --progress none";
-    let text = workdir.call(run).exits(1).printed;
-    assert!(text.contains("A rule of the workload is broken") && text.contains("transfer {"), "{text}");
+    let run = &format!("{run} {SIMULATION}");
+    workdir.call(run).exits(1).shows(&block(page, "The run is invalid")).says(&["transfer {"]);
     workdir.call("check store/latest").exits(1);
 
     let server = block(page, "`bank.py`");
@@ -110,6 +115,34 @@ fn tutorial() {
     assert!(workdir.latest().join("n1/data").is_dir(), "the data of an invalid run is kept");
 
     fix(&workdir, "real");
+}
+
+/// Does what `docs/tutorial/your-system.md` says, with simulated runs.
+fn simulated_tutorial() {
+    let page = include_str!("../../../docs/tutorial/your-system.md");
+    let [init, try_once, run, run_fixed, run_simulated, search, _retest] = commands(page);
+    let workdir = Workdir::new();
+    workdir.call(&init).exits(0);
+    assert_eq!(workdir.read("kv.toml").trim(), block(page, "The manifest looks").trim());
+    workdir.call(&try_once).exits(0).shows(&block(page, "This starts three"));
+    workdir
+        .call(&format!("{run} {SIMULATION} --fail-fast"))
+        .exits(1)
+        .shows(&block(page, "The run is invalid"));
+
+    let server = workdir.read("server.py");
+    let [bug, fix] = ["`read` in", "Read from a majority"].map(|paragraph| block(page, paragraph));
+    assert!(server.contains(bug.trim()), "{server}");
+    workdir.write("server.py", server.replace(bug.trim(), fix.trim()));
+    workdir.call(&format!("{run_fixed} {SIMULATION}")).exits(0);
+
+    workdir.write("server.py", server);
+    workdir
+        .call(&format!("{run_simulated} --seed 1"))
+        .exits(1)
+        .shows(&block(page, "The stale read is found"));
+    // A retest of this server takes minutes. The tutorial on fixes has one.
+    search_until_found(&workdir, &format!("{search} --nemesis partition")).says(&["found kv/stale-read"]);
 }
 
 fn fix(workdir: &Workdir, world: &str) {

@@ -30,7 +30,7 @@ pub(crate) const MANY_CHANCES: &str = "--runs 30 --fail-fast";
 const UNPRIVILEGED: u32 = 65_534;
 
 /// The time limit of a command. One that takes longer is ended.
-const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
+pub(crate) const COMMAND_TIME_MAX: Duration = Duration::from_mins(15);
 
 /// A directory in which the program is called. It is kept if the test fails.
 pub(crate) struct Workdir {

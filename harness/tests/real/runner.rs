@@ -13,7 +13,7 @@ use super::{
     faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library,
     machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator, ordinary_servers,
     reactive, retests, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands,
-    traced, watches,
+    traced, tutorials, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -66,6 +66,7 @@ const WAITING: &[&[Test]] = &[
     roles::TESTS,
     compose::TESTS,
     shop::TESTS,
+    tutorials::TESTS,
     test_commands::TESTS,
 ];
 
@@ -104,6 +105,7 @@ const COMPUTING: &[&[Test]] = &[
     builtin_clients::SIMULATED,
     roles::SIMULATED,
     compose::SIMULATED,
+    tutorials::SIMULATED,
     test_commands::SIMULATED,
     debug::TESTS,
     builtin_processes::TESTS,

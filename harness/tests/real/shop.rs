@@ -11,6 +11,7 @@ use super::foreign::block;
 use super::image_builder::ImageBuilder;
 use super::program::{UNTIL_FOUND, Workdir};
 use super::runner::Test;
+use super::tutorials::commands;
 
 pub(crate) const TESTS: &[Test] =
     &[Test::long("the_shop_of_the_tutorial_charges_twice_until_it_is_fixed", tutorial)];
@@ -46,7 +47,11 @@ fn tutorial() {
     }
     workdir.write("postgres.tar", database_image());
     workdir.write("shop.tar", python_image());
-    let run = "run --system compose.yaml --nemesis all --seed 1 --progress none";
+    let [_init, _try_etcd, _run_correct, _run_broken, _pack, try_once, series] = commands(PAGE);
+    workdir.call(&try_once).exits(0);
+    // One long run stands in for the series, which could miss the bug by chance.
+    let run = series.strip_suffix(" --runs 10 --fail-fast").expect("the page has a series");
+    let run = format!("{run} --seed 1 --progress none");
     workdir.call(&format!("{run} {UNTIL_FOUND}")).exits(1).says(&[
         "A test command failed",
         "web: under test",

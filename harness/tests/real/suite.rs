@@ -70,6 +70,7 @@ mod test_commands;
 mod traced;
 mod trial;
 mod turns;
+mod tutorials;
 mod wait;
 mod watches;
 
