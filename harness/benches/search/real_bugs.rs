@@ -98,7 +98,7 @@ const fn bug(
     RealBug { name, system, options, symptoms, affected: Version::Machine, fixed: None }
 }
 
-/// `harness/benches/README.md` describes them.
+/// `harness/benches/search/README.md` describes them.
 pub(crate) const ALL: &[RealBug] = &[
     bug(
         "zookeeper-4643",

@@ -81,7 +81,7 @@ impl Table {
     pub(crate) fn markdown(&self) -> String {
         let mut text = format!("# Time to the bug\n\n{}\n", self.conditions);
         for (section, cases) in &self.sections {
-            text += &format!("\n## {}\n\n| case | searches | median |\n|---|---|---|\n", section.title());
+            text += &format!("\n## {}\n\n| case | searches | time |\n|---|---|---|\n", section.title());
             for (case, searches) in cases {
                 let mut searches = Vec::from_iter(searches.values());
                 searches.sort();

@@ -88,9 +88,11 @@ enum Step {
     },
     /// Runs all unfinished shards on a cluster, waits, and gives the verdict
     #[cfg(feature = "schedulers")]
+    #[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --jobs 8")]
     Submit(SchedulerArgs),
     /// Prints the job for a cluster without submitting it
     #[cfg(feature = "schedulers")]
+    #[command(after_help = "Example: tribunal campaign emit slurm /shared/nightly --jobs 8")]
     Emit(SchedulerArgs),
 }
 

@@ -11,11 +11,11 @@ use record::aggregate::shard::{Bucket, Group, Shard, Shrunk, Symptoms};
 use record::aggregate::signature::Signature;
 use record::clues::Clues;
 use record::counted;
-use record::store::RunDirectory;
-use report::clues::summary_of;
 use record::finding::{Catalog, Diagnosis, Entry, Finding, Ledger, Relation, State};
 use record::results::Cause;
+use record::store::RunDirectory;
 use record::text::quoting::{path, shell};
+use report::clues::summary_of;
 use serde::Serialize;
 
 use super::{Compared, DETAILS_MAX, Status};
@@ -249,8 +249,8 @@ impl Failure {
 
     /// Those of the run to look at.
     fn clues(&self) -> Clues {
- self.run().map(|run| Clues::of(&RunDirectory::open(run))).unwrap_or_default()
-}
+        self.run().map(|run| Clues::of(&RunDirectory::open(run))).unwrap_or_default()
+    }
 
     /// The diagnosis of the run to look at.
     fn diagnosis(&self) -> Option<&Diagnosis> {

@@ -8,6 +8,7 @@ use replication_core::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
+use crate::message::{is_reply, is_unnamed};
 use crate::store::{RunDirectory, files};
 
 /// A report names so many places to look at.
@@ -125,6 +126,9 @@ pub struct DecisiveCall {
     /// The kind of the message that the node was handling.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
+    /// For a takeover: the unusual kinds of messages that the node has exchanged for it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub messages: Vec<String>,
     /// The program's own functions on the stack, the innermost first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stack: Vec<Frame>,
@@ -138,6 +142,8 @@ pub struct DecisiveCall {
 pub enum CallRole {
     Crash,
     Removal,
+    /// A node has become primary before an acknowledged value had reached it.
+    Takeover,
     WrongAnswer,
     Acknowledgement,
     /// A write of the value that no sync has covered when it was acknowledged.
@@ -215,8 +221,8 @@ impl DecisiveCall {
             calls.iter().any(|other| other != self && other.functions().any(|it| it == *name))
         };
         let (shared, own): (Vec<&String>, Vec<&String>) = self.functions().partition(is_shared);
-        let handler = self.request.as_deref().map(handler_of);
-        handler.into_iter().chain(own.into_iter().chain(shared).cloned()).collect()
+        let handlers = self.request.iter().chain(&self.messages).map(|kind| handler_of(kind));
+        handlers.chain(own.into_iter().chain(shared).cloned()).collect()
     }
 
     fn functions(&self) -> impl Iterator<Item = &String> {
@@ -229,9 +235,13 @@ impl Comparison {
         self.differences.iter().filter(move |difference| difference.kind == kind)
     }
 
+    /// Handlers and functions take turns.
     fn suspects(&self) -> Vec<String> {
-        let functions = self.of_kind(FeatureKind::Function).map(|it| it.name.clone());
-        functions.chain(self.of_kind(FeatureKind::Message).map(|it| handler_of(&it.name))).collect()
+        let requests =
+            self.of_kind(FeatureKind::Message).filter(|it| !is_reply(&it.name) && !is_unnamed(&it.name));
+        let mut handlers = requests.map(|it| handler_of(&it.name));
+        let mut functions = self.of_kind(FeatureKind::Function).map(|it| it.name.clone());
+        (0..SUSPECTS_MAX).flat_map(|_| [handlers.next(), functions.next()]).flatten().collect()
     }
 }
 

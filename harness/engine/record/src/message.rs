@@ -50,3 +50,13 @@ impl Message {
         [HELLO, CONNECT, RESET, CLOSE].contains(&&*self.kind)
     }
 }
+
+/// Whether a `kind` only says in which direction its message went, or to which port.
+pub fn is_unnamed(kind: &str) -> bool {
+    [REQUEST, RESPONSE].contains(&kind) || kind.starts_with("port ")
+}
+
+/// Whether a `kind` is that of the reply to a call, which has no handler of its own.
+pub fn is_reply(kind: &str) -> bool {
+    kind.ends_with("reply")
+}

@@ -6,7 +6,7 @@ use record::clues::{
     Traced, ValuePath,
 };
 use record::fault::CLIENTS;
-use record::message::REQUEST;
+use record::message::is_unnamed;
 use record::{Moment, NodeId};
 
 /// A message that takes longer is said to be late.
@@ -149,7 +149,7 @@ pub(crate) fn step_in_words(Step { at, event }: &Step) -> String {
     match event {
         StepEvent::Sent { from, to, kind, arrived } => {
             let sender = if from.as_str() == CLIENTS { "the client" } else { from.as_str() };
-            let message = if kind == REQUEST { String::new() } else { format!(" in `{kind}`") };
+            let message = if is_unnamed(kind) { String::new() } else { format!(" in `{kind}`") };
             format!("{sender} sent it to {to}{message}{}", fate(*at, *arrived))
         }
         StepEvent::Written { node, file, synced: Some(synced) } => {
@@ -184,16 +184,19 @@ pub(crate) fn fate(sent: Moment, arrived: Option<Moment>) -> String {
 }
 
 fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
-    let DecisiveCall { role, node, at, request, stack, entered } = call;
+    let DecisiveCall { role, node, at, request, messages, stack, entered } = call;
     let what = match role {
         CallRole::Crash => "crashed",
         CallRole::Removal => "removed the value",
+        CallRole::Takeover => "became primary without the value",
         CallRole::WrongAnswer => "gave the answer that shows the failure",
         CallRole::Acknowledgement => "acknowledged the write",
         CallRole::UnsyncedWrite => "wrote the value that it had not synced at the power loss",
     };
     let frames_max = if detail == Detail::Brief { BRIEF_FRAMES_MAX } else { usize::MAX };
     let mut rows = Vec::from_iter(request.iter().map(|kind| ["request".to_owned(), format!("`{kind}`")]));
+    let kinds = Vec::from_iter(messages.iter().map(|kind| format!("`{kind}`")));
+    rows.extend((!kinds.is_empty()).then(|| ["through".to_owned(), kinds.join(", ")]));
     rows.extend(labelled("entered", &entered[..entered.len().min(frames_max)]));
     rows.extend(labelled("stack", &stack[..stack.len().min(frames_max)]));
     Section { heading: format!("Where {node} {what}, at {at}"), rows }

@@ -1,9 +1,9 @@
-//! The decisive calls of a failing run: a crash, the removal of a value, the wrong answer and the acknowledgement.
+//! The decisive calls of a failing run: a crash, the removal of a value, a takeover without it, the wrong answer and the acknowledgement.
 
 use histories::journal::Index;
-use record::Moment;
 use record::clues::{CallRole, DecisiveCall, Frame, StepEvent, ValuePath};
-use record::message::REQUEST;
+use record::message::{is_reply, is_unnamed};
+use record::{Moment, NodeId};
 use report::Run;
 use traffic::Decoded;
 
@@ -11,11 +11,15 @@ use super::exchanges::Exchanges;
 use super::{Action, Focus, Observed, ObservedCall};
 
 /// The most frames of a stack, and the most functions that are listed as entered.
-const FRAMES_MAX: usize = 8;
+const FRAMES_MAX: usize = 12;
 
 /// A process ends within this time after the signal of its crash, and a write is on the network within this time after its call.
 const EXIT_DELAY_NS_MAX: i64 = 1_000_000_000;
 const SEND_DELAY_NS_MAX: i64 = 1_000_000;
+
+/// The messages of an election are those of this time before its end. Kinds that closely follow the write are routine.
+const TAKEOVER_NS: i64 = 100_000_000;
+const ROUTINE_NS: i64 = 10_000_000;
 
 /// The most telling comes first.
 pub(super) fn decisive(
@@ -27,6 +31,7 @@ pub(super) fn decisive(
 ) -> Vec<DecisiveCall> {
     let mut calls = Vec::from_iter(crash(run, observed));
     calls.extend(observed.zip(path).into_iter().flat_map(|(observed, path)| on_files(run, observed, path)));
+    calls.extend(path.and_then(|path| takeover(path, exchanges)));
     let write = focus.write.as_ref().map(|write| write.operation);
     let acknowledgement =
         write.and_then(|write| reply(CallRole::Acknowledgement, write, run, exchanges, observed));
@@ -60,6 +65,7 @@ fn crash(run: &Run, observed: Option<&Observed>) -> Option<DecisiveCall> {
         at,
         request: None,
         stack,
+        messages: Vec::new(),
         entered: Vec::new(),
     };
     (!call.stack.is_empty()).then_some(call)
@@ -96,12 +102,58 @@ fn on_files(run: &Run, observed: &Observed, path: &ValuePath) -> Vec<DecisiveCal
                 at: call.at,
                 request: None,
                 stack: innermost(&call.stack),
+                messages: Vec::new(),
                 entered: Vec::new(),
             });
         }
     }
     calls.sort_by_key(|call| call.role != CallRole::Removal);
     calls
+}
+
+/// The first node that has become primary after the acknowledgement, and before the value had reached it.
+fn takeover(path: &ValuePath, exchanges: &Exchanges<'_>) -> Option<DecisiveCall> {
+    let mut later =
+        path.steps.iter().skip_while(|step| !matches!(step.event, StepEvent::Acknowledged { .. }));
+    let has_reached = |node: NodeId, at: Moment| {
+        path.steps.iter().any(|step| matches!(step.event, StepEvent::Sent { to, arrived: Some(arrived), .. } if to == node && arrived <= at))
+    };
+    let (node, at) = later.find_map(|step| match step.event {
+        StepEvent::BecamePrimary { node } if !has_reached(node, step.at) => Some((node, step.at)),
+        _ => None,
+    })?;
+    let between_nodes = || {
+        let all = exchanges.messages.iter().filter(|message| !message.bytes.is_empty());
+        all.filter(|message| {
+            ![message.from, message.to].into_iter().any(|host| Some(host) == exchanges.clients)
+        })
+    };
+    let carried = path.steps.iter().find(|step| matches!(step.event, StepEvent::Sent { .. }))?.at;
+    let is_routine = |kind: &str| {
+        between_nodes().any(|message| {
+            message.kind == kind && (carried..=carried.plus(ROUTINE_NS)).contains(&message.sent)
+        })
+    };
+    let mut messages: Vec<String> = Vec::new();
+    for message in between_nodes().filter(|message| (at.minus(TAKEOVER_NS)..=at).contains(&message.sent)) {
+        let is_wanted = [message.from, message.to].contains(&node)
+            && !is_reply(&message.kind)
+            && !is_unnamed(&message.kind);
+        if is_wanted && !messages.contains(&message.kind) && !is_routine(&message.kind) {
+            messages.push(message.kind.clone());
+        }
+    }
+    messages.truncate(FRAMES_MAX);
+    let call = DecisiveCall {
+        role: CallRole::Takeover,
+        node,
+        at,
+        request: None,
+        messages,
+        stack: Vec::new(),
+        entered: Vec::new(),
+    };
+    (!call.messages.is_empty()).then_some(call)
 }
 
 fn reply(
@@ -119,9 +171,17 @@ fn reply(
         .map(|call| innermost(&call.stack))
         .unwrap_or_default();
     let entered = observed.map(|observed| entered_between(request, reply, observed)).unwrap_or_default();
-    let request = (request.kind != REQUEST).then(|| request.kind.clone());
+    let request = (!is_unnamed(&request.kind)).then(|| request.kind.clone());
     let says_anything = request.is_some() || !stack.is_empty() || !entered.is_empty();
-    says_anything.then_some(DecisiveCall { role, node: reply.from, at: reply.sent, request, stack, entered })
+    says_anything.then_some(DecisiveCall {
+        role,
+        node: reply.from,
+        at: reply.sent,
+        request,
+        messages: Vec::new(),
+        stack,
+        entered,
+    })
 }
 
 fn send_of<'a>(reply: &Decoded, observed: &'a Observed) -> Option<&'a ObservedCall> {

@@ -11,7 +11,7 @@ use crate::payload::{as_text, json};
 use crate::secrets::{self, HIDDEN};
 
 /// The fields that usually have the kind of a message, the most specific first. They are compared without case and underscores.
-const KIND_FIELDS: [&str; 13] = [
+const KIND_FIELDS: [&str; 14] = [
     "msgtype",
     "messagetype",
     "type",
@@ -24,8 +24,12 @@ const KIND_FIELDS: [&str; 13] = [
     "operation",
     "cmd",
     "command",
+    "f",
     "t",
 ];
+
+/// The fields in which an envelope has its message.
+const BODY_FIELDS: [&str; 6] = ["body", "message", "msg", "payload", "content", "data"];
 
 const KIND_CHARS_MAX: usize = 60;
 
@@ -43,7 +47,7 @@ pub(crate) fn take_kind(content: &mut Value) -> Option<String> {
     let kind = match content {
         Value::Object(fields) => match kind_field(fields) {
             Some(name) => fields.shift_remove(&name)?.as_str()?.to_owned(),
-            None => return take_variant(content),
+            None => return take_kind_of_body(fields).or_else(|| take_variant(content)),
         },
         Value::Array(items) if items.first()?.as_str().is_some_and(is_name) => {
             items.remove(0).as_str()?.to_owned()
@@ -89,6 +93,19 @@ fn kind_field(fields: &Map<String, Value>) -> Option<String> {
         KIND_FIELDS.iter().position(|known| name.replace(['_', '-'], "").eq_ignore_ascii_case(known))
     };
     named.filter_map(|(name, _)| Some((rank(name)?, name))).min().map(|(_, name)| name.clone())
+}
+
+fn take_kind_of_body(envelope: &mut Map<String, Value>) -> Option<String> {
+    let name = envelope.keys().find(|name| BODY_FIELDS.contains(&name.to_lowercase().as_str()))?.clone();
+    let has_other_fields = 1 < envelope.len();
+    match &mut envelope[&name] {
+        body @ Value::Object(_) => take_kind(body),
+        // A variant without fields.
+        Value::String(text) if has_other_fields && is_name(text) && text.starts_with(char::is_uppercase) => {
+            envelope.shift_remove(&name)?.as_str().map(shown_kind)
+        }
+        _ => None,
+    }
 }
 
 /// Serde writes a variant of an enum as an object with one field.

@@ -44,7 +44,6 @@ enum Scheduler {
 
 /// Which campaign a scheduler is to run, and with which resources.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: tribunal campaign submit slurm /shared/nightly --jobs 8")]
 pub(super) struct SchedulerArgs {
     /// The job scheduler
     #[arg(value_enum)]

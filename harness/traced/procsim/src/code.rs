@@ -35,6 +35,8 @@ use crate::tracee::Tracee;
 pub(crate) struct ProcessCode {
     /// Whether it is a server or a test command, or descends from one.
     pub(crate) is_under_test: bool,
+    /// Whether its code is read for a report, although it is not under test and so is never stalled.
+    is_observed: bool,
     loaded: Vec<Loaded>,
     /// Whether nothing has been mapped since `loaded` was brought up to date.
     is_complete: bool,
@@ -80,7 +82,7 @@ impl ProcessCode {
     /// Whether a thread of the process can be stalled. `tid` is one of them.
     pub(crate) fn has_sites(&mut self, tid: Pid, binaries: &mut Binaries) -> io::Result<bool> {
         self.complete(tid, binaries)?;
-        Ok(!self.loaded.is_empty())
+        Ok(self.is_under_test && !self.loaded.is_empty())
     }
 
     /// Replaces the breakpoints in `bytes`, which were read at `address`, with what the file has there.
@@ -113,7 +115,7 @@ impl ProcessCode {
 
     /// Adds the files that have been mapped since the last call.
     fn complete(&mut self, tid: Pid, binaries: &mut Binaries) -> io::Result<()> {
-        if !self.is_under_test || self.is_complete {
+        if !(self.is_under_test || self.is_observed) || self.is_complete {
             return Ok(());
         }
         self.is_complete = true;
@@ -215,7 +217,7 @@ impl Step<'_> {
 
     /// Those of the functions at `addresses` that are the program's own, each after its own functions that were inlined there.
     pub(crate) fn own_functions_at(&mut self, addresses: &[u64]) -> Vec<SourceFrame> {
-        let code = self.complete_code().unwrap_or_default();
+        let code = self.observed_code().unwrap_or_default();
         let mut frames = Vec::new();
         for address in addresses {
             let Some(loaded) = code.iter().find(|loaded| loaded.addresses.contains(address)) else {
@@ -233,10 +235,22 @@ impl Step<'_> {
         frames
     }
 
-    /// The code of the thread's process, with all that it has mapped.
+    /// Whether the thread belongs to a server. On a host without a supervisor, every process does.
+    pub(crate) fn is_of_server(&self) -> bool {
+        self.host.processes[&self.thread.process].code.is_under_test || self.host.first_role != Role::Observer
+    }
+
+    /// The code of the thread's process if that is under test, with all that it has mapped.
     fn complete_code(&mut self) -> io::Result<Vec<Loaded>> {
+        if self.process().code.is_under_test { self.observed_code() } else { Ok(Vec::new()) }
+    }
+
+    /// The same for any server.
+    fn observed_code(&mut self) -> io::Result<Vec<Loaded>> {
+        let is_of_server = self.is_of_server();
         let process =
             self.host.processes.get_mut(&self.thread.process).expect("a thread belongs to a process");
+        process.code.is_observed = is_of_server;
         process.code.complete(self.thread.tracee.tid(), &mut self.shared.binaries)?;
         Ok(process.code.loaded.clone())
     }

@@ -199,7 +199,12 @@ fn postgres_has_queries_and_rows_and_no_password() {
 fn framed_json() -> Example {
     let frame = |text: &str| [&(text.len() as u32).to_le_bytes(), text.as_bytes()].concat();
     example(
-        [frame(r#"{"Prepare":{"view":2,"op":"eyJrZXkiOiJrMSJ9"}}"#), frame(r#"["ping",7]"#)].concat(),
+        [
+            frame(r#"{"Prepare":{"view":2,"op":"eyJrZXkiOiJrMSJ9"}}"#),
+            frame(r#"["ping",7]"#),
+            frame(r#"{"from":1,"body":{"Vote":{"term":2}}}"#),
+        ]
+        .concat(),
         "{\"msg_type\":\"ok\",\"token\":12,\"secret\":\"x\"}\r\n{\"text\":\"\\u001b[2J\"}",
     )
 }
@@ -209,6 +214,7 @@ fn json_in_frames_or_lines_is_named_by_its_type_and_stays_text() {
     let expected = [
         "Prepare: view=2 op={key=k1}",
         "ping: 7",
+        "Vote: from=1 body={term=2}",
         "ok: token=12 secret=<hidden>",
         "port 7000: text=\"\\u{1b}[2J\"",
     ];

@@ -117,7 +117,7 @@ impl Step<'_> {
             self.thread.tracee.replace_code_byte(address, original, BREAKPOINT);
         }
         if before.round == 0
-            && let Some(program) = self.complete_code()?.iter().find(|loaded| loaded.is_program)
+            && let Some(program) = self.observed_code()?.iter().find(|loaded| loaded.is_program)
         {
             set_breakpoints(&self.thread.tracee, &program.own_entries(&self.thread.tracee))?;
         }

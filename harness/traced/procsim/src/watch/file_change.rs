@@ -55,8 +55,7 @@ impl FileChange {
             _ if is_write(call) => {
                 let process = &step.host.processes[&step.thread.process];
                 let known = process.descriptors.get(&call.int(0));
-                if !process.code.is_under_test || known.is_some_and(|known| !matches!(known.kind, Kind::File))
-                {
+                if !step.is_of_server() || known.is_some_and(|known| !matches!(known.kind, Kind::File)) {
                     return None;
                 }
                 return write(tracee, call, finder);
