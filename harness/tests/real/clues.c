@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-static char lists[16][4096];
+static char keys[64][64], lists[64][4096];
 static int log_file;
 
 static struct sockaddr_in address_of(const char *host) {
@@ -28,12 +28,12 @@ static int bound(int type) {
     return fd;
 }
 
-// Keys of the load are k1, k2 and so on. All others share the first list.
 static char *look_up(const char *key, int crashes) {
-    unsigned number = 0;
-    sscanf(key, "k%u", &number);
+    int slot = 0;
+    while (slot < 63 && *keys[slot] && strcmp(keys[slot], key)) slot++;
+    strcpy(keys[slot], key);
     if (crashes) *(volatile int *)0 = 1;
-    return lists[number % 16];
+    return lists[slot];
 }
 
 static void compact_log(void) {

@@ -5,7 +5,7 @@ const KEY_ARROWS_MAX = 32;
 const ROW_HEIGHT = 22;
 const TIME_WIDTH = 70;
 const SEQUENCE_WIDTH_MIN = 760;
-const CHAR_WIDTH = 6.3;
+const CHAR_WIDTH = 7;
 
 // A message that takes longer is late, in microseconds.
 const USUAL_DELAY_MAX = 50_000;

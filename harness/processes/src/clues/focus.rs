@@ -46,26 +46,41 @@ impl Focus {
         let proof = Vec::from_iter(
             rows.filter(|row| row.part == Part::Proof).filter_map(|row| run.operation(row.index)),
         );
-        let answer = proof
-            .iter()
-            .filter(|operation| operation.completed.is_some())
-            .max_by_key(|operation| operation.call);
-        let others =
-            proof.iter().filter(|operation| answer.is_none_or(|answer| answer.index != operation.index));
-        let writes = others.filter_map(|operation| Some((operation, needle_of(&run.history, operation)?)));
-        // A value that the answer has exactly once is neither lost nor repeated.
-        let write = writes.max_by_key(|(operation, needle)| {
-            let is_odd =
-                answer.is_some_and(|answer| count_in_answer(&run.history, answer, &needle.value) != 1);
-            (is_odd, operation.answer().is_some(), operation.call)
-        });
+        let (write, answer) = write_and_answer(&run.history, &proof);
         let watched = write.iter().map(|(operation, _)| *operation).chain(answer);
         Self {
             periods: watched.flat_map(periods_of).collect(),
-            write: write.map(|(operation, needle)| Write { operation: operation.index, needle }),
+            write: write.map(|(operation, needle)| Write {
+                operation: operation.index,
+                needle: with_successors(needle, &run.history),
+            }),
             answer: answer.map(|answer| answer.index),
             proof: proof.iter().rev().take(PROOF_MAX).map(|operation| operation.index).collect(),
         }
+    }
+}
+
+/// The write of `proof` whose value an answer lacks or repeats, and that answer. Without such a pair, the latest of each.
+fn write_and_answer<'a, 'h>(
+    history: &History,
+    proof: &'a [Operation<'h>],
+) -> (Option<(&'a Operation<'h>, Needle)>, Option<&'a Operation<'h>>) {
+    let completed = proof.iter().filter(|operation| operation.completed.is_some());
+    let latest = completed.clone().max_by_key(|operation| operation.call);
+    let reads = Vec::from_iter(completed.filter(|operation| needle_of(history, operation).is_none()));
+    let others = proof.iter().filter(|operation| latest.is_none_or(|latest| latest.index != operation.index));
+    let writes = others.filter_map(|operation| Some((operation, needle_of(history, operation)?)));
+    let pairs = writes.map(|(write, needle)| {
+        let later_reads = reads.iter().copied().filter(|read| read.call > write.call);
+        let wrong_reads = later_reads.filter(|read| count_in_answer(history, read, &needle.value) != 1);
+        let wrong_read = wrong_reads.max_by_key(|read| read.call);
+        (write, needle, wrong_read)
+    });
+    let best = pairs
+        .max_by_key(|(write, _, wrong_read)| (wrong_read.is_some(), write.answer().is_some(), write.call));
+    match best {
+        Some((write, needle, wrong_read)) => (Some((write, needle)), wrong_read.or(latest)),
+        None => (None, latest),
     }
 }
 
@@ -78,7 +93,15 @@ pub(super) fn needle_of(history: &History, operation: &Operation<'_>) -> Option<
         (Cas, Datum::Many(&[expected, value])) => (text(value)?, text(expected)),
         _ => return None,
     };
-    Some(Needle { value, key: operation.key.map(ToString::to_string), expected })
+    Some(Needle { value, key: operation.key.map(ToString::to_string), expected, successors: Vec::new() })
+}
+
+fn with_successors(needle: Needle, history: &History) -> Needle {
+    let swaps = history.operations().iter().filter(|operation| operation.f == Function::Cas);
+    let others = swaps.filter_map(|operation| needle_of(history, &operation));
+    let expecting =
+        others.filter(|other| other.key == needle.key && other.expected.as_ref() == Some(&needle.value));
+    Needle { successors: expecting.map(|other| other.value).collect(), ..needle }
 }
 
 /// The values that `operation` has returned.

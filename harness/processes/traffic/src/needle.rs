@@ -19,18 +19,20 @@ const DISTANCE_BYTES_MAX: usize = 48;
 const ENCODED_CHARS_MIN: usize = 3;
 
 /// The value of a write.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Needle {
     pub value: String,
     /// `None` if it is not needed for a match.
     pub key: Option<String>,
     /// The value that a compare-and-set expects. It may stand between the key and the value.
     pub expected: Option<String>,
+    /// The new values of the compare-and-sets that expect this one. Their messages name it, but do not carry its write.
+    pub successors: Vec<String>,
 }
 
 impl Needle {
     pub fn of_word(word: &str) -> Self {
-        Self { value: word.to_owned(), key: None, expected: None }
+        Self { value: word.to_owned(), ..Self::default() }
     }
 
     pub fn is_in(&self, bytes: &[u8]) -> bool {
@@ -52,7 +54,15 @@ impl Needle {
         if !self.value.bytes().all(|byte| byte.is_ascii_digit()) {
             return values.next();
         }
-        values.find(|value| self.is_value_of_key(bytes, value.start, &keys))
+        values.find(|value| {
+            self.is_value_of_key(bytes, value.start, &keys)
+                && !self.is_expected_by_another(&bytes[value.end..])
+        })
+    }
+
+    fn is_expected_by_another(&self, after: &[u8]) -> bool {
+        let next = numbers(&after[..after.len().min(DISTANCE_BYTES_MAX)]).next();
+        self.successors.iter().any(|successor| next == Some(successor.as_bytes()))
     }
 
     fn is_value_of_key(&self, bytes: &[u8], start: usize, keys: &[Range<usize>]) -> bool {
@@ -126,9 +136,8 @@ fn decoded_word(word: &[u8]) -> Option<Vec<u8>> {
     let is_mostly_text =
         |plain: &Vec<u8>| 3 * plain.len() <= 4 * plain.iter().filter(|byte| byte.is_ascii()).count();
     let is_short_garbage = |plain: &Vec<u8>| plain.len() < 8 && !plain.iter().all(u8::is_ascii_graphic);
-    from_hex
-        .or_else(|| STANDARD_NO_PAD.decode(word).ok())
-        .filter(|plain| is_mostly_text(plain) && !is_short_garbage(plain))
+    let candidates = [from_hex, STANDARD_NO_PAD.decode(word).ok()];
+    candidates.into_iter().flatten().find(|plain| is_mostly_text(plain) && !is_short_garbage(plain))
 }
 
 fn from_hex(word: &[u8]) -> Option<Vec<u8>> {
@@ -145,8 +154,12 @@ mod tests {
     use super::*;
 
     fn check(value: &str, found: &[&[u8]], missed: &[&[u8]]) {
-        let needle =
-            Needle { value: value.to_owned(), key: Some("k1".to_owned()), expected: Some("110".to_owned()) };
+        let needle = Needle {
+            value: value.to_owned(),
+            key: Some("k1".to_owned()),
+            expected: Some("110".to_owned()),
+            successors: vec!["130".to_owned()],
+        };
         for bytes in found {
             assert!(needle.is_in(bytes), "{value} is in {}", bytes.escape_ascii());
         }
@@ -179,7 +192,8 @@ mod tests {
             b"1=k1 2=127",
             b"\x02k1\x03127",
         ];
-        let missed: [&[u8]; 6] = [
+        let missed: [&[u8]; 7] = [
+            b"CAS k1 127 130",
             b"index=127 key=k1 value=126",
             b"key=k1 value=126 index=127",
             b"127 SET k1 126",

@@ -15,8 +15,17 @@ use traffic::Needle;
 use super::TracedWorld;
 
 /// A function of Rust with one of these in its name is derived, or is of the standard library.
-const BOILERPLATE: [&str; 8] =
-    ["serde", " as core::", "impl core::", "<core::", "<alloc::", "<std::", "<[", "drop_in_place"];
+const BOILERPLATE: [&str; 9] = [
+    "serde",
+    " as core::",
+    " as std::",
+    "impl core::",
+    "<core::",
+    "<alloc::",
+    "<std::",
+    "<[",
+    "drop_in_place",
+];
 
 /// What a run observes from the beginning of its load.
 #[derive(Debug, Clone, Default)]
@@ -115,10 +124,14 @@ impl ValueFinder for InDataFiles {
 fn frame(SourceFrame { function, line }: SourceFrame) -> Option<Frame> {
     let source =
         line.map(|line| format!("{}:{}", line.file.rsplit('/').next().unwrap_or_default(), line.number));
-    let function = function.filter(|name| !BOILERPLATE.iter().any(|part| name.contains(part)))?;
+    let function = function.filter(|name| !is_boilerplate(name))?;
     // A function of Go begins with its import path.
     let path_end = function.split(['(', '[', '<', ' ']).next()?.rfind('/').map_or(0, |slash| slash + 1);
     Some(Frame { function: function[path_end..].to_owned(), source })
+}
+
+fn is_boilerplate(function: &str) -> bool {
+    function == "_start" || BOILERPLATE.iter().any(|part| function.contains(part))
 }
 
 /// Relative to the data directory of its node, if it is in that.

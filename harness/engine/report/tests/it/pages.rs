@@ -169,7 +169,7 @@ fn answers_clicks(seen: &Value, operations: usize) -> Result<(), String> {
     has(seen, "operation", &format!("line {} of journal.jsonl", 2 * operations))?;
     has(seen, "explained", "no order explains this answer")?;
     has(seen, "messages", "prepare from n1 to n2, 77 bytes")?;
-    has(seen, "bodies", r#"n2 (lost){"type": "commit", "note": "</script><img src=x>"}"#)?;
+    has(seen, "bodies", r#"n2 (lost)commit{"type": "commit", "note": "</script><img src=x>"}"#)?;
     has(seen, "images", "0")?;
     has(seen, "lost", "1")?;
     has(seen, "unknown", &format!("1 of {operations} operations"))

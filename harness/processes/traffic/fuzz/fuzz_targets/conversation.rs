@@ -20,7 +20,7 @@ fuzz_target!(|bytes: &[u8]| {
     let packets = wire::conversation(of_client, rest.get(3..).unwrap_or_default(), 200);
     let messages = wire::decode(packets, &SCHEMA);
     assert!(wire::lines(&messages).iter().all(|line| !line.contains(char::is_control)));
-    let needle = Needle { value: "14".to_owned(), key: Some("k1".to_owned()), expected: None };
+    let needle = Needle { value: "14".to_owned(), key: Some("k1".to_owned()), ..Needle::default() };
     for message in messages {
         std::hint::black_box((message.carries(&needle), message.record()));
     }

@@ -8,7 +8,7 @@ use crate::wire::{conversation, decode};
 const MUTATIONS: u64 = 150;
 
 fn check(of_client: &[u8], of_server: &[u8], size: usize, schema: &Schema) {
-    let needle = Needle { value: "14".to_owned(), key: Some("k1".to_owned()), expected: None };
+    let needle = Needle { value: "14".to_owned(), key: Some("k1".to_owned()), ..Needle::default() };
     let messages = decode(conversation(of_client, of_server, size), schema);
     let decoded_bytes: usize = messages.iter().map(|message| message.bytes.len()).sum();
     assert!(decoded_bytes <= 2 * (of_client.len() + of_server.len()));
