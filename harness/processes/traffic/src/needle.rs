@@ -135,7 +135,8 @@ fn decoded_word(word: &[u8]) -> Option<Vec<u8>> {
     let from_hex = if word.iter().all(u8::is_ascii_digit) && word.len() < 16 { None } else { from_hex(word) };
     let is_mostly_text =
         |plain: &Vec<u8>| 3 * plain.len() <= 4 * plain.iter().filter(|byte| byte.is_ascii()).count();
-    let is_short_garbage = |plain: &Vec<u8>| plain.len() < 8 && !plain.iter().all(u8::is_ascii_graphic);
+    let is_short_garbage =
+        |plain: &Vec<u8>| plain.len() < 8 && !plain.iter().all(|byte| matches!(byte, b' '..=b'~'));
     let candidates = [from_hex, STANDARD_NO_PAD.decode(word).ok()];
     candidates.into_iter().flatten().find(|plain| is_mostly_text(plain) && !is_short_garbage(plain))
 }

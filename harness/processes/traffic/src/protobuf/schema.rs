@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use prost_types::field_descriptor_proto::{Label, Type};
-use prost_types::{DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto};
+use proto_parser::{Element, FieldCommon, Parser, Service};
 
 use crate::protocols::Side;
 
@@ -68,26 +67,22 @@ struct Method {
 impl Schema {
     /// `files` has the name and the text of each.
     pub fn parse<'a>(files: impl IntoIterator<Item = (&'a str, &'a str)>) -> Result<Self, SchemaError> {
-        let files: Vec<FileDescriptorProto> = files.into_iter().map(parse_file).collect::<Result<_, _>>()?;
+        let files: Vec<Vec<Element>> = files.into_iter().map(parse_file).collect::<Result<_, _>>()?;
         let mut schema = Self::default();
-        let mut descriptors = BTreeMap::new();
+        let mut messages = BTreeMap::new();
         for file in &files {
-            schema.add_types(&package_of(file), &file.message_type, &file.enum_type, &mut descriptors);
+            schema.add_types(&package_of(file), file, &mut messages);
         }
-        let names = BTreeSet::from_iter(descriptors.keys().chain(schema.enums.keys()).cloned());
-        for (name, descriptor) in descriptors {
-            let fields = descriptor.field.iter().map(|field| schema.declared(field, &name, &names)).collect();
-            schema.messages.insert(name, MessageType { name: descriptor.name().to_owned(), fields });
+        let names = BTreeSet::from_iter(messages.keys().chain(schema.enums.keys()).cloned());
+        for (name, elements) in messages {
+            let fields = schema.add_fields(&name, elements, &names);
+            schema.add_message(name, fields);
         }
         for file in &files {
             let package = package_of(file);
-            for service in &file.service {
-                let service_name = format!("{package}.{}", service.name());
-                for method in &service.method {
-                    let request = resolve(method.input_type(), &package, &names);
-                    let response = resolve(method.output_type(), &package, &names);
-                    let path = format!("/{}/{}", &service_name[1..], method.name());
-                    schema.methods.insert(path, Method { request, response });
+            for element in file {
+                if let Element::Service(service) = element {
+                    schema.add_methods(&package, service, &names);
                 }
             }
         }
@@ -111,63 +106,119 @@ impl Schema {
         self.message_type(if side == Side::Client { request } else { response }.as_ref()?)
     }
 
-    /// Adds the `enums` of a `scope`, and collects its `messages` in `descriptors`, each with the types within it.
+    /// Adds the enums among the `elements` of a `scope`, and collects the `messages`, each with the types within it.
     fn add_types<'a>(
         &mut self,
         scope: &str,
-        messages: &'a [DescriptorProto],
-        enums: &[EnumDescriptorProto],
-        descriptors: &mut BTreeMap<String, &'a DescriptorProto>,
+        elements: &'a [Element],
+        messages: &mut BTreeMap<String, &'a [Element]>,
     ) {
-        for descriptor in enums {
-            let variants = descriptor
-                .value
-                .iter()
-                .map(|it| (i64::from(it.number()).cast_unsigned(), it.name().to_owned()));
-            self.enums.insert(format!("{scope}.{}", descriptor.name()), variants.collect());
-        }
-        for descriptor in messages {
-            let name = format!("{scope}.{}", descriptor.name());
-            self.add_types(&name, &descriptor.nested_type, &descriptor.enum_type, descriptors);
-            descriptors.insert(name, descriptor);
+        for element in elements {
+            match element {
+                Element::Enum(declared) => {
+                    let variants = declared.elements.iter().filter_map(variant_of).collect();
+                    self.enums.insert(format!("{scope}.{}", declared.name), variants);
+                }
+                Element::Message(message) if !message.is_extend => {
+                    let name = format!("{scope}.{}", message.name);
+                    self.add_types(&name, &message.elements, messages);
+                    messages.insert(name, &message.elements);
+                }
+                _ => {}
+            }
         }
     }
 
-    fn declared(
-        &self,
-        field: &FieldDescriptorProto,
-        scope: &str,
+    /// The fields among the `elements` of `message`. A map is a list of entries, whose type is added.
+    fn add_fields(
+        &mut self,
+        message: &str,
+        elements: &[Element],
         names: &BTreeSet<String>,
-    ) -> (u64, DeclaredField) {
-        let field_type = match field.type_name.as_deref().map(|name| resolve(name, scope, names)) {
-            None => built_in(field.r#type()),
-            Some(Some(name)) if self.enums.contains_key(&name) => FieldType::Enum(name),
-            Some(Some(name)) => FieldType::Message(name),
-            Some(None) => FieldType::Unknown,
-        };
-        let is_repeated = field.label() == Label::Repeated;
-        (
-            field.number().unsigned_abs().into(),
-            DeclaredField { name: field.name().to_owned(), field_type, is_repeated },
-        )
+    ) -> BTreeMap<u64, DeclaredField> {
+        let mut fields = BTreeMap::new();
+        for element in elements {
+            let (FieldCommon { name, sequence, .. }, field_type, is_repeated) = match element {
+                Element::NormalField(it) => {
+                    (&it.field, self.field_type(&it.field.type_name, message, names), it.repeated)
+                }
+                Element::OneofField(it) => {
+                    (&it.field, self.field_type(&it.field.type_name, message, names), false)
+                }
+                Element::MapField(map) => {
+                    let key = single("key", self.field_type(&map.key_type, message, names));
+                    let value = single("value", self.field_type(&map.field.type_name, message, names));
+                    let entry = format!("{message}.{}Entry", map.field.name);
+                    self.add_message(entry.clone(), BTreeMap::from([(1, key), (2, value)]));
+                    (&map.field, FieldType::Message(entry), true)
+                }
+                Element::Oneof(oneof) => {
+                    fields.extend(self.add_fields(message, &oneof.elements, names));
+                    continue;
+                }
+                _ => continue,
+            };
+            fields.insert(
+                sequence.unsigned_abs(),
+                DeclaredField { name: name.clone(), field_type, is_repeated },
+            );
+        }
+        fields
+    }
+
+    fn add_message(&mut self, full_name: String, fields: BTreeMap<u64, DeclaredField>) {
+        let name = full_name.rsplit('.').next().unwrap_or_default().to_owned();
+        self.messages.insert(full_name, MessageType { name, fields });
+    }
+
+    fn add_methods(&mut self, package: &str, service: &Service, names: &BTreeSet<String>) {
+        let service_name = format!("{package}.{}", service.name);
+        for element in &service.elements {
+            if let Element::Rpc(method) = element {
+                let request = resolve(&method.request_type, package, names);
+                let response = resolve(&method.returns_type, package, names);
+                let path = format!("/{}/{}", &service_name[1..], method.name);
+                self.methods.insert(path, Method { request, response });
+            }
+        }
+    }
+
+    fn field_type(&self, type_name: &str, scope: &str, names: &BTreeSet<String>) -> FieldType {
+        built_in(type_name).unwrap_or_else(|| match resolve(type_name, scope, names) {
+            Some(name) if self.enums.contains_key(&name) => FieldType::Enum(name),
+            Some(name) => FieldType::Message(name),
+            None => FieldType::Unknown,
+        })
     }
 }
 
-fn parse_file((name, text): (&str, &str)) -> Result<FileDescriptorProto, SchemaError> {
-    let text = text.trim_start_matches('\u{feff}');
-    protox_parse::parse(name, text).map_err(|error| {
-        let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or(text);
-        SchemaError {
-            file: name.to_owned(),
-            line: 1 + before.matches('\n').count(),
-            message: error.to_string(),
+fn parse_file((name, text): (&str, &str)) -> Result<Vec<Element>, SchemaError> {
+    match Parser::new(text.trim_start_matches('\u{feff}')).parse() {
+        Ok(file) => Ok(file.elements),
+        Err(error) => {
+            Err(SchemaError { file: name.to_owned(), line: error.position.line, message: error.message })
         }
-    })
+    }
 }
 
 /// Empty, or with a leading dot.
-fn package_of(file: &FileDescriptorProto) -> String {
-    file.package.as_ref().map_or_else(String::new, |package| format!(".{package}"))
+fn package_of(file: &[Element]) -> String {
+    let package = file.iter().find_map(|element| match element {
+        Element::Package(package) => Some(format!(".{}", package.name)),
+        _ => None,
+    });
+    package.unwrap_or_default()
+}
+
+fn variant_of(element: &Element) -> Option<(u64, String)> {
+    match element {
+        Element::EnumField(variant) => Some((variant.integer.cast_unsigned(), variant.name.clone())),
+        _ => None,
+    }
+}
+
+fn single(name: &str, field_type: FieldType) -> DeclaredField {
+    DeclaredField { name: name.to_owned(), field_type, is_repeated: false }
 }
 
 /// The full name of a type that is named within `scope`. The innermost scope that has it counts.
@@ -183,16 +234,16 @@ fn resolve(name: &str, mut scope: &str, names: &BTreeSet<String>) -> Option<Stri
     }
 }
 
-const fn built_in(field_type: Type) -> FieldType {
-    FieldType::Scalar(match field_type {
-        Type::Bool => Scalar::Bool,
-        Type::Uint32 | Type::Uint64 => Scalar::Unsigned,
-        Type::Int32 | Type::Int64 => Scalar::Signed,
-        Type::Sint32 | Type::Sint64 => Scalar::ZigZag,
-        Type::Fixed32 | Type::Fixed64 => Scalar::Fixed,
-        Type::Sfixed32 | Type::Sfixed64 => Scalar::SignedFixed,
-        Type::Float | Type::Double => Scalar::Float,
-        Type::String | Type::Bytes => return FieldType::Bytes,
-        Type::Group | Type::Message | Type::Enum => return FieldType::Unknown,
-    })
+fn built_in(type_name: &str) -> Option<FieldType> {
+    Some(FieldType::Scalar(match type_name {
+        "bool" => Scalar::Bool,
+        "uint32" | "uint64" => Scalar::Unsigned,
+        "int32" | "int64" => Scalar::Signed,
+        "sint32" | "sint64" => Scalar::ZigZag,
+        "fixed32" | "fixed64" => Scalar::Fixed,
+        "sfixed32" | "sfixed64" => Scalar::SignedFixed,
+        "float" | "double" => Scalar::Float,
+        "string" | "bytes" => return Some(FieldType::Bytes),
+        _ => return None,
+    }))
 }

@@ -20,7 +20,7 @@ const NET_RPC: &str = "\
 const PROTO: &str = r#"syntax = "proto3"; package raft; import "other.proto";
     service Raft { rpc Append(AppendRequest) returns (Ack); }
     message AppendRequest { enum Why { NEW = 0; RETRY = 1; } sint64 term = 1; repeated Entry entries = 2; Why why = 3; Other other = 4; }
-    message Entry { string key = 1; bytes value = 2; }
+    message Entry { string key = 1 [(gogoproto.nullable) = false]; oneof change { bytes value = 2; } map<string, Ack> acks = 3; }
     message Ack { bool success = 7; }"#;
 
 pub(crate) struct Example {
@@ -131,6 +131,15 @@ fn an_error_in_a_schema_has_its_line() {
     let error = Schema::parse([("kv.proto", "\u{feff}syntax = 'proto3';\r\nmessage {")])
         .expect_err("a name is missing");
     assert!(error.to_string().starts_with("kv.proto:2: "), "{error}");
+}
+
+#[test]
+fn a_schema_that_is_cut_off_within_a_declaration_is_refused() {
+    let start = PROTO.find("message AppendRequest").expect("it is declared");
+    let end = start + PROTO[start..].find('\n').expect("it has one line");
+    for length in start + 1..end {
+        assert!(Schema::parse([("raft.proto", &PROTO[..length])]).is_err(), "{}", &PROTO[..length]);
+    }
 }
 
 fn net_rpc() -> Example {
