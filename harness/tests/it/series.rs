@@ -74,7 +74,7 @@ fn a_rate_that_was_not_reached_is_a_warning_with_its_reason() {
     let line =
         "run --world sim --system pb --workload append --time-limit 1s --rate 100000 --keys 100 --seed 1";
     let ended = Home::new().run(line);
-    ended.prints(0, &["of 100000 operations per second", "no faults", "killed at the end"]);
+    ended.prints(0, &["per second (100000 planned)", "no faults", "killed at the end"]);
     // The final kill is no fault of the load.
     let out = &ended.omits(&["under faults"]).out;
     let warning = out.lines().find(|line| line.contains("warning")).expect("a warning");

@@ -5,6 +5,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use histories::History;
+use record::message::{CLOSE, CONNECT, RESET};
 use serde_json::Value;
 
 use super::program::Workdir;
@@ -74,7 +75,10 @@ pub(crate) fn expect_messages(workdir: &Workdir) {
     let is_request = |message: &Value| message["kind"] == "request" && message["from"] == "clients";
     assert!(messages.iter().any(is_request), "no request: {messages:?}");
     assert!(messages.iter().any(|message| message["kind"] == "Ping"), "no ping: {messages:?}");
-    assert!(messages.iter().all(|message| 0 < message["bytes"].as_u64().unwrap_or(0)), "{messages:?}");
+    for message in &messages {
+        let opens_or_ends = [CONNECT, RESET, CLOSE].iter().any(|kind| message["kind"] == *kind);
+        assert_eq!(0 < message["bytes"].as_u64().unwrap_or(0), !opens_or_ends, "{message}");
+    }
 }
 
 /// The number of operations in the journal in `directory`, up to its last complete line; `None` if the run ended before it had one.

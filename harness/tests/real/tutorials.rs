@@ -146,14 +146,13 @@ fn ovsdb_examined() {
     needs::program("servers", "ovsdb-server");
     let [_search, shrink, explain, inspect, pack, replay] = commands(OVSDB);
     let workdir = Workdir::new();
-    // This run stands in for the one that a search has found.
+    // The failing run stands in for the one that a search has found. Its seed depends on the environment of the servers.
     workdir.write(
         "faults.toml",
         "fault = [{ from = '0.5s', until = '3s', fault = 'partition.one-way-in', target = 'primaries' }]",
     );
-    workdir
-        .run(&format!("ovsdb -w append -r 20 -c 2 --time-limit 4s --schedule faults.toml {SIMULATION}"))
-        .exits(1);
+    let options = "-w append -r 20 -c 2 --time-limit 4s --schedule faults.toml --runs 200 --fail-fast";
+    workdir.run(&format!("ovsdb {options} {SIMULATION}")).exits(1);
     workdir.call(&shrink).exits(1).shows(&block(OVSDB, "One fault is left"));
     workdir.call(&explain).exits(1).shows(&block(OVSDB, "tribunal branches"));
     workdir.call(&inspect).exits(0).shows(&block(OVSDB, "The run is replayed"));
