@@ -7,6 +7,7 @@
 pub mod clients;
 #[cfg(target_os = "linux")]
 pub mod clues;
+#[cfg(target_os = "linux")]
 pub mod cluster;
 pub mod host;
 pub mod interrupt;
