@@ -60,7 +60,7 @@ fn narrow_window() {
     assert!(schedule.contains("on = \"file-write log at n1\""), "{schedule}");
     workdir.call(&format!("replay {run}")).exits(1).says(&["exact       1 of 1"]);
     let left: Vec<_> = fs::read_dir(workdir.path("store")).expect("there is a store").flatten().collect();
-    assert_eq!(left.len(), 2, "only the runs and a link to the latest are left: {left:?}");
+    assert_eq!(left.len(), 3, "only the runs, a link to the latest and .gitignore are left: {left:?}");
 }
 
 fn stalled_thread() {

@@ -65,10 +65,13 @@ fn tutorial() {
         "fault = [{ from = '0.5s', until = '1s', on = 'file-write', lasts = '1ms', fault = 'kill' }]",
     );
     workdir.run("-s kv.toml -w append --world sim -c 1 --keys 1 -r 10 --time-limit 1.5s --schedule faults.toml --seed 1").exits(1);
+    // `keep` prints the same rows as a search, under a shorter headline.
+    let finding = block(page, "The search ends");
+    let (_headline, rows) = finding.trim().split_once('\n').expect("the finding has rows");
     follow("Write the finding")
         .exits(0)
-        .says(&["lost-append-8b9c", "needs     kill at file-write lists"])
-        .shows(&block(page, "The search ends"));
+        .says(&["lost-append-8b9c: An acknowledged append was lost", "needs     kill at file-write lists"])
+        .shows(rows);
     assert!(workdir.read("regressions/lost-append.toml").contains("system = \"kv.toml\""));
     replace_save("Data was lost");
     follow("Then ask").exits(1).says(&["NOT FIXED  lost-append-8b9c"]).shows(&block(page, "The window"));

@@ -75,7 +75,7 @@ fn search() {
     workdir
         .call("campaign search.toml --seed 1 --jobs 1 --budget 1h")
         .exits(1)
-        .says(&["of kv set+counter pause"]);
+        .says(&["found in  kv set+counter pause"]);
     let finding = &workdir.json("store/findings.json")["findings"][0]["finding"];
     assert_eq!(finding["test"]["workload"], "counter", "{finding}");
 
