@@ -146,7 +146,7 @@ fn ovsdb_examined() {
     needs::program("servers", "ovsdb-server");
     let [_search, shrink, explain, inspect, pack, replay] = commands(OVSDB);
     let workdir = Workdir::new();
-    // The failing run stands in for the one that a search has found. Its seed depends on the environment of the servers.
+    // The failing run stands in for the one that a search has found. Only a fourth of the runs fail.
     workdir.write(
         "faults.toml",
         "fault = [{ from = '0.5s', until = '3s', fault = 'partition.one-way-in', target = 'primaries' }]",
