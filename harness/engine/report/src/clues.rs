@@ -36,7 +36,9 @@ pub fn sections(clues: &Clues, detail: Detail) -> Vec<Section> {
     let mut sections = Vec::from_iter(clues.path.as_ref().map(|path| of_path(path, detail)));
     let calls_max = if detail == Detail::Brief { BRIEF_CALLS_MAX } else { usize::MAX };
     sections.extend(clues.calls.iter().take(calls_max).map(|call| of_call(call, detail)));
-    sections.extend(clues.comparison.as_ref().filter(|_| detail == Detail::Full).map(of_comparison));
+    if detail == Detail::Full {
+        sections.extend(clues.comparison.as_ref().map(of_comparison));
+    }
     sections
 }
 

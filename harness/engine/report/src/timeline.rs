@@ -150,7 +150,9 @@ fn messages(run: &Run, selection: &Selection) -> Vec<Line> {
             continue;
         }
         let series = (message.from, message.to, &message.kind);
-        if let Some(&first) = latest.get(&series).filter(|_| importance == Importance::Repeated) {
+        if importance == Importance::Repeated
+            && let Some(&first) = latest.get(&series)
+        {
             let (_, repeats): &mut (_, u64) = &mut shown[first];
             *repeats += 1;
         } else {

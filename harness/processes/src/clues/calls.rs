@@ -95,7 +95,9 @@ fn on_files(run: &Run, observed: &Observed, path: &ValuePath) -> Vec<DecisiveCal
             .calls
             .iter()
             .find(|call| (call.node, call.at) == (node, step.at) && !call.stack.is_empty());
-        if let Some(call) = call.filter(|_| calls.iter().all(|known| known.role != role)) {
+        if let Some(call) = call
+            && calls.iter().all(|known| known.role != role)
+        {
             calls.push(DecisiveCall {
                 role,
                 node,

@@ -71,8 +71,8 @@ fn write_and_answer<'a, 'h>(
     let others = proof.iter().filter(|operation| latest.is_none_or(|latest| latest.index != operation.index));
     let writes = others.filter_map(|operation| Some((operation, needle_of(history, operation)?)));
     let pairs = writes.map(|(write, needle)| {
-        let later_reads = reads.iter().copied().filter(|read| read.call > write.call);
-        let wrong_reads = later_reads.filter(|read| count_in_answer(history, read, &needle.value) != 1);
+        let wrong_reads =
+            reads.iter().copied().filter(|read| contradicts(history, read, write, &needle.value));
         let wrong_read = wrong_reads.max_by_key(|read| read.call);
         (write, needle, wrong_read)
     });
@@ -81,6 +81,17 @@ fn write_and_answer<'a, 'h>(
     match best {
         Some((write, needle, wrong_read)) => (Some((write, needle)), wrong_read.or(latest)),
         None => (None, latest),
+    }
+}
+
+/// Whether `read` repeats the `value` of `write`, or lacks it although the write had ended. A concurrent read may lack it.
+fn contradicts(history: &History, read: &Operation<'_>, write: &Operation<'_>, value: &str) -> bool {
+    if read.key != write.key {
+        return false;
+    }
+    match count_in_answer(history, read, value) {
+        0 => write.completed.is_some_and(|end| end < read.call),
+        count => count > 1,
     }
 }
 
@@ -130,4 +141,45 @@ fn periods_of(operation: &Operation<'_>) -> [Range<Moment>; 2] {
     let call = Moment::from(operation.call);
     let end = operation.completed.map_or(call.plus(WATCHED_NS_MAX), Moment::from);
     [call..end.min(call.plus(WATCHED_NS_MAX)), call.max(end.minus(WATCHED_NS_MAX))..end]
+}
+
+#[cfg(test)]
+mod tests {
+    use histories::Outcome;
+    use histories::history::Time;
+    use serde_json::json;
+
+    use super::*;
+
+    /// The position of the wrong answer in a proof of an append of `t1` to `k1` and then `reads`, each with its key and answer.
+    /// The append ends after the first `concurrent` reads.
+    fn wrong_answer(concurrent: usize, reads: &[(&str, &[&str])]) -> Option<usize> {
+        let mut builder = History::builder();
+        builder.invoke_with(Time(0), 0, Function::Append, "k1", json!("t1")).expect("the client is idle");
+        for (position, (key, answer)) in reads.iter().enumerate() {
+            let now = 10 * u64::try_from(position + 1).expect("the reads are few");
+            if position == concurrent {
+                builder.complete_with(Time(now), 0, Outcome::Ok(json!("t1"))).expect("the append is open");
+            }
+            builder
+                .invoke_with(Time(now + 1), 1, Function::Read, key, Value::Null)
+                .expect("the client is idle");
+            builder.complete_with(Time(now + 2), 1, Outcome::Ok(json!(answer))).expect("the read is open");
+        }
+        let history = builder.finish();
+        let proof = Vec::from_iter(history.operations().iter());
+        let answer = write_and_answer(&history, &proof).1?;
+        proof[1..].iter().position(|read| read.index == answer.index)
+    }
+
+    #[test]
+    fn a_stale_read_is_the_wrong_answer_although_a_later_read_has_the_value() {
+        assert_eq!(wrong_answer(0, &[("k1", &[]), ("k1", &["t1"])]), Some(0));
+    }
+
+    #[test]
+    fn a_concurrent_read_and_a_read_of_another_key_may_lack_the_value() {
+        assert_eq!(wrong_answer(1, &[("k1", &[]), ("k1", &["t1"])]), Some(1));
+        assert_eq!(wrong_answer(0, &[("k2", &[]), ("k1", &["t1"])]), Some(1));
+    }
 }

@@ -137,7 +137,8 @@ impl Decoded {
 impl Reader<'_> {
     fn read_stream(&mut self, channel: Channel, stream: &Stream, conversation: &mut Conversation<'_>) {
         let Some(last) = stream.bytes.len().checked_sub(1) else { return };
-        let (first_sent, last_sent) = (stream.sent(0), stream.sent(last));
+        let first_sent = stream.sent(0);
+        let last_sent = stream.sent(last);
         let overlaps =
             |period: &RangeInclusive<Moment>| first_sent <= *period.end() && *period.start() <= last_sent;
         // The replies are named after their requests.

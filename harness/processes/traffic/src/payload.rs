@@ -108,7 +108,8 @@ impl<'a> Payloads<'a> {
         if !is_message_pack_container(bytes) || bytes.len() == 1 {
             return None;
         }
-        self.take_message_pack(&mut bytes).filter(|_| bytes.is_empty())
+        let value = self.take_message_pack(&mut bytes)?;
+        bytes.is_empty().then_some(value)
     }
 
     fn of_message_pack(self, value: ValueRef<'_>) -> Value {

@@ -121,7 +121,10 @@ impl Step<'_> {
     /// What `call` is about to do to a file, if a value is followed on this host.
     pub(crate) fn watched_change_by(&mut self, call: Call) -> Option<FileChange> {
         let watch = self.shared.call_watch.as_ref()?;
-        let finder = watch.value.as_deref().filter(|_| watch.hosts.contains_key(&self.host.id))?;
+        if !watch.hosts.contains_key(&self.host.id) {
+            return None;
+        }
+        let finder = watch.value.as_deref()?;
         let change = FileChange::of(self, call, finder)?;
         if matches!(change, FileChange::Sync { .. }) && !self.thread.progress.has_waited {
             let host = self.shared.call_watch.as_mut()?.hosts.get_mut(&self.host.id)?;
@@ -146,8 +149,9 @@ impl Step<'_> {
 
     /// Notes `call` if it writes to a connection. A call that is made without a stop comes with its registers.
     pub(crate) fn watch_send(&mut self, call: Call, regs: Option<&user_regs_struct>) {
-        let descriptor = self.process().descriptors.get(&call.int(0)).filter(|_| is_write(call));
-        if let Some(Kind::Internet(socket)) = descriptor.map(|descriptor| &descriptor.kind)
+        let descriptor = self.process().descriptors.get(&call.int(0));
+        if is_write(call)
+            && let Some(Kind::Internet(socket)) = descriptor.map(|descriptor| &descriptor.kind)
             && let Some(peer) = socket.peer()
         {
             let action = Action::Sent { local_port: socket.local().port(), peer_port: peer.port() };

@@ -164,7 +164,10 @@ impl<'a, 'b> Reader<'a, 'b> {
     }
 
     fn value(&mut self, id: i64, depth: usize) -> Option<Value> {
-        self.parts_left = self.parts_left.checked_sub(1).filter(|_| depth < NESTING_MAX)?;
+        if depth >= NESTING_MAX {
+            return None;
+        }
+        self.parts_left = self.parts_left.checked_sub(1)?;
         Some(match id {
             BOOL => (take_uint(&mut self.message)? != 0).into(),
             INT => take_int(&mut self.message)?.into(),

@@ -53,7 +53,10 @@ pub(super) fn decode(bytes: &[u8], conversation: &mut Conversation<'_>, frames: 
 /// Its code, what follows that, and its whole length.
 fn startup_message(bytes: &[u8]) -> Option<(u32, &[u8], usize)> {
     let length = u32::from_be_bytes(*bytes.first_chunk()?) as usize;
-    let (code, body) = bytes.get(4..length).filter(|_| length <= STARTUP_BYTES_MAX)?.split_first_chunk()?;
+    if length > STARTUP_BYTES_MAX {
+        return None;
+    }
+    let (code, body) = bytes.get(4..length)?.split_first_chunk()?;
     let code = u32::from_be_bytes(*code);
     let is_startup = code >> 16 == MAJOR_VERSION && memchr::memmem::find(body, b"user\0").is_some();
     (is_startup || ENCRYPTION_REQUESTS.contains(&code)).then_some((code, body, length))

@@ -64,7 +64,10 @@ impl Capture {
         if let Body::Syn { from: client, source, destination } = *body {
             self.addresses.extend([(client, source), (client.other(), destination)]);
         }
-        let Some((kind, [source, destination])) = self.describe(body).filter(|_| from != *to) else { return };
+        let Some((kind, [source, destination])) = self.describe(body) else { return };
+        if from == *to {
+            return;
+        }
         self.in_flight
             .extend(Identity::of(body).map(|identity| (identity, self.forgotten + self.packets.len())));
         let payload = body.payload().to_vec();
