@@ -2,6 +2,10 @@
 //!
 //! Any change to a simulated run alters all timing after it, so a failure that needs a race shows with only some seeds of the right smaller
 //! case. Each step therefore has a weight, and gets attempts in proportion to it. Real runs are too slow for that: all steps take turns.
+//!
+//! The steps that remove faults come first: they keep only the bursts that the report names, then earlier bursts too, then only the
+//! report's suspects, and then leave out each kind of fault and ever smaller parts. The other steps give a fault a single node, shorten
+//! gaps and faults, and use fewer clients, keys and operations.
 
 pub(super) mod crash;
 mod pauses;

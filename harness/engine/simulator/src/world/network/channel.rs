@@ -1,4 +1,6 @@
 //! One direction of a link: how long messages take, and in which order they arrive.
+//!
+//! Each link draws from its own `ChaCha8` stream. A faster generator would change how recorded cases replay.
 
 use std::time::Duration;
 
