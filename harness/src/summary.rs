@@ -22,9 +22,9 @@ pub fn verdict(
     print(&summary::text(&facts(test), results, directory, next))
 }
 
-/// Whether the load thins out while nothing happens, as it does in the long runs of outages.
-fn is_sparse(test: &Test) -> bool {
-    RunChoices::default().resolve(test.seed, &test.nemesis).load == Pacing::Sparse
+/// Whether the load depends on the faults, as it does under `outage` and `churn`.
+fn follows_faults(test: &Test) -> bool {
+    RunChoices::default().resolve(test.seed, &test.nemesis).load != Pacing::Steady
 }
 
 /// What reports say about `test`.
@@ -42,7 +42,7 @@ pub(crate) fn facts(test: &Test) -> TestFacts {
         rate: test.rate,
         pace: match test.load {
             _ if !test.has_clients() => Pace::Commands,
-            Load::Steady if is_sparse(test) => Pace::Varied,
+            Load::Steady if follows_faults(test) => Pace::Varied,
             Load::Steady => Pace::Steady,
             Load::Varied => Pace::Varied,
             Load::Idle => Pace::Idle,

@@ -79,7 +79,8 @@ impl Case {
     fn can_be_caused_by(&self, nemeses: &BTreeSet<String>) -> bool {
         let hints = self.hint("--nemesis");
         let Some(hints) = hints.map(|hints| Vec::from_iter(hints.split(','))) else { return true };
-        let has_first = hints[0] == "all" || nemeses.contains(hints[0]);
+        let is_of_churn = nemeses.contains("churn") && ["partition", "packet", "pause"].contains(&hints[0]);
+        let has_first = hints[0] == "all" || nemeses.contains(hints[0]) || is_of_churn;
         // Any failure of a case without symptoms is its bug.
         self.symptoms.is_empty() || has_first && (hints.contains(&"power") || !nemeses.contains("power"))
     }

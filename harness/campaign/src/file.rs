@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use contract::FlawNote;
 use contract::user_file::describes_system;
-use nemesis_policy::{Branching, FileSystem};
+use nemesis_policy::{FileSystem, RunChoices};
 use record::text::duration;
 use record::text::quantity::weight;
 use serde::de::Error;
@@ -112,9 +112,9 @@ pub struct CellEntry {
     /// Whether the settings that are not given here are chosen by a search.
     pub search: bool,
     pub file_system: Option<FileSystem>,
-    /// Only `tribunal run` sets it.
+    /// Only `tribunal run` sets them.
     #[serde(skip)]
-    pub branching: Option<Branching>,
+    pub choices: RunChoices,
     /// Further options of `tribunal run`.
     #[serde(flatten)]
     pub options: Table,
@@ -303,7 +303,7 @@ impl Default for CellEntry {
             runs: None,
             search: false,
             file_system: None,
-            branching: None,
+            choices: RunChoices::default(),
             options,
         }
     }
@@ -362,7 +362,7 @@ impl CellEntry {
         let offered = || Workload::offered_by(&**system).map(WorkloadChoice::Known).collect();
         let cell = |(workload, settings): (WorkloadChoice, Settings)| {
             let cell = Cell::new(system.name().to_owned(), workload.to_string(), 1.0, self.runs, settings);
-            Cell { choices: self.branching.into(), ..cell }
+            Cell { choices: self.choices, ..cell }
         };
         Ok(self.workloads(system, offered)?.into_iter().map(cell).collect())
     }

@@ -6,7 +6,7 @@ use std::io;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use nemesis_policy::{FileSystem, RunChoices};
+use nemesis_policy::{FileSystem, Pacing, RunChoices};
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
@@ -319,11 +319,21 @@ impl Cell {
 
     /// The options of `tribunal run` that its runs need beyond their settings.
     pub fn choice_arguments(&self) -> Vec<String> {
-        self.choices
-            .branching
-            .iter()
-            .flat_map(|branching| ["--branching".to_owned(), branching.to_string()])
-            .collect()
+        let mut arguments = Vec::new();
+        if let Some(branching) = self.choices.branching {
+            arguments.extend(["--branching".to_owned(), branching.to_string()]);
+        }
+        if self.choices.load == Some(Pacing::Bursts) {
+            arguments.push("--bursts".to_owned());
+        }
+        arguments
+    }
+}
+
+impl Cell {
+    /// The world among whose runs its runs take place.
+    pub(crate) fn scheduled_world(&self) -> WorldKind {
+        if self.long_run == Some(LongRun::RealThreads) { WorldKind::Sim } else { self.settings.world }
     }
 }
 

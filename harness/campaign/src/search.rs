@@ -6,7 +6,8 @@
 //!    the plan. A set with `upgrade` begins with the old version of a system, and all others with the new one.
 //! 2. [`machine`] marks the cells that this machine cannot run.
 //! 3. There are more cells than any budget can try, so [`choice`] decides from their [`usage`] which one runs
-//!    next, and [`seeds`] gives it a seed. What is [`untried`] comes first. [`long_runs`] have their own share.
+//!    next, and [`seeds`] gives it a seed. What is [`untried`] comes first. [`churn`] and the other
+//!    [`long_runs`] have their own shares.
 //! 4. Within a run, `nemesis_policy::reactive` chooses the faults and offers moments for branches.
 //!    `traced::explore` branches at the moments that are rarest in the `SearchMemory`.
 //! 5. If the simulation cannot run the system, [`fallback`] replaces the simulated cells by real ones.
@@ -18,6 +19,7 @@
 
 pub(crate) mod cells;
 pub(crate) mod choice;
+mod churn;
 mod fallback;
 pub(crate) mod fault_set;
 pub(crate) mod long_runs;
@@ -31,6 +33,7 @@ mod weights;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use nemesis_policy::FaultFamily;
 use record::aggregate::shard::{Counts, Injections, Shard};
 use record::counted;
 use report::wording::CoverageGap;
@@ -96,8 +99,14 @@ impl Search {
 
     fn of(cells: Vec<usize>, plan: &Plan, shard: &Shard) -> Self {
         let is_possible = |cell: &usize| plan.goals.cells[*cell].obstacle.is_none();
-        let (simulated, real): (Vec<usize>, Vec<usize>) =
-            cells.into_iter().partition(|cell| plan.goals.cells[*cell].settings.world == WorldKind::Sim);
+        let (mut simulated, real): (Vec<usize>, Vec<usize>) =
+            cells.into_iter().partition(|cell| plan.goals.cells[*cell].scheduled_world() == WorldKind::Sim);
+        if !needs_real_threads(&simulated, plan, shard) {
+            let is_unneeded = |cell: usize| {
+                plan.goals.cells[cell].long_run == Some(LongRun::RealThreads) && shard.cells[cell].runs == 0
+            };
+            simulated.retain(|cell| !is_unneeded(*cell));
+        }
         let can_fall_back = !simulated.is_empty() && real.iter().any(is_possible);
         let fallback = if can_fall_back { Fallback::of(&simulated, plan, shard) } else { None };
         let is_real = simulated.is_empty() || fallback.is_some();
@@ -343,6 +352,20 @@ fn idle_nemeses(cells: &[usize], plan: &Plan, shard: &Shard) -> Vec<Member> {
         weights::may_find_no_target(nemesis.family) && *runs >= IDLE_RUNS_MAX && !injected.contains(nemesis)
     });
     runs.into_keys().collect()
+}
+
+/// Whether `stall` has found no thread in the `simulated` cells, this machine can make real runs, and no run has failed.
+fn needs_real_threads(simulated: &[usize], plan: &Plan, shard: &Shard) -> bool {
+    let stall = Member::from(FaultFamily::Stall);
+    let mut sum = Counts::default();
+    for &cell in simulated.iter().filter(|cell| plan.goals.cells[**cell].faults.contains(stall)) {
+        sum.merge(&shard.cells[cell]);
+    }
+    let is_possible = |cell: &Cell| cell.long_run == Some(LongRun::RealThreads) && cell.obstacle.is_none();
+    sum.not_started < sum.runs
+        && injections(&sum, stall).runs == 0
+        && simulated.iter().all(|cell| shard.cells[*cell].invalid == 0)
+        && simulated.iter().any(|cell| is_possible(&plan.goals.cells[*cell]))
 }
 
 /// The `cells` whose [`Precondition`] was tried, and has never held.

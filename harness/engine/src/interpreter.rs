@@ -2,8 +2,10 @@
 //!
 //! Completions are recorded before new operations are drawn. Otherwise the harness itself would make intervals longer and hide anomalies.
 
+mod around_failovers;
 mod backoff;
 mod before_data_loss;
+mod bursts;
 mod displaced_clients;
 mod eventual;
 mod failover;
@@ -35,13 +37,16 @@ use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::results::OpCounts;
 use record::text::duration::nanos;
+use replication_core::NodeId;
 use serde_json::Value;
 
+use self::around_failovers::AroundFailovers;
 use self::backoff::HungClient;
+use self::bursts::Bursts;
 use self::recovery_probes::RecoveryProbes;
 use self::sparse_load::SparseLoad;
 use crate::commands::TestCommands;
-use crate::generator::{Generator, Load, Next};
+use crate::generator::{Generator, Load, Next, is_read};
 use crate::interpreter::displaced_clients::DisplacedClients;
 use crate::interpreter::eventual::{Event, Events};
 use crate::interpreter::faults::{FaultContext, Faults};
@@ -98,6 +103,8 @@ pub struct Interpreter<'run> {
     /// `Some` while the last operations of a custom workload are in progress.
     final_answers: Option<FinalAnswers>,
     events: Option<Events>,
+    around_failovers: Option<AroundFailovers>,
+    bursts: Option<Bursts>,
     sparse: Option<SparseLoad>,
     sparse_commands: Option<SparseLoad>,
     probes: Option<RecoveryProbes>,
@@ -134,6 +141,8 @@ impl<'run> Interpreter<'run> {
             undelivered: Vec::new(),
             final_answers: None,
             events: Events::if_needed(test),
+            around_failovers: AroundFailovers::if_needed(case),
+            bursts: Bursts::if_needed(case),
             sparse: SparseLoad::if_needed(case),
             sparse_commands: SparseLoad::if_needed(case),
             probes: RecoveryProbes::if_needed(case),
@@ -229,6 +238,7 @@ impl<'run> Interpreter<'run> {
             }
             self.abandon_unanswerable(load)?;
             self.follow_members();
+            self.follow_cuts();
             if let Some(primaries) = &mut self.primaries {
                 if self.faults.primary().is_some_and(LatestPrimary::take_change) {
                     primaries.check_now();
@@ -321,14 +331,24 @@ impl<'run> Interpreter<'run> {
         {
             return Ok(Draw::Later(due));
         }
-        if now >= probe_due {
+        if let Some(due) = self.bursts.as_ref().map(|bursts| bursts.due().min(self.test.time_limit))
+            && now < due
+        {
+            return Ok(Draw::Later(due));
+        }
+        if now >= probe_due || self.bursts.is_some() {
             load.hurry(now);
         }
         let Some(process) = self.processes.free(now) else {
             let rested = self.processes.next_rested().unwrap_or(Duration::MAX);
             return Ok(Draw::Later(rested.min(now + TICK)));
         };
-        if self.faults.pause().includes(process) || self.awaits_failover(process) {
+        if let Some(sender) = self.sender_to_deposed(process) {
+            load.hurry(now);
+            if let Next::Op(op) = load.next(now, sender) {
+                self.invoke(op.by(sender))?;
+            }
+        } else if self.faults.pause().includes(process) || self.awaits_failover(process) {
             self.processes.rest(process, now + POLL_INTERVAL);
         } else if self.returns_to_its_node(process) {
             self.context.world.retire(process);
@@ -376,6 +396,9 @@ impl<'run> Interpreter<'run> {
         self.touched.note(&invocation.key);
         self.context.world.invoke(&invocation);
         self.processes.start(self.now(), invocation);
+        if let Some(bursts) = &mut self.bursts {
+            bursts.note_invocation(self.context.world.now());
+        }
         Ok(())
     }
 
@@ -412,7 +435,15 @@ impl<'run> Interpreter<'run> {
         }
         self.follow_leader(invocation.f, completion);
         match &completion.outcome {
-            Outcome::Ok(_) => self.note_success(invocation),
+            Outcome::Ok(_) => {
+                if !is_read(invocation.f)
+                    && let Some(server) = server_of(completion)
+                {
+                    self.faults.note_server(server);
+                    self.around_failovers.iter_mut().for_each(|load| load.note_server(server));
+                }
+                self.note_success(invocation);
+            }
             Outcome::Fail { error, .. } if error == PRECONDITION_FAILED => {
                 self.probes.iter_mut().for_each(|probes| probes.note_success(invocation));
             }
@@ -471,6 +502,11 @@ impl<'run> Interpreter<'run> {
             None => Ok(()),
         }
     }
+}
+
+/// The node that has answered, if the client has named it.
+fn server_of(completion: &Completion) -> Option<NodeId> {
+    completion.node.as_deref()?.parse().ok()
 }
 
 enum Draw {

@@ -8,6 +8,7 @@ mod availability;
 mod budget;
 mod busy;
 mod checkers;
+mod churn;
 mod clients;
 pub(crate) mod commands;
 mod conflicts;

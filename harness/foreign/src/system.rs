@@ -135,6 +135,10 @@ impl System for ExternalSystem {
         self.package.manifest.offered().is_some()
     }
 
+    fn has_builtin_client(&self) -> bool {
+        self.package.manifest.builtin_client().is_some()
+    }
+
     fn offered_workload_files(&self) -> Vec<&str> {
         self.package.manifest.offered_workload_files()
     }

@@ -232,6 +232,7 @@ impl MaelstromArgs {
                 shared: SharedArgs::default(),
                 settings: test.settings(&files, consistency)?,
                 branching: None,
+                bursts: false,
                 runs: Some(test.runs),
                 how: WorkOptions { jobs: None, progress: test.progress },
                 store: test.store.clone(),

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use campaign::file::{CampaignFile, CellEntry};
 use campaign::series::Series;
 use clap::Args;
-use nemesis::Branching;
+use nemesis::{Branching, Pacing, RunChoices};
 use record::store::{CAMPAIGNS, Store};
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
@@ -51,6 +51,9 @@ pub struct RunArgs {
     /// Where simulated processes branch: never, always, bare-quorum or any-moment [default: odd seeds branch]
     #[arg(long, value_name = "WHERE", value_parser = Branching::parse, help_heading = "Faults")]
     pub(super) branching: Option<Branching>,
+    /// All clients begin their operations at the same moments, at the same mean rate
+    #[arg(long, help_heading = "Workload")]
+    pub(super) bursts: bool,
     /// Number of runs, each with the next seed [default: 1, or as many as fit --budget]
     #[arg(long, alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Option<Count<RUNS_MAX>>,
@@ -122,10 +125,11 @@ impl RunArgs {
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
         let mut console = Console::new(ProgressDisplay::new(options.progress), self.form(count));
         let jobs = self.how.jobs.map(Count::size);
+        let choices = self.choices();
         let series = Series {
             template,
             settings: self.settings,
-            choices: self.branching.into(),
+            choices,
             count,
             jobs,
             store: Store::at(self.store),
@@ -138,10 +142,16 @@ impl RunArgs {
         Ok(totals.exit_code())
     }
 
+    fn choices(&self) -> RunChoices {
+        let mut choices = RunChoices::from(self.branching);
+        choices.load = self.bursts.then_some(Pacing::Bursts);
+        choices
+    }
+
     fn into_campaign(self, registry: &Registry) -> Result<LocalCampaign, CliError> {
         let runs = self.runs.map(Count::get).or(self.shared.budget.is_none().then_some(1));
         let entry = CellEntry::of_run(&self.settings, runs).map_err(CliError::arguments)?;
-        let file = CampaignFile::of(CellEntry { branching: self.branching, ..entry });
+        let file = CampaignFile::of(CellEntry { choices: self.choices(), ..entry });
         let seeds = SeedArgs { seed: self.settings.seed, fail_fast: self.settings.fail_fast };
         let mut what = Request::new(file, self.shared, seeds, &self.store, registry)?;
         if self.settings.world == WorldKind::Real {

@@ -8,8 +8,8 @@ use rustix::process::geteuid;
 use super::needs;
 use super::turns::Kind;
 use super::{
-    applications, basics, branches, builtin_clients, builtin_processes, cases, causality, clues, cluster,
-    combinations, compose, connections, coverage, crash, deaths, debug, directories, fail_fast,
+    applications, basics, branches, builtin_clients, builtin_processes, cases, causality, churn, clues,
+    cluster, combinations, compose, connections, coverage, crash, deaths, debug, directories, fail_fast,
     faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library,
     machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator, ordinary_servers,
     reactive, retests, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands,
@@ -40,6 +40,7 @@ impl Test {
 /// Tests that start a cluster, and wait for it most of the time.
 const WAITING: &[&[Test]] = &[
     reactive::TESTS,
+    churn::TESTS,
     deaths::TESTS,
     flaws::TESTS,
     foreign::TESTS,
@@ -85,6 +86,7 @@ const COMPUTING: &[&[Test]] = &[
     causality::TESTS,
     stale_reads::TESTS,
     reactive::SIMULATED,
+    churn::SIMULATED,
     operated_raft::SIMULATED,
     flaws::SIMULATED,
     foreign::SIMULATED,

@@ -1,6 +1,7 @@
 //! `tribunal search` on systems with a manifest. These searches end at their first failure, so their budget does not matter.
 
 use rustix::process::Signal;
+use serde_json::Value;
 
 use super::branches::planted;
 use super::program::Workdir;
@@ -16,6 +17,14 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("a_search_of_a_system_that_cannot_start_ends_at_once", cannot_start),
     Test::long("a_manifest_says_which_consistency_is_judged", consistency),
     Test::long("shrinking_ties_a_crash_to_the_operation_that_it_has_interrupted", rare_moment),
+    Test::long("a_search_finds_a_bug_that_needs_a_burst_of_requests", || {
+        let results = search_of_crowded("slots");
+        assert_eq!(results["world"], "sim");
+    }),
+    Test::long("a_search_finds_a_race_between_the_threads_of_an_interpreter", || {
+        let results = search_of_crowded("race");
+        assert_eq!(results["world"], "real");
+    }),
 ];
 
 const RESULTS: &str = "store/campaigns/latest";
@@ -24,6 +33,18 @@ const RESULTS: &str = "store/campaigns/latest";
 const LISTS: &str = "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
     client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
     operations.append = { method = 'POST', path = '/{key}/{value|text}' } }";
+
+/// Searches `crowded.py` with this `bug`, and returns the results of the failing run. Its data is in memory, so it gets no crash.
+fn search_of_crowded(bug: &str) -> Value {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("crowded.py"));
+    let manifest = LISTS.replace("server.py", &format!("server.py {bug}"));
+    workdir.write("kv.toml", format!("durable = false\n{manifest}"));
+    let cell = "search = true, system = 'kv.toml', workload = 'append'";
+    workdir.write("search.toml", format!("fail-fast = 1\nshrink = '1ms'\ncells = [{{ {cell} }}]"));
+    workdir.call("campaign search.toml --seed 1 --jobs 1 --budget 1h").exits(1).says(&["was lost"]);
+    workdir.json("store/latest/results.json")
+}
 
 fn finds_a_bug() {
     let workdir = planted("rewrite");

@@ -15,6 +15,7 @@ mod builtin_clients;
 mod builtin_processes;
 mod cases;
 mod causality;
+mod churn;
 mod clients;
 mod clues;
 mod cluster;

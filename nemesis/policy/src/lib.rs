@@ -64,8 +64,8 @@ pub use limit::{Limit, Limits};
 pub use link::Link;
 pub use node_state::NodeState;
 pub use profile::{
-    COMMON_NODE, KILL_CALLERS, KILL_ONE, LATE_VOTES, NEW_ADDRESS, Nemesis, OUTAGE, PAUSE_CLIENTS, PAUSE_ONE,
-    Profile, QUICK_RESTARTS, ROUND, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
+    CHURN, COMMON_NODE, KILL_CALLERS, KILL_ONE, LATE_VOTES, NEW_ADDRESS, Nemesis, OUTAGE, PAUSE_CLIENTS,
+    PAUSE_ONE, Profile, QUICK_RESTARTS, ROUND, SPLITS, STOP, Selection, TURNS, UNRELIABLE_NETWORK, catalogue,
 };
 pub use reactive::Reactive;
 pub use renaming::Renaming;

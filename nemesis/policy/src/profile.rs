@@ -13,8 +13,9 @@ mod selection;
 
 pub(crate) use catalogue::RESTARTS_PER_INTERVAL;
 pub use catalogue::{
-    Attack, COMMON_NODE, Cadence, KILL_CALLERS, KILL_ONE, LAG, LATE_VOTES, NEW_ADDRESS, Nemesis, OUTAGE,
-    PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS, ROUND, SPLITS, STOP, TURNS, UNRELIABLE_NETWORK, catalogue,
+    Attack, CHURN, COMMON_NODE, Cadence, KILL_CALLERS, KILL_ONE, LAG, LATE_VOTES, NEW_ADDRESS, Nemesis,
+    OUTAGE, PAUSE_CLIENTS, PAUSE_ONE, QUICK_RESTARTS, ROUND, SPLITS, STOP, TURNS, UNRELIABLE_NETWORK,
+    catalogue,
 };
 pub use selection::{Selection, SelectionError};
 

@@ -3,7 +3,7 @@
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
 //! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`], [`stalls`] and
-//! [`callers`] define them. An [`outage`] is the only scenario of its run.
+//! [`callers`] define them. An [`outage`] is the only scenario of its run, and so is [`churn`].
 //! A simulated run also [`offers`] moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
 //! Scenarios are `async` functions, so that they read from top to bottom. There is no runtime: [`Reactive::step`] polls them, and time is a
@@ -26,9 +26,10 @@ use crate::profile::Selection;
 use crate::roster::Roster;
 use crate::schedule::{DrawError, Interruption, Schedule};
 use crate::trigger::{Occurrence, Trigger};
-use crate::{OUTAGE, ResolvedChoices, RunChoices};
+use crate::{CHURN, OUTAGE, ResolvedChoices, RunChoices};
 
 mod callers;
+mod churn;
 mod elections;
 mod failover;
 mod files;
@@ -125,6 +126,8 @@ impl Reactive {
         let script = Script::new(config, choices);
         let scenarios: Pin<Box<dyn Future<Output = ()>>> = if script.config().nemeses.has(OUTAGE) {
             Box::pin(outage::run(script.clone()))
+        } else if script.config().nemeses.has(CHURN) {
+            Box::pin(churn::run(script.clone()))
         } else {
             Box::pin(scheduler::Scheduler::new(script.clone())?.run())
         };
@@ -203,6 +206,11 @@ impl Reactive {
     /// Records an event. Every successful operation is one.
     pub fn note(&mut self, occurrence: &Occurrence) {
         self.script.note(occurrence);
+    }
+
+    /// Records that `node` has acknowledged a write.
+    pub fn note_server(&mut self, node: NodeId) {
+        self.script.note_server(node);
     }
 
     /// Records an operation that the system refused or did not answer.

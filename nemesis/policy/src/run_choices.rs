@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, VariantNames};
 
 use crate::reactive::Focus;
-use crate::{FileSystem, OUTAGE, UnknownName};
+use crate::{CHURN, FileSystem, OUTAGE, UnknownName};
 
 /// Seeds that differ by a multiple of this step have the same start.
 pub const SAME_START_STEP: u64 = 1_000_000;
@@ -66,6 +66,10 @@ pub enum Pacing {
     Steady,
     /// The rate falls with the time since a fault has begun or ended, so the system is idle for long periods.
     Sparse,
+    /// All clients begin an operation at the same moment, so rarely that the mean rate is that of the test.
+    Bursts,
+    /// Steady, but the clients wait while the primary is replaced. A removed node is asked for the first write that it has missed.
+    AroundFailovers,
 }
 
 /// The choices of one run, stated or derived.
@@ -97,14 +101,21 @@ impl RunChoices {
             Some(Branching::AnyMoment) => &[Some(Focus::Any)],
         };
         let period = foci.len() as u64;
-        let has_outage = nemeses.iter().any(|name| name.as_ref() == OUTAGE);
+        let has = |nemesis: &str| nemeses.iter().any(|name| name.as_ref() == nemesis);
+        let usual_load = if has(OUTAGE) {
+            Pacing::Sparse
+        } else if has(CHURN) {
+            Pacing::AroundFailovers
+        } else {
+            Pacing::Steady
+        };
         ResolvedChoices {
             file_system: self.file_system,
             focus: foci[(seed % period) as usize],
             focus_turn: seed / period,
             start: self.start.map_or(Self::start_of(seed), u64::from),
             outage: self.outage.map_or((seed % OUTAGE_TURNS) as usize, usize::from),
-            load: self.load.unwrap_or(if has_outage { Pacing::Sparse } else { Pacing::Steady }),
+            load: self.load.unwrap_or(usual_load),
         }
     }
 

@@ -17,7 +17,7 @@ use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::{Target, list};
 use crate::trigger::{Spot, Visibility};
-use crate::{FileSystem, OUTAGE, Pacing, RunChoices};
+use crate::{CHURN, FileSystem, Nemesis, OUTAGE, Pacing, RunChoices};
 
 mod branch;
 mod draw;
@@ -93,6 +93,9 @@ impl Schedule {
                     nemesis,
                     "it is the only fault of its run, and cannot be combined with others".to_owned(),
                 ));
+            }
+            if nemeses.has(CHURN) {
+                check_beside_churn(nemesis, roster)?;
             }
             nemesis
                 .attacks_on(roster, Visibility::BlackBox)
@@ -284,6 +287,18 @@ impl fmt::Display for Problem {
             Self::Unfit(reason) => f.write_str(reason),
         }
     }
+}
+
+/// Whether a run with `churn` can have `nemesis`, which may be `churn` itself.
+fn check_beside_churn(nemesis: &'static Nemesis, roster: &Roster) -> Result<(), DrawError> {
+    let is_crash = matches!(nemesis.family, FaultFamily::Kill | FaultFamily::Power);
+    let problem = if nemesis.name == CHURN {
+        (roster.spares == 0 || roster.replicas.len() < 2)
+            .then_some("it needs a system that can lose a replica")
+    } else {
+        (!nemesis.is_family() || !is_crash).then_some("`churn` can only be combined with `kill` and `power`")
+    };
+    problem.map_or(Ok(()), |problem| Err(DrawError::new(nemesis, problem.to_owned())))
 }
 
 #[cfg(test)]

@@ -9,13 +9,16 @@
 //! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. Such
 //!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
 //!   start, the search warns and goes on without it.
+//! * The first workload also gets the [`special`] cells.
 //! * A set with `power` also runs without it. Each fault that the user has named also runs by itself.
 //! * For a built-in system, each seed draws the faults, the nodes and the load instead.
+
+mod special;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, NEW_ADDRESS, OUTAGE, Roster, Selection};
+use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, NEW_ADDRESS, Roster, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::consistency::Consistency;
@@ -45,9 +48,6 @@ const SHORT_DETECTORS: u32 = 4;
 /// The rates of a short run. A simulated operation costs CPU time, whereas a real run waits anyway.
 const SIMULATED_RATE: f64 = 20.0;
 const REAL_RATE: f64 = 100.0;
-
-/// A run with a bulk load has about this many scenarios.
-const BULK_FAULTS: u32 = 4;
 
 /// What a user has asked of a search.
 pub(crate) struct Request<'a> {
@@ -153,7 +153,9 @@ impl Request<'_> {
         let mut cells = self.cells_in(first.world)?;
         if !self.has_chosen_world && Execution::of(first.world, &**self.system).has_processes() {
             // Real runs cannot have every fault that the user may name, such as `stall`.
-            cells.extend(self.cells_in(WorldKind::Real).unwrap_or_default());
+            let real = self.cells_in(WorldKind::Real).unwrap_or_default();
+            self.add_real_threads(&mut cells, &real, first);
+            cells.extend(real);
         }
         Ok(cells)
     }
@@ -201,10 +203,14 @@ impl Request<'_> {
             }
         }
         if has_processes && world == WorldKind::Sim {
+            self.add_bursts(&mut cells, &first);
             self.add_long_runs(&mut cells, &first);
             for index in 0..cells.len() {
                 cells[index].choices.branching = self.branching(&cells[index], &cells);
             }
+        }
+        if has_processes {
+            self.add_churn(&mut cells, &first, &sizes);
         }
         let total: f64 = cells.iter().map(|cell| cell.weight).sum();
         Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight / total, ..cell }).collect())
@@ -237,53 +243,6 @@ impl Request<'_> {
         let has_larger_set =
             cells.iter().any(|larger| larger.faults != cell.faults && cell.faults.is_subset(&larger.faults));
         (self.policy.rules.lone_crashes_branch && has_larger_set).then_some(branching)
-    }
-
-    /// Adds the long runs of the first workload, whose settings are `given`, after its other cells.
-    fn add_long_runs(&self, cells: &mut Vec<Cell>, given: &Settings) {
-        let workload = &self.workloads[0].0;
-        let shares = &self.policy.shares;
-        let outage = weights::named(OUTAGE);
-        let is_named = cells.iter().any(|cell| cell.faults.contains(outage));
-        let first = cells[0].clone();
-        let total: f64 = cells.iter().map(|cell| cell.weight).sum();
-        cells.retain(|cell| !cell.faults.contains(outage));
-
-        let outage_share =
-            if self.has_services() || is_named { shares.outages_of_application } else { shares.outages };
-
-        let is_free = given.nemesis == Selection::ALL && given.time_limit.is_none() && !has_leases(workload);
-        let mut kinds = Vec::new();
-        if is_named || is_free {
-            kinds.push((LongRun::Outage, outage, outage_share));
-        }
-        let has_own_rate = given.rate.is_some() || first.settings.rate.is_none();
-        let has_disks = self.usual_roster().is_sensitive_to(FaultFamily::Power);
-        if is_free && !has_own_rate && has_disks && self.system.has_clients() {
-            kinds.push((LongRun::Bulk, FaultFamily::Power.into(), shares.bulk_loads));
-        }
-        let mut long = Vec::new();
-        for (kind, nemesis, share) in kinds {
-            let lengths =
-                given.time_limit.map_or_else(|| kind.lengths().to_vec(), |length| vec![(length, 1.0)]);
-            for (length, part) in lengths {
-                let settings = Settings {
-                    nemesis: nemesis.name.to_owned(),
-                    time_limit: Some(length),
-                    rate: if has_own_rate { given.rate } else { Some(Rate::new(kind.rate())) },
-                    // A node that is down takes no writes.
-                    nemesis_interval: given
-                        .nemesis_interval
-                        .or((kind == LongRun::Bulk).then(|| length / BULK_FAULTS)),
-                    ..given.clone()
-                };
-                let weight = total * part * share / (1.0 - share);
-                let cell = self.cell(workload, FaultSet::from_iter([nemesis]), weight, settings);
-                long.push(Cell { long_run: Some(kind), ..cell });
-            }
-        }
-        let end = cells.iter().take_while(|cell| cell.workload == first.workload).count();
-        cells.splice(end..end, long);
     }
 
     fn has_services(&self) -> bool {

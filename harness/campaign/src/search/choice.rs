@@ -23,10 +23,11 @@ use record::finding::Need;
 
 use super::cells::USUAL_NODES;
 use super::fault_set::FaultSet;
+use super::long_runs::LongRun;
 use super::policy::Policy;
 use super::untried::TriedPairs;
 use super::usage::Usage;
-use super::{Precondition, Search, Start, Subject, long_runs, weights};
+use super::{Precondition, Search, Start, Subject, churn, long_runs, weights};
 use crate::plan::{Cell, Plan};
 
 /// In the second half of its budget, a search gives each untested subject this many of its longest runs.
@@ -113,6 +114,12 @@ pub(crate) fn next_cell(
     let usages = Vec::from_iter(ordinary.iter().map(|cell| Usage::of_cell(*cell, progress)));
     let overdue = overdue_subjects(search, &usages, progress);
     long.retain(|cell| eligible(*cell) && (overdue.is_empty() || ordinary.is_empty()));
+    let cells = &progress.plan.goals.cells;
+    let (churn, long): (Vec<usize>, Vec<usize>) =
+        long.into_iter().partition(|cell| cells[*cell].long_run == Some(LongRun::Churn));
+    if let Some(cell) = churn::due(&churn, &usages, progress) {
+        return Some(cell);
+    }
     if let Some(cell) = long_runs::due(&long, &ordinary, progress) {
         return Some(cell);
     }

@@ -7,6 +7,9 @@
 //! services. Bulk loads have 4,800 and 24,000 operations, so that flushes, compactions and rotations happen
 //! without lowered thresholds. They branch with a power loss at the first rename or sync of each kind of file.
 //! Both kinds are only simulated, and only with the first workload.
+//!
+//! The simulation switches the threads of an interpreter only at system calls. So a system in which `stall`
+//! finds no thread also gets real runs, unless a simulated run has failed by then.
 
 use std::time::Duration;
 
@@ -32,6 +35,10 @@ const RUNS_UNTIL_HALF_SHARE: f64 = 8.0;
 pub(crate) enum LongRun {
     Outage,
     Bulk,
+    /// [`super::churn`] decides when these run.
+    Churn,
+    /// A real run without faults, among simulated ones.
+    RealThreads,
 }
 
 impl LongRun {
@@ -48,6 +55,8 @@ impl LongRun {
                 }
             }
             Self::Bulk => const { &[(Duration::from_secs(12), 0.6), (Duration::from_mins(1), 0.4)] },
+            Self::Churn => &[],
+            Self::RealThreads => const { &[(Duration::from_secs(3), 1.0)] },
         }
     }
 
@@ -55,6 +64,8 @@ impl LongRun {
         match self {
             Self::Outage => 5.0,
             Self::Bulk => 400.0,
+            Self::Churn => 20.0,
+            Self::RealThreads => 500.0,
         }
     }
 
@@ -62,7 +73,7 @@ impl LongRun {
     fn size_of(self, cell: &Cell) -> f64 {
         let length_s = cell.settings.time_limit.unwrap_or_default().as_secs_f64();
         match self {
-            Self::Outage => length_s,
+            Self::Outage | Self::Churn | Self::RealThreads => length_s,
             Self::Bulk => length_s * cell.settings.rate.map_or(self.rate(), |rate| rate.get()),
         }
     }
@@ -71,6 +82,8 @@ impl LongRun {
         match self {
             Self::Outage => "long outages",
             Self::Bulk => "runs with thousands of records",
+            Self::Churn => "runs with `churn`",
+            Self::RealThreads => "real runs",
         }
     }
 }
@@ -90,7 +103,10 @@ pub(super) fn due(long: &[usize], ordinary: &[usize], progress: &Progress<'_>) -
         {
             let runs = begun(cell) as f64;
             let share = plan.goals.cells[cell].weight / total_weight / (1.0 + runs / RUNS_UNTIL_HALF_SHARE);
-            turns.push(((runs + PAID_IN_ADVANCE) * cost_s / share, cell));
+            // The first real run takes the place of the stalls that were due.
+            let is_real = plan.goals.cells[cell].long_run == Some(LongRun::RealThreads);
+            let paid_in_advance = if is_real { 0.0 } else { PAID_IN_ADVANCE };
+            turns.push(((runs + paid_in_advance) * cost_s / share, cell));
         }
     }
     let next = turns.into_iter().min_by(|left, right| left.0.total_cmp(&right.0));
@@ -105,6 +121,10 @@ fn cost_s(cell: usize, long: &[usize], ordinary: &[usize], progress: &Progress<'
     let cells = &progress.plan.goals.cells;
     let kind = cells[cell].long_run?;
     let size = kind.size_of(&cells[cell]);
+    if kind == LongRun::RealThreads {
+        // It occupies a worker for all its time.
+        return Some(size);
+    }
     let of_kind = Vec::from_iter(long.iter().copied().filter(|index| cells[*index].long_run == Some(kind)));
     let measured = unit_cost_s(kind, &[cell], progress).or_else(|| unit_cost_s(kind, &of_kind, progress));
     if let Some(unit_cost_s) = measured {

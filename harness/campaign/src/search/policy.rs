@@ -83,7 +83,7 @@ table!(Rules of bool, read by "bool::deserialize" {
     single_node_spares_network = true,
     /// The faults that break leases have [`Weights::faults_of_leases`] in a workload of leases.
     leases_get_delays = true,
-    /// The main workloads also get long and fast loads.
+    /// The main workloads also get long and fast loads, and the first one bursts.
     long_and_fast_loads = true,
     /// All workloads on plain keys run, and not only the first.
     all_key_workloads = true,
@@ -163,6 +163,9 @@ table!(Weights of f64, read by "weight" {
     short_load = 2.0,
     long_load = 3.0,
     fast_load = 1.0,
+    /// These two are relative to `churn` without crashes, on the usual number of nodes.
+    churn_with_crashes = 0.5,
+    churn_of_five_nodes = 1.25,
     /// These two are relative to the usual number of nodes.
     one_node = 0.18,
     five_nodes = 0.15,
@@ -188,6 +191,12 @@ table!(Shares of f64, read by "share" {
     /// gives up during an outage of another service, and peers rarely do.
     outages_of_application = 0.4,
     bulk_loads = 0.06,
+    /// The share of bursts among the short runs of the first workload.
+    bursts = 0.6,
+    real_threads = 0.1,
+    /// The share of `churn` in the first two CPU minutes, and afterwards.
+    early_churn = 0.6,
+    late_churn = 0.25,
     /// A run begins branches for at most this share of the budget.
     branches_of_run = 0.25,
 });

@@ -90,8 +90,12 @@ impl<'a> Usage<'a> {
     pub(super) fn due(self, cost_s: f64, seed: Option<u64>) -> f64 {
         let part =
             seed.map_or(1.0, |seed| ((self.index as f64 + f64::from(seed as u32)) * GOLDEN_RATIO).fract());
-        let unfinished = self.begun.saturating_sub(self.finished) as f64;
-        (self.cpu_s + (unfinished + part) * cost_s) / self.weight
+        (self.expected_s(cost_s) + part * cost_s) / self.weight
+    }
+
+    /// The CPU time of the runs that have begun, if each unfinished one takes `cost_s`.
+    pub(super) fn expected_s(self, cost_s: f64) -> f64 {
+        self.cpu_s + self.begun.saturating_sub(self.finished) as f64 * cost_s
     }
 
     /// The factor by which failures have lowered the weight: the square of the share of valid trials, with

@@ -87,7 +87,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             (index, Queue { runs, begun, lost: Duration::ZERO, branches: BTreeMap::new() })
         };
         let cells = plan.goals.cells.iter().enumerate();
-        let queues = cells.filter(|(_, cell)| cell.settings.world == world).map(queue).collect();
+        let queues = cells.filter(|(_, cell)| cell.scheduled_world() == world).map(queue).collect();
         let share = share_of(world, work);
         let is_measured = world == WorldKind::Real && plan.goals.real_runs.is_none();
         let capacity = (is_measured && 0.0 < weight_of(world, work)).then(|| Capacity::measured(runs_max));

@@ -101,6 +101,11 @@ pub trait System: fmt::Debug + Send + Sync {
         false
     }
 
+    /// Whether its manifest names a client of tribunal's own. Otherwise each client of a manifest costs a process.
+    fn has_builtin_client(&self) -> bool {
+        false
+    }
+
     /// The shipped workload files whose operations its clients are known to offer, and that `tribunal try` performs unasked.
     fn offered_workload_files(&self) -> Vec<&str> {
         Vec::new()

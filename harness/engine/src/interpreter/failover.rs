@@ -2,9 +2,10 @@
 
 use contract::client::node_of;
 use histories::{Completion, Function, Invocation, Outcome, Process};
+use replication_core::NodeId;
 use serde_json::Value;
 
-use super::Interpreter;
+use super::{Interpreter, server_of};
 use crate::generator::Op;
 use crate::runner::progress::Phase;
 
@@ -12,11 +13,11 @@ use crate::runner::progress::Phase;
 const STANDBY_DETECTORS: u32 = 3;
 
 impl Interpreter<'_> {
-    /// Whether `process` holds back its next operation until there is a new primary. Every fourth client does. Otherwise all of them
-    /// would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
+    /// Whether `process` holds back its next operation until there is a new primary. Every fourth client does, and under `churn` all do.
+    /// Otherwise all of them would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
     pub(super) fn awaits_failover(&mut self, process: Process) -> bool {
         let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
-        self.processes.client_index(process) % 4 == 1
+        (self.around_failovers.is_some() || self.processes.client_index(process) % 4 == 1)
             && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
     }
 
@@ -56,14 +57,25 @@ impl Interpreter<'_> {
         if !has_written || !chooses_nodes || self.phase != Phase::Load {
             return None;
         }
-        let server = completion.node.as_deref().and_then(|name| name.parse().ok());
-        let deposed = self.primaries.as_mut()?.take_deposed(server)?;
-        let nodes = self.test.roster().replicas;
-        let asks_deposed = |process: &Process| node_of(&nodes, self.processes.size(), *process) == deposed;
-        let reader = self.processes.successors(write.process).take(nodes.len()).find(asks_deposed)?;
-        self.context.world.retire(write.process);
-        self.note_move(write.process);
-        self.processes.replace_with(write.process, reader);
+        let server = server_of(completion);
+        let primaries = self.primaries.as_mut()?;
+        let is_primary_known = self.faults.primary().is_none_or(|primary| primary.latest().is_some());
+        let deposed = match &mut self.around_failovers {
+            Some(load) if !is_primary_known => load.take_deposed(server)?,
+            Some(_) | None => primaries.take_deposed(server)?,
+        };
+        let reader = self.move_to(write.process, deposed)?;
         Some(Op { f: Function::Read, key: write.key.clone(), value: Value::Null }.by(reader))
+    }
+
+    /// Replaces the free `process` by a successor that talks to `node`, and is the next to get an operation.
+    pub(super) fn move_to(&mut self, process: Process, node: NodeId) -> Option<Process> {
+        let nodes = self.test.roster().replicas;
+        let asks_node = |successor: &Process| node_of(&nodes, self.processes.size(), *successor) == node;
+        let successor = self.processes.successors(process).take(nodes.len()).find(asks_node)?;
+        self.context.world.retire(process);
+        self.note_move(process);
+        self.processes.replace_with(process, successor);
+        Some(successor)
     }
 }

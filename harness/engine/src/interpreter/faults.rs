@@ -256,6 +256,17 @@ impl Faults {
         }
     }
 
+    /// Records that `node` has acknowledged a write.
+    pub(crate) fn note_server(&mut self, node: NodeId) {
+        self.reactive.iter_mut().for_each(|reactive| reactive.note_server(node));
+    }
+
+    /// The active fault that has begun last, among those that cut nodes off.
+    pub(crate) fn latest_cut(&self) -> Option<&FaultRecord> {
+        let cuts = self.active.values().filter(|fault| fault.family == FaultFamily::Partition);
+        cuts.map(|fault| fault.record).max().map(|record| &self.records[record])
+    }
+
     /// Records that the system has refused an operation, or not answered it.
     pub(crate) fn not_served(&mut self) {
         self.reactive.iter_mut().for_each(Reactive::note_failure);

@@ -26,6 +26,11 @@ impl LatestPrimary {
         self.node
     }
 
+    /// The same, as far as it is known already.
+    pub(crate) const fn latest(&self) -> Option<NodeId> {
+        self.node
+    }
+
     /// Since when the system has been expected to fail over.
     pub(crate) fn failing_over_since(&self) -> Option<Duration> {
         self.hit.map(|(_, since)| since)

@@ -8,7 +8,7 @@ use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Outcome, Process};
 use replication_core::NodeId;
 
-use super::Interpreter;
+use super::{Interpreter, server_of};
 use crate::Test;
 use crate::runner::progress::Phase;
 
@@ -51,7 +51,7 @@ impl Interpreter<'_> {
         let process = completion.process;
         let client_index = self.processes.client_index(process);
         let (Some(leaders), Some(displaced)) = (&mut self.leaders, &mut self.displaced) else { return };
-        let server = completion.node.as_deref().and_then(|name| name.parse().ok());
+        let server = server_of(completion);
         let error = match &completion.outcome {
             Outcome::Ok(_) => {
                 leaders.last_server = server;

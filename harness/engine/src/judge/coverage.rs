@@ -41,6 +41,7 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     gaps.extend(refusing_nodes(facts));
     gaps.extend(super::unread_writes::gap(facts));
     gaps.extend(super::nemeses::gaps(facts));
+    gaps.extend(super::churn::gap(facts));
     report(gaps, facts, results)
 }
 

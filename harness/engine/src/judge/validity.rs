@@ -35,6 +35,7 @@ pub(super) fn progress(Facts { test, history, observations }: Facts<'_>, results
             if is_done_by_operator
                 || restarts_at_once
                 || test.has_outage()
+                || test.has_churn()
                 || stops_system(fault, &test.system.roster)
             {
                 fault.end_ns.max(load_ns)

@@ -22,7 +22,7 @@ use std::iter::{from_fn, successors};
 use std::time::Duration;
 
 use nemesis_policy::Fault;
-use nemesis_policy::{Episode, FaultFamily, FaultId, Target};
+use nemesis_policy::{Episode, FaultFamily, FaultId, Target, Trigger};
 use record::text::quantity::{Count, Rate};
 use replication_core::NodeId;
 
@@ -157,12 +157,24 @@ impl Candidate {
 pub(super) fn with_last_faults(case: &Case, seeds: u64) -> impl Iterator<Item = Case> + use<> {
     let episodes = case.schedule.episodes();
     let shortened = |count: usize| {
-        let last = with_faults(case, episodes[episodes.len() - count..].to_vec())?;
-        pauses::begin_early(&last)
+        let (earlier, last) = episodes.split_at(episodes.len() - count);
+        let last = if case.test.has_churn() { as_first_turns(earlier, last) } else { last.to_vec() };
+        pauses::begin_early(&with_faults(case, last)?)
     };
     let counts = LAST_FAULT_COUNTS.into_iter().filter(|count| MANY_FAULTS.max(2 * count) <= episodes.len());
     let cases: Vec<Case> = counts.filter_map(shortened).collect();
     (0..seeds).flat_map(move |number| Vec::from_iter(cases.iter().map(|case| reseeded(case, number))))
+}
+
+/// The `last` faults of `churn`, for a healthy cluster. They keep the delays that began `earlier`, and the first waits for no election.
+fn as_first_turns(earlier: &[Episode], last: &[Episode]) -> Vec<Episode> {
+    let mut turns = last.to_vec();
+    let Some(first) = turns.first_mut() else { return turns };
+    first.triggers.on = first.triggers.on.take().map(|_| Trigger::next_write());
+    let from = first.from;
+    let is_delay = |episode: &&Episode| episode.target == Target::All && from < episode.until;
+    turns.extend(earlier.iter().filter(is_delay).map(|delay| Episode { from, ..delay.clone() }));
+    turns
 }
 
 /// `case` with the seed that comes `number` places after its own among those that share its start.

@@ -5,7 +5,7 @@
 //!    differently in each workload.
 //! 3. Otherwise the run is shrunk.
 //! 4. [`moment`] finds the file operation at which a crash has to strike, if there is one.
-//! 5. The rate of the variations is measured.
+//! 5. The rate of the variations is measured. If `churn` has left many faults, the variations draw new ones.
 //! 6. [`necessity`] compares that rate with the rate under milder faults. The runs of the steps 4 to 6 are also compared by their features.
 //! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
 //! 8. [`second_cause`] reports a wrong answer that an outage has hidden, or looks for another bug with the same symptom.
@@ -23,6 +23,7 @@ use std::io;
 use std::sync::Arc;
 
 use engine::shrink::with_faults;
+use nemesis::Schedule;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
 use record::aggregate::signature::Signature;
@@ -57,6 +58,9 @@ const RATE_SHARE: f64 = 0.6;
 
 /// The attempts with the faults of another finding.
 const OTHER_FAULTS_ATTEMPTS: u64 = 10;
+
+/// About five turns of `churn`.
+const RECORDED_TURN_FAULTS_MAX: usize = 12;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
@@ -114,8 +118,14 @@ pub fn diagnose(request: Request<'_>, resources: &Resources, registry: &Registry
         investigation.experiments.jobs.are_compared = true;
         investigation.try_milder_faults_once()?;
         investigation.find_moment(request.others)?;
-        investigation.measure()?;
-        investigation.confirm_needs()?;
+        if let Some(churn) = investigation.churn_in_place_of_faults(&original)? {
+            investigation.template = churn;
+            investigation.is_reduced = false;
+            investigation.measure()?;
+        } else {
+            investigation.measure()?;
+            investigation.confirm_needs()?;
+        }
         investigation.experiments.jobs.are_compared = false;
     }
     let is_original =
@@ -275,6 +285,20 @@ impl<'a> Investigation<'a> {
             self.adopt(Attempt { case: smaller, results: shrunk.results, directory: attempts.failed.take() });
         }
         Ok(())
+    }
+
+    /// The `original` case with its nemesis, if that is `churn` and many faults are left. Elections take a different time in every
+    /// variation, so a long chain of recorded turns falls out of step, and fails more rarely than new turns do.
+    fn churn_in_place_of_faults(&self, original: &Attempt) -> io::Result<Option<Case>> {
+        let is_long = self.template.schedule.episodes().len() > RECORDED_TURN_FAULTS_MAX;
+        if !is_long || !original.case.test.has_churn() {
+            return Ok(None);
+        }
+        let test = original.case.test.clone();
+        let nemeses = test.nemesis.join(",").parse().map_err(io::Error::other)?;
+        let schedule = Schedule::reactive(&nemeses, &test.roster()).map_err(io::Error::other)?;
+        let choices = original.case.schedule.choices();
+        Ok(schedule.map(|schedule| Case { test, schedule: schedule.with_choices(choices) }))
     }
 
     fn measure(&mut self) -> io::Result<()> {

@@ -58,6 +58,8 @@ pub enum PacketFault {
     ShortDuplicate,
     /// Many messages between the target and other members are overtaken, by milliseconds.
     ShortReorder,
+    /// A few messages between the target and other members are up to a second late, and the others are on time.
+    LongTail,
 }
 
 impl PacketFault {
@@ -71,7 +73,7 @@ impl PacketFault {
             // Half of the time, `hold` does the same.
             Self::HoldKind => &[],
             // They are steps of the scenarios of real runs.
-            Self::Latency | Self::HoldIn | Self::HoldLink => &[],
+            Self::Latency | Self::LongTail | Self::HoldIn | Self::HoldLink => &[],
             // Together they are the nemesis `unreliable-network`.
             Self::RareLoss | Self::ShortDuplicate | Self::ShortReorder => &[],
         };
@@ -108,6 +110,13 @@ const SPREADS_MS: [u64; 5] = [10, 50, 200, 800, 2_000];
 /// The same for delays that mix the messages of a few rounds, but rarely make a timer expire.
 const SHORT_SPREADS_MS: [u64; 3] = [3, 20, 60];
 
+/// The late messages of `long-tail`. The longer delays are rarer, because TCP holds back all that follows a late segment.
+const TAILS: [Fate; 3] = [
+    Fate::Overtaken { percent: 30, ms_max: 60 },
+    Fate::Overtaken { percent: 10, ms_max: 250 },
+    Fate::Overtaken { percent: 3, ms_max: 1_000 },
+];
+
 /// The bandwidth of a slow link; one is drawn.
 const SLOW_BYTES_PER_SECOND: [u64; 4] = [1_000, 8_000, 64_000, 512_000];
 
@@ -141,6 +150,7 @@ fn reach(fault: PacketFault, aim: &Target, nodes: &[NodeId], now: &mut ChoiceCon
         }
         (
             PacketFault::Latency
+            | PacketFault::LongTail
             | PacketFault::RareLoss
             | PacketFault::ShortDuplicate
             | PacketFault::ShortReorder,
@@ -246,6 +256,7 @@ fn fate(fault: PacketFault, rng: &mut ChaCha8Rng) -> Fate {
         PacketFault::ShortReorder => {
             Fate::Overtaken { percent: rng.random_range(20..=100), ms_max: short_spread_ms(rng) }
         }
+        PacketFault::LongTail => *TAILS.choose(rng).expect("there are tails to choose from"),
         PacketFault::Corrupt => Fate::Corrupted { percent },
         PacketFault::Jitter => Fate::Overtaken { percent: 100, ms_max },
         PacketFault::Flapping => Fate::Interrupted { ms: FLAPS_MS[rng.random_range(0..FLAPS_MS.len())] },

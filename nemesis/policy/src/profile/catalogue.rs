@@ -89,6 +89,9 @@ pub const LAG: &str = "lag";
 /// The nemesis whose runs have one long fault and a sparse load.
 pub const OUTAGE: &str = "outage";
 
+/// The nemesis that removes one primary after another, and never lets the system recover.
+pub const CHURN: &str = "churn";
+
 /// The nemesis that kills a node at the reply to its request.
 pub const KILL_CALLERS: &str = "kill-callers";
 
@@ -126,7 +129,7 @@ pub fn catalogue() -> &'static [Nemesis] {
             .chain(others)
             .chain(broken_disks())
             .chain(of(FaultFamily::Upgrade).map(Nemesis::of_fault))
-            .chain([lag(), outage(), kill_callers()])
+            .chain([lag(), outage(), kill_callers(), churn()])
             .collect()
     });
     &CATALOGUE
@@ -213,7 +216,7 @@ impl Nemesis {
         if self.name == LAG && visibility == Visibility::WhiteBox {
             return Err("it waits for the writes of clients, which needs a run of processes".to_owned());
         }
-        if [OUTAGE, KILL_CALLERS].contains(&self.name) && visibility == Visibility::WhiteBox {
+        if [OUTAGE, KILL_CALLERS, CHURN].contains(&self.name) && visibility == Visibility::WhiteBox {
             return Err("it needs a run of processes".to_owned());
         }
         let mut reason = String::new();
@@ -286,6 +289,18 @@ fn outage() -> Nemesis {
         attacks: faults.map(|fault| Attack { fault, targets: &[Target::One] }).to_vec(),
         cadence: Cadence::Apart,
     }
+}
+
+fn churn() -> Nemesis {
+    let about = "Each primary is cut off as it wins or after its first writes, and the one before it returns at that moment.";
+    let attack = |fault| Attack { fault, targets: &[Target::One] };
+    let attacks = vec![
+        attack(Fault::Partition(Shape::One)),
+        Attack { fault: Fault::Partition(Shape::Majority), targets: &[Target::Majority] },
+        attack(Fault::Partition(Shape::OneWayOut)),
+        attack(Fault::Packet(PacketFault::HoldLink)),
+    ];
+    Nemesis { name: CHURN, family: FaultFamily::Partition, about, attacks, cadence: Cadence::Apart }
 }
 
 fn kill_callers() -> Nemesis {

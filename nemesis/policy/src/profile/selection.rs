@@ -196,7 +196,7 @@ mod tests {
              primary-from-service, primaries, splits, turns, round, late-votes, common-node, unreliable-network, quick-restarts, stop, new-address, pause.one, kill.one, freeze, pause-primaries, pause-service, pause-clients, kill-primaries, kill-service, kill-last-copy, kill-all, \
              loss, delay, duplicate, reorder, hold, reply-loss, slow, corrupt, jitter, flapping, grow, shrink, replace, wipe, move, \
              slow-sync, stalled-sync, failed-sync, disk-full, read-only, skew, jump, strobe, drift, cpu, memory, descriptors, reset, partial-reply, silence, lying-sync, flipped-bits, old-state, truncation, bit-rot, \
-             rolling, all-at-once, downgrade, lag, outage, kill-callers)"
+             rolling, all-at-once, downgrade, lag, outage, kill-callers, churn)"
         );
         assert!("".parse::<Selection>().is_err());
         assert!("pause.kill".parse::<Selection>().is_err());

@@ -25,6 +25,17 @@ pub(super) struct Observed {
     pub(super) stalls: u64,
     /// How many of the observed replies have followed a sync.
     pub(super) commits: u64,
+    pub(super) servers: Servers,
+}
+
+/// The nodes that have acknowledged writes.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) enum Servers {
+    #[default]
+    None,
+    /// Only one node did before the first fault, so the others refuse writes. This node has acknowledged the latest one.
+    One(NodeId),
+    Several,
 }
 
 /// How often the events have happened that are always observed.
@@ -34,6 +45,8 @@ pub(super) struct Counts {
     pub(super) view_changes: u64,
     pub(super) acknowledgements: u64,
     pub(super) writes: u64,
+    /// Only a run with `churn` observes all syncs. In other runs this stays zero.
+    pub(super) syncs: u64,
 }
 
 impl Observed {
@@ -96,6 +109,24 @@ impl Observed {
     }
 }
 
+impl Servers {
+    pub(super) fn note(&mut self, node: NodeId, has_had_faults: bool) {
+        *self = match *self {
+            Self::One(earlier) if earlier != node && !has_had_faults => Self::Several,
+            Self::None | Self::One(_) => Self::One(node),
+            Self::Several => Self::Several,
+        };
+    }
+
+    /// The node of the latest write, in a system in which only the primary acknowledges writes.
+    pub(super) const fn only_latest(self) -> Option<NodeId> {
+        match self {
+            Self::One(node) => Some(node),
+            Self::None | Self::Several => None,
+        }
+    }
+}
+
 impl Counts {
     /// How often the event of `trigger` has happened since `earlier`. `None` if such events are not counted.
     pub(super) fn since(self, earlier: Self, trigger: &Trigger) -> Option<u32> {
@@ -104,6 +135,7 @@ impl Counts {
             Event::ViewChange => self.view_changes - earlier.view_changes,
             Event::Acknowledgement if trigger.detail == WRITE => self.writes - earlier.writes,
             Event::Acknowledgement => self.acknowledgements - earlier.acknowledgements,
+            Event::FileSync if trigger.detail.is_empty() => self.syncs - earlier.syncs,
             _ => return None,
         };
         u32::try_from(count).ok()

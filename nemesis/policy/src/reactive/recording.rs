@@ -15,7 +15,7 @@ use crate::target::Target;
 use crate::trigger::Trigger;
 
 /// The precision of recorded times.
-const MILLISECOND: Duration = Duration::from_millis(1);
+pub(super) const MILLISECOND: Duration = Duration::from_millis(1);
 
 /// A point of the run.
 #[derive(Debug, Clone, Copy, Default)]
@@ -136,7 +136,7 @@ fn counted(trigger: &Trigger, since: Mark, now: Mark) -> Option<Trigger> {
     Some(Trigger { count, ..trigger.clone() })
 }
 
-fn whole_ms(time: Duration) -> Duration {
+pub(super) fn whole_ms(time: Duration) -> Duration {
     Duration::new(time.as_secs(), time.subsec_millis() * 1_000_000)
 }
 

@@ -15,11 +15,10 @@ use replication_core::NodeId;
 use super::failover::FailoverTime;
 use super::files::{FileMoments, SEEDS_MAX};
 use super::observed::Observed;
-use super::recording::{Mark, Recording, StartCondition};
+use super::recording::{MILLISECOND, Mark, Recording, StartCondition, whole_ms};
 use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::Crashes;
-use crate::KILL_CALLERS;
 use crate::ResolvedChoices;
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
@@ -30,6 +29,7 @@ use crate::resolution::resolve;
 use crate::schedule::Schedule;
 use crate::target::Target;
 use crate::trigger::{Event, Occurrence, Trigger};
+use crate::{CHURN, KILL_CALLERS};
 
 /// Time between two checks of a condition that no event announces.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -168,6 +168,12 @@ impl Script {
         control.recording.begin_scenario(self.mark());
     }
 
+    /// The same at the next time that a schedule can state. A replay then counts exactly the events that this run has counted.
+    pub(super) async fn begin_scenario_at_whole_ms(&self) {
+        self.sleep_whole_ms(Duration::ZERO).await;
+        self.begin_scenario();
+    }
+
     /// What `fault` would do to `target` now. `None` if it would do nothing.
     pub(super) fn plan(&self, fault: Fault, target: &Target, seed: u64) -> Option<Plan> {
         let control = self.0.control.borrow();
@@ -249,6 +255,12 @@ impl Script {
     pub(super) async fn sleep(&self, span: Duration) {
         self.0.control.borrow_mut().wait = Wait::Nothing;
         self.suspend(span, Duration::MAX, || false).await;
+    }
+
+    /// Sleeps for `span`, and on until the next time that a schedule can state.
+    pub(super) async fn sleep_whole_ms(&self, span: Duration) {
+        let until = whole_ms(self.now() + span) + MILLISECOND;
+        self.sleep(until - self.now()).await;
     }
 
     /// Waits until `condition` holds. Returns false after `timeout`.
@@ -360,6 +372,9 @@ impl Script {
         if self.allows(FaultFamily::Stall) {
             triggers.push(Trigger::next(Event::Stalled));
         }
+        if self.config().nemeses.has(CHURN) && !self.is_over() {
+            triggers.push(Trigger::next(Event::FileSync));
+        }
         if self.config().nemeses.has(KILL_CALLERS) && self.observed().commits == 0 {
             triggers.push(Trigger::next(Event::Reply));
         }
@@ -380,6 +395,9 @@ impl Script {
 
     pub(super) fn note(&self, occurrence: &Occurrence) {
         self.0.observed.borrow_mut().note(occurrence);
+        if occurrence.event == Event::FileSync && self.config().nemeses.has(CHURN) {
+            self.0.observed.borrow_mut().counts.syncs += 1;
+        }
         self.file_moments().note(occurrence);
         let control = &mut *self.0.control.borrow_mut();
         if occurrence.event == Event::Stalled
@@ -413,6 +431,11 @@ impl Script {
 
     pub(super) fn note_dropped_data(&self) {
         self.0.drops_all_unsynced.set(false);
+    }
+
+    pub(super) fn note_server(&self, node: NodeId) {
+        let has_had_faults = 0 < self.fault_count();
+        self.0.observed.borrow_mut().servers.note(node, has_had_faults);
     }
 
     pub(super) fn note_failure(&self) {

@@ -10,12 +10,12 @@ use rand::seq::IndexedRandom;
 use replication_core::NodeId;
 
 use super::script::{Injected, Script};
-use crate::Crashes;
 use crate::action::{Action, Plan};
 use crate::disturbance::{Disturbance, Fate};
 use crate::fault::{Fault, FaultFamily, PacketFault, Shape};
 use crate::target::{Target, minority, sample};
 use crate::trigger::{Event, Trigger};
+use crate::{CHURN, Crashes};
 
 /// Latency would keep a system from electing anyone if its failovers are faster than this.
 const LATENCY_FROM: Duration = Duration::from_millis(150);
@@ -30,6 +30,10 @@ const SEEDS_MAX: usize = 200;
 impl Script {
     pub(super) fn one_in(&self, n: u32) -> bool {
         self.rng().random_ratio(1, n)
+    }
+
+    pub(super) fn percent(&self, percent: u32) -> bool {
+        self.rng().random_ratio(percent, 100)
     }
 
     pub(super) fn number(&self, range: RangeInclusive<u32>) -> u32 {
@@ -118,9 +122,12 @@ impl Script {
 
 /// Faults.
 impl Script {
-    /// Whether the user has asked for the whole `family`.
+    /// Whether the user has asked for the whole `family`, or for `churn`, which consists of partitions, packet faults and pauses.
     pub(super) fn allows(&self, family: FaultFamily) -> bool {
-        self.config().nemeses.nemeses().iter().any(|nemesis| nemesis.is_family() && nemesis.family == family)
+        let nemeses = &self.config().nemeses;
+        let is_of_churn = matches!(family, FaultFamily::Partition | FaultFamily::Packet | FaultFamily::Pause);
+        (is_of_churn && nemeses.has(CHURN))
+            || nemeses.nemeses().iter().any(|nemesis| nemesis.is_family() && nemesis.family == family)
     }
 
     pub(super) fn allows_any(&self, families: &[FaultFamily]) -> bool {
@@ -282,16 +289,21 @@ impl Script {
         self.writes_within(count, timeout).await;
     }
 
-    /// Waits for `count` successful writes. Any operation counts if no write has succeeded in this run, and without any load this returns
-    /// at once.
+    /// Waits for `count` successful writes. Without any load this returns at once.
     pub(super) async fn writes_within(&self, count: u32, timeout: Duration) {
+        if let Some(write) = self.write_trigger() {
+            self.event(Trigger { count, ..write }, timeout).await;
+        }
+    }
+
+    /// The next successful write. Any operation counts if no write has succeeded in this run. `None` if nothing has.
+    pub(super) fn write_trigger(&self) -> Option<Trigger> {
         let counts = self.observed().counts;
-        let trigger = match (counts.writes, counts.acknowledgements) {
-            (0, 0) => return,
-            (0, _) => Trigger::next(Event::Acknowledgement),
-            _ => Trigger::next_write(),
-        };
-        self.event(Trigger { count, ..trigger }, timeout).await;
+        match (counts.writes, counts.acknowledgements) {
+            (0, 0) => None,
+            (0, _) => Some(Trigger::next(Event::Acknowledgement)),
+            _ => Some(Trigger::next_write()),
+        }
     }
 
     /// Lets the new primary acknowledge some writes, and clients read them.

@@ -39,6 +39,10 @@ struct Model {
     lost_data_at: Option<Duration>,
     /// From then on it serves nothing.
     hangs_at: Duration,
+    /// Whether the nemesis is told who is primary, or only who acknowledges writes.
+    reports_primary: bool,
+    /// The steps in which no node was cut off.
+    connected_steps: u32,
 }
 
 impl Model {
@@ -77,6 +81,8 @@ impl Model {
             first_end: None,
             lost_data_at: None,
             hangs_at: Duration::MAX,
+            reports_primary: true,
+            connected_steps: 0,
         }
     }
 
@@ -96,6 +102,7 @@ impl Model {
                     self.obey(command, now, &mut reactive);
                 }
             }
+            self.connected_steps += u32::from(!self.active.values().any(|it| matches!(it, Action::Cut(_))));
             now += STEP;
         }
         assert_eq!(self.active, BTreeMap::new(), "all faults have ended");
@@ -129,6 +136,7 @@ impl Model {
         if self.has_majority(self.primary) {
             self.without_primary = Duration::ZERO;
             self.served += 1;
+            reactive.note_server(self.primary);
             return reactive.note(&Occurrence {
                 event: Event::Acknowledgement,
                 detail: WRITE.to_owned(),
@@ -143,7 +151,9 @@ impl Model {
         {
             (self.primary, self.elections) = (winner, self.elections + 1);
             self.without_primary = Duration::ZERO;
-            tell(reactive, Event::NewPrimary, winner);
+            if self.reports_primary {
+                tell(reactive, Event::NewPrimary, winner);
+            }
         }
     }
 
@@ -171,7 +181,8 @@ impl Model {
 
     fn cluster_state(&self) -> ClusterState {
         let running = self.running();
-        let primary = running.contains(&self.primary).then(|| (self.primary, "primary".to_owned()));
+        let is_shown = self.reports_primary && running.contains(&self.primary);
+        let primary = is_shown.then(|| (self.primary, "primary".to_owned()));
         let copies = if self.is_durable { BTreeSet::new() } else { running };
         ClusterState { primaries: primary.into_iter().collect(), copies, ..ClusterState::default() }
     }
@@ -384,4 +395,45 @@ fn no_fault_ends_with_a_restart_of_the_only_copy_in_memory() {
     };
     assert!(["read-only", "memory"].iter().all(|name| faults(true).contains(*name)));
     assert_eq!(Vec::from_iter(faults(false)), ["cpu", "descriptors", "slow-sync", "stalled-sync"]);
+}
+
+#[test]
+fn churn_replaces_one_primary_after_another_and_never_connects_all_nodes() {
+    for (nodes, reports_primary) in [(3, true), (3, false), (5, true), (5, false)] {
+        for seed in 1..=5 {
+            let mut model = Model { reports_primary, ..Model::new("churn", nodes, seed) };
+            let schedule = model.run();
+            let case = format!("{nodes} nodes, seed {seed}, reports its primary: {reports_primary}");
+            assert!(80 <= model.elections, "{} elections with {case}", model.elections);
+            // The first and the last second have no faults.
+            assert!(model.connected_steps <= 210, "{} steps with {case}", model.connected_steps);
+            assert!(schedule.episodes().iter().all(|it| !it.fault.effects().restarts_node()), "{case}");
+        }
+    }
+}
+
+#[test]
+fn churn_restarts_nodes_only_with_the_crashes_that_were_named() {
+    let schedule = Model::new("churn,kill", 3, 1).run();
+    let has = |fault| schedule.episodes().iter().any(|episode| episode.fault == fault);
+    assert!(has(Fault::Kill) && !has(Fault::Power));
+}
+
+#[test]
+fn churn_heals_a_system_that_elects_nobody() {
+    let mut model = Model { failover: None, ..Model::new("churn", 3, 1) };
+    model.run();
+    assert!(200 < model.served, "{}", model.served);
+}
+
+#[test]
+fn churn_needs_a_spare_replica_and_takes_only_crashes_beside_it() {
+    let check = |nemeses: &str, nodes, expected: &str| {
+        let ReactiveConfig { nemeses, roster, .. } = Model::new(nemeses, nodes, 1).config;
+        let error = Schedule::reactive(&nemeses, &roster).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    };
+    check("churn", 2, "can lose a replica");
+    check("churn,clock", 3, "only be combined with `kill` and `power`");
+    check("kill-all,churn", 3, "only be combined with `kill` and `power`");
 }

@@ -48,6 +48,8 @@ pub enum CoverageGap<'a> {
     },
     /// These members never ran the new version.
     PartialUpgrade(&'a [NodeId]),
+    /// Under `churn`, the system has executed operations during only so many partitions.
+    TooFewTurns(u64),
 }
 
 impl CoverageGap<'_> {
@@ -92,6 +94,8 @@ impl CoverageGap<'_> {
             Self::PartialUpgrade(nodes) => {
                 Gap::minor("an upgrade of every node".to_owned()).because(format!("none of {}", names(nodes)))
             }
+            Self::TooFewTurns(served) => Gap::minor("several turns of `churn`".to_owned())
+                .because(format!("the system served clients during {}", counted(served, "partition"))),
             Self::UntriggeredFault(FaultRecord { id, fault, skipped, .. }) => {
                 Gap { detail: skipped.clone(), ..Gap::minor(format!("fault {id} ({fault}) of the schedule")) }
             }

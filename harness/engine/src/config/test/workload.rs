@@ -102,6 +102,12 @@ impl<S: Display> Test<S> {
         self.nemesis.iter().any(|name| name == nemesis_policy::OUTAGE)
     }
 
+    /// Whether `churn` is among its nemeses.
+    #[must_use]
+    pub fn has_churn(&self) -> bool {
+        self.nemesis.iter().any(|name| name == nemesis_policy::CHURN)
+    }
+
     /// The criteria by which its history is judged.
     #[must_use]
     pub fn criteria(&self) -> Criteria {

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use nemesis_policy::reactive::{Command, LastCopy, ReactiveConfig, Snapshot};
-use nemesis_policy::{Action, FaultFamily, FaultId, OUTAGE, Reactive, Selection, Verification};
+use nemesis_policy::{Action, CHURN, FaultFamily, FaultId, OUTAGE, Reactive, Selection, Verification};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 
@@ -105,8 +105,9 @@ pub(super) fn nemesis_of(case: &Case, nemeses: &Selection) -> Reactive {
     let nemesis =
         if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
     let nemesis = if test.generator.branches_twice() { nemesis.with_second_branches() } else { nemesis };
+    let has_scenarios = !nemeses.has(OUTAGE) && !nemeses.has(CHURN);
     match choices.focus {
-        Some(focus) if test.execution().has_snapshots() && !nemeses.has(OUTAGE) => nemesis.with_focus(focus),
+        Some(focus) if test.execution().has_snapshots() && has_scenarios => nemesis.with_focus(focus),
         Some(_) | None => nemesis,
     }
 }
