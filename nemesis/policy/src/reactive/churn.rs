@@ -160,7 +160,8 @@ impl Churn {
         if self.timeouts == TIMEOUTS_MAX {
             self.recover().await;
         } else {
-            self.exchange_nodes(writes < counts.writes).await;
+            let restarts = if writes < counts.writes { self.style.crashes } else { RESTARTS_IN_ELECTION };
+            self.exchange_nodes(restarts).await;
         }
     }
 
@@ -241,7 +242,7 @@ impl Churn {
     }
 
     /// Removes the next minority, and only then lets the last one return. So the links between the two never open.
-    async fn exchange_nodes(&mut self, has_written: bool) {
+    async fn exchange_nodes(&mut self, restart_percent: u32) {
         let script = self.script.clone();
         let primary = self.likely_primary();
         let backups = Vec::from_iter(self.connected.iter().copied().filter(|node| *node != primary));
@@ -256,7 +257,7 @@ impl Churn {
         };
         let removal = self.remove(&removed).await;
         self.connected.retain(|node| !removed.contains(node));
-        if script.percent(if has_written { self.style.crashes } else { RESTARTS_IN_ELECTION })
+        if script.percent(restart_percent)
             && let Some(node) = script.pick(&self.connected)
         {
             let restart = script.crash(&[node]).await;

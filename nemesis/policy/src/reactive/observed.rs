@@ -110,9 +110,10 @@ impl Observed {
 }
 
 impl Servers {
-    pub(super) fn note(&mut self, node: NodeId, has_had_faults: bool) {
+    /// Notes that `node` has acknowledged a write, after so many `faults`.
+    pub(super) fn note(&mut self, node: NodeId, faults: usize) {
         *self = match *self {
-            Self::One(earlier) if earlier != node && !has_had_faults => Self::Several,
+            Self::One(earlier) if earlier != node && faults == 0 => Self::Several,
             Self::None | Self::One(_) => Self::One(node),
             Self::Several => Self::Several,
         };

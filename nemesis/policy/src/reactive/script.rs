@@ -434,8 +434,7 @@ impl Script {
     }
 
     pub(super) fn note_server(&self, node: NodeId) {
-        let has_had_faults = 0 < self.fault_count();
-        self.0.observed.borrow_mut().servers.note(node, has_had_faults);
+        self.0.observed.borrow_mut().servers.note(node, self.fault_count());
     }
 
     pub(super) fn note_failure(&self) {
