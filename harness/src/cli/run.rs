@@ -111,6 +111,9 @@ impl RunArgs {
                 "--branching needs simulated processes, and a nemesis that chooses its faults during the run",
             ));
         }
+        if self.bursts && !case.test.execution().has_processes() {
+            return Err(CliError::arguments("--bursts needs a run of processes, real or simulated"));
+        }
         Ok(template)
     }
 

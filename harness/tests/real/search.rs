@@ -21,6 +21,12 @@ pub(crate) const TESTS: &[Test] = &[
         let results = search_of_crowded("slots");
         assert_eq!(results["world"], "sim");
     }),
+    Test::long("bursts_show_a_bug_that_the_same_clients_miss_at_a_steady_rate", || {
+        let workdir = crowded("slots");
+        let run = "run kv.toml --world sim -w append --nemesis none -c 16 -r 20 --time-limit 5s --seed 1";
+        workdir.call(run).exits(0);
+        workdir.call(&format!("{run} --bursts")).exits(1).says(&["was lost"]);
+    }),
     Test::long("a_search_finds_a_race_between_the_threads_of_an_interpreter", || {
         let results = search_of_crowded("race");
         assert_eq!(results["world"], "real");
@@ -34,12 +40,18 @@ const LISTS: &str = "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp
     client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
     operations.append = { method = 'POST', path = '/{key}/{value|text}' } }";
 
-/// Searches `crowded.py` with this `bug`, and returns the results of the failing run. Its data is in memory, so it gets no crash.
-fn search_of_crowded(bug: &str) -> Value {
+/// `crowded.py` with this `bug`. Its data is in memory, so it gets no crash.
+fn crowded(bug: &str) -> Workdir {
     let workdir = Workdir::new();
     workdir.write("server.py", include_str!("crowded.py"));
     let manifest = LISTS.replace("server.py", &format!("server.py {bug}"));
     workdir.write("kv.toml", format!("durable = false\n{manifest}"));
+    workdir
+}
+
+/// The results of the run that has shown the `bug`.
+fn search_of_crowded(bug: &str) -> Value {
+    let workdir = crowded(bug);
     let cell = "search = true, system = 'kv.toml', workload = 'append'";
     workdir.write("search.toml", format!("fail-fast = 1\nshrink = '1ms'\ncells = [{{ {cell} }}]"));
     workdir.call("campaign search.toml --seed 1 --jobs 1 --budget 1h").exits(1).says(&["was lost"]);
