@@ -1,4 +1,4 @@
-//! Runs that take far longer than the others: outages, and loads that write thousands of records.
+//! Runs with a share of their own. Outages, and loads that write thousands of records, take far longer than others.
 //!
 //! One such run can cost as much as a short search. So each kind gets a share of the CPU time that has been
 //! spent, a run begins only when that share pays for it, and a search can be valid without any.

@@ -1,3 +1,5 @@
+mod special;
+
 use std::time::Duration;
 
 use nemesis_policy::FaultFamily;
@@ -748,57 +750,4 @@ fn a_system_with_expensive_operations_gets_only_the_short_load() {
     };
     assert!(heavy_runs(1.0) > 0);
     assert_eq!(heavy_runs(5.0), 0);
-}
-
-fn has_churn(cell: &Cell) -> bool {
-    cell.long_run == Some(LongRun::Churn)
-}
-
-#[test]
-fn churn_gets_most_of_a_short_search_and_less_of_a_long_one() {
-    let plan = plan_with_long_runs("", "");
-    let share = |runs| runs_with(&search(&plan, runs, |_| None), has_churn) as f64 / runs as f64;
-    assert_eq!(share(1), 0.0);
-    assert!((0.5..0.7).contains(&share(20)), "{}", share(20));
-    assert!((0.25..0.45).contains(&share(300)), "{}", share(300));
-}
-
-#[test]
-fn a_search_is_valid_although_churn_never_tests_anything_and_soon_stops_trying() {
-    let summary = search(&plan_with_long_runs("", ""), 200, |cell| has_churn(cell).then_some(Cause::Vacuous));
-    assert_eq!(summary.exit_code, VALID);
-    assert!(runs_with(&summary, has_churn) <= 10, "{}", runs_with(&summary, has_churn));
-}
-
-#[test]
-fn churn_is_planned_only_for_replicas_and_with_the_crashes_that_they_survive() {
-    let check = |keys: &str, options: &str, expected: &[&str]| {
-        let plan = plan_with_long_runs(keys, options);
-        let cells = plan.goals.cells.iter().filter(|cell| has_churn(cell));
-        let sets = BTreeSet::from_iter(cells.map(|cell| cell.settings.nemesis.as_str()));
-        assert_eq!(Vec::from_iter(sets), expected, "{keys} {options}");
-    };
-    check("", "", &["churn", "churn,kill,power"]);
-    check("crashes = 'permanent'", "", &["churn"]);
-    check("nodes = 1", "", &[]);
-    check("", "nemesis = 'kill'", &[]);
-    check("", "nemesis = 'churn'", &["churn"]);
-    check("", "nemesis = 'clock,kill,churn'", &["churn", "churn,kill"]);
-}
-
-#[test]
-fn real_runs_join_a_simulated_search_only_if_no_thread_can_be_stalled() {
-    let plan = plan_with_long_runs("nodes = 1", "");
-    let real_runs =
-        |missing| runs_with(&search_without(missing, &plan, 60, |_| None), |it| !is_simulated(it));
-    assert_eq!(real_runs(""), 0);
-    assert!((1..=4).contains(&real_runs("stall")), "{}", real_runs("stall"));
-}
-
-#[test]
-fn the_command_of_a_cell_with_bursts_asks_for_them() {
-    let plan = plan("", "");
-    let bursts = plan.goals.cells.iter().find(|cell| cell.settings.concurrency.is_some()).unwrap();
-    let command = bursts.command(8);
-    assert!(command.contains(" --bursts") && command.contains("--concurrency 6"), "{command}");
 }

@@ -1,6 +1,6 @@
 //! What clients do under `churn`, whose load is [`Pacing::AroundFailovers`].
 //!
-//! While the primary is being replaced, the clients wait, so that logs stay as the partition has left them. After every second partition,
+//! While the primary is being replaced, the clients wait, so that logs stay as the partition has left them. After half of the partitions,
 //! each client first sends one operation to the removed primary. Those writes stay in a log that no majority has.
 
 use std::collections::BTreeSet;

@@ -420,10 +420,11 @@ fn churn_restarts_nodes_only_with_the_crashes_that_were_named() {
 }
 
 #[test]
-fn churn_heals_a_system_that_elects_nobody() {
-    let mut model = Model { failover: None, ..Model::new("churn", 3, 1) };
+fn churn_heals_a_system_that_has_stopped_serving() {
+    let mut model = Model { hangs_at: 2 * SECOND, ..Model::new("churn", 3, 1) };
     model.run();
-    assert!(200 < model.served, "{}", model.served);
+    let connected = STEP * model.connected_steps;
+    assert!(model.config.recovery <= connected, "{connected:?}");
 }
 
 #[test]
