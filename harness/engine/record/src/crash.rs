@@ -48,7 +48,8 @@ pub fn error_line(output: &str) -> Option<String> {
     let (index, error) =
         (0..lines.len()).rev().find_map(|index| Some((index, fatal(&lines[index..])?))).unzip();
     let after_fatal = &lines[index.map_or(0, |index| index + 1)..];
-    let error = exception(after_fatal).or(error).or_else(|| error_above_frames(&lines))?;
+    let error = exception(after_fatal).or(error).or_else(|| error_above_frames(&lines));
+    let error = thrown_without_frames(&lines).or(error)?;
     Some(plain(&error.chars().take(CHARS_MAX).collect::<String>()))
 }
 
@@ -114,6 +115,22 @@ fn exception(lines: &[&str]) -> Option<String> {
     let error = message.find(names_error).unwrap_or(&before[message_end]);
     let root_cause = before[message_end..].iter().rev().find_map(|line| line.strip_prefix("Caused by: "));
     Some(root_cause.map_or_else(|| (*error).to_owned(), |cause| format!("{error}; caused by {cause}")))
+}
+
+/// The error with which Node.js has ended, if it has no frames, like that of an asynchronous system call. It follows the line with
+/// the caret that points to its `throw`.
+fn thrown_without_frames(lines: &[&str]) -> Option<String> {
+    let version = lines.iter().rposition(|line| !line.trim().is_empty())?;
+    if !lines[version].starts_with("Node.js v") {
+        return None;
+    }
+    let is_caret = |line: &&str| line.contains('^') && line.trim().chars().all(|char| char == '^');
+    let thrown = &lines[lines[..version].iter().rposition(is_caret)? + 1..version];
+    if thrown.iter().any(|line| is_frame(line)) {
+        return None;
+    }
+    let first = thrown.iter().find(|line| !line.trim().is_empty())?.trim_end_matches(" {");
+    Some(first.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(first).to_owned())
 }
 
 /// The error of a program that prints its own backtrace, as many in C and C++ do, if `lines` end with that.
@@ -183,6 +200,14 @@ mod tests {
         {
             check(&format!("{assertion}\nAborted (core dumped)\n"), assertion);
         }
+    }
+
+    #[test]
+    fn an_error_of_node_without_frames_is_quoted_and_not_its_version() {
+        let thrown =
+            |value| format!("{NODE}/app/lock.js:2\n  throw err;\n  ^\n\n{value}\n\nNode.js v20.19.2\n");
+        check(&thrown("[Error: ENOENT: stat 'lock'] {\n  errno: -2\n}"), "Error: ENOENT: stat 'lock'");
+        check(&thrown("no lock\n(Use `node --trace-uncaught ...`)"), "no lock");
     }
 
     #[test]
