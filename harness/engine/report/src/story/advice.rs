@@ -127,11 +127,17 @@ fn split_brain(run: &Run, finding: &Finding) -> Option<String> {
     if finding.seen != EvidenceSource::ByClients {
         return None;
     }
-    let answered = run.completions(&finding.ops);
+    let mut operations = finding.ops.iter().filter_map(|index| run.operation(*index));
     // A sharded system has several from the start.
     let usual = nodes::primaries(run, Moment(0)).len().max(1);
-    let (at, primaries) =
-        answered.map(|at| (at, nodes::primaries(run, at))).find(|(_, nodes)| usual < nodes.len())?;
+    let (at, primaries) = operations.find_map(|operation| {
+        let at = operation.completed?.into();
+        let primaries = nodes::primaries(run, at);
+        // A primary that is cut off often keeps its role for a while, and does no harm unless it answers.
+        let replaced = nodes::replaced_primaries(run, at);
+        let may_be_replaced = operation.node.is_none_or(|node| replaced.contains(&node));
+        (usual < primaries.len() && may_be_replaced).then_some((at, primaries))
+    })?;
     let all = if primaries.len() == 2 { "both" } else { "all" };
     let primaries = primaries.join(" and ");
     Some(format!(

@@ -55,6 +55,15 @@ pub(crate) fn primaries(run: &Run, at: Moment) -> Vec<&str> {
     run.logs.iter().filter(|log| log.leads(at)).map(|log| log.name.as_str()).filter(is_up).collect()
 }
 
+/// The [`primaries`] at `at`, without the one that has taken over last.
+pub(crate) fn replaced_primaries(run: &Run, at: Moment) -> Vec<&str> {
+    let mut primaries = primaries(run, at);
+    let takeover = |log: &&NodeLog| log.takeovers().into_iter().filter(|takeover| *takeover <= at).max();
+    let newest = run.logs.iter().filter(|log| primaries.contains(&log.name.as_str())).max_by_key(takeover);
+    primaries.retain(|node| newest.is_none_or(|newest| newest.name != *node));
+    primaries
+}
+
 /// The nodes that did something out of routine at that very moment.
 pub(crate) fn active(run: &Run, at: Moment) -> impl Iterator<Item = String> {
     let acted = move |log: &&NodeLog| {
