@@ -54,9 +54,10 @@ pub enum Conclusion {
     Invalid,
 }
 
-/// Whether a branch that is not valid for this `cause` counts against its seed. Branches are short, so they may test too little.
-pub fn counts_in_branch(cause: Option<Cause>) -> bool {
-    cause != Some(Cause::Vacuous)
+/// Whether a branch that is not valid for this `cause` counts against its seed. Branches are short, so they may test too little, also
+/// for the rules of a workload file.
+pub const fn counts_in_branch(cause: Option<Cause>) -> bool {
+    !matches!(cause, Some(Cause::Vacuous | Cause::Workload))
 }
 
 impl Thresholds {
