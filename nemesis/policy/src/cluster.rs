@@ -57,6 +57,11 @@ pub trait Cluster {
         false
     }
 
+    /// Whether nodes open a connection to each other for every few messages. A held connection then delays no later message.
+    fn dials_per_request(&self) -> bool {
+        false
+    }
+
     /// How many packets the system has sent over `link`, whether or not they arrived. Probes are left out. It may count only while a
     /// fault affects the link. `None` if this world cannot tell.
     fn packets_sent(&self, link: Link) -> Option<u64> {

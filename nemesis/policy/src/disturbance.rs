@@ -103,6 +103,12 @@ impl fmt::Display for Fate {
             Self::Corrupted { percent } => write!(f, "{percent} % arrive with a wrong bit"),
             Self::Interrupted { ms } => write!(f, "all are lost every other {ms} ms"),
             Self::Late { ms } => write!(f, "each is {ms} ms late"),
+            Self::Broken(Breakage { how: ConnectionFault::Hold, count: 1, .. }) => {
+                f.write_str("the first is held with its connection")
+            }
+            Self::Broken(Breakage { how: ConnectionFault::Hold, every, count }) => {
+                write!(f, "one in {every} is held with its connection, {count} times")
+            }
             Self::Broken(Breakage { count: 1, .. }) => f.write_str("the first breaks its connection"),
             Self::Broken(Breakage { every, count, .. }) => {
                 write!(f, "one in {every} breaks its connection, {count} times")

@@ -249,7 +249,7 @@ impl Fault {
             Self::Resource(fault) => fault.spec(),
             Self::Action(_) => maintenance::SPEC,
             Self::Stall(_) => stall::SPEC,
-            Self::Connection(_) => ConnectionFault::SPEC,
+            Self::Connection(fault) => fault.spec(),
             Self::Upgrade(rollout) => rollout.spec(),
         }
     }

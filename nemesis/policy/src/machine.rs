@@ -139,6 +139,11 @@ pub trait Machine {
         false
     }
 
+    /// See [`Cluster::dials_per_request`](crate::Cluster::dials_per_request).
+    fn has_dialled_per_request(&self) -> bool {
+        false
+    }
+
     /// See [`Cluster::take_damage`](crate::Cluster::take_damage).
     fn take_disk_damage(&mut self) -> Damage {
         Damage::default()

@@ -85,6 +85,8 @@ pub struct Snapshot {
     pub pending: BTreeSet<FaultId>,
     /// See [`crate::Cluster::uses_datagrams`].
     pub uses_datagrams: bool,
+    /// See [`crate::Cluster::dials_per_request`].
+    pub dials_per_request: bool,
     /// See [`crate::Cluster::nodes_to_stall`].
     pub nodes_to_stall: Vec<NodeId>,
     /// See [`crate::Cluster::timers`].

@@ -26,6 +26,7 @@ pub(crate) const SCENARIOS: &[(&str, fn())] = &[
     ("nodes_share_the_network_of_a_machine_without_namespaces", machine::shared_network),
     ("a_cut_stalls_one_direction_until_it_is_mended", faults::cut_and_mend),
     ("one_connection_breaks_while_the_others_work", faults::broken_connections),
+    ("a_held_connection_delivers_its_data_after_the_fault", faults::held_connection),
     ("a_connection_begins_when_its_link_is_mended", faults::new_connections),
     ("two_nodes_use_the_same_port", faults::same_port),
     ("a_cut_drops_packets_on_their_way", faults::cut_of_what_is_on_its_way),

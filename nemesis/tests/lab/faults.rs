@@ -67,6 +67,23 @@ pub(crate) fn broken_connections() {
     }
 }
 
+pub(crate) fn held_connection() {
+    let (lab, mut bystander) = echo_lab();
+    let replies = link(N1(), clients());
+    let mut stream = connect(&lab, N1());
+    let breakage = Some(Breakage { how: ConnectionFault::Hold, every: 1, count: 1 });
+    lab.set_impairment(replies, &Impairment { breakage, ..Impairment::NONE }).unwrap();
+    stream.write_all(b"abcd").unwrap();
+    stream.set_read_timeout(Some(STALL)).unwrap();
+    let mut reply = [0; 4];
+    assert_eq!(stream.read_exact(&mut reply).unwrap_err().kind(), io::ErrorKind::WouldBlock);
+    lab.set_impairment(replies, &Impairment::NONE).unwrap();
+    stream.set_read_timeout(Some(LIMIT)).unwrap();
+    stream.read_exact(&mut reply).unwrap();
+    assert_eq!(&reply, b"abcd");
+    ping(&mut bystander).unwrap();
+}
+
 pub(crate) fn new_connections() {
     let (lab, _) = echo_lab();
     lab.cut(link(N1(), clients())).unwrap();

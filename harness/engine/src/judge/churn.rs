@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use histories::history::Ending;
+use histories::{Function, History};
 use nemesis_policy::{Action, Disturbance, Fate};
 use record::fault::FaultRecord;
 use record::results::Gap;
@@ -27,7 +28,19 @@ pub(super) fn gap(Facts { test, history, observations }: Facts<'_>) -> Option<Ga
     let served = observations.faults.iter().filter(|fault| removes_nodes(fault)).filter(is_served);
     let turns =
         BTreeSet::from_iter(served.filter_map(|fault| completions_ns.range(fault.begin_ns + 1..).next()));
-    (turns.len() < SERVED_TURNS_MIN).then(|| CoverageGap::TooFewTurns(turns.len() as u64).essential())
+    if turns.len() < SERVED_TURNS_MIN {
+        return Some(CoverageGap::TooFewTurns(turns.len() as u64).essential());
+    }
+    only_primary(history).map(|node| CoverageGap::OnlyPrimary(node).minor())
+}
+
+/// The node that has acknowledged all writes, although clients asked others too. The turns with writes have then removed only backups.
+fn only_primary(history: &History) -> Option<&str> {
+    let writes = history.operations().iter().filter(|it| it.f != Function::Read);
+    let mut servers = writes.filter(|it| matches!(it.ending, Ending::Ok(_))).map(|it| it.node);
+    let first = servers.next()??;
+    let were_others_asked = history.operations().iter().any(|it| it.node != Some(first));
+    (were_others_asked && servers.all(|server| server == Some(first))).then_some(first)
 }
 
 const fn removes_nodes(fault: &FaultRecord) -> bool {

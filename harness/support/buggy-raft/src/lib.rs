@@ -36,6 +36,9 @@ const ADMIN: &str = "raft-admin";
 /// The number of nodes that can join.
 const RESERVE: usize = 2;
 
+/// With this environment variable, a server opens a TCP connection for each message.
+const DIALS: &str = "RAFT_DIALS";
+
 /// The word for a server without a bug.
 const CORRECT: &str = "correct";
 
@@ -74,7 +77,12 @@ pub fn manifest(program: &Path, bug: Option<Bug>) -> String {
     }
 }
 
-/// The same with changes of members and upgrades.
+/// The same without an operator, for servers that open a TCP connection for each message.
+pub fn dialling_manifest(program: &Path, bug: Option<Bug>) -> String {
+    base_manifest(program, SERVER, bug).replacen("run = \"", &format!("run = \"{DIALS}=1 "), 1)
+}
+
+/// The same as [`manifest`], with changes of members and upgrades.
 pub fn operated_manifest(program: &Path, bug: Option<Bug>) -> String {
     let base = base_manifest(program, &format!("{MEMBER} {}", Version::Old), bug);
     let program = program.display();

@@ -32,6 +32,8 @@ pub(crate) enum Network {
     Tcp(BTreeMap<usize, SyncSender<Vec<u8>>>),
     /// Only for the founding members.
     Udp(UdpSocket, Vec<SocketAddr>),
+    /// A connection for each message, only to the founding members.
+    Dialling(Vec<SocketAddr>),
 }
 
 impl Network {
@@ -40,6 +42,11 @@ impl Network {
         let hosts = names.iter().map(|name| identity::of_founder(name)).collect::<io::Result<Vec<_>>>()?;
         let queues = addresses(names, PEER_PORT)?.into_iter().map(open_queue);
         Ok(Self::Tcp(hosts.into_iter().zip(queues).collect()))
+    }
+
+    pub(crate) fn dialling(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
+        listen(PEER_PORT, inputs.clone(), read_messages)?;
+        Ok(Self::Dialling(addresses(names, PEER_PORT)?))
     }
 
     pub(crate) fn udp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
@@ -73,6 +80,11 @@ impl Network {
                 drop(queue.try_send(line(message)));
             }
             Self::Udp(socket, addresses) => drop(socket.send_to(&line(message), addresses[to])),
+            Self::Dialling(addresses) => {
+                let address = addresses[to];
+                let bytes = line(message);
+                thread::spawn(move || connect(address)?.write_all(&bytes));
+            }
         }
     }
 }

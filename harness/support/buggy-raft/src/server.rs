@@ -32,7 +32,13 @@ fn run(config: Config, names: &[&str]) -> io::Result<()> {
     let (mut disk, records) = Disk::open()?;
     let mut node = Node::recover(config, records);
     let (sender, inputs) = channel();
-    let open = if bug.is_some_and(Bug::needs_datagrams) { Network::udp } else { Network::tcp };
+    let open = if std::env::var_os(crate::DIALS).is_some() {
+        Network::dialling
+    } else if bug.is_some_and(Bug::needs_datagrams) {
+        Network::udp
+    } else {
+        Network::tcp
+    };
     let mut network = open(names, &sender)?;
     listen_for_clients(&sender)?;
     let mut synced_at = Instant::now();

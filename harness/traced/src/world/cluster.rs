@@ -43,6 +43,10 @@ const CLOCK_READINGS: u32 = 30;
 /// Several hundred probes all but certainly meet a disturbance of this many packets in a million.
 const NOTICEABLE_PPM: u32 = 100_000;
 
+/// Nodes dial for each request if they have opened more connections for each link than a pool has, and sent only a few segments on each.
+const LASTING_CONNECTIONS_MAX: u64 = 4;
+const SEGMENTS_PER_REQUEST_MAX: u64 = 6;
+
 pub(super) struct TracedCluster {
     pub(super) simulation: Simulation,
     pub(super) hosts: Hosts,
@@ -449,6 +453,20 @@ impl Machine for TracedCluster {
             self.hosts.nodes().any(|(to, _)| to != from && 0 < self.simulation.traffic(from, to).datagrams)
         };
         self.hosts.nodes().any(|(from, _)| sends_datagrams(from))
+    }
+
+    fn has_dialled_per_request(&self) -> bool {
+        let mut connections = 0;
+        let mut segments = 0;
+        for from in &self.roster.replicas {
+            for to in self.roster.replicas.iter().filter(|to| *to != from) {
+                let sent = self.simulation.traffic(self.hosts.id(*from), self.hosts.id(*to));
+                connections += sent.connections;
+                segments += sent.segments;
+            }
+        }
+        let links = self.roster.replicas.len().pow(2) as u64;
+        LASTING_CONNECTIONS_MAX * links < connections && segments <= SEGMENTS_PER_REQUEST_MAX * connections
     }
 
     fn take_disk_damage(&mut self) -> Damage {

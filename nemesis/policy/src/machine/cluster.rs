@@ -45,6 +45,10 @@ impl<M: Machine> crate::Cluster for M {
         self.has_sent_datagrams()
     }
 
+    fn dials_per_request(&self) -> bool {
+        self.has_dialled_per_request()
+    }
+
     fn packets_sent(&self, link: Link) -> Option<u64> {
         self.packet_count(link)
     }

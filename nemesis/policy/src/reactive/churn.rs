@@ -3,6 +3,7 @@
 //! Deep bugs need what several interrupted primaries leave behind: divergent logs, old messages and pending retries. A scenario that
 //! heals the cluster erases all that. So this run is a series of *turns*. In each, a minority is removed, usually with the primary, and
 //! the nodes that were removed before return at that moment. What was in flight on a link arrives when its nodes meet again.
+//! If the nodes dial for each request, single requests and replies are also held over several turns, while later ones pass.
 //!
 //! A turn ends at one of the first writes, at one of the first syncs, which are the steps of an election, or at a candidacy or a new
 //! primary if the manifest reports those. Each run draws its own [`Style`], because a bug needs one kind of turn many times.
@@ -13,7 +14,7 @@ use replication_core::NodeId;
 
 use super::script::{Injected, Script};
 use crate::episode::Episode;
-use crate::fault::{Fault, PacketFault, Shape};
+use crate::fault::{ConnectionFault, Fault, PacketFault, Shape};
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
 
@@ -37,6 +38,9 @@ const TURN_FAULTS_MAX: usize = 50;
 
 /// How often a node that stays restarts after a turn without a write, in percent. It may just have voted.
 const RESTARTS_IN_ELECTION: u32 = 60;
+
+/// A turn holds connections of a node once in so many, and releases them as often.
+const HOLDS_ONE_IN: u32 = 2;
 
 /// How often the turns of one run do what, in percent.
 #[derive(Debug, Clone, Copy)]
@@ -78,6 +82,8 @@ struct Churn {
     is_failing_over: bool,
     /// The first of them to have stood for election in this turn, as far as the ending has shown that.
     candidate: Option<NodeId>,
+    /// The fault that holds some connections of one node.
+    hold: Option<Injected>,
     timeout: Duration,
     timeouts: u32,
 }
@@ -117,6 +123,7 @@ impl Churn {
             connected: script.replicas(),
             is_failing_over: false,
             candidate: None,
+            hold: None,
             timeout: TURN_DETECTORS * script.config().detector,
             timeouts: 0,
             script,
@@ -140,6 +147,7 @@ impl Churn {
     async fn play_turn(&mut self) {
         let script = self.script.clone();
         script.begin_scenario_at_whole_ms().await;
+        self.hold_connections().await;
         let elections = script.observed().counts.new_primaries;
         if self.is_failing_over {
             script.sleep_whole_ms(UNDER_WAY_MAX.min(script.config().detector / 4)).await;
@@ -162,6 +170,18 @@ impl Churn {
         } else {
             let restarts = if writes < counts.writes { self.style.crashes } else { RESTARTS_IN_ELECTION };
             self.exchange_nodes(restarts).await;
+        }
+    }
+
+    /// With lasting connections, a hold would block its link, and the remaining nodes would have no majority.
+    async fn hold_connections(&mut self) {
+        let script = &self.script;
+        let is_possible = self.hold.is_none() && script.observed().snapshot.dials_per_request;
+        if is_possible
+            && script.one_in(HOLDS_ONE_IN)
+            && let Some(node) = script.pick(&self.connected)
+        {
+            self.hold = script.begin(Fault::Connection(ConnectionFault::Hold), script.target(&[node])).await;
         }
     }
 
@@ -265,6 +285,9 @@ impl Churn {
         }
         script.end(std::mem::replace(&mut self.removal, removal)).await;
         self.connected.extend(self.removed.iter().filter(|node| !removed.contains(node)));
+        if self.hold.is_some() && script.one_in(HOLDS_ONE_IN) {
+            script.end(self.hold.take()).await;
+        }
         self.is_failing_over |= removed.contains(&primary);
         self.removed = removed;
         self.candidate = None;
@@ -303,6 +326,7 @@ impl Churn {
     async fn recover(&mut self) {
         self.script.end_all().await;
         self.removal.clear();
+        self.hold = None;
         self.connected.append(&mut self.removed);
         self.is_failing_over = false;
         self.timeouts = 0;

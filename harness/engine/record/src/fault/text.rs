@@ -52,6 +52,7 @@ impl FaultRecord {
                 ConnectionFault::Reset => "were reset just before a reply",
                 ConnectionFault::PartialReply => "were reset in the middle of a reply",
                 ConnectionFault::Silence => "went silent just before a reply",
+                ConnectionFault::Hold => "were held, so that their messages arrived only at the end",
             };
             return format!("from {begin} to {end}, some connections of {nodes} {done}");
         }

@@ -27,6 +27,7 @@ impl FaultClass {
         match (fault.family(), effects.process) {
             // The table of effects does not describe what these families change.
             _ if fault == Fault::NewAddress => Self::NewAddress,
+            _ if fault == Fault::Connection(ConnectionFault::Hold) => Self::Delay,
             (FaultFamily::Connection, _) => Self::Connection,
             (FaultFamily::Clock, _) => Self::Clock,
             (FaultFamily::Membership, _) => Self::Membership,

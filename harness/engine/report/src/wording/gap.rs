@@ -50,6 +50,8 @@ pub enum CoverageGap<'a> {
     PartialUpgrade(&'a [NodeId]),
     /// Under `churn`, the system has executed operations during only so many partitions.
     TooFewTurns(u64),
+    /// Under `churn`, only this node has acknowledged writes.
+    OnlyPrimary(&'a str),
 }
 
 impl CoverageGap<'_> {
@@ -96,6 +98,8 @@ impl CoverageGap<'_> {
             }
             Self::TooFewTurns(served) => Gap::minor("several turns of `churn`".to_owned())
                 .because(format!("the system served clients during {}", counted(served, "partition"))),
+            Self::OnlyPrimary(node) => Gap::minor("a change of the primary".to_owned())
+                .because(format!("only {node} acknowledged writes")),
             Self::UntriggeredFault(FaultRecord { id, fault, skipped, .. }) => {
                 Gap { detail: skipped.clone(), ..Gap::minor(format!("fault {id} ({fault}) of the schedule")) }
             }

@@ -138,7 +138,7 @@ impl<C: Payload> Network<C> {
             None => Some(payload),
             // A receiver discards an incomplete frame.
             Some(ConnectionFault::Reset | ConnectionFault::PartialReply) => payload.reset(),
-            Some(ConnectionFault::Silence) => None,
+            Some(ConnectionFault::Silence | ConnectionFault::Hold) => None,
         };
         if let Some(payload) = payload {
             self.carry(now, envelope, payload, deliver);

@@ -64,6 +64,7 @@ impl Faults {
             cluster_state,
             pending,
             uses_datagrams: cluster.uses_datagrams(),
+            dials_per_request: cluster.dials_per_request(),
             nodes_to_stall: if has_stalls { cluster.nodes_to_stall()? } else { Vec::new() },
             now: context.world.now(),
         })

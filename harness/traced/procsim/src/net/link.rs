@@ -16,7 +16,7 @@ use rand_chacha::ChaCha8Rng;
 
 use self::broken::Broken;
 use self::unacknowledged::{Flights, Orphans};
-use super::packet::{Body, Datagram, Endpoint, Header, Packet};
+use super::packet::{Body, Datagram, Endpoint, Header, Packet, Segment};
 use crate::random::{Purpose, stream};
 use crate::time::{Time, nanos};
 use crate::{FaultModel, HostId};
@@ -73,6 +73,8 @@ pub enum Hold {
 pub struct Traffic {
     pub segments: u64,
     pub datagrams: u64,
+    /// The connections that the sender has accepted.
+    pub connections: u64,
 }
 
 /// What has become of datagrams that were sent to test a link.
@@ -177,6 +179,7 @@ impl Network {
         *sent += 1;
         match body {
             Body::Datagram(_) => traffic.datagrams += 1,
+            Body::Segment { segment: Segment::SynAck, .. } => traffic.connections += 1,
             _ => traffic.segments += u64::from(!body.payload().is_empty()),
         }
         if let Some(body) = self.unless_broken(now, from, to, body) {
@@ -243,7 +246,10 @@ impl Network {
     pub(crate) fn switch_on(&mut self, now: Time, host: HostId) {
         let had_power = std::mem::replace(&mut self.has_power[usize::from(host.0)], true);
         if !had_power {
-            self.links[usize::from(host.0)].iter_mut().for_each(|link| link.held.clear());
+            for link in &mut self.links[usize::from(host.0)] {
+                link.held.clear();
+                link.broken.held.clear();
+            }
             self.inboxes[usize::from(host.0)].retain(|arrival, _| arrival.from != host);
         }
         for other in (0..).map(HostId).take(self.links.len()) {
@@ -254,7 +260,11 @@ impl Network {
 
     /// An end of a connection has given up, so what it has not got through is not sent again.
     pub(crate) fn withdraw(&mut self, from: HostId, to: HostId, sender: Endpoint) {
-        self.link_mut(from, to).held.retain(|body| !body.is_retransmitted_by(sender));
+        let link = self.link_mut(from, to);
+        link.held.retain(|body| !body.is_retransmitted_by(sender));
+        if let Some(held) = link.broken.held.get_mut(&sender.other()) {
+            held.retain(|body| !body.is_retransmitted_by(sender));
+        }
     }
 
     /// A program has closed its end of a connection. The kernel goes on retransmitting for a while.

@@ -247,7 +247,7 @@ fn errors_name_file_line_and_fault() {
          packet.reorder, packet.hold, packet.hold-kind, packet.reply-loss, packet.slow, packet.corrupt, packet.jitter, packet.flapping, packet.latency, packet.hold-in, packet.hold-link, packet.rare-loss, packet.short-duplicate, packet.short-reorder, packet.long-tail, membership.grow, \
          membership.shrink, membership.replace, membership.wipe, membership.move, power, disk.slow-sync, disk.stalled-sync, disk.failed-sync, disk.disk-full, disk.read-only, disk.lying-sync, disk.flipped-bits, disk.old-state, disk.truncation, disk.bit-rot, \
          clock.skew, clock.jump, clock.strobe, clock.drift, resource.cpu, resource.memory, resource.descriptors, action, upgrade.rolling, upgrade.all-at-once, upgrade.downgrade, stall, \
-         connection.reset, connection.partial-reply, connection.silence, new-address)",
+         connection.reset, connection.partial-reply, connection.silence, connection.hold-connection, new-address)",
     );
     check_refused(
         &with("fault = \"kill-all\""),

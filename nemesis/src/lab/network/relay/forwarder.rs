@@ -83,10 +83,14 @@ async fn write(
             sleep_until(due).await;
         }
         pass(link, proxies).await;
-        if let Some(how) = link.count_message() {
-            // The connection ends either way.
-            let _ = to.write_all(&bytes[..how.bytes_delivered(bytes.len())]).await;
-            return Err(how);
+        match link.count_message() {
+            None => {}
+            Some(ConnectionFault::Hold) => proxies.until(|| link.breakage().is_none()).await,
+            Some(how) => {
+                // The connection ends either way.
+                let _ = to.write_all(&bytes[..how.bytes_delivered(bytes.len())]).await;
+                return Err(how);
+            }
         }
         if to.write_all(&bytes).await.is_err() {
             return Ok(());

@@ -1,4 +1,4 @@
-//! Breaks TCP connections by forging resets.
+//! Breaks TCP connections by forging resets, and holds them by dropping their segments until a retransmission may pass.
 //!
 //! A kernel accepts a reset only with the sequence number that it expects next (RFC 5961). If one end ignores ours, its next segment
 //! meets the closed socket of the other end, whose kernel then resets it.
@@ -54,6 +54,10 @@ impl BrokenConnections {
             return None;
         }
         let how = link.count_message()?;
+        if how == ConnectionFault::Hold {
+            self.0.insert(segment.direction, Broken { link: number, is_silent: true });
+            return Some(Forged::default());
+        }
         let is_silent = how == ConnectionFault::Silence;
         self.0.insert(segment.direction, Broken { link: number, is_silent: false });
         self.0.insert(segment.direction.reversed(), Broken { link: number, is_silent });

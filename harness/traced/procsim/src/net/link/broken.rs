@@ -1,4 +1,4 @@
-//! Connections that a fault of their link has broken.
+//! Connections that a fault of their link has broken or holds.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,12 +18,15 @@ pub(super) struct Broken {
     dead: BTreeSet<Endpoint>,
     /// Until the fault ends, they do not even get a reset. Each has what it will then send again, if it has sent anything.
     silent: BTreeMap<Endpoint, Option<Body>>,
+    /// What they get when the fault ends.
+    pub(super) held: BTreeMap<Endpoint, Vec<Body>>,
 }
 
 impl Network {
     /// Whether what `endpoint` of `host` sends to `peer` is lost without an answer.
     pub(crate) fn is_silent(&self, host: HostId, peer: HostId, endpoint: Endpoint) -> bool {
         self.link(peer, host).broken.silent.contains_key(&endpoint)
+            || self.link(host, peer).broken.held.contains_key(&endpoint.other())
     }
 
     /// Returns `body`, unless its connection is broken or breaks now.
@@ -48,6 +51,10 @@ impl Network {
         {
             return None;
         }
+        if let Some(held) = link.broken.held.get_mut(&receiver) {
+            held.push(body);
+            return None;
+        }
         let (Some(breakage), Body::Segment { number, segment: Segment::Data(bytes), .. }, false) =
             (link.conditions.breakage, &body, is_blocked)
         else {
@@ -55,6 +62,10 @@ impl Network {
         };
         link.broken.messages += 1;
         let Some(how) = breakage.at(link.broken.messages - 1) else { return Some(body) };
+        if how == ConnectionFault::Hold {
+            link.broken.held.insert(receiver, vec![body]);
+            return None;
+        }
         link.broken.dead.insert(receiver);
         if how == ConnectionFault::Silence {
             link.broken.silent.insert(receiver, None);
@@ -67,12 +78,16 @@ impl Network {
         None
     }
 
-    /// The retransmissions of silent connections get through again, and are answered with resets.
+    /// The retransmissions of silent connections get through again, and are answered with resets. Held connections go on.
     pub(super) fn end_breakage(&mut self, now: Time, from: HostId, to: HostId) {
         let broken = &mut self.link_mut(from, to).broken;
         broken.messages = 0;
+        let held = std::mem::take(&mut broken.held);
         for body in std::mem::take(&mut broken.silent).into_values().flatten() {
             self.transmit(now, to, from, body);
+        }
+        for body in held.into_values().flatten() {
+            self.transmit(now, from, to, body);
         }
     }
 }
