@@ -2,6 +2,7 @@
 //! fixed times.
 
 use buggy_raft::Bug;
+use serde_json::Value;
 
 use super::program::Workdir;
 use super::runner::Test;
@@ -27,6 +28,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         check(Bug::DroppedField, script, &partition("2s", "5s", "'n1'"));
     }),
     Test::long("a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator", under_nemesis),
+    Test::long("the_leader_is_removed_again_and_again_while_the_members_change", change_in_elections),
 ];
 
 /// Makes `n1` the first leader: it has the longest log, and `n3` starts late.
@@ -51,6 +53,25 @@ fn under_nemesis() {
             "{family}"
         );
     }
+}
+
+fn change_in_elections() {
+    let workdir = Workdir::new();
+    let program = std::env::current_exe().expect("this binary has a path");
+    workdir.write("raft.toml", buggy_raft::operated_manifest(&program, None));
+    let options =
+        "--world sim -w append -r 10 --nemesis membership,partition --branching never --time-limit 30s";
+    workdir.run(&format!("-s raft.toml {options} --seed 1")).exits(0);
+    let results = workdir.json("store/latest/results.json");
+    let faults = results["faults"].as_array().expect("it has faults");
+    let mut changes = faults.iter().filter(|fault| fault["family"] == "membership");
+    assert!(changes.any(|change| 3 <= partitions_during(change, faults)), "{faults:?}");
+}
+
+fn partitions_during(change: &Value, faults: &[Value]) -> usize {
+    let during = change["begin_ns"].as_u64()..change["end_ns"].as_u64();
+    let partitions = faults.iter().filter(|fault| fault["family"] == "partition");
+    partitions.filter(|partition| during.contains(&partition["begin_ns"].as_u64())).count()
 }
 
 /// Checks that some seed finds `bug`, and that the same run is valid without it. Each of five nodes runs `script`.

@@ -17,6 +17,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         "every_short_run_with_actions_and_kills_restarts_all_nodes_after_each_action",
         restart_after_actions,
     ),
+    Test::long("an_action_that_a_crash_has_interrupted_is_repeated_before_a_restart", repeated_action),
     Test::long("members_join_and_leave_although_commands_fail_and_nodes_are_killed", members),
     Test::long("a_join_that_never_ends_is_a_failure_unless_the_manifest_may_be_wrong", stuck_join),
     Test::long("a_server_may_exit_while_it_leaves_but_must_not_crash", exit_while_leaving),
@@ -87,6 +88,18 @@ fn restart_after_actions() {
         "run --system app.toml --workload echo.toml --world sim -r 20 --nemesis action,kill --time-limit 8s";
     for seed in 1..=3 {
         workdir.call(&format!("{line} --seed {seed} --fail-fast")).exits(1).says(&["exited by itself"]);
+    }
+}
+
+/// The action appends to what an interrupted one has left, and the server cannot read the result.
+fn repeated_action() {
+    let run = "run = '[ ! -e db ] || [ $(wc -l <db) = 1 ] || exit 3; exec sleep 1000'";
+    let line =
+        "run --system app.toml --workload echo.toml --world sim -r 20 --nemesis action,kill --time-limit 4s";
+    for (redirection, code) in [(">>", 1), (">", 0)] {
+        let rewrite = format!("actions.rewrite = 'echo data {redirection}new; mv new db'");
+        let workdir = app(&format!("{run}\nnodes = 5\n{rewrite}"));
+        workdir.call(&format!("{line} --branching any-moment --seed 4 --runs 2 --jobs 1")).exits(code);
     }
 }
 

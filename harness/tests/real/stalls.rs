@@ -22,6 +22,7 @@ pub(crate) const TESTS: &[Test] = &[
     }),
     Test::long("a_jvm_with_a_debugger_runs_without_stalls", with_debugger),
     Test::long("a_race_of_a_stripped_program_in_an_image_is_found", in_image),
+    Test::long("most_stalls_end_in_a_crash_if_a_run_has_only_those_two_faults", with_crashes),
     Test::long("programs_without_a_race_survive_their_stalls", fixed),
     Test::long("a_stall_that_stops_no_thread_is_no_test", no_stall),
     Test::short("a_series_lists_the_functions_of_c_that_no_run_has_entered", || {
@@ -155,6 +156,22 @@ fn fixed() {
         let is_stall = |fault: &&Value| fault["family"] == "stall" && fault["verified"] == true;
         assert!(3 < faults.as_array().expect("it is a list").iter().filter(is_stall).count(), "{faults}");
     }
+}
+
+fn with_crashes() {
+    let workdir = in_c("-g");
+    // Otherwise its only copy would be spared. The verdict does not matter.
+    workdir.write("kv.toml", workdir.read("kv.toml").replace("durable = false", ""));
+    workdir.call(&format!("{RUN} --nemesis stall,kill --branching never --time-limit 20s"));
+    let results = workdir.json("store/latest/results.json");
+    let faults = results["faults"].as_array().expect("it is a list");
+    let is_stall = |fault: &Value| fault["family"] == "stall" && fault["verified"] == true;
+    let is_crash_in_stall = |pair: &&[Value]| {
+        is_stall(&pair[0]) && pair[1]["family"] == "kill" && pair[1]["begin_ns"] == pair[0]["end_ns"]
+    };
+    let stalls = faults.iter().filter(|fault| is_stall(fault)).count();
+    let crashes = faults.windows(2).filter(is_crash_in_stall).count();
+    assert!(10 <= stalls && stalls < 2 * crashes, "{crashes} of {stalls}");
 }
 
 fn no_stall() {

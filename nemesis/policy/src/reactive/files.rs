@@ -97,6 +97,15 @@ pub(super) async fn interrupted_recovery(script: &Script, restarted: &[NodeId]) 
     tear(script, script.target(restarted)).await
 }
 
+/// One node is taken out, and the others lose power when they have noticed that. Programs rewrite their lists of peers then, often in
+/// place and without a sync.
+pub(super) async fn interrupted_reaction(script: &Script) -> Option<()> {
+    let absent = [script.pick(&script.replicas())?];
+    script.remove(&absent).await.first()?;
+    script.new_primary(&absent, script.failovers(1.5..=3.0)).await;
+    tear(script, script.target(&script.replicas_except(&absent))).await
+}
+
 /// A power loss that some of the unsynced data survives. The nodes restart at once.
 async fn tear(script: &Script, target: Target) -> Option<()> {
     let loss = begin_torn_loss(script, target).await?;

@@ -7,6 +7,7 @@
 use replication_core::NodeId;
 
 use super::files::begin_torn_loss;
+use super::operations::repeat_action;
 use super::script::{Injected, Script};
 use super::windows::{Activity, Moment};
 use crate::fault::{Fault, FaultFamily};
@@ -55,6 +56,14 @@ pub(super) async fn interrupt(script: Script, moment: Moment, interruption: Inte
         Interruption::StallThread => crash_with_stalled_thread(&script, &moment).await,
     };
     script.end_all().await;
+    if matches!(moment.activity, Activity::InTask(_))
+        && interruption != Interruption::Stall
+        && let Some(action) = script.latest_action()
+    {
+        script.begin_scenario();
+        repeat_action(&script, action, node).await;
+        script.end_all().await;
+    }
     script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
     script.let_clients_work().await;
 }

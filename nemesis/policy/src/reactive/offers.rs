@@ -1,7 +1,7 @@
 //! Chooses the [moments](super::windows) at which a run offers a branch, and those at which that branch offers a second one.
 //!
 //! A run uses each kind of moment once. It makes at most one branch per 1.5 s of its time limit, and as many
-//! again for values and assertions. Some seeds skip moments, to reach the end of a long recovery.
+//! again for values, assertions and tasks. The renames of a task are offered beyond that limit. Some seeds skip moments, to reach the end of a long recovery.
 //!
 //! A second branch crashes a node at a rare moment: before a file operation of a kind that the run had not
 //! shown before the first branch, although a node had restarted, or before any file operation once a value has
@@ -87,13 +87,16 @@ impl TrunkOffers {
             Focus::BareQuorum => 0 < others_down && moment.activity == Activity::Restarting,
             Focus::Any => {
                 let part = (turn % u64::from(FIRST_HALF_PARTS)) as u32;
-                moment.activity == Activity::Undisturbed || time_limit / 2 * part / FIRST_HALF_PARTS <= now
+                // The first task of each kind comes early, and only once.
+                matches!(moment.activity, Activity::Undisturbed | Activity::InTask(_))
+                    || time_limit / 2 * part / FIRST_HALF_PARTS <= now
             }
         };
         let offers_max = time_limit.as_millis() / TIME_PER_BRANCH.as_millis();
         let is_new_state = matches!(moment.activity, Activity::InNewState(_) | Activity::InTask(_));
         let offers = if is_new_state { &mut self.in_new_states } else { &mut self.ordinary };
-        if !is_in_focus || offers_max <= u128::from(*offers) {
+        let has_room = u128::from(*offers) < offers_max || moment.is_rename_of_task();
+        if !is_in_focus || !has_room {
             return None;
         }
         let interruption = interruptions::choose(script, moment, seed.wrapping_add(*offers))?;

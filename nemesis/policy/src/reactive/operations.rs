@@ -4,6 +4,8 @@
 //! |---|---|---|
 //! | restart after actions | Once, early: every action without `undo`, then a total crash. | `action`, and `kill` or `power` |
 //! | overlap | Another fault hits a node or the primary during an action, a join, a leave or the restart of an upgrade. | `action`, `membership` or `upgrade`, and another name |
+//! | change in elections | Three or four primaries are removed in a row while a node joins or leaves. | `membership`, and `partition`, `pause`, `kill` or `power` |
+//! | repeated action | After a crash has interrupted an action, in an overlap or a branch: the other actions, that action again on the same node, and a total crash. | `action`, and `kill` or `power` |
 //!
 //! With `action`, half of all scenarios begin with one. An `upgrade` comes first, and is paced to reach all
 //! members in the first 70 % of the run.
@@ -14,9 +16,9 @@ use rand::seq::SliceRandom;
 use replication_core::NodeId;
 
 use super::observed::Observed;
-use super::restarts;
 use super::script::{Injected, Script};
 use super::single::{Attacks, await_completion, await_reaction};
+use super::{elections, restarts};
 use crate::fault::{Fault, FaultFamily, Rollout, Shape};
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
@@ -41,15 +43,15 @@ pub(super) async fn alone(operator: &Attacks, script: &Script, length_min: Durat
 
 /// A fault of `other` strikes while a node performs a task, or right after the operator is done.
 pub(super) async fn overlapped(operator: &Attacks, other: &Attacks, script: &Script) -> Option<()> {
-    let (fault, operation) = operator.inject(script, None).await?;
-    let is_upgrade = fault.family() == FaultFamily::Upgrade;
+    let (task, operation) = operator.inject(script, None).await?;
+    let is_upgrade = task.family() == FaultFamily::Upgrade;
     // The tasks of an upgrade come at its end, and so do those that restore the members.
-    let restores_members = fault.family() == FaultFamily::Membership && 2 <= operation.nodes.len();
+    let restores_members = task.family() == FaultFamily::Membership && 2 <= operation.nodes.len();
     if is_upgrade || (restores_members && script.one_in(4)) {
         await_completion(script, &operation).await;
         script.end([operation.clone()]).await;
     }
-    let node = await_task(script, fault).await?;
+    let node = await_task(script, task).await?;
     if script.one_in(4) {
         script.until(script.config().recovery, Observed::is_operator_idle).await;
     } else {
@@ -69,9 +71,41 @@ pub(super) async fn overlapped(operator: &Attacks, other: &Attacks, script: &Scr
     } else {
         await_reaction(script, fault, &injected).await;
     }
+    let was_interrupted = fault.is_crash() && injected.nodes.contains(&node);
     script.end([injected]).await;
     await_completion(script, &operation).await;
+    if was_interrupted {
+        script.end([operation]).await;
+        repeat_action(script, task, node).await?;
+    }
     Some(())
+}
+
+/// One primary after another is removed while the members change. Each may have begun the change, and none has seen its end.
+pub(super) async fn change_in_elections(membership: &Attacks, script: &Script) -> Option<()> {
+    script.add_latency().await;
+    let (change, operation) = membership.inject(script, None).await?;
+    await_task(script, change).await?;
+    script.sleep(script.failovers(0.0..=0.4)).await;
+    elections::remove_primaries(script).await;
+    script.end_all().await;
+    await_completion(script, &operation).await;
+    Some(())
+}
+
+/// An operator repeats the `action` that a crash of `node` has interrupted. The second attempt may reuse what the first has left
+/// behind, although clients and the other actions have changed the data since. Only a restart reads the result.
+pub(super) async fn repeat_action(script: &Script, action: Fault, node: NodeId) -> Option<()> {
+    let mut actions = actions_without_undo(script);
+    if !actions.contains(&action) || !script.restarts_any_replicas() {
+        return None;
+    }
+    script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
+    script.let_clients_work().await;
+    actions.retain(|other| *other != action);
+    actions.push(action);
+    run_actions(script, &actions, &script.target(&[node])).await;
+    restarts::total_crash(script).await
 }
 
 /// A backup misses so many writes that the others have discarded that part of their logs. Actions such as a compaction help with that.

@@ -3,6 +3,7 @@
 //! | scenario | what happens | needs |
 //! |---|---|---|
 //! | interrupted changes | Two to four times in a row, the power fails just before a file is fsynced or renamed, and part of the unsynced data survives. The nemesis notes which files the nodes fsync and rename, and prefers the rare ones, so that it hits checkpoints. A single node spends most of the run on this. | `power` |
+//! | interrupted reaction | One node is taken out. When the others have noticed that, they lose power, and part of their unsynced data survives. | `power` |
 //! | total crash | All nodes crash right after an acknowledged write. Half of the time, the backups restart first. | `kill` or `power` |
 //! | service restart | The services, such as a view service, crash and restart. Half of the time, the primary is cut off meanwhile. | a service, and `kill` or `power` |
 //! | last copy | All replicas are killed, half of the time after one primary after another. Only for built-in systems that still respond, in the last fifth of nine runs in ten. | `kill` |

@@ -2,6 +2,9 @@
 //!
 //! Scenarios share the time of a run by weight: the next one is that which will then have used the least of its share. So a system with slow
 //! failovers gets few scenarios that wait for one, and as many of the others as a fast system.
+//!
+//! A scenario begins when restarted nodes are ready and a write has succeeded. It waits longer while the success rate is below
+//! [`SUCCESS_RATE_MIN`] of what it was before the first fault.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -55,18 +58,13 @@ const UPGRADE_SHARE: f64 = 0.7;
 const INTERRUPTED_RECOVERY_ONE_IN: u32 = 2;
 
 /// The other scenarios, with their weights.
-const COMBINED: [(Scenario, f64); 12] = [
+const COMBINED: [(Scenario, f64); 7] = [
     (Scenario::Succession, 28.0),
     (Scenario::SameTerm, 14.0),
-    (Scenario::UnheardWinner, 7.0),
-    (Scenario::SecondTerm, 7.0),
     (Scenario::ServiceRestart, 12.0),
-    (Scenario::LateVotes, 8.0),
+    (Scenario::InterruptedReaction, 20.0),
     (Scenario::TotalCrash, 6.0),
     (Scenario::CatchUp, 8.0),
-    (Scenario::SimultaneousCandidates, 5.0),
-    (Scenario::OutdatedMessages, 5.0),
-    (Scenario::HeldLink, 4.0),
     (Scenario::Pair, 4.0),
 ];
 
@@ -89,19 +87,15 @@ enum Scenario {
     Pair,
     Succession,
     SameTerm,
-    UnheardWinner,
-    SecondTerm,
-    SimultaneousCandidates,
-    LateVotes,
-    OutdatedMessages,
-    HeldLink,
     TotalCrash,
     CatchUp,
     BareQuorum,
     ServiceRestart,
     InterruptedChanges,
+    InterruptedReaction,
     /// A fault during a task of the operator.
     Overlap,
+    ChangeInElections,
     RestartAfterActions,
     Lag,
     StallsUnderLoad,
@@ -156,6 +150,9 @@ impl Scheduler {
         if attacks.iter().any(|attacks| attacks.needs_operator(&script)) {
             shares.push(share((Scenario::Overlap, OVERLAP_WEIGHT)));
         }
+        if attacks.iter().any(|it| it.family == FaultFamily::Membership && it.needs_operator(&script)) {
+            shares.push(share((Scenario::ChangeInElections, OVERLAP_WEIGHT)));
+        }
         if script.config().roster.runbook.snapshot_after.is_some() {
             shares.push(share((Scenario::Lag, LAG_WEIGHT)));
         }
@@ -204,7 +201,10 @@ impl Scheduler {
         let Range { start: begin, end } = self.script.window();
         let names = u32::try_from(self.attacks.len()).unwrap_or(u32::MAX);
         let has_time = self.script.config().detector * 4 * names <= end - begin;
-        let length = if names == 1 || (has_time && names <= 3) { Length::Noticed } else { Length::Brief };
+        // Stalls need the time more.
+        let is_noticed =
+            (names == 1 || (has_time && names <= 3)) && !stalls::has_only_crashes_beside(&self.script);
+        let length = if is_noticed { Length::Noticed } else { Length::Brief };
         let mut round: Vec<Scenario> =
             (0..self.attacks.len()).map(|index| Scenario::Single(index, length)).collect();
         if self.script.replicas().len() == 1
@@ -271,7 +271,6 @@ impl Scheduler {
         let can_depose = script.can_fail_over() && script.allows_any(REMOVING);
         let has_quorums = 3 <= script.replicas().len();
         let is_durable = script.restarts_any_replicas();
-        let can_delay = script.allows_any(&[FaultFamily::Packet, FaultFamily::Partition]);
         let can_stall = || {
             let is_hopeless = script.observed().stalls == 0 && FAILED_STALLS_MAX <= self.stall_scenarios;
             script.allows(FaultFamily::Stall) && !is_hopeless && !stalls::nodes(script).is_empty()
@@ -283,30 +282,12 @@ impl Scheduler {
             Scenario::StallInTask => can_stall() && self.attacks.iter().any(|it| it.needs_operator(script)),
             Scenario::Single(..) | Scenario::LastCopy => true,
             Scenario::Pair => 2 <= self.attacks.len(),
-            Scenario::Succession => can_depose,
+            Scenario::Succession | Scenario::ChangeInElections => can_depose,
             Scenario::SameTerm => can_depose && has_quorums && script.allows_any(CRASHING),
-            Scenario::UnheardWinner => {
-                can_depose
-                    && has_quorums
-                    && script.allows(FaultFamily::Partition)
-                    && script.allows_any(CRASHING)
-            }
-            Scenario::SecondTerm => {
-                can_depose
-                    && has_quorums
-                    && script.allows(FaultFamily::Partition)
-                    && script.allows(FaultFamily::Packet)
-            }
-            Scenario::SimultaneousCandidates => {
-                can_depose && has_quorums && script.allows_any(&[FaultFamily::Pause, FaultFamily::Partition])
-            }
-            Scenario::LateVotes | Scenario::HeldLink => can_depose && has_quorums && can_delay,
-            Scenario::OutdatedMessages => {
-                let can_stop =
-                    script.allows_any(&[FaultFamily::Pause, FaultFamily::Kill, FaultFamily::Power]);
-                script.can_fail_over() && can_stop && script.allows(FaultFamily::Packet)
-            }
             Scenario::InterruptedChanges => is_durable,
+            Scenario::InterruptedReaction => {
+                is_durable && 1 < script.replicas().len() && script.allows(FaultFamily::Power)
+            }
             Scenario::TotalCrash => is_durable && script.allows_any(CRASHING),
             Scenario::BareQuorum => {
                 is_durable && has_quorums && 0 < script.config().roster.spares && script.allows_any(CRASHING)
@@ -377,21 +358,20 @@ impl Scheduler {
             }
             Scenario::Succession => elections::succession(script).await,
             Scenario::SameTerm => elections::same_term(script).await,
-            Scenario::UnheardWinner => elections::unheard_winner(script).await,
-            Scenario::SecondTerm => elections::second_term(script).await,
-            Scenario::SimultaneousCandidates => elections::simultaneous_candidates(script).await,
-            Scenario::LateVotes => elections::late_votes(script).await,
-            Scenario::OutdatedMessages => elections::outdated_messages(script).await,
-            Scenario::HeldLink => elections::held_link(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,
             Scenario::BareQuorum => restarts::bare_quorum(script).await,
             Scenario::ServiceRestart => restarts::service_restart(script).await,
             Scenario::InterruptedChanges => files::interrupted_changes(script).await,
+            Scenario::InterruptedReaction => files::interrupted_reaction(script).await,
             Scenario::Overlap => {
                 let (operators, others): (Vec<&Attacks>, Vec<&Attacks>) =
                     self.attacks.iter().partition(|attacks| attacks.needs_operator(script));
                 operations::overlapped(script.pick(&operators)?, script.pick(&others)?, script).await
+            }
+            Scenario::ChangeInElections => {
+                let membership = self.attacks.iter().find(|it| it.family == FaultFamily::Membership)?;
+                operations::change_in_elections(membership, script).await
             }
             Scenario::RestartAfterActions => operations::restart_after_actions(script).await,
             Scenario::Lag => operations::lag(script).await,

@@ -20,14 +20,17 @@ const SEARCH_TIME_MAX: Duration = Duration::from_millis(600);
 /// One scenario has up to so many stalls.
 const STALLS_MAX: u32 = 6;
 
-/// So often, a node crashes while its thread is stalled.
-const CRASH_ONE_IN: u32 = 3;
+/// How often a node crashes while its thread is stalled, in percent: if the run has no other faults than those, and otherwise.
+const CRASHES_ALONE: u32 = 80;
+const CRASHES_AMONG_OTHERS: u32 = 33;
+
+const CRASHES: [FaultFamily; 2] = [FaultFamily::Kill, FaultFamily::Power];
 
 /// How a stall has ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 enum End {
     Released,
-    Crashed,
+    Crashed(Injected),
 }
 
 /// The nodes that may get faults, and have code in which a thread can be stalled.
@@ -39,13 +42,19 @@ pub(super) fn nodes(script: &Script) -> Vec<NodeId> {
     nodes
 }
 
-/// One stall after another, while the cluster only serves its clients.
+/// One stall after another, while the cluster only serves its clients. A node that crashes restarts at once.
 pub(super) async fn under_load(script: &Script) -> Option<()> {
     for _ in 0..STALLS_MAX {
         let node = choose_node(script)?;
         let stall = begin(script, node).await?;
-        if hold(script, stall, node).await? == End::Crashed {
-            break;
+        if let End::Crashed(crash) = hold(script, stall, node).await? {
+            if !script.restarts_any_replicas() {
+                break;
+            }
+            script.end([crash]).await;
+            script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
+            let timeout = script.failover_time().timeout();
+            script.writes_within(1, timeout).await;
         }
     }
     Some(())
@@ -90,19 +99,28 @@ pub(super) async fn during_task(operator: &Attacks, script: &Script) -> Option<(
     let node = await_task(script, fault).await?;
     let stall = begin(script, node).await?;
     let end = hold(script, stall, node).await;
-    if end != Some(End::Crashed) {
+    if !matches!(end, Some(End::Crashed(_))) {
         await_completion(script, &operation).await;
     }
     Some(())
 }
 
-/// Half of the time the primary, which runs most of the code.
+/// Half of the time the primary, which runs most of the code. It gets no preference if most stalls end in a crash, because a backup
+/// returns without an election.
 fn choose_node(script: &Script) -> Option<NodeId> {
     let nodes = nodes(script);
+    let prefers_primary = !has_only_crashes_beside(script);
     match script.primary() {
-        Some(primary) if nodes.contains(&primary) && script.one_in(2) => Some(primary),
+        Some(primary) if prefers_primary && nodes.contains(&primary) && script.one_in(2) => Some(primary),
         Some(_) | None => script.pick(&nodes),
     }
+}
+
+/// Whether the run has kills or power losses beside its stalls, and no other faults.
+pub(super) fn has_only_crashes_beside(script: &Script) -> bool {
+    let families = script.config().nemeses.nemeses().iter().map(|nemesis| nemesis.family);
+    let mut others = families.filter(|family| *family != FaultFamily::Stall);
+    script.allows_any(&CRASHES) && others.all(|family| CRASHES.contains(&family))
 }
 
 async fn begin(script: &Script, node: NodeId) -> Option<Injected> {
@@ -113,14 +131,14 @@ async fn begin(script: &Script, node: NodeId) -> Option<Injected> {
 /// which only a crash shows.
 async fn hold(script: &Script, stall: Injected, node: NodeId) -> Option<End> {
     script.event(Trigger::next(Event::Stalled), SEARCH_TIME_MAX).await?;
-    let can_crash = script.allows_any(&[FaultFamily::Kill, FaultFamily::Power]);
+    let percent = if has_only_crashes_beside(script) { CRASHES_ALONE } else { CRASHES_AMONG_OTHERS };
     let mut crash = None;
-    if can_crash && script.one_in(CRASH_ONE_IN) {
+    if script.allows_any(&CRASHES) && script.percent(percent) {
         script.sleep(script.failovers(0.1..=0.5)).await;
         crash = script.crash(&[node]).await;
     } else {
         script.sleep(script.up_to_a_failover()).await;
     }
     script.end([stall]).await;
-    Some(if crash.is_some() { End::Crashed } else { End::Released })
+    Some(crash.map_or(End::Released, End::Crashed))
 }

@@ -366,16 +366,28 @@ fn nodes_often_lose_power_again_as_soon_as_they_are_ready() {
 }
 
 #[test]
-fn short_runs_get_scenarios_of_low_weight() {
-    let link = Fault::Partition(Shape::SingleLink);
-    let unheard_winner = [Fault::Partition(Shape::ClientToNode), link, link, Fault::Kill];
-    let has_unheard_winner = |seed: &u64| {
-        let mut model = Model::new("partition,kill", 3, *seed);
-        model.config.time_limit = 15 * SECOND;
-        let faults: Vec<Fault> = model.run().episodes().iter().map(|episode| episode.fault).collect();
-        faults.windows(unheard_winner.len()).any(|window| window == unheard_winner)
+fn the_other_nodes_lose_power_when_they_have_noticed_that_one_is_gone() {
+    let schedule = Model { failover: None, ..Model::new("power", 3, 1) }.run();
+    let count = |episode: &Episode| episode.target.nodes().map_or(0, <[NodeId]>::len);
+    let is_reaction = |pair: &[Episode]| {
+        let have_noticed = pair[0].from + SECOND < pair[1].from && pair[1].from <= pair[0].until;
+        have_noticed && count(&pair[0]) == 1 && count(&pair[1]) == 2
     };
-    assert!(2 <= (1..=20).filter(has_unheard_winner).count());
+    assert!(schedule.episodes().windows(2).any(is_reaction));
+}
+
+#[test]
+fn short_runs_get_scenarios_of_low_weight() {
+    // A single fault would have the target `all`.
+    let is_total_crash = |episode: &Episode| {
+        episode.fault == Fault::Kill && episode.target.nodes().is_some_and(|nodes| nodes.len() == 3)
+    };
+    let has_total_crash = |seed: &u64| {
+        let mut model = Model::new("partition,kill", 3, *seed);
+        model.config.time_limit = 8 * SECOND;
+        model.run().episodes().iter().any(is_total_crash)
+    };
+    assert!(2 <= (1..=20).filter(has_total_crash).count());
 }
 
 #[test]

@@ -13,7 +13,6 @@
 //! | at other times | each kind of rename, and each kind of sync that the nemesis notices |
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::time::Duration;
 
 use replication_core::NodeId;
@@ -80,8 +79,8 @@ pub(super) enum Activity {
     ChangingRole,
     /// It is in a state in which no node has been before. They are numbered.
     InNewState(usize),
-    /// It performs a task of the operator, of a kind that no node has performed before.
-    InTask(usize),
+    /// It performs a task of the operator, of a kind that no node has performed before. The checksum of its name is the same in all runs.
+    InTask(u32),
     Serving,
     /// It serves, and no fault has begun yet.
     Undisturbed,
@@ -110,6 +109,11 @@ pub(super) struct Likeness {
 impl Moment {
     pub(super) fn is_sync_of_recovery(&self) -> bool {
         self.trigger.event == Event::FileSync && self.activity == Activity::Restarting
+    }
+
+    /// Whether a task is about to put its result in place. An interruption there leaves the most behind.
+    pub(super) fn is_rename_of_task(&self) -> bool {
+        self.trigger.event == Event::FileRename && matches!(self.activity, Activity::InTask(_))
     }
 
     pub(super) fn likeness(&self, others_down: usize) -> Likeness {
@@ -183,11 +187,20 @@ impl Windows {
                 return None;
             }
             Event::Change => {
-                self.note_change(node, detail, Activity::InNewState, now..now + NEW_STATE_LENGTH);
+                let is_first = self.add_change(detail);
+                if is_first {
+                    let activity = Activity::InNewState(self.changed.len());
+                    let window = Window::new(activity, now, now + NEW_STATE_LENGTH);
+                    self.of_new_states.entry(node).or_insert(window);
+                }
                 return None;
             }
             Event::Task => {
-                self.note_change(node, &format!("task {detail}"), Activity::InTask, now..now + length);
+                let is_first = self.add_change(&format!("task {detail}"));
+                if is_first {
+                    let activity = Activity::InTask(checksum(detail));
+                    self.of_new_states.insert(node, Window::new(activity, now, now + length));
+                }
                 return None;
             }
             Event::Ready => {
@@ -204,7 +217,9 @@ impl Windows {
         let in_new_state =
             self.of_new_states.get_mut(&node).and_then(|window| window.note(node, event, &file));
         if let Some(window) = self.open.get_mut(&node) {
-            return window.note(node, event, &file).or(in_new_state);
+            let in_window = window.note(node, event, &file);
+            let is_in_task = in_new_state.as_ref().is_some_and(Moment::is_rename_of_task);
+            return if is_in_task { in_new_state } else { in_window.or(in_new_state) };
         }
         if in_new_state.is_none() && matches!(event, Event::FileSync | Event::FileRename) {
             let trigger = Trigger { count: 1, event, detail: file, spot: Spot::At(node) };
@@ -213,22 +228,11 @@ impl Windows {
         in_new_state
     }
 
-    fn note_change(
-        &mut self,
-        node: NodeId,
-        name: &str,
-        activity: fn(usize) -> Activity,
-        during: Range<Duration>,
-    ) {
-        if KINDS_MAX <= self.changed.len() {
-            return;
-        }
-        let is_first = self.changed.insert(name.to_owned());
-        if is_first {
-            self.seen.states = self.changed.len();
-            let activity = activity(self.changed.len());
-            self.of_new_states.entry(node).or_insert_with(|| Window::new(activity, during.start, during.end));
-        }
+    /// Returns whether it is the first change with this `name`.
+    fn add_change(&mut self, name: &str) -> bool {
+        let is_first = self.changed.len() < KINDS_MAX && self.changed.insert(name.to_owned());
+        self.seen.states = self.changed.len();
+        is_first
     }
 
     pub(super) const fn seen(&self) -> &Seen {
@@ -269,6 +273,10 @@ impl Window {
         let trigger = Trigger { count: *count, event, detail: file.to_owned(), spot: Spot::At(node) };
         Some(Moment { node, activity: self.activity, trigger, since: self.opened })
     }
+}
+
+fn checksum(name: &str) -> u32 {
+    name.bytes().fold(0, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()))
 }
 
 #[cfg(test)]
@@ -326,6 +334,21 @@ mod tests {
         let write = (2, Event::FileWrite, "db");
         let events = [write, write, write, write, (2, Event::Change, "compactions"), write];
         assert_eq!(offered(&events)[2..], ["3 file-write db at n1", "file-write db at n1"]);
+    }
+
+    #[test]
+    fn the_moments_of_a_task_are_alike_whatever_tasks_came_before() {
+        let likeness_after = |tasks: &[&str]| {
+            let mut windows = Windows::default();
+            let mut note = |event, detail: &str| {
+                let node = Some(NodeId::replica(1));
+                windows.note(&Occurrence { event, detail: detail.to_owned(), node }, SECOND, SECOND)
+            };
+            tasks.iter().for_each(|task| drop(note(Event::Task, task)));
+            note(Event::FileRename, "db").unwrap().likeness(0)
+        };
+        assert_eq!(likeness_after(&["defragment"]), likeness_after(&["compact", "defragment"]));
+        assert_ne!(likeness_after(&["defragment"]), likeness_after(&["compact"]));
     }
 
     #[test]
