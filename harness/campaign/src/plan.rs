@@ -57,7 +57,7 @@ pub struct Goals {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub completes_diagnoses: bool,
     /// The policy of its searches.
-    #[serde(default, skip_serializing_if = "Policy::is_default")]
+    #[serde(default, deserialize_with = "Policy::stored", skip_serializing_if = "Policy::is_default")]
     pub policy: Policy,
 }
 

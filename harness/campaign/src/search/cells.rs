@@ -5,7 +5,7 @@
 //!   of them runs early. It needs a built-in client or `offers`, because one missing operation would keep it
 //!   from starting. The `log` workloads are left out: they are `append` at fixed rates.
 //! * The main workloads also get runs that are three times as long, to fit several elections, and runs at eight
-//!   times the rate, to provoke races. `lease` gets long runs, so that a fault can outlast a lease.
+//!   times the rate on one key, to provoke races. Those get most of the time of `stall`. `lease` gets long runs, so that a fault can outlast a lease.
 //! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. Such
 //!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
 //!   start, the search warns and goes on without it.
@@ -22,7 +22,7 @@ use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, NEW_ADDRESS, Roster, 
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::consistency::Consistency;
-use trials::config::settings::SettingsError;
+use trials::config::settings::{Concurrency, SettingsError};
 use trials::config::test::{Execution, NODES_MAX, SystemUnderTest, WorldKind};
 use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
@@ -49,6 +49,10 @@ const SHORT_DETECTORS: u32 = 4;
 const SIMULATED_RATE: f64 = 20.0;
 const REAL_RATE: f64 = 100.0;
 
+/// See [`Request::add_contention`].
+const CONTENDING_CLIENTS_MIN: u64 = 6;
+const CONTENDED_OPS_PER_KEY: u64 = 25;
+
 /// What a user has asked of a search.
 pub(crate) struct Request<'a> {
     pub(crate) system: &'a SystemUnderTest,
@@ -64,7 +68,15 @@ pub(crate) struct Request<'a> {
 struct Load {
     length: u32,
     rate: f64,
+    /// Whether several clients work on one key at a time.
+    is_contended: bool,
     weight: f64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Variety {
+    OneLoad,
+    AllLoads,
 }
 
 /// The workloads that a search of `system` has by default: those that can be judged for the `given`
@@ -172,21 +184,14 @@ impl Request<'_> {
             let weight = weight_after(workload, &cells, self.policy);
             let is_main = rank < MAIN_WORKLOADS;
             for (index, size) in sizes.iter().enumerate().filter(|(index, _)| is_main || *index == 0) {
-                let loads = if has_processes {
-                    let may_vary = is_main && index == 0 && world == WorldKind::Sim;
-                    let all @ [short, long, _] = self.loads();
-                    let loads: &[Load] = if may_vary && self.policy.rules.long_and_fast_loads {
-                        &all
-                    } else if has_leases(workload) {
-                        &[long]
-                    } else {
-                        &[short]
-                    };
-                    self.with_loads(&given, workload, loads)
-                } else {
-                    vec![(given.clone(), 1.0)]
-                };
+                let may_vary = is_main && index == 0 && world == WorldKind::Sim;
+                let variety = if may_vary { Variety::AllLoads } else { Variety::OneLoad };
                 for set in size.fault_sets_for(workload, self.policy) {
+                    let loads = if has_processes {
+                        self.with_loads(&given, workload, &self.loads(workload, &set.faults, variety))
+                    } else {
+                        vec![(given.clone(), 1.0)]
+                    };
                     // With the word `all`, each seed of a built-in system draws its own settings.
                     let nemesis = if has_processes || set.faults.is_only(FaultFamily::Connection) {
                         set.faults.to_string()
@@ -224,9 +229,10 @@ impl Request<'_> {
     /// Where the runs of `cell` branch, as one of these `cells`. `None` leaves that to their seeds.
     ///
     /// A kill or a power loss by itself rarely finds a bug, unless it comes at the right moment. So `kill`
-    /// always branches if a larger set, such as `kill,pause`, has the runs without branches.
+    /// always branches if a larger set, such as `kill,pause`, has the runs without branches. So do crashes beside
+    /// actions, because a random moment rarely falls within an action.
     fn branching(&self, cell: &Cell, cells: &[Cell]) -> Option<Branching> {
-        if !self.policy.rules.branches {
+        if !self.policy.rules.branches || weights::stalls_before_crashes(&cell.faults) {
             return Some(Branching::Never);
         }
         if cell.long_run == Some(LongRun::Bulk) {
@@ -237,6 +243,8 @@ impl Request<'_> {
             Branching::BareQuorum
         } else if cell.faults.is_only(FaultFamily::Power) {
             Branching::Always
+        } else if weights::interrupts_actions(&cell.faults) {
+            return Some(Branching::AnyMoment);
         } else {
             return None;
         };
@@ -359,16 +367,23 @@ impl Request<'_> {
         })
     }
 
-    /// The short load, the long one and the fast one.
-    fn loads(&self) -> [Load; 3] {
+    /// The loads of `workload` under these `faults`, the cheapest first.
+    fn loads(&self, workload: &WorkloadChoice, faults: &FaultSet, variety: Variety) -> Vec<Load> {
         let weights = &self.policy.weights;
-        [
-            Load { length: 1, rate: 1.0, weight: weights.short_load },
-            // Scenarios with several elections need this, and so do several faults that each outlast a lease.
-            Load { length: 3, rate: 2.0, weight: weights.long_load },
-            // Races need this.
-            Load { length: 1, rate: 8.0, weight: weights.fast_load },
-        ]
+        let short = Load { length: 1, rate: 1.0, is_contended: false, weight: weights.short_load };
+        // Scenarios with several elections need this, and so do several faults that each outlast a lease.
+        let long = Load { length: 3, rate: 2.0, weight: weights.long_load, ..short };
+        let fast = Load { rate: 8.0, is_contended: true, weight: weights.fast_load, ..short };
+        if variety == Variety::OneLoad || !self.policy.rules.long_and_fast_loads {
+            vec![if has_leases(workload) { long } else { short }]
+        } else if faults.is_only(FaultFamily::Stall) {
+            vec![short, Load { weight: weights.fast_load_with_stalls, ..fast }]
+        } else if weights::stalls_before_crashes(faults) {
+            // What counts is the number of crashes, and a heavier load would leave time for fewer.
+            vec![short]
+        } else {
+            vec![short, long, fast]
+        }
     }
 
     /// The different settings that `loads` give, with weights that add up to 1.
@@ -386,17 +401,28 @@ impl Request<'_> {
         let total: f64 = loads.iter().map(|load| load.weight).sum();
         let mut all: Vec<(Settings, f64)> = Vec::new();
         for load in loads {
-            let settings = Settings {
+            let mut settings = Settings {
                 time_limit: given.time_limit.or(Some(load.length * short)),
                 rate: given.rate.or_else(|| (!has_own_rate).then(|| Rate::new(load.rate * rate))),
                 ..given.clone()
             };
+            if load.is_contended && given.rate.is_none() && !has_own_rate {
+                self.add_contention(&mut settings);
+            }
             match all.iter_mut().find(|(known, _)| *known == settings) {
                 Some((_, weight)) => *weight += load.weight / total,
                 None => all.push((settings, load.weight / total)),
             }
         }
         all
+    }
+
+    /// A race needs two operations on one key at once, and often the first few of that key.
+    fn add_contention(&self, settings: &mut Settings) {
+        let nodes = settings.nodes.map_or(self.system.claims().servers_default as u64, Count::get);
+        settings.concurrency.get_or_insert(Concurrency::Clients(CONTENDING_CLIENTS_MIN.max(2 * nodes)));
+        settings.keys.get_or_insert(Count::new(1));
+        settings.ops_per_key.get_or_insert(Count::new(CONTENDED_OPS_PER_KEY));
     }
 }
 
@@ -448,7 +474,7 @@ struct ClusterSize {
 }
 
 impl ClusterSize {
-    /// Its sets of faults, with weights for `workload` that add up to 1.
+    /// Its sets of faults, with weights for `workload` that add up to 1, before a mix gets more time for actions.
     fn fault_sets_for(&self, workload: &WorkloadChoice, policy: &Policy) -> Vec<WeightedSet> {
         let mut sets = self.fault_sets.clone();
         if policy.rules.leases_get_delays && has_leases(workload) {
@@ -457,6 +483,11 @@ impl ClusterSize {
             }
         }
         let total: f64 = sets.iter().map(|set| set.weight).sum();
-        sets.into_iter().map(|set| WeightedSet { weight: set.weight / total, ..set }).collect()
+        for set in &mut sets {
+            // An action, such as a compaction, works on every kind of data, and only a mix also deletes some.
+            let is_boosted = workload.mix().is_some() && set.faults.contains(FaultFamily::Action);
+            set.weight *= if is_boosted { policy.weights.actions_in_mix } else { 1.0 } / total;
+        }
+        sets
     }
 }

@@ -4,9 +4,7 @@
 //! found, and may hide others. [`Rank`] lists the criteria in their order.
 //!
 //! * The first run restarts no node, because restarts can take the whole budget of a slow system.
-//! * The first workload meets every fault before another one starts. Until another feature has done so too, it
-//!   has at least half the weight of that workload. A workload gets half its share if an earlier one uses its
-//!   feature.
+//! * Each feature meets every fault before it repeats any. A workload gets less time if an earlier one uses its feature.
 //! * The seed changes the order of the sets. Otherwise short searches in CI would all leave out the same ones.
 //! * Faults that affect nothing are dropped. If three runs with `stall` find no native code, the sets with it
 //!   end, except one that alone combines its other faults. The same holds for `connection`, `disk`, `kill` and
@@ -97,8 +95,6 @@ struct Standings<'a> {
     /// The factor by which the weight of each set has fallen.
     weights_left: BTreeMap<&'a FaultSet, f64>,
     tried: TriedPairs<'a>,
-    /// For each feature, its first start that can try a new fault.
-    starts_with_untried: Vec<Start<'a>>,
     begun_subjects: BTreeSet<Subject<'a>>,
 }
 
@@ -172,7 +168,6 @@ impl<'a> Standings<'a> {
             first_cell,
             weights_left: weights_left(&by_faults, progress.shard, policy),
             by_faults,
-            starts_with_untried: tried.first_starts_with_untried(usages),
             tried,
             begun_subjects: begun.flat_map(|usage| Subject::all_of(usage.cell)).collect(),
         })
@@ -228,29 +223,18 @@ impl<'a> Standings<'a> {
     /// Starts take turns of several runs, so that most runs begin at a snapshot. With two workers, `append`
     /// gets six runs, and then the start that has had the least time for its weight gets six.
     fn due_of_start(&self, start: Usage<'a>) -> f64 {
-        let rules = &self.policy.rules;
         let main_start = self.by_start[&Start::of(self.total.cell)];
-        let has_untried = self.starts_with_untried.contains(&Start::of(start.cell));
-        // The first workload shows the most, and a slow system would spend minutes on the starts of others.
-        if rules.main_workload_first && has_untried && start.index == main_start.index {
-            return 0.0;
-        }
-        let weight = if rules.untried_features_catch_up && has_untried {
-            start.weight.max(self.policy.weights.untried_feature * main_start.weight)
-        } else {
-            start.weight
-        };
         let usual_cost_s = self.total.cost_s().unwrap_or(1.0);
         let cost_s = start.cost_s().unwrap_or(usual_cost_s * nodes(start.cell) / nodes(main_start.cell));
         let runs_per_turn = u64::from(self.policy.runs_per_start.get()) * self.progress.workers;
         // In a slow system, one turn can take longer than the whole share of a start.
-        let has_time = start.begun as f64 * cost_s < self.cpu_budget_s() * weight / self.total.weight;
+        let has_time = start.begun as f64 * cost_s < self.cpu_budget_s() * start.weight / self.total.weight;
         let is_within_turn = !start.begun.is_multiple_of(runs_per_turn);
         if has_time && is_within_turn {
             return 0.0;
         }
         let turns = start.begun.div_ceil(runs_per_turn) as f64 + 0.5;
-        turns * cost_s / (weight * start.weight_left())
+        turns * cost_s / (start.weight * start.weight_left())
     }
 
     /// The result is negative, so a set with an untried nemesis precedes all other sets. Sets without failing

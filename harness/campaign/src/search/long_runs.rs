@@ -30,6 +30,31 @@ const PAID_IN_ADVANCE: f64 = 0.5;
 /// There are few different long runs, so the share of a cell falls with each.
 const RUNS_UNTIL_HALF_SHARE: f64 = 8.0;
 
+pub(super) const OUTAGES: LongCells = LongCells {
+    kind: LongRun::Outage,
+    lengths: &[
+        (Duration::from_secs(105), 0.7),
+        (Duration::from_mins(12), 0.2),
+        (Duration::from_mins(62), 0.1),
+    ],
+    rate: 5.0,
+};
+
+pub(super) const BULK_LOADS: LongCells = LongCells {
+    kind: LongRun::Bulk,
+    lengths: &[(Duration::from_secs(12), 0.6), (Duration::from_mins(1), 0.4)],
+    rate: 400.0,
+};
+
+/// The cells of one kind of long run.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct LongCells {
+    pub(super) kind: LongRun,
+    /// Their time limits, each with its part of the share.
+    pub(super) lengths: &'static [(Duration, f64)],
+    pub(super) rate: f64,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum LongRun {
@@ -42,39 +67,12 @@ pub(crate) enum LongRun {
 }
 
 impl LongRun {
-    /// The time limits of its cells, each with its part of the share.
-    pub(super) const fn lengths(self) -> &'static [(Duration, f64)] {
-        match self {
-            Self::Outage => {
-                const {
-                    &[
-                        (Duration::from_secs(105), 0.7),
-                        (Duration::from_mins(12), 0.2),
-                        (Duration::from_mins(62), 0.1),
-                    ]
-                }
-            }
-            Self::Bulk => const { &[(Duration::from_secs(12), 0.6), (Duration::from_mins(1), 0.4)] },
-            Self::Churn => &[],
-            Self::RealThreads => const { &[(Duration::from_secs(3), 1.0)] },
-        }
-    }
-
-    pub(super) const fn rate(self) -> f64 {
-        match self {
-            Self::Outage => 5.0,
-            Self::Bulk => 400.0,
-            Self::Churn => 20.0,
-            Self::RealThreads => 500.0,
-        }
-    }
-
     /// What the cost of a run of `cell` grows with: seconds for an outage, and operations for a bulk load.
     fn size_of(self, cell: &Cell) -> f64 {
         let length_s = cell.settings.time_limit.unwrap_or_default().as_secs_f64();
         match self {
             Self::Outage | Self::Churn | Self::RealThreads => length_s,
-            Self::Bulk => length_s * cell.settings.rate.map_or(self.rate(), |rate| rate.get()),
+            Self::Bulk => length_s * cell.settings.rate.map_or(BULK_LOADS.rate, |rate| rate.get()),
         }
     }
 

@@ -63,10 +63,6 @@ macro_rules! table {
 table!(Rules of bool, read by "bool::deserialize" {
     /// Every fault runs once with a feature before any fault is repeated.
     untried_faults_first = true,
-    /// The first workload meets every fault before another workload starts.
-    main_workload_first = true,
-    /// A feature with untried faults gets at least [`Weights::untried_feature`].
-    untried_features_catch_up = true,
     /// Features other than the first begin with the sets of the highest weight.
     features_begin_with_best_sets = true,
     /// The first run restarts no node. In a slow system, all untried faults without restarts come first.
@@ -122,21 +118,21 @@ table!(WorkloadWeights of f64, read by "weight" {
 });
 
 table!(FaultSetWeights of f64, read by "weight" {
-    partition = 3.0,
+    partition = 1.5,
     power = 3.0,
     kill = 2.0,
     /// `partition,pause,kill,packet,power`.
-    elections = 8.0,
+    elections = 3.0,
     upgrade_kill = 3.0,
-    action_kill_power = 3.0,
-    stall = 1.5,
+    action_kill_power = 8.0,
+    stall = 2.0,
     membership_kill_power = 1.5,
     clock = 1.0,
     kill_pause_power = 2.5,
-    pause_partition_packet = 1.5,
+    pause_partition_packet = 1.0,
     membership_partition_packet = 1.5,
     upgrade_partition = 1.5,
-    stall_kill = 1.5,
+    stall_kill = 6.0,
     lag_kill_power = 1.0,
     all_power = 1.0,
     disk = 0.5,
@@ -160,24 +156,26 @@ table!(FaultSetWeights of f64, read by "weight" {
 });
 
 table!(Weights of f64, read by "weight" {
-    short_load = 2.0,
-    long_load = 3.0,
+    short_load = 3.0,
+    long_load = 2.0,
     fast_load = 1.0,
+    /// The weight of the fast load if `stall` is the only fault.
+    fast_load_with_stalls = 6.0,
+    /// The factor for the sets with `action` in a mix.
+    actions_in_mix = 4.0,
     /// These two are relative to `churn` without crashes, on the usual number of nodes.
     churn_with_crashes = 0.5,
     churn_of_five_nodes = 1.25,
     /// These two are relative to the usual number of nodes.
     one_node = 0.18,
-    five_nodes = 0.15,
+    five_nodes = 0.1,
     /// The weight of each set of faults that breaks leases, in a workload of leases.
     faults_of_leases = 25.0,
     /// The factor for a workload whose feature an earlier workload uses.
-    repeated_feature = 0.5,
+    repeated_feature = 0.3,
     /// The factor for the weight and the rate of each workload in a mix. The workloads share the starts,
     /// the faults and the recoveries, which are about half the cost of a run.
     mix = 0.5,
-    /// The least weight of a feature with untried faults, relative to the first workload.
-    untried_feature = 0.5,
     /// The factor for a set that has all the faults that a finding of an earlier search needs.
     open_finding = 0.25,
 });
@@ -186,7 +184,7 @@ table!(Shares of f64, read by "share" {
     /// The most that one run with a long or fast load may be expected to take of the CPU time.
     heavy_run = 0.1,
     /// The share of the time for outages.
-    outages = 0.1,
+    outages = 0.05,
     /// The same if the system has several services, or if the user names `outage`. An application often
     /// gives up during an outage of another service, and peers rarely do.
     outages_of_application = 0.4,
@@ -196,7 +194,7 @@ table!(Shares of f64, read by "share" {
     real_threads = 0.1,
     /// The share of `churn` in the first two CPU minutes, and afterwards.
     early_churn = 0.6,
-    late_churn = 0.25,
+    late_churn = 0.15,
     /// A run begins branches for at most this share of the budget.
     branches_of_run = 0.25,
 });
@@ -218,6 +216,13 @@ impl Policy {
             TomlError { line: Some(line), message } => format!("line {line}: {message}"),
             TomlError { line: None, message } => message,
         })
+    }
+
+    /// Reads the policy of a stored plan, which may have keys that no longer exist.
+    pub(crate) fn stored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut stored = Value::deserialize(deserializer)?;
+        remove_unknown_keys(&mut stored, &json!(Self::default()));
+        serde_json::from_value(stored).map_err(Error::custom)
     }
 
     pub(crate) fn is_default(&self) -> bool {
@@ -261,6 +266,14 @@ fn changed_keys(table: &Value, defaults: &Value) -> Vec<String> {
     changes
 }
 
+fn remove_unknown_keys(table: &mut Value, known: &Value) {
+    let Some(table) = table.as_object_mut() else { return };
+    table.retain(|key, _| known.get(key).is_some());
+    for (key, value) in table {
+        remove_unknown_keys(value, &known[key]);
+    }
+}
+
 fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
     within(&WEIGHTS, "a weight", f64::deserialize(deserializer)?).map_err(Error::custom)
 }
@@ -294,6 +307,12 @@ mod tests {
         for weight in ["0", "-1", "inf", "nan"] {
             check(&format!("workloads.append = {weight}"), "a weight must be from 0.000001 to 1000000");
         }
+    }
+
+    #[test]
+    fn a_stored_policy_opens_although_one_of_its_rules_was_removed() {
+        let stored = json!({ "rules": { "main-workload-first": true, "mix": false } });
+        assert_eq!(Policy::stored(stored).unwrap(), Policy::parse("rules.mix = false").unwrap());
     }
 
     #[test]

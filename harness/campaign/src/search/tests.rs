@@ -329,7 +329,7 @@ fn a_workload_gets_less_time_if_an_earlier_one_uses_its_feature() {
         (100.0 * weight("set") / weight("lock")).round() as u32
     };
     assert_eq!(percent_of_lock("set,lock"), 100);
-    assert_eq!(percent_of_lock("append,set,lock"), 50);
+    assert_eq!(percent_of_lock("append,set,lock"), 30);
 }
 
 #[test]
@@ -664,16 +664,6 @@ fn a_fault_that_has_run_only_beside_an_excused_failure_is_not_tested() {
     };
     assert_eq!(hidden_after(3), [FaultFamily::Action.into()]);
     assert_eq!(hidden_after(4), []);
-}
-
-#[test]
-fn the_first_workload_meets_every_fault_before_another_one_starts() {
-    let plan = plan("", "world = 'sim'\nworkload = 'append,register'");
-    let summary = search(&plan, 9, |_| None);
-    assert_eq!(
-        Search::all(&plan, &summary.total)[0].untested(&plan, &summary.total),
-        [Subject::Workload("register")]
-    );
 }
 
 #[test]

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use trials::workload::Workload;
 use trials::workload::custom::WorkloadChoice;
 
-use super::Start;
 use super::fault_set::Member;
 use super::usage::Usage;
 use crate::plan::Cell;
@@ -91,14 +90,5 @@ impl<'a> TriedPairs<'a> {
             Some(Tried::InFailingSet(Reverse(size))) => cell.faults.members().len() < *size,
             Some(Tried::WithoutVerdict | Tried::WithoutFailure) => false,
         })
-    }
-
-    /// For each feature, the first start among `usages` that can try a new pair.
-    pub(super) fn first_starts_with_untried(&self, usages: &[Usage<'a>]) -> Vec<Start<'a>> {
-        let mut starts = BTreeMap::new();
-        for usage in usages.iter().filter(|usage| self.lacks_any_of(usage.cell)) {
-            starts.entry(&usage.cell.feature).or_insert_with(|| Start::of(usage.cell));
-        }
-        starts.into_values().collect()
     }
 }

@@ -117,6 +117,21 @@ pub(super) fn breaks_leases(faults: &FaultSet) -> bool {
         || *faults == FaultSet::from_iter([Pause, Partition, Packet])
 }
 
+pub(super) fn stalls_before_crashes(faults: &FaultSet) -> bool {
+    is_with_crashes(Stall, faults)
+}
+
+pub(super) fn interrupts_actions(faults: &FaultSet) -> bool {
+    is_with_crashes(Action, faults)
+}
+
+/// Whether `faults` has `family`, a kill or a power loss, and nothing else.
+fn is_with_crashes(family: FaultFamily, faults: &FaultSet) -> bool {
+    faults.contains(family)
+        && !faults.is_only(family)
+        && faults.is_subset(&FaultSet::from_iter([family, Kill, Power]))
+}
+
 pub(super) fn scope(member: Member) -> Scope {
     match member.family {
         _ if member == lag() => Scope::Group,

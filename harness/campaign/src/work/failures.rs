@@ -1,7 +1,7 @@
 //! The first run of each bucket is repeated with the nodes' event logs, kept, and diagnosed.
 //!
 //! A search diagnoses once every fault has had a run, so that a shallow bug does not delay the others.
-//! Diagnoses get about a fifth of the time. One needs about 20 runs, so an early one waits until that share is
+//! Diagnoses get a fifth of the time, and a tenth after the first. One needs about 20 runs, so an early one waits until that share is
 //! large enough. In the second half of the budget, failures with a new symptom or other faults get all the time
 //! that they need.
 
@@ -37,6 +37,9 @@ const EXPLAIN_SHARE: f64 = 0.15;
 
 /// While a search goes on, failures get this share of its time, so that the first ones do not delay the discovery of others.
 const SHARE_IN_SEARCH: f64 = 0.2;
+
+/// The same after the first diagnosis. The user then has a finding to work on.
+const SHARE_AFTER_FIRST: f64 = 0.1;
 
 /// A diagnosis is taken to cost so many trials. It begins when its share pays for them, at the latest after this part of the budget.
 const TRIALS_OF_DIAGNOSIS: u32 = 20;
@@ -136,7 +139,12 @@ impl Failures {
         if 0 < untried_nemeses && !is_last_part {
             return None;
         }
-        let share = if is_last_part { SHARE_IN_LAST_PART } else { SHARE_IN_SEARCH };
+        let has_diagnosed = self.tried.iter().any(|step| matches!(step, Step::Diagnose { .. }));
+        let share = match (is_last_part, has_diagnosed) {
+            (true, _) => SHARE_IN_LAST_PART,
+            (false, true) => SHARE_AFTER_FIRST,
+            (false, false) => SHARE_IN_SEARCH,
+        };
         let is_early = spent < budget.mul_f64(FIRST_DIAGNOSIS_BY);
         let next_cost = if is_early { TRIALS_OF_DIAGNOSIS * trial_cost } else { Duration::ZERO };
         let has_share = self.in_progress.len() < workers.div_ceil(2)
@@ -430,6 +438,19 @@ mod tests {
             budget: Duration::from_mins(10),
         };
         Failures::default().novelty_needed(&pace).is_some()
+    }
+
+    #[test]
+    fn later_diagnoses_get_a_tenth_of_the_first_half() {
+        let may_begin_after = |took_s| {
+            let tried = [Step::Diagnose { bucket: 1 }].into();
+            let failures = Failures { tried, took: Duration::from_secs(took_s), ..Failures::default() };
+            let spent = Duration::from_secs(200);
+            let pace =
+                Pace { workers: 2, untried_nemeses: 0, trial_cost: Duration::ZERO, spent, budget: 3 * spent };
+            failures.novelty_needed(&pace).is_some()
+        };
+        assert_eq!([39, 41].map(may_begin_after), [true, false]);
     }
 
     #[test]

@@ -1,5 +1,7 @@
 //! The cells that only the first workload gets: bursts, outages, bulk loads, `churn`, and real runs among simulated ones.
 
+use std::time::Duration;
+
 use nemesis_policy::{CHURN, FaultFamily, OUTAGE, Pacing, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
@@ -9,7 +11,7 @@ use trials::config::test::NODES_MAX;
 use super::{ClusterSize, Load, Request};
 use crate::plan::Cell;
 use crate::search::fault_set::FaultSet;
-use crate::search::long_runs::LongRun;
+use crate::search::long_runs::{BULK_LOADS, LongCells, LongRun, OUTAGES};
 use crate::search::weights::{self, WeightedSet, has_leases};
 
 /// A run with a bulk load has about this many scenarios.
@@ -26,7 +28,9 @@ const BURST_CLIENTS_PER_NODE: u64 = 5;
 const BURST_CLIENTS_MIN: u64 = 16;
 const BURST_PROGRAMS_MIN: u64 = 6;
 
-/// The clients of a real run among simulated ones.
+/// The load of a real run among simulated ones.
+const REAL_LENGTH: Duration = Duration::from_secs(3);
+const REAL_RATE: f64 = 500.0;
 const REAL_CLIENTS_PER_NODE: u64 = 4;
 
 impl Request<'_> {
@@ -79,22 +83,21 @@ impl Request<'_> {
         let is_free = given.nemesis == Selection::ALL && given.time_limit.is_none() && !has_leases(workload);
         let mut kinds = Vec::new();
         if is_named || is_free {
-            kinds.push((LongRun::Outage, outage, outage_share));
+            kinds.push((OUTAGES, outage, outage_share));
         }
         let has_own_rate = given.rate.is_some() || first.settings.rate.is_none();
         let has_disks = self.usual_roster().is_sensitive_to(FaultFamily::Power);
         if is_free && !has_own_rate && has_disks && self.system.has_clients() {
-            kinds.push((LongRun::Bulk, FaultFamily::Power.into(), shares.bulk_loads));
+            kinds.push((BULK_LOADS, FaultFamily::Power.into(), shares.bulk_loads));
         }
         let mut long = Vec::new();
-        for (kind, nemesis, share) in kinds {
-            let lengths =
-                given.time_limit.map_or_else(|| kind.lengths().to_vec(), |length| vec![(length, 1.0)]);
+        for (LongCells { kind, lengths, rate }, nemesis, share) in kinds {
+            let lengths = given.time_limit.map_or_else(|| lengths.to_vec(), |length| vec![(length, 1.0)]);
             for (length, part) in lengths {
                 let settings = Settings {
                     nemesis: nemesis.name.to_owned(),
                     time_limit: Some(length),
-                    rate: if has_own_rate { given.rate } else { Some(Rate::new(kind.rate())) },
+                    rate: if has_own_rate { given.rate } else { Some(Rate::new(rate)) },
                     // A node that is down takes no writes.
                     nemesis_interval: given
                         .nemesis_interval
@@ -136,7 +139,7 @@ impl Request<'_> {
         if with_crashes != sets[0].faults && roster.layout.crash_promises.is_empty() {
             sets.push(WeightedSet { faults: with_crashes, weight: weights.churn_with_crashes });
         }
-        let long = Load { length: CHURN_LENGTH, rate: 1.0, weight: 1.0 };
+        let long = Load { length: CHURN_LENGTH, rate: 1.0, is_contended: false, weight: 1.0 };
         let (settings, _) = self.with_loads(given, workload, &[long]).remove(0);
         let mut added = Vec::new();
         for (index, size) in sizes.iter().enumerate() {
@@ -165,18 +168,17 @@ impl Request<'_> {
         if given.nemesis != Selection::ALL || !has_stalls || !self.system.has_clients() {
             return;
         }
-        let kind = LongRun::RealThreads;
         let has_own_rate = given.rate.is_some() || first.settings.rate.is_none();
         let settings = Settings {
             nemesis: Selection::NONE.to_owned(),
-            time_limit: given.time_limit.or(Some(kind.lengths()[0].0)),
-            rate: if has_own_rate { given.rate } else { Some(Rate::new(kind.rate())) },
+            time_limit: given.time_limit.or(Some(REAL_LENGTH)),
+            rate: if has_own_rate { given.rate } else { Some(Rate::new(REAL_RATE)) },
             concurrency: given.concurrency.or(Some(Concurrency::PerNode(REAL_CLIENTS_PER_NODE))),
             ..first.settings.clone()
         };
         let others = simulated.iter().filter(|cell| cell.long_run != Some(LongRun::Churn));
         let weight = self.policy.shares.real_threads * others.map(|cell| cell.weight).sum::<f64>();
         let cell = self.cell(&self.workloads[0].0, FaultSet::default(), weight, settings);
-        simulated.push(Cell { long_run: Some(kind), ..cell });
+        simulated.push(Cell { long_run: Some(LongRun::RealThreads), ..cell });
     }
 }

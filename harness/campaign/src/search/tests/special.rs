@@ -1,11 +1,13 @@
-//! The cells of churn, of bursts, and of real runs among simulated ones.
+//! The cells of churn, bursts, stalls and actions, and of real runs among simulated ones.
 
 use std::collections::BTreeSet;
 
+use nemesis_policy::FaultFamily;
 use record::exit_code::VALID;
 use record::results::Cause;
+use trials::config::settings::Concurrency;
 
-use super::{is_simulated, plan, plan_with_long_runs, runs_with, search, search_without};
+use super::{foci, is_simulated, plan, plan_with_long_runs, runs_with, search, search_without};
 use crate::plan::Cell;
 use crate::search::long_runs::LongRun;
 
@@ -24,7 +26,7 @@ fn churn_gets_most_of_a_short_search_and_less_of_a_long_one() {
 
 #[test]
 fn a_search_is_valid_although_churn_never_tests_anything_and_soon_stops_trying() {
-    let summary = search(&plan_with_long_runs("", ""), 200, |cell| has_churn(cell).then_some(Cause::Vacuous));
+    let summary = search(&plan_with_long_runs("", ""), 300, |cell| has_churn(cell).then_some(Cause::Vacuous));
     assert_eq!(summary.exit_code, VALID);
     assert!(runs_with(&summary, has_churn) <= 10, "{}", runs_with(&summary, has_churn));
 }
@@ -57,8 +59,35 @@ fn real_runs_join_a_simulated_search_only_if_no_thread_can_be_stalled() {
 #[test]
 fn the_command_of_a_cell_with_bursts_asks_for_them() {
     let plan = plan("", "");
-    let bursts =
-        plan.goals.cells.iter().find(|cell| cell.settings.concurrency.is_some()).expect("a cell has bursts");
+    let bursts = plan.goals.cells.iter().find(|cell| cell.choices.load.is_some()).expect("a cell has bursts");
     let command = bursts.command(8);
     assert!(command.contains(" --bursts") && command.contains("--concurrency 6"), "{command}");
+}
+
+#[test]
+fn most_runs_with_only_stalls_have_several_clients_on_one_key() {
+    let plan = plan("nodes = 1", "workload = 'append'\nworld = 'sim'");
+    let stalls = plan.goals.cells.iter().filter(|cell| cell.faults.is_only(FaultFamily::Stall));
+    let (contended, others): (Vec<&Cell>, Vec<&Cell>) =
+        stalls.partition(|cell| cell.settings.keys.is_some_and(|keys| keys.get() == 1));
+    assert_eq!(contended[0].settings.concurrency, Some(Concurrency::Clients(6)));
+    assert!(weight_of(&others) < weight_of(&contended));
+}
+
+#[test]
+fn actions_beside_crashes_always_branch_and_get_more_of_a_mix() {
+    let plan = plan("actions.compact = 'c'", "workload = ['append', 'set+lock']\nworld = 'sim'\nnodes = 3");
+    let share_in = |workload: &str| {
+        let cells = Vec::from_iter(plan.goals.cells.iter().filter(|cell| cell.workload == workload));
+        let actions =
+            Vec::from_iter(cells.iter().copied().filter(|it| it.faults.contains(FaultFamily::Action)));
+        weight_of(&actions) / weight_of(&cells)
+    };
+    assert!(2.0 * share_in("append") < share_in("set+lock"));
+    assert_eq!(foci(&plan, "action,kill"), [0, 40, 0]);
+    assert_eq!(foci(&plan, "stall,kill"), [40, 0, 0]);
+}
+
+fn weight_of(cells: &[&Cell]) -> f64 {
+    cells.iter().map(|cell| cell.weight).sum()
 }
