@@ -5,8 +5,18 @@ use std::path::{Path, PathBuf};
 use crate::table::Section;
 
 /// A rule of the nemesis or of the search was written for each of these.
-const TUNED: [&str; 6] =
-    ["etcd-13766", "etcd-14370", "etcd-15247", "nats-4196", "zookeeper-2332", "zookeeper-4643"];
+const TUNED: [&str; 10] = [
+    "etcd-11613",
+    "etcd-13766",
+    "etcd-14370",
+    "etcd-15247",
+    "memcached-incr",
+    "nats-4196",
+    "ovsdb-join",
+    "redis-10924",
+    "zookeeper-2332",
+    "zookeeper-4643",
+];
 
 const BY_DESIGN: [&str; 3] = ["postgres-async", "redis-sentinel", "sqlite-unsynced"];
 

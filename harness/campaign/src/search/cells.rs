@@ -244,7 +244,11 @@ impl Request<'_> {
         } else if cell.faults.is_only(FaultFamily::Power) {
             Branching::Always
         } else if weights::interrupts_actions(&cell.faults) {
-            return Some(Branching::AnyMoment);
+            // A search takes each kind of moment only a few times, so the workload that shows the most should get them.
+            let mut workloads = self.workloads.iter().map(|(workload, _)| workload);
+            let best = workloads.find(|workload| workload.mix().is_some()).unwrap_or(&self.workloads[0].0);
+            let is_best = cell.workload == best.to_string();
+            return Some(if is_best { Branching::AnyMoment } else { Branching::Never });
         } else {
             return None;
         };

@@ -124,7 +124,7 @@ table!(FaultSetWeights of f64, read by "weight" {
     /// `partition,pause,kill,packet,power`.
     elections = 3.0,
     upgrade_kill = 3.0,
-    action_kill_power = 8.0,
+    action_kill_power = 4.0,
     stall = 2.0,
     membership_kill_power = 1.5,
     clock = 1.0,
@@ -162,7 +162,7 @@ table!(Weights of f64, read by "weight" {
     /// The weight of the fast load if `stall` is the only fault.
     fast_load_with_stalls = 6.0,
     /// The factor for the sets with `action` in a mix.
-    actions_in_mix = 4.0,
+    actions_in_mix = 10.0,
     /// These two are relative to `churn` without crashes, on the usual number of nodes.
     churn_with_crashes = 0.5,
     churn_of_five_nodes = 1.25,

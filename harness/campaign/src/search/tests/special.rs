@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use nemesis_policy::FaultFamily;
+use nemesis_policy::{Branching, FaultFamily};
 use record::exit_code::VALID;
 use record::results::Cause;
 use trials::config::settings::Concurrency;
@@ -75,7 +75,7 @@ fn most_runs_with_only_stalls_have_several_clients_on_one_key() {
 }
 
 #[test]
-fn actions_beside_crashes_always_branch_and_get_more_of_a_mix() {
+fn a_mix_gets_more_actions_and_all_their_branches() {
     let plan = plan("actions.compact = 'c'", "workload = ['append', 'set+lock']\nworld = 'sim'\nnodes = 3");
     let share_in = |workload: &str| {
         let cells = Vec::from_iter(plan.goals.cells.iter().filter(|cell| cell.workload == workload));
@@ -84,7 +84,9 @@ fn actions_beside_crashes_always_branch_and_get_more_of_a_mix() {
         weight_of(&actions) / weight_of(&cells)
     };
     assert!(2.0 * share_in("append") < share_in("set+lock"));
-    assert_eq!(foci(&plan, "action,kill"), [0, 40, 0]);
+    let cells = plan.goals.cells.iter().filter(|cell| cell.settings.nemesis == "action,kill");
+    let branching = cells.filter(|cell| cell.choices.branching == Some(Branching::AnyMoment));
+    assert_eq!(Vec::from_iter(branching.map(|cell| cell.workload.as_str())), ["set+lock"]);
     assert_eq!(foci(&plan, "stall,kill"), [40, 0, 0]);
 }
 
