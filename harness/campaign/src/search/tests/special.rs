@@ -86,7 +86,7 @@ fn a_mix_gets_more_actions_and_all_their_branches() {
     assert!(2.0 * share_in("append") < share_in("set+lock"));
     let cells = plan.goals.cells.iter().filter(|cell| cell.settings.nemesis == "action,kill");
     let branching = cells.filter(|cell| cell.choices.branching == Some(Branching::AnyMoment));
-    assert_eq!(Vec::from_iter(branching.map(|cell| cell.workload.as_str())), ["set+lock"]);
+    assert_eq!(BTreeSet::from_iter(branching.map(|cell| cell.workload.as_str())), ["set+lock"].into());
     assert_eq!(foci(&plan, "stall,kill"), [40, 0, 0]);
 }
 
