@@ -191,9 +191,9 @@ fn hidden_loss() {
     assert!(total["other_work"]["cpu_s"].as_f64().is_some_and(|of_diagnoses| of_diagnoses > 0.0), "{total}");
 }
 
-/// After a restart the server has lost its data, and a second later it dies.
+/// After a restart the server has lost its data, and it dies as soon as a read has shown that.
 fn loss_beside_crash() {
-    let workdir = built(&[r#"-DSTARTUP=if (access("log", F_OK) == 0) alarm(1);"#]);
+    let workdir = built(&["-DREFUSES=has_restarted && !is_write && (ualarm(2000, 0), 0)"]);
     describe(&workdir, "run = ['./server', 'forgets']\nnodes = 1\nrecovers-within = '2s'");
     let search = "search kv.toml --workload append --nemesis kill --fail-fast --jobs 1 --seed 1";
     workdir.call(search).exits(1).says(&["kv/departed", "lost-append"]);
