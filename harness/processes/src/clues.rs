@@ -2,15 +2,18 @@
 //!
 //! 1. [`Focus`] chooses the write to follow and the answer that was wrong.
 //! 2. The packets are decoded, and `exchanges` finds the request and the reply of each operation among them.
-//! 3. `path` follows the value, and `calls` collects the stacks.
+//! 3. `path` follows the value. `calls` chooses the decisive calls, and `arrivals` the messages before each of them.
+//! 4. `functions` ranks what the nodes did with those messages. That may need another repetition of the run.
 //!
 //! Nothing here changes a verdict. [`features`] describes a run for the comparison with others.
 
+mod arrivals;
 mod calls;
 mod decoding;
 mod exchanges;
 pub mod features;
 mod focus;
+mod functions;
 mod path;
 
 use std::ops::RangeInclusive;
@@ -39,6 +42,15 @@ const FIRST_MESSAGES_MAX: usize = 2_000;
 
 const WHOLE_RUN: RangeInclusive<Moment> = Moment(i64::MIN)..=Moment(i64::MAX);
 
+/// A simulation that repeats its run exactly.
+#[derive(Clone, Copy)]
+#[expect(missing_debug_implementations, reason = "it has a function")]
+pub struct Observer<'a> {
+    pub observed: &'a Observed,
+    /// Repeats the run with another focus.
+    pub observe_again: &'a dyn Fn(Focus) -> Option<Observed>,
+}
+
 /// What a simulation has seen of its programs, while it watched for a [`Focus`].
 #[derive(Debug, Clone)]
 pub struct Observed {
@@ -66,13 +78,25 @@ pub enum Action {
     CrashSignal,
 }
 
-/// A function of its own that a node has entered.
+/// A function that a node has entered.
 #[derive(Debug, Clone)]
 pub struct Entered {
     pub at: Moment,
     pub node: NodeId,
     pub frame: Frame,
     pub size: u64,
+    /// False if it is of a dependency.
+    pub is_own: bool,
+}
+
+/// What the clues of a run are found in.
+struct Sources<'a> {
+    run: &'a Run,
+    focus: &'a Focus,
+    messages: &'a [Decoded],
+    exchanges: &'a Exchanges<'a>,
+    observed: Option<&'a Observed>,
+    replicas: &'a [NodeId],
 }
 
 /// Whether [`add`] would add anything.
@@ -81,7 +105,7 @@ pub fn needs_packets(analyzed: &AnalyzedRun) -> bool {
 }
 
 /// Adds the messages of its `capture` and the clues to a run that is not valid.
-pub fn add(analyzed: &mut AnalyzedRun, capture: &Capture<'_>, observed: Option<&Observed>) {
+pub fn add(analyzed: &mut AnalyzedRun, capture: &Capture<'_>, observer: Option<Observer<'_>>) {
     let system = analyzed.case.test.system.clone();
     let Some((system, run)) = system.as_processes().zip(analyzed.report()) else { return };
     let times = analyzed.results.story.as_ref().map(|story| run.times_to_explain(story)).unwrap_or_default();
@@ -94,29 +118,37 @@ pub fn add(analyzed: &mut AnalyzedRun, capture: &Capture<'_>, observed: Option<&
     }
     let focus = Focus::of(run);
     let period = period_of(run, &times);
+    let decoded = decoding::messages(capture, system, run, WHOLE_RUN);
     // A client program may talk to another node than it was given, in any operation.
     let has_client_program = system.commands().iter().any(|command| command.key == "client");
-    let decoded_period = if has_client_program { WHOLE_RUN } else { period.clone() };
-    let decoded = decoding::messages(capture, system, run, decoded_period);
     let exchanges = Exchanges::of(&decoded, capture.hosts.last().copied(), run);
     let answered_by = if has_client_program { exchanges.corrections() } else { [].into() };
     let run = &run.clone().with_clues(Clues { answered_by: answered_by.clone(), ..Clues::default() });
 
     // Another build may have failed in another way than the run that the focus is from.
-    let observed = observed.filter(|observed| observed.focus == focus);
+    let refocused =
+        observer.filter(|it| it.observed.focus != focus).and_then(|it| (it.observe_again)(focus.clone()));
+    let observer = observer.map(|it| Observer { observed: refocused.as_ref().unwrap_or(it.observed), ..it });
+    let observer = observer.filter(|observer| observer.observed.focus == focus);
+    let observed = observer.map(|observer| observer.observed);
     let replicas = analyzed.case.test.roster().replicas;
-    let followed = path::follow(&path::Sources {
+    let sources = Sources {
         run,
         focus: &focus,
         messages: &decoded,
         exchanges: &exchanges,
         observed,
         replicas: &replicas,
-    });
+    };
+    let followed = path::follow(&sources);
     let (path, mut marked) = followed.map_or((None, Vec::new()), |(path, marked)| (Some(path), marked));
     let proof = focus.proof.iter().filter_map(|index| exchanges.of_operation(&run.operation(*index)?));
     marked.extend(proof.flat_map(|exchange| [exchange.request, exchange.reply]));
-    let calls = calls::decisive(run, &focus, &exchanges, observed, path.as_ref());
+    let mut calls = calls::decisive(&sources, path.as_ref());
+    if let Some(observer) = observer {
+        functions::add(&mut calls, observer);
+    }
+    calls.retain(calls::says_anything);
 
     let kept = nearest(&decoded, &period, &times, &marked);
     let marked =

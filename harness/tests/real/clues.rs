@@ -1,7 +1,8 @@
-//! What reports show of the cause of a failure. The server of `clues.c` and the built-in systems have known bugs.
+//! What reports show of the cause of a failure. The server of `clues.c`, the Raft server and the built-in systems have known bugs.
 
 use std::fs;
 
+use buggy_raft::Bug;
 use serde_json::Value;
 
 use super::program::{Ended, Workdir};
@@ -13,6 +14,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulation_writes_its_packets_for_wireshark", pcap),
     Test::long("a_proto_file_with_an_error_is_refused_with_its_line", broken_proto),
     Test::long("a_diagnosis_names_the_function_that_only_failing_runs_enter", comparison),
+    Test::long("a_wrong_election_leads_to_the_handler_of_votes_also_without_primary", wrong_election),
+    Test::long("a_write_that_a_power_loss_has_found_unsynced_is_the_first_call", unsynced_write),
     Test::long("the_path_of_a_value_is_true_of_the_built_in_servers", truth),
 ];
 
@@ -119,6 +122,44 @@ fn comparison() {
         differences.iter().any(|it| it["kind"] == kind && it["name"] == name && it["passing"] == 0)
     };
     assert!(is_listed("function", "recover") && is_listed("log-line", "recovering"), "{differences:?}");
+}
+
+fn raft_manifest(bug: Bug) -> String {
+    buggy_raft::manifest(&std::env::current_exe().expect("this binary has a path"), Some(bug))
+}
+
+/// What `inspect --json` says about the first failing run of the Raft server of `manifest`.
+fn raft_failure(manifest: &str, nemesis: &str) -> Value {
+    let workdir = Workdir::new();
+    workdir.write("raft.toml", manifest);
+    let series = "--rate 20 --time-limit 20s --seed 1 --runs 200 --jobs 1 --fail-fast";
+    workdir
+        .call(&format!("run raft.toml --world sim --workload append --nemesis {nemesis} {series}"))
+        .exits(1);
+    workdir.call("inspect --json").json()
+}
+
+fn wrong_election() {
+    let manifest = raft_manifest(Bug::VoteByLength);
+    let lines = manifest.lines().filter(|line| !line.starts_with("primary") && !line.starts_with("election"));
+    let without_primary = Vec::from_iter(lines).join("\n");
+    for (manifest, role) in [(&manifest, "takeover"), (&without_primary, "unusual-exchange")] {
+        let report = raft_failure(manifest, "churn");
+        let calls = report["calls"].as_array().expect("a lost write has decisive calls");
+        let election = calls.iter().find(|call| call["role"] == role).expect("the election is found");
+        let messages = election["messages"].as_array().expect("an election has messages");
+        let request =
+            messages.iter().find(|it| it["kind"] == "RequestVote").expect("a node was asked to vote");
+        assert!(request["entered"].to_string().contains("Node::receive"), "{election:#}");
+        assert!(report["suspects"].to_string().contains("the handler of `RequestVote`"), "{calls:#?}");
+    }
+}
+
+fn unsynced_write() {
+    let report = raft_failure(&raft_manifest(Bug::AckBeforeSync), "power");
+    let call = &report["calls"][0];
+    assert_eq!(call["role"], "unsynced-write", "{:#}", report["calls"]);
+    assert!(call["stack"].to_string().contains("Disk::write"), "{call:#}");
 }
 
 /// The protocol is correct apart from its reads. So a majority has synced a write before it is acknowledged, and a node has it in

@@ -18,7 +18,7 @@ use contract::World;
 use contract::observations::Observations;
 use engine::config::test_file::TestFile;
 use engine::{AnalyzedRun, Case, StoredRun, Test};
-use processes::clues::{self, Focus, Observed};
+use processes::clues::{self, Focus, Observed, Observer};
 use processes::host::machine_time;
 use processes::judge::{self, Ended};
 use processes::{interrupt, stopwatch};
@@ -232,7 +232,12 @@ pub(crate) fn conclude(
         None => None,
     };
     if let Some(capture) = capture {
-        clues::add(&mut analyzed, &capture, observed.as_ref());
+        let observe_again = |focus| repeat(case, directory, focus, progress)?.observed;
+        clues::add(
+            &mut analyzed,
+            &capture,
+            observed.as_ref().map(|observed| Observer { observed, observe_again: &observe_again }),
+        );
     }
     analyzed.set_repetition(repetition);
     Ok(analyzed)

@@ -14,6 +14,12 @@ use crate::store::{RunDirectory, files};
 /// A report names so many places to look at.
 pub const SUSPECTS_MAX: usize = 5;
 
+/// So many calls are more telling than the comparison of runs.
+const COMPARISON_RANK: usize = 2;
+
+/// So many functions of a stack or of a comparison are among the main places.
+const MAIN_FUNCTIONS: usize = 2;
+
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Clues {
@@ -123,16 +129,26 @@ pub struct DecisiveCall {
     pub node: NodeId,
     #[serde(rename = "at_ns")]
     pub at: Moment,
-    /// The kind of the message that the node was handling.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub request: Option<String>,
-    /// For a takeover: the unusual kinds of messages that the node has exchanged for it.
+    /// The messages that came before the call, in chronological order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub messages: Vec<String>,
+    pub messages: Vec<HandledMessage>,
     /// The program's own functions on the stack, the innermost first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stack: Vec<Frame>,
-    /// Those that the node entered between the request and the call, in that order.
+}
+
+/// A message, and what its receiver did next.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HandledMessage {
+    pub from: NodeId,
+    pub to: NodeId,
+    pub kind: String,
+    #[serde(rename = "arrived_ns")]
+    pub arrived: Moment,
+    /// When the receiver has reacted, or is taken to have ignored the message.
+    #[serde(rename = "handled_ns")]
+    pub handled: Moment,
+    /// Some of the functions that the receiver entered in that time. The likeliest handler comes first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entered: Vec<Frame>,
 }
@@ -144,6 +160,12 @@ pub enum CallRole {
     Removal,
     /// A node has become primary before an acknowledged value had reached it.
     Takeover,
+    /// The last node that has become primary before the failure showed.
+    NewPrimary,
+    /// The node that has given the wrong answer got the value from another node.
+    Receipt,
+    /// The nodes have exchanged kinds of messages that they do not exchange without faults.
+    UnusualExchange,
     WrongAnswer,
     Acknowledgement,
     /// A write of the value that no sync has covered when it was acknowledged.
@@ -184,6 +206,23 @@ pub enum FeatureKind {
     LogLine,
 }
 
+/// What one source of clues points to, the most telling first.
+struct Places<'a> {
+    main: Vec<Place<'a>>,
+    further: Vec<Place<'a>>,
+}
+
+/// A part of a program.
+#[derive(Debug, Clone, Copy)]
+enum Place<'a> {
+    Function(&'a str),
+    /// The code that handles a kind of message, and the function that is most likely to be that code.
+    Handler {
+        kind: &'a str,
+        function: Option<&'a str>,
+    },
+}
+
 impl Clues {
     /// Those of a run. Without a file that can be read, there are none.
     pub fn of(run: &RunDirectory) -> Self {
@@ -194,39 +233,69 @@ impl Clues {
         *self == Self::default()
     }
 
-    /// The functions and the kinds of messages to look at first. Each source of clues gets its turn, the most telling first.
+    /// The places to look at first. A more telling call gets more of them.
     pub fn suspects(&self) -> Vec<String> {
-        let mut sources = Vec::from_iter(self.calls.iter().map(|call| call.suspects(&self.calls)));
+        let mut sources = Vec::from_iter(self.calls.iter().map(DecisiveCall::places));
         if let Some(comparison) = &self.comparison {
-            let position = sources.len().min(1);
-            sources.splice(position..position, [comparison.suspects()]);
+            sources.insert(sources.len().min(COMPARISON_RANK), comparison.places());
         }
-        let mut suspects: Vec<String> = Vec::new();
-        for turn in 0..SUSPECTS_MAX {
-            for name in sources.iter().filter_map(|names| names.get(turn)) {
-                if !suspects.contains(name) {
-                    suspects.push(name.clone());
-                }
+        let main = interleaved(sources.iter().map(|places| &places.main));
+        let further = interleaved(sources.iter().map(|places| &places.further));
+        let mut suspects: Vec<Place<'_>> = Vec::new();
+        for place in main.into_iter().chain(further) {
+            if !suspects.iter().any(|known| known.covers(&place)) {
+                suspects.push(place);
             }
         }
-        suspects.truncate(SUSPECTS_MAX);
-        suspects
+        suspects.iter().take(SUSPECTS_MAX).map(Place::to_string).collect()
     }
 }
 
-impl DecisiveCall {
-    /// A function that one of the other `calls` has too is more likely to dispatch than to decide, so it comes last.
-    fn suspects(&self, calls: &[Self]) -> Vec<String> {
-        let is_shared = |name: &&String| {
-            calls.iter().any(|other| other != self && other.functions().any(|it| it == *name))
-        };
-        let (shared, own): (Vec<&String>, Vec<&String>) = self.functions().partition(is_shared);
-        let handlers = self.request.iter().chain(&self.messages).map(|kind| handler_of(kind));
-        handlers.chain(own.into_iter().chain(shared).cloned()).collect()
+/// The first place of each source comes after the second place of the source before it.
+fn interleaved<'a, 's>(sources: impl Iterator<Item = &'s Vec<Place<'a>>>) -> Vec<Place<'a>>
+where
+    'a: 's,
+{
+    let mut ranked = Vec::new();
+    for (source_rank, places) in sources.enumerate() {
+        ranked.extend(places.iter().enumerate().map(|(rank, place)| (source_rank + rank, *place)));
     }
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, place)| place).collect()
+}
 
-    fn functions(&self) -> impl Iterator<Item = &String> {
-        self.stack.iter().chain(&self.entered).map(|frame| &frame.function)
+impl DecisiveCall {
+    /// The last message decides most, but a wrong answer begins with its request. The stack of a reply is mostly network code.
+    fn places(&self) -> Places<'_> {
+        let mut messages = Vec::from_iter(self.messages.iter().rev());
+        if self.role == CallRole::WrongAnswer && !messages.is_empty() {
+            messages.rotate_right(1);
+        }
+        let is_to_client = matches!(self.role, CallRole::WrongAnswer | CallRole::Acknowledgement);
+        let (innermost, outer) =
+            self.stack.split_at(if is_to_client { 0 } else { self.stack.len().min(MAIN_FUNCTIONS) });
+        let handlers = messages.iter().filter_map(|message| message.handler());
+        let called = messages.iter().flat_map(|message| message.entered.iter().skip(1));
+        Places {
+            main: innermost.iter().map(Frame::place).chain(handlers).collect(),
+            further: called.chain(outer).map(Frame::place).collect(),
+        }
+    }
+}
+
+impl HandledMessage {
+    fn handler(&self) -> Option<Place<'_>> {
+        let first = self.entered.first();
+        if is_unnamed(&self.kind) || is_reply(&self.kind) && first.is_some() {
+            return first.map(Frame::place);
+        }
+        Some(Place::Handler { kind: &self.kind, function: first.map(|frame| frame.function.as_str()) })
+    }
+}
+
+impl Frame {
+    fn place(&self) -> Place<'_> {
+        Place::Function(&self.function)
     }
 }
 
@@ -235,18 +304,34 @@ impl Comparison {
         self.differences.iter().filter(move |difference| difference.kind == kind)
     }
 
-    /// Handlers and functions take turns.
-    fn suspects(&self) -> Vec<String> {
-        let requests =
-            self.of_kind(FeatureKind::Message).filter(|it| !is_reply(&it.name) && !is_unnamed(&it.name));
-        let mut handlers = requests.map(|it| handler_of(&it.name));
-        let mut functions = self.of_kind(FeatureKind::Function).map(|it| it.name.clone());
-        (0..SUSPECTS_MAX).flat_map(|_| [handlers.next(), functions.next()]).flatten().collect()
+    fn places(&self) -> Places<'_> {
+        let mut functions =
+            self.of_kind(FeatureKind::Function).map(|difference| Place::Function(&difference.name));
+        Places { main: functions.by_ref().take(MAIN_FUNCTIONS).collect(), further: functions.collect() }
     }
 }
 
-fn handler_of(kind: &str) -> String {
-    format!("the handler of `{kind}`")
+impl Place<'_> {
+    fn covers(&self, other: &Self) -> bool {
+        match (self, other) {
+            (Self::Handler { kind, .. }, Self::Handler { kind: other, .. }) => kind == other,
+            (Self::Handler { function, .. }, Self::Function(other)) => *function == Some(other),
+            (Self::Function(function), Self::Function(other)) => function == other,
+            (Self::Function(_), Self::Handler { .. }) => false,
+        }
+    }
+}
+
+impl fmt::Display for Place<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Function(function) => write!(f, "{function}"),
+            Self::Handler { kind, function: None } => write!(f, "the handler of `{kind}`"),
+            Self::Handler { kind, function: Some(function) } => {
+                write!(f, "the handler of `{kind}` (entered {function})")
+            }
+        }
+    }
 }
 
 impl fmt::Display for Frame {

@@ -2,8 +2,8 @@
 
 use histories::plain;
 use record::clues::{
-    CallRole, Clues, Comparison, DecisiveCall, Difference, FeatureKind, Frame, Removal, Step, StepEvent,
-    Traced, ValuePath,
+    CallRole, Clues, Comparison, DecisiveCall, Difference, FeatureKind, Frame, HandledMessage, Removal, Step,
+    StepEvent, Traced, ValuePath,
 };
 use record::fault::CLIENTS;
 use record::message::is_unnamed;
@@ -16,6 +16,7 @@ pub(crate) const USUAL_DELAY_NS_MAX: i64 = 50_000_000;
 const BRIEF_STEPS_MAX: usize = 14;
 const BRIEF_CALLS_MAX: usize = 1;
 const BRIEF_FRAMES_MAX: usize = 3;
+const BRIEF_ENTERED_MAX: usize = 1;
 
 /// Names of code, files and messages are in backticks.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -186,28 +187,48 @@ pub(crate) fn fate(sent: Moment, arrived: Option<Moment>) -> String {
 }
 
 fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
-    let DecisiveCall { role, node, at, request, messages, stack, entered } = call;
+    let DecisiveCall { role, node, at, messages, stack } = call;
     let what = match role {
         CallRole::Crash => "crashed",
         CallRole::Removal => "removed the value",
         CallRole::Takeover => "became primary without the value",
+        CallRole::NewPrimary => "became primary",
+        CallRole::Receipt => "got the value, before its wrong answer",
+        CallRole::UnusualExchange => "got the last unusual message",
         CallRole::WrongAnswer => "gave the answer that shows the failure",
         CallRole::Acknowledgement => "acknowledged the write",
         CallRole::UnsyncedWrite => "wrote the value that it had not synced at the power loss",
     };
     let frames_max = if detail == Detail::Brief { BRIEF_FRAMES_MAX } else { usize::MAX };
-    let mut rows = Vec::from_iter(request.iter().map(|kind| ["request".to_owned(), format!("`{kind}`")]));
-    let kinds = Vec::from_iter(messages.iter().map(|kind| format!("`{kind}`")));
-    rows.extend((!kinds.is_empty()).then(|| ["through".to_owned(), kinds.join(", ")]));
-    rows.extend(labelled("entered", &entered[..entered.len().min(frames_max)]));
+    let mut rows = Vec::new();
+    for message in messages {
+        let entered_max = if detail == Detail::Brief { BRIEF_ENTERED_MAX } else { usize::MAX };
+        rows.push([message.arrived.to_string(), arrival_in_words(message)]);
+        let entered = message.entered.iter().take(entered_max);
+        rows.extend(entered.map(|frame| [String::new(), format!("  {}", frame_in_words(frame))]));
+    }
+    if messages.is_empty() && matches!(role, CallRole::Takeover | CallRole::NewPrimary) {
+        rows.push([
+            String::new(),
+            "no message of another node was seen to reach it shortly before".to_owned(),
+        ]);
+    }
     rows.extend(labelled("stack", &stack[..stack.len().min(frames_max)]));
     Section { heading: format!("Where {node} {what}, at {at}"), rows }
+}
+
+fn arrival_in_words(HandledMessage { from, to, kind, entered, .. }: &HandledMessage) -> String {
+    let sender = if from.as_str() == CLIENTS { "a client" } else { from.as_str() };
+    let message = if is_unnamed(kind) { "a message".to_owned() } else { format!("`{kind}`") };
+    format!("{to} got {message} from {sender}{}", if entered.is_empty() { "" } else { ", and entered" })
 }
 
 /// Only the first row has the `label`.
 fn labelled(label: &str, frames: &[Frame]) -> Vec<[String; 2]> {
     let labels = [label].into_iter().chain(std::iter::repeat(""));
-    let text =
-        |frame: &Frame| format!("`{}` {}", frame.function, frame.source.as_deref().unwrap_or_default());
-    labels.zip(frames).map(|(label, frame)| [label.to_owned(), text(frame).trim_end().to_owned()]).collect()
+    labels.zip(frames).map(|(label, frame)| [label.to_owned(), frame_in_words(frame)]).collect()
+}
+
+fn frame_in_words(Frame { function, source }: &Frame) -> String {
+    source.as_ref().map_or_else(|| format!("`{function}`"), |source| format!("`{function}` {source}"))
 }

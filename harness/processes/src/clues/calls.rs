@@ -1,189 +1,194 @@
 //! The decisive calls of a failing run: a crash, the removal of a value, a takeover without it, the wrong answer and the acknowledgement.
 
+use std::collections::BTreeSet;
+
 use histories::journal::Index;
-use record::clues::{CallRole, DecisiveCall, Frame, StepEvent, ValuePath};
-use record::message::{is_reply, is_unnamed};
+use record::clues::{CallRole, DecisiveCall, Frame, HandledMessage, StepEvent, Traced, ValuePath};
+use record::fault::FaultRecord;
+use record::message::is_unnamed;
 use record::{Moment, NodeId};
 use report::Run;
 use traffic::Decoded;
 
-use super::exchanges::Exchanges;
-use super::{Action, Focus, Observed, ObservedCall};
+use super::arrivals::Arrivals;
+use super::{Action, Observed, ObservedCall, Sources};
 
-/// The most frames of a stack, and the most functions that are listed as entered.
 const FRAMES_MAX: usize = 12;
 
 /// A process ends within this time after the signal of its crash, and a write is on the network within this time after its call.
 const EXIT_DELAY_NS_MAX: i64 = 1_000_000_000;
 const SEND_DELAY_NS_MAX: i64 = 1_000_000;
 
-/// The messages of an election are those of this time before its end. Kinds that closely follow the write are routine.
-const TAKEOVER_NS: i64 = 100_000_000;
-const ROUTINE_NS: i64 = 10_000_000;
+/// A node that crashes so soon after a restart is taken to have crashed in its recovery, and not at a message.
+const START_NS_MAX: i64 = 200_000_000;
 
 /// The most telling comes first.
-pub(super) fn decisive(
-    run: &Run,
-    focus: &Focus,
-    exchanges: &Exchanges<'_>,
-    observed: Option<&Observed>,
-    path: Option<&ValuePath>,
-) -> Vec<DecisiveCall> {
-    let mut calls = Vec::from_iter(crash(run, observed));
-    calls.extend(observed.zip(path).into_iter().flat_map(|(observed, path)| on_files(run, observed, path)));
-    calls.extend(path.and_then(|path| takeover(path, exchanges)));
+pub(super) fn decisive(sources: &Sources<'_>, path: Option<&ValuePath>) -> Vec<DecisiveCall> {
+    let &Sources { run, focus, messages, exchanges, observed, replicas } = sources;
+    let arrivals = &Arrivals::of(messages, exchanges.clients);
     let write = focus.write.as_ref().map(|write| write.operation);
-    let acknowledgement =
-        write.and_then(|write| reply(CallRole::Acknowledgement, write, run, exchanges, observed));
-    let answer =
-        focus.answer.and_then(|answer| reply(CallRole::WrongAnswer, answer, run, exchanges, observed));
-    // A stale answer is the fault of its handler. An answer without a lost write only shows the loss.
-    if run.story().lost_between.is_some() {
-        calls.extend(acknowledgement.into_iter().chain(answer));
+    let acknowledgement = write.and_then(|write| reply(CallRole::Acknowledgement, write, sources, arrivals));
+    let answer = focus.answer.and_then(|answer| reply(CallRole::WrongAnswer, answer, sources, arrivals));
+    let answering = answer.as_ref().map(|answer| answer.node);
+    let receipt = path.zip(answering).and_then(|(path, node)| receipt(path, node, arrivals));
+    let takeover = path.and_then(|path| takeover(path, arrivals));
+    let is_fault_of_answer = run.story().lost_between.is_none() || receipt.is_some() && takeover.is_none();
+    let change = takeover.or_else(|| last_change(run, arrivals, answer.as_ref()));
+
+    let mut calls = Vec::from_iter(crash(run, observed, arrivals));
+    calls.extend(
+        observed.zip(path).into_iter().flat_map(|(observed, path)| on_files(run, observed, path, arrivals)),
+    );
+    // An answer without a value that its node never had only shows the loss.
+    let in_order = if is_fault_of_answer {
+        [answer, receipt, change, acknowledgement]
+    } else if path.is_some_and(|path| is_acknowledged_by_minority(path, replicas.len())) {
+        [acknowledgement, change, receipt, answer]
     } else {
-        calls.extend(answer.into_iter().chain(acknowledgement));
-    }
+        [change, acknowledgement, receipt, answer]
+    };
+    calls.extend(in_order.into_iter().flatten());
     calls
 }
 
-fn crash(run: &Run, observed: Option<&Observed>) -> Option<DecisiveCall> {
+/// Whether `call` has a function, a kind of message, or a new primary.
+pub(super) fn says_anything(call: &DecisiveCall) -> bool {
+    let names_a_place = |message: &HandledMessage| !is_unnamed(&message.kind) || !message.entered.is_empty();
+    call.role == CallRole::Takeover || !call.stack.is_empty() || call.messages.iter().any(names_a_place)
+}
+
+/// Whether the value was seen to reach at most half of the replicas before it was acknowledged.
+fn is_acknowledged_by_minority(path: &ValuePath, replicas: usize) -> bool {
+    let Some(acknowledged) =
+        path.steps.iter().find(|step| matches!(step.event, StepEvent::Acknowledged { .. }))
+    else {
+        return false;
+    };
+    let is_traced = matches!(path.traced_in, Traced::Messages | Traced::MessagesAndFiles);
+    is_traced && 2 * reached_by(path, acknowledged.at).len() <= replicas
+}
+
+fn reached_by(path: &ValuePath, at: Moment) -> BTreeSet<NodeId> {
+    let receivers = path.steps.iter().filter_map(|step| match step.event {
+        StepEvent::Sent { to, arrived: Some(arrived), .. } if arrived <= at => Some(to),
+        _ => None,
+    });
+    receivers.collect()
+}
+
+fn crash(run: &Run, observed: Option<&Observed>, arrivals: &Arrivals<'_>) -> Option<DecisiveCall> {
     let exit = run.results.exits.first()?;
-    let at = Moment::after_begin(exit.at_ns);
+    let mut at = Moment::after_begin(exit.at_ns);
     let mut stack = run.backtrace(exit);
     let is_its_signal = |call: &&ObservedCall| {
         (call.node, &call.action) == (exit.node, &Action::CrashSignal)
             && (at.minus(EXIT_DELAY_NS_MAX)..=at).contains(&call.at)
     };
-    if let Some(signal) = observed.and_then(|observed| observed.calls.iter().rfind(is_its_signal))
-        && stack.len() < signal.stack.len()
-    {
-        stack = innermost(&signal.stack);
+    if let Some(signal) = observed.and_then(|observed| observed.calls.iter().rfind(is_its_signal)) {
+        at = signal.at;
+        if stack.len() < signal.stack.len() {
+            stack = innermost(&signal.stack);
+        }
     }
-    let call = DecisiveCall {
-        role: CallRole::Crash,
-        node: exit.node,
-        at,
-        request: None,
-        stack,
-        messages: Vec::new(),
-        entered: Vec::new(),
+    let is_recent_restart = |fault: &FaultRecord| {
+        fault.is_kill()
+            && fault.hits(exit.node.as_str())
+            && (fault.end()..fault.end().plus(START_NS_MAX)).contains(&at)
     };
-    (!call.stack.is_empty()).then_some(call)
+    let is_starting = run.results.applied_faults().any(is_recent_restart);
+    let messages = if is_starting { Vec::new() } else { Vec::from_iter(arrivals.last_before(exit.node, at)) };
+    Some(DecisiveCall { role: CallRole::Crash, node: exit.node, at, messages, stack })
 }
 
 /// The first removal, and the first write that a power loss has found unsynced.
-fn on_files(run: &Run, observed: &Observed, path: &ValuePath) -> Vec<DecisiveCall> {
-    let mut calls: Vec<DecisiveCall> = Vec::new();
-    for step in &path.steps {
-        let (role, node) = match step.event {
-            StepEvent::Removed { node, .. } => (CallRole::Removal, node),
-            StepEvent::Written { node, synced, .. } => {
-                let mut losses = run
-                    .results
-                    .applied_faults()
-                    .filter(|fault| fault.ends_with_power_loss() && fault.hits(node.as_str()));
-                if !losses
-                    .any(|loss| step.at < loss.end() && synced.is_none_or(|synced| loss.begin() < synced))
-                {
-                    continue;
-                }
-                (CallRole::UnsyncedWrite, node)
-            }
-            _ => continue,
-        };
-        let call = observed
-            .calls
-            .iter()
-            .find(|call| (call.node, call.at) == (node, step.at) && !call.stack.is_empty());
-        if let Some(call) = call
-            && calls.iter().all(|known| known.role != role)
-        {
-            calls.push(DecisiveCall {
-                role,
-                node,
-                at: call.at,
-                request: None,
-                stack: innermost(&call.stack),
-                messages: Vec::new(),
-                entered: Vec::new(),
-            });
+fn on_files(run: &Run, observed: &Observed, path: &ValuePath, arrivals: &Arrivals<'_>) -> Vec<DecisiveCall> {
+    let call_of = |role: CallRole, node: NodeId, at: Moment| {
+        let call = observed.calls.iter().find(|call| (call.node, call.at) == (node, at))?;
+        let messages = Vec::from_iter(arrivals.last_before(node, at));
+        Some(DecisiveCall { role, node, at, messages, stack: innermost(&call.stack) })
+    };
+    let removal = path.steps.iter().find_map(|step| match step.event {
+        StepEvent::Removed { node, .. } => call_of(CallRole::Removal, node, step.at),
+        _ => None,
+    });
+    let unsynced_write = path.steps.iter().find_map(|step| match step.event {
+        StepEvent::Written { node, synced, .. } if has_lost_power(run, node, step.at, synced) => {
+            call_of(CallRole::UnsyncedWrite, node, step.at)
         }
-    }
-    calls.sort_by_key(|call| call.role != CallRole::Removal);
-    calls
+        _ => None,
+    });
+    removal.into_iter().chain(unsynced_write).collect()
+}
+
+/// Whether `node` has lost power between a write and its sync.
+fn has_lost_power(run: &Run, node: NodeId, written: Moment, synced: Option<Moment>) -> bool {
+    let faults =
+        run.results.applied_faults().filter(|fault| fault.losses.iter().any(|loss| loss.node == node));
+    // A fault of a disk ends with its power loss.
+    let mut losses = faults.map(|fault| if fault.is_kill() { fault.begin() } else { fault.end() });
+    losses.any(|loss| written < loss && synced.is_none_or(|synced| loss < synced))
+}
+
+/// The first message of another node that has brought the value to `node`.
+fn receipt(path: &ValuePath, node: NodeId, arrivals: &Arrivals<'_>) -> Option<DecisiveCall> {
+    let message = path.steps.iter().find_map(|step| match step.event {
+        StepEvent::Sent { to, arrived: Some(arrived), .. } if to == node => {
+            arrivals.arrived_at(node, arrived)
+        }
+        _ => None,
+    })?;
+    Some(DecisiveCall {
+        role: CallRole::Receipt,
+        node,
+        at: message.arrived,
+        messages: vec![message],
+        stack: Vec::new(),
+    })
 }
 
 /// The first node that has become primary after the acknowledgement, and before the value had reached it.
-fn takeover(path: &ValuePath, exchanges: &Exchanges<'_>) -> Option<DecisiveCall> {
+fn takeover(path: &ValuePath, arrivals: &Arrivals<'_>) -> Option<DecisiveCall> {
     let mut later =
         path.steps.iter().skip_while(|step| !matches!(step.event, StepEvent::Acknowledged { .. }));
-    let has_reached = |node: NodeId, at: Moment| {
-        path.steps.iter().any(|step| matches!(step.event, StepEvent::Sent { to, arrived: Some(arrived), .. } if to == node && arrived <= at))
-    };
     let (node, at) = later.find_map(|step| match step.event {
-        StepEvent::BecamePrimary { node } if !has_reached(node, step.at) => Some((node, step.at)),
+        StepEvent::BecamePrimary { node } if !reached_by(path, step.at).contains(&node) => {
+            Some((node, step.at))
+        }
         _ => None,
     })?;
-    let between_nodes = || {
-        let all = exchanges.messages.iter().filter(|message| !message.bytes.is_empty());
-        all.filter(|message| {
-            ![message.from, message.to].into_iter().any(|host| Some(host) == exchanges.clients)
-        })
-    };
-    let carried = path.steps.iter().find(|step| matches!(step.event, StepEvent::Sent { .. }))?.at;
-    let is_routine = |kind: &str| {
-        between_nodes().any(|message| {
-            message.kind == kind && (carried..=carried.plus(ROUTINE_NS)).contains(&message.sent)
-        })
-    };
-    let mut messages: Vec<String> = Vec::new();
-    for message in between_nodes().filter(|message| (at.minus(TAKEOVER_NS)..=at).contains(&message.sent)) {
-        let is_wanted = [message.from, message.to].contains(&node)
-            && !is_reply(&message.kind)
-            && !is_unnamed(&message.kind);
-        if is_wanted && !messages.contains(&message.kind) && !is_routine(&message.kind) {
-            messages.push(message.kind.clone());
-        }
+    Some(election(CallRole::Takeover, node, at, arrivals))
+}
+
+/// The last election before the failure showed. If the logs name no primaries, that is the last exchange of messages that the nodes
+/// did not have before the first fault.
+fn last_change(run: &Run, arrivals: &Arrivals<'_>, answer: Option<&DecisiveCall>) -> Option<DecisiveCall> {
+    let first_fault = run.results.applied_faults().map(FaultRecord::begin).min()?;
+    let period = first_fault..=answer.map(|answer| answer.at).or(run.story().at)?;
+    if let Some(&(at, node)) = run.new_primaries().iter().rfind(|(at, _)| period.contains(at)) {
+        return Some(election(CallRole::NewPrimary, node, at, arrivals));
     }
-    messages.truncate(FRAMES_MAX);
-    let call = DecisiveCall {
-        role: CallRole::Takeover,
-        node,
-        at,
-        request: None,
-        messages,
-        stack: Vec::new(),
-        entered: Vec::new(),
-    };
-    (!call.messages.is_empty()).then_some(call)
+    let messages = arrivals.last_unusual(&period, answer.map(|answer| answer.node));
+    let &HandledMessage { to: node, arrived: at, .. } = messages.last()?;
+    Some(DecisiveCall { role: CallRole::UnusualExchange, node, at, messages, stack: Vec::new() })
+}
+
+fn election(role: CallRole, node: NodeId, at: Moment, arrivals: &Arrivals<'_>) -> DecisiveCall {
+    DecisiveCall { role, node, at, messages: arrivals.chain_before(node, Moment(0)..=at), stack: Vec::new() }
 }
 
 fn reply(
     role: CallRole,
     operation: Index,
-    run: &Run,
-    exchanges: &Exchanges<'_>,
-    observed: Option<&Observed>,
+    sources: &Sources<'_>,
+    arrivals: &Arrivals<'_>,
 ) -> Option<DecisiveCall> {
-    let operation = run.operation(operation).filter(|operation| operation.ret.is_some())?;
-    let exchange = exchanges.of_operation(&operation)?;
-    let [request, reply] = [exchange.request, exchange.reply].map(|position| &exchanges.messages[position]);
-    let stack = observed
-        .and_then(|observed| send_of(reply, observed))
-        .map(|call| innermost(&call.stack))
-        .unwrap_or_default();
-    let entered = observed.map(|observed| entered_between(request, reply, observed)).unwrap_or_default();
-    let request = (!is_unnamed(&request.kind)).then(|| request.kind.clone());
-    let says_anything = request.is_some() || !stack.is_empty() || !entered.is_empty();
-    says_anything.then_some(DecisiveCall {
-        role,
-        node: reply.from,
-        at: reply.sent,
-        request,
-        messages: Vec::new(),
-        stack,
-        entered,
-    })
+    let operation = sources.run.operation(operation).filter(|operation| operation.ret.is_some())?;
+    let exchange = sources.exchanges.of_operation(&operation)?;
+    let [request, reply] = [exchange.request, exchange.reply].map(|position| &sources.messages[position]);
+    let send = sources.observed.and_then(|observed| send_of(reply, observed));
+    let stack = send.map(|call| innermost(&call.stack)).unwrap_or_default();
+    let messages = arrivals.of_exchange(request, reply);
+    Some(DecisiveCall { role, node: reply.from, at: reply.sent, messages, stack })
 }
 
 fn send_of<'a>(reply: &Decoded, observed: &'a Observed) -> Option<&'a ObservedCall> {
@@ -193,19 +198,6 @@ fn send_of<'a>(reply: &Decoded, observed: &'a Observed) -> Option<&'a ObservedCa
         .calls
         .iter()
         .rfind(|call| call.node == reply.from && call.action == action && times.contains(&call.at))
-}
-
-fn entered_between(request: &Decoded, reply: &Decoded, observed: &Observed) -> Vec<Frame> {
-    let times = request.arrived.unwrap_or(reply.sent)..=reply.sent;
-    let mut frames: Vec<Frame> = Vec::new();
-    for entered in
-        observed.entered.iter().filter(|entered| entered.node == reply.from && times.contains(&entered.at))
-    {
-        if frames.len() < FRAMES_MAX && !frames.contains(&entered.frame) {
-            frames.push(entered.frame.clone());
-        }
-    }
-    frames
 }
 
 fn innermost(stack: &[Frame]) -> Vec<Frame> {

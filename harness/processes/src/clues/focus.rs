@@ -25,7 +25,7 @@ pub struct Focus {
     /// The answer that shows the failure.
     pub(super) answer: Option<Index>,
     pub(super) proof: Vec<Index>,
-    /// When the nodes handled that write and that answer.
+    /// When the nodes are watched: while they handle that write and that answer.
     pub periods: Vec<Range<Moment>>,
 }
 

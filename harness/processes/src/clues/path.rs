@@ -9,22 +9,12 @@ use record::{Moment, NodeId};
 use report::Run;
 use traffic::{Decoded, Needle};
 
-use super::exchanges::Exchanges;
-use super::{Action, Focus, Observed, ObservedCall};
+use super::{Action, Observed, ObservedCall, Sources};
 
 /// The most requests of the client, files of a node, and faults or changes of the primary that a path lists.
 const REQUESTS_MAX: usize = 4;
 const FILES_MAX: usize = 2;
 const EVENTS_MAX: usize = 4;
-
-pub(super) struct Sources<'a> {
-    pub(super) run: &'a Run,
-    pub(super) focus: &'a Focus,
-    pub(super) messages: &'a [Decoded],
-    pub(super) exchanges: &'a Exchanges<'a>,
-    pub(super) observed: Option<&'a Observed>,
-    pub(super) replicas: &'a [NodeId],
-}
 
 /// The path, and the positions of the messages on it. `None` if the failure is not about a write.
 pub(super) fn follow(sources: &Sources<'_>) -> Option<(ValuePath, Vec<usize>)> {

@@ -88,6 +88,7 @@ impl TracedWorld {
                 node,
                 frame: describe(function)?,
                 size: function.size(),
+                is_own: function.is_own,
             })
         };
         self.cluster.simulation.entered_functions().iter().filter_map(entered).collect()
@@ -127,7 +128,16 @@ fn frame(SourceFrame { function, line }: SourceFrame) -> Option<Frame> {
     let function = function.filter(|name| !is_boilerplate(name))?;
     // A function of Go begins with its import path.
     let path_end = function.split(['(', '[', '<', ' ']).next()?.rfind('/').map_or(0, |slash| slash + 1);
-    Some(Frame { function: function[path_end..].to_owned(), source })
+    Some(Frame { function: without_impl(&function[path_end..]), source })
+}
+
+/// Shortens the name of a Rust method that is defined outside the module of its type, as in `a::b::<impl a::Node>::vote`.
+fn without_impl(function: &str) -> String {
+    let parts = function.split_once("::<impl ").and_then(|(_, rest)| rest.rsplit_once(">::"));
+    match parts {
+        Some((owner, method)) if !owner.contains(" for ") => format!("{owner}::{method}"),
+        Some(_) | None => function.to_owned(),
+    }
 }
 
 fn is_boilerplate(function: &str) -> bool {

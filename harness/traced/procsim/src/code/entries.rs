@@ -1,4 +1,4 @@
-//! Logs the functions of their own that the programs under test enter, with the one-shot breakpoints of [`code`](super).
+//! Logs the functions that the programs under test enter, with the one-shot breakpoints of [`code`](super).
 
 use std::collections::BTreeMap;
 use std::io;
@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use binaries::coverage::CODE_BYTES_MAX;
-use binaries::{Binary, SourceFrame};
+use binaries::{Binary, Function, Origin, SourceFrame};
 
 use super::Loaded;
 use super::coverage::set_breakpoints;
@@ -26,9 +26,10 @@ const REWRITTEN_BYTES_MAX: usize = 16;
 /// Which entries into functions are logged.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Entries {
-    /// The first one of each function in each process.
+    /// The first one of each of the program's own functions in each process.
     First,
-    /// Within these periods, the first one after each arrival of data at the host.
+    /// Within these periods, the first one after each arrival of data at the host. A library may implement the protocol, so the
+    /// functions of dependencies are logged too.
     AfterArrivals(Vec<Range<Duration>>),
 }
 
@@ -37,6 +38,8 @@ pub struct EnteredFunction {
     /// Since the start of the simulation.
     pub time: Duration,
     pub host: HostId,
+    /// False if it is of a dependency.
+    pub is_own: bool,
     binary: Rc<Binary>,
     code: Range<u64>,
 }
@@ -56,6 +59,16 @@ pub(super) struct EntryBreakpoints {
     round: u64,
     /// The addresses of those that threads have met since, and the bytes that belong there.
     removed: Vec<(u64, u8)>,
+}
+
+impl Entries {
+    /// Decides which functions are logged.
+    fn selection(&self) -> fn(&Binary, &Function) -> bool {
+        match self {
+            Self::First => Binary::is_own,
+            Self::AfterArrivals(_) => is_own_or_of_dependency,
+        }
+    }
 }
 
 impl EnteredFunction {
@@ -102,10 +115,9 @@ impl FunctionLog {
 impl Step<'_> {
     /// Before the thread runs.
     pub(crate) fn set_entry_breakpoints(&mut self) -> io::Result<()> {
-        let Some(&round) = self.shared.function_log.as_ref().and_then(|log| log.rounds.get(&self.host.id))
-        else {
-            return Ok(());
-        };
+        let Some(log) = &self.shared.function_log else { return Ok(()) };
+        let Some(&round) = log.rounds.get(&self.host.id) else { return Ok(()) };
+        let is_logged = log.entries.selection();
         let process = self.process();
         // After `vfork`, the memory is also that of the parent.
         if process.code.entries.round == round || process.vfork_parent.is_some() {
@@ -119,7 +131,7 @@ impl Step<'_> {
         if before.round == 0
             && let Some(program) = self.observed_code()?.iter().find(|loaded| loaded.is_program)
         {
-            set_breakpoints(&self.thread.tracee, &program.own_entries(&self.thread.tracee))?;
+            set_breakpoints(&self.thread.tracee, &program.entries(&self.thread.tracee, is_logged))?;
         }
         Ok(())
     }
@@ -134,6 +146,7 @@ impl Step<'_> {
             log.entered.push(EnteredFunction {
                 time,
                 host: self.host.id,
+                is_own: loaded.binary.is_own(&loaded.binary.functions()[function]),
                 binary: Rc::clone(&loaded.binary),
                 code,
             });
@@ -143,11 +156,11 @@ impl Step<'_> {
 }
 
 impl Loaded {
-    /// The first addresses of the program's own functions in the process of `tracee`. A stripped program has none.
-    fn own_entries(&self, tracee: &Tracee) -> Vec<u64> {
+    /// The first addresses of the logged functions in the process of `tracee`. A stripped program has none.
+    fn entries(&self, tracee: &Tracee, is_logged: fn(&Binary, &Function) -> bool) -> Vec<u64> {
         let text = self.binary.text();
-        let own = self.binary.functions().iter().filter(|function| self.binary.is_own(function));
-        let has_names = own.clone().any(|function| self.binary.symbol(function.code.start).is_some());
+        let logged = self.binary.functions().iter().filter(|function| is_logged(&self.binary, function));
+        let has_names = logged.clone().any(|function| self.binary.symbol(function.code.start).is_some());
         if CODE_BYTES_MAX < text.end - text.start || !has_names {
             return Vec::new();
         }
@@ -160,9 +173,14 @@ impl Loaded {
             offset < present.len()
                 && near.into_iter().all(|at| [original[at], BREAKPOINT].contains(&present[at]))
         };
-        own.map(|function| function.code.start)
+        logged
+            .map(|function| function.code.start)
             .filter(is_unchanged)
             .map(|start| start.wrapping_add(self.bias))
             .collect()
     }
+}
+
+fn is_own_or_of_dependency(binary: &Binary, function: &Function) -> bool {
+    function.origin == Origin::Dependency || binary.is_own(function)
 }
