@@ -3,6 +3,7 @@
 //! Deep bugs need what several interrupted primaries leave behind: divergent logs, old messages and pending retries. A scenario that
 //! heals the cluster erases all that. So this run is a series of *turns*. In each, a minority is removed, usually with the primary, and
 //! the nodes that were removed before return at that moment. What was in flight on a link arrives when its nodes meet again.
+//! Most runs add latency, and half add a long tail of late messages.
 //! If the nodes dial for each request, single requests and replies are also held over several turns, while later ones pass.
 //!
 //! A turn ends at one of the first writes, at one of the first syncs, which are the steps of an election, or at a candidacy or a new
