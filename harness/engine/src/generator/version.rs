@@ -39,6 +39,8 @@ impl GeneratorVersion {
 
     /// A power loss is one that ext4, XFS or btrfs can produce, and a client program that exceeds its timeout is watched.
     /// Simulated Go programs see two CPUs only in runs with stalls. A branch can branch again.
+    /// Earlier power losses are those of `posix`, except that a sync also persists the renames of the directories above the file, and
+    /// that no moved file has both names.
     pub const LINUX_LOSSES: Self = Self(8);
 
     /// Simulated programs look for their files, set common socket options and write to blocking sockets without a stop. A slow or stalled
@@ -53,7 +55,9 @@ impl GeneratorVersion {
     pub const SKIPS_IDLE_LOOPS: Self = Self(11);
 
     /// A thin load asks a system that is down often enough to time its recovery. Simulated TCP gives up, and a pause interrupts
-    /// calls, as on Linux. A short append can leave zeros.
+    /// calls, as on Linux. A short append can leave zeros, and a rewritten file can have its old bytes with its new length.
+    /// In earlier simulations, a partition loses no reset or close, a one-way cut fills no window, and every read at the end of a stream
+    /// is simulated.
     pub const TIMES_RECOVERY: Self = Self(12);
 
     /// The version of new cases.
