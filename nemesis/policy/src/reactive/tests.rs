@@ -9,7 +9,7 @@ use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
-use crate::fault::{Fault, FaultFamily, Shape};
+use crate::fault::{Fault, FaultFamily};
 use crate::resolution::resolve;
 use crate::roster::Roster;
 use crate::schedule::Schedule;
