@@ -108,7 +108,12 @@ pub fn needs_packets(analyzed: &AnalyzedRun) -> bool {
 pub fn add(analyzed: &mut AnalyzedRun, capture: &Capture<'_>, observer: Option<Observer<'_>>) {
     let system = analyzed.case.test.system.clone();
     let Some((system, run)) = system.as_processes().zip(analyzed.report()) else { return };
-    let times = analyzed.results.story.as_ref().map(|story| run.times_to_explain(story)).unwrap_or_default();
+    let mut times =
+        analyzed.results.story.as_ref().map(|story| run.times_to_explain(story)).unwrap_or_default();
+    if times.is_empty() && analyzed.results.verdict == VerdictKind::Invalid {
+        let Moment(shown) = shown_at(run);
+        times.push(shown..=shown);
+    }
     if times.is_empty() || analyzed.results.verdict == VerdictKind::Valid {
         if analyzed.results.net.is_some() {
             let messages = first_messages(capture, system, run);
@@ -155,6 +160,12 @@ pub fn add(analyzed: &mut AnalyzedRun, capture: &Capture<'_>, observer: Option<O
         (0..).zip(&kept).filter(|(_, position)| marked.contains(position)).map(|(line, _)| line).collect();
     let messages = kept.into_iter().map(|position| decoded[position].record()).collect();
     analyzed.add_clues(messages, Clues { path, calls, comparison: None, answered_by, marked });
+}
+
+/// When the failure showed. A check without a time of its own, such as the comparison of replicas, follows the last operation.
+fn shown_at(run: &Run) -> Moment {
+    let ends = run.history.operations().iter().filter_map(|operation| operation.completed);
+    run.story().at.or(ends.max().map(Moment::from)).unwrap_or_default()
 }
 
 fn first_messages(capture: &Capture<'_>, system: &dyn ProcessSystem, run: &Run) -> Vec<Message> {

@@ -3,7 +3,8 @@
 //     server NAME FLAW     n1 serves HTTP, logs each append, and sends it to n2 in a datagram
 //     server client        always asks n1
 //
-// After 20 requests, the flaw `truncates` empties the log in `compact_log`, and `crashes` follows a null pointer in `look_up`.
+// After 20 requests, the flaw `truncates` empties the log in `compact_log`, `crashes` follows a null pointer in `look_up`, and
+// `hangs` stops answering.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -61,6 +62,7 @@ static void serve(const char *flaw) {
         int fields = read(fd, request, sizeof request - 1) > 0 ? sscanf(request, "%*s /%63[^/ ]/%63s", key, value) : 0;
         if (fields > 0) {
             int is_due = *key == 'k' && ++requests == 20;
+            if (is_due && !strcmp(flaw, "hangs")) pause();
             if (is_due && !strcmp(flaw, "truncates")) compact_log();
             char *list = look_up(key, is_due && !strcmp(flaw, "crashes"));
             if (fields == 2) append_value(list, key, value);

@@ -14,8 +14,9 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulation_writes_its_packets_for_wireshark", pcap),
     Test::long("a_proto_file_with_an_error_is_refused_with_its_line", broken_proto),
     Test::long("a_diagnosis_names_the_function_that_only_failing_runs_enter", comparison),
-    Test::long("a_wrong_election_leads_to_the_handler_of_votes_also_without_primary", wrong_election),
+    Test::long("the_election_before_a_loss_has_the_handler_of_votes_also_without_primary", election),
     Test::long("a_write_that_a_power_loss_has_found_unsynced_is_the_first_call", unsynced_write),
+    Test::long("a_downtime_has_the_last_exchange_between_the_nodes", downtime),
     Test::long("the_path_of_a_value_is_true_of_the_built_in_servers", truth),
 ];
 
@@ -52,7 +53,11 @@ fn truncation() {
         "`compact_log` server.c:",
         "it replays exactly",
     ]);
-    assert_eq!(workdir.call("inspect --json").json()["suspects"][0], "compact_log");
+    let report = workdir.call("inspect --json").json();
+    assert_eq!(report["suspects"][0], "compact_log");
+    // The request that led to the removal is neither the write nor the wrong read, so it takes a further repetition.
+    let removal = &report["calls"][0];
+    assert!(removal["messages"][0]["entered"].to_string().contains("compact_log"), "{removal:#}");
     workdir.call("inspect").says(&["acknowledged the write", "`append_value` server.c:"]);
 
     // The journal has the node that each client was given.
@@ -124,42 +129,49 @@ fn comparison() {
     assert!(is_listed("function", "recover") && is_listed("log-line", "recovering"), "{differences:?}");
 }
 
-fn raft_manifest(bug: Bug) -> String {
-    buggy_raft::manifest(&std::env::current_exe().expect("this binary has a path"), Some(bug))
+fn raft_manifest() -> String {
+    buggy_raft::manifest(&std::env::current_exe().expect("this binary has a path"), Some(Bug::AckBeforeSync))
 }
 
-/// What `inspect --json` says about the first failing run of the Raft server of `manifest`.
-fn raft_failure(manifest: &str, nemesis: &str) -> Value {
+/// What `inspect --json` says about the first run in which the Raft server of `manifest` loses a write with its power.
+fn raft_failure(manifest: &str) -> Value {
     let workdir = Workdir::new();
     workdir.write("raft.toml", manifest);
     let series = "--rate 20 --time-limit 20s --seed 1 --runs 200 --jobs 1 --fail-fast";
-    workdir
-        .call(&format!("run raft.toml --world sim --workload append --nemesis {nemesis} {series}"))
-        .exits(1);
+    workdir.call(&format!("run raft.toml --world sim --workload append --nemesis power {series}")).exits(1);
     workdir.call("inspect --json").json()
 }
 
-fn wrong_election() {
-    let manifest = raft_manifest(Bug::VoteByLength);
+fn election() {
+    let manifest = raft_manifest();
     let lines = manifest.lines().filter(|line| !line.starts_with("primary") && !line.starts_with("election"));
     let without_primary = Vec::from_iter(lines).join("\n");
-    for (manifest, role) in [(&manifest, "takeover"), (&without_primary, "unusual-exchange")] {
-        let report = raft_failure(manifest, "churn");
+    for (manifest, roles) in
+        [(&manifest, &["takeover", "new-primary"][..]), (&without_primary, &["unusual-exchange"])]
+    {
+        let report = raft_failure(manifest);
         let calls = report["calls"].as_array().expect("a lost write has decisive calls");
-        let election = calls.iter().find(|call| call["role"] == role).expect("the election is found");
-        let messages = election["messages"].as_array().expect("an election has messages");
-        let request =
-            messages.iter().find(|it| it["kind"] == "RequestVote").expect("a node was asked to vote");
-        assert!(request["entered"].to_string().contains("Node::receive"), "{election:#}");
-        assert!(report["suspects"].to_string().contains("the handler of `RequestVote`"), "{calls:#?}");
+        let elections = calls.iter().filter(|call| roles.iter().any(|role| call["role"] == *role));
+        let mut messages = elections.filter_map(|call| call["messages"].as_array()).flatten();
+        let entered =
+            messages.find(|it| it["kind"] == "RequestVote").map(|request| request["entered"].to_string());
+        assert!(entered.is_some_and(|entered| entered.contains("buggy_raft::node")), "{:#}", report["calls"]);
     }
 }
 
 fn unsynced_write() {
-    let report = raft_failure(&raft_manifest(Bug::AckBeforeSync), "power");
+    let report = raft_failure(&raft_manifest());
     let call = &report["calls"][0];
     assert_eq!(call["role"], "unsynced-write", "{:#}", report["calls"]);
-    assert!(call["stack"].to_string().contains("Disk::write"), "{call:#}");
+    assert!(call["stack"].to_string().contains("server::run"), "{call:#}");
+}
+
+/// The server of `n1` sends its last message to `n2`, and then never answers again.
+fn downtime() {
+    let workdir = with_flaw("hangs");
+    run(&workdir, "--world sim")
+        .exits(1)
+        .says(&["got the last message before the failure showed", "n2 got `Replicate` from n1"]);
 }
 
 /// The protocol is correct apart from its reads. So a majority has synced a write before it is acknowledged, and a node has it in

@@ -61,7 +61,6 @@ impl Futures for FromSnapshots<'_> {
         let Past { run, scratch, jobs, .. } = self.past;
         let mut simulator = Simulator::new(&self.case, SimulationProgress::silent())?;
         simulator.compare_with(&run.folder)?;
-        simulator.world.simulation().capture_packets();
         simulator.world.observing = Observing::Features;
         let nodes = self.case.test.roster().all_nodes();
         let points =

@@ -191,10 +191,8 @@ pub(crate) fn conclude(
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
     let mut analyzed = judge_ended(case, directory, &world, &simulated, purpose)?;
-    if matches!(world.observing, Observing::Features)
-        && let Some(capture) = world.capture()
-    {
-        clues::features::write(&analyzed, directory, &capture, &world.entered_functions())?;
+    if matches!(world.observing, Observing::Features) {
+        clues::features::write(&analyzed, directory, &world.entered_functions())?;
     }
     if let Purpose::Record(Replay { writes_pcap: true, .. }) = purpose
         && let Some(capture) = world.capture()

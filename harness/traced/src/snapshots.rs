@@ -27,8 +27,6 @@ pub(crate) struct Snapshots {
     longest_starts: BTreeMap<String, Duration>,
     /// See [`Simulator::in_series`].
     pub(crate) coverage: Option<PathBuf>,
-    /// Whether its trials may be compared. A stream can be decoded only from its beginning, which precedes the snapshot.
-    captures_packets: bool,
 }
 
 /// Where a run goes on.
@@ -52,7 +50,6 @@ impl Snapshots {
         if self.refusal(case).is_some() {
             return Ok(None);
         }
-        self.captures_packets = true;
         match self.resume(case, stored, None)? {
             Resumed::Elsewhere(child) => Ok(Some(child)),
             Resumed::InChild(simulator, parent) => parent.exit_after(|| {
@@ -126,9 +123,6 @@ impl Snapshots {
         }
         let mut simulator = Simulator::in_series(stored, self.coverage.as_deref())?;
         *simulator.world.simulation().binaries() = binaries;
-        if self.captures_packets {
-            simulator.world.simulation().capture_packets();
-        }
         Ok(simulator)
     }
 }

@@ -166,6 +166,8 @@ pub enum CallRole {
     Receipt,
     /// The nodes have exchanged kinds of messages that they do not exchange without faults.
     UnusualExchange,
+    /// The last messages between the nodes before a failure without a wrong answer, such as a downtime.
+    LastExchange,
     WrongAnswer,
     Acknowledgement,
     /// A write of the value that no sync has covered when it was acknowledged.
@@ -202,6 +204,7 @@ pub struct Difference {
 #[serde(rename_all = "kebab-case")]
 pub enum FeatureKind {
     Function,
+    /// Only stored runs have these.
     Message,
     LogLine,
 }
@@ -265,20 +268,36 @@ where
 }
 
 impl DecisiveCall {
-    /// The last message decides most, but a wrong answer begins with its request. The stack of a reply is mostly network code.
+    /// The stack of a reply is mostly network code.
     fn places(&self) -> Places<'_> {
-        let mut messages = Vec::from_iter(self.messages.iter().rev());
-        if self.role == CallRole::WrongAnswer && !messages.is_empty() {
-            messages.rotate_right(1);
-        }
         let is_to_client = matches!(self.role, CallRole::WrongAnswer | CallRole::Acknowledgement);
         let (innermost, outer) =
             self.stack.split_at(if is_to_client { 0 } else { self.stack.len().min(MAIN_FUNCTIONS) });
-        let handlers = messages.iter().filter_map(|message| message.handler());
-        let called = messages.iter().flat_map(|message| message.entered.iter().skip(1));
+        let deciding = self.deciding_messages();
+        let called = deciding.iter().flat_map(|message| message.entered.iter().skip(1));
         Places {
-            main: innermost.iter().map(Frame::place).chain(handlers).collect(),
+            main: innermost
+                .iter()
+                .map(Frame::place)
+                .chain(deciding.iter().filter_map(|it| it.handler()))
+                .collect(),
             further: called.chain(outer).map(Frame::place).collect(),
+        }
+    }
+
+    /// The most telling comes first: the request of a wrong answer, the message that began an unusual exchange, and otherwise the last.
+    fn deciding_messages(&self) -> Vec<&HandledMessage> {
+        match self.role {
+            CallRole::WrongAnswer => self.messages.iter().take(1).collect(),
+            CallRole::UnusualExchange => self.messages.iter().collect(),
+            CallRole::Crash
+            | CallRole::Removal
+            | CallRole::Takeover
+            | CallRole::NewPrimary
+            | CallRole::Receipt
+            | CallRole::LastExchange
+            | CallRole::Acknowledgement
+            | CallRole::UnsyncedWrite => self.messages.iter().rev().collect(),
         }
     }
 }
@@ -338,5 +357,53 @@ impl fmt::Display for Frame {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.function)?;
         self.source.iter().try_for_each(|source| write!(f, " ({source})"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Each message has its kind, and the function that its receiver has entered.
+    fn call(role: CallRole, messages: &[[&str; 2]], stack: &[&str]) -> DecisiveCall {
+        let node = "n1".parse().expect("the name is valid");
+        let frame = |function: &&str| Frame { function: (*function).to_owned(), source: None };
+        let message = |[kind, function]: &[&str; 2]| HandledMessage {
+            from: node,
+            to: node,
+            kind: (*kind).to_owned(),
+            arrived: Moment(0),
+            handled: Moment(0),
+            entered: vec![frame(function)],
+        };
+        DecisiveCall {
+            role,
+            node,
+            at: Moment(0),
+            messages: messages.iter().map(message).collect(),
+            stack: stack.iter().map(frame).collect(),
+        }
+    }
+
+    #[test]
+    fn the_handlers_of_a_takeover_come_before_those_of_the_acknowledgement_and_its_network_code() {
+        let calls = vec![
+            call(CallRole::Takeover, &[["RequestVote", "grant"], ["port 7000", "count"]], &[]),
+            call(
+                CallRole::Acknowledgement,
+                &[["append", "propose"], ["Append reply", "commit"]],
+                &["send", "main"],
+            ),
+        ];
+        assert_eq!(
+            Clues { calls, ..Clues::default() }.suspects(),
+            [
+                "count",
+                "the handler of `RequestVote` (entered grant)",
+                "commit",
+                "the handler of `append` (entered propose)",
+                "send"
+            ]
+        );
     }
 }

@@ -18,7 +18,7 @@ const PASSING_SHARE_MAX: f64 = 0.4;
 
 const DIFFERENCES_PER_KIND_MAX: usize = 5;
 
-/// The functions, kinds of messages and log lines of a run, each with its size. Among equal differences, the larger is more likely
+/// The functions and log lines of a run, each with its size. Among equal differences, the larger is more likely
 /// to contain a bug.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Features(BTreeMap<FeatureKind, BTreeMap<String, u64>>);

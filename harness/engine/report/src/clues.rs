@@ -194,6 +194,7 @@ fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
         CallRole::Takeover => "became primary without the value",
         CallRole::NewPrimary => "became primary",
         CallRole::Receipt => "got the value, before its wrong answer",
+        CallRole::LastExchange => "got the last message before the failure showed",
         CallRole::UnusualExchange => "got the last unusual message",
         CallRole::WrongAnswer => "gave the answer that shows the failure",
         CallRole::Acknowledgement => "acknowledged the write",

@@ -17,9 +17,8 @@ const REACTION_NS_MAX: i64 = 200_000_000;
 /// A request and its reply.
 const CHAIN_LENGTH_MAX: usize = 2;
 
-/// An unusual exchange, such as an election, has at most so many shapes of messages, and takes at most so long.
+/// An unusual exchange, such as an election, has at most so many shapes of messages.
 const UNUSUAL_SHAPES_MAX: usize = 4;
-const UNUSUAL_EXCHANGE_NS_MAX: i64 = 500_000_000;
 
 /// The messages with data that have reached a node.
 pub(super) struct Arrivals<'a> {
@@ -88,12 +87,21 @@ impl<'a> Arrivals<'a> {
         chain
     }
 
+    /// The last message between two nodes until `end`, after the last one in the other direction.
+    pub(super) fn last_exchange(&self, end: Moment) -> Vec<HandledMessage> {
+        let Some(last) = self.between_nodes(&(Moment(0)..=end)).next_back() else { return Vec::new() };
+        let mut chain = self.chain_before(last.message.to, Moment(0)..=last.at);
+        chain.pop();
+        chain.push(self.handled(last));
+        chain
+    }
+
     /// The message that has reached `node` exactly `at` that time.
     pub(super) fn arrived_at(&self, node: NodeId, at: Moment) -> Option<HandledMessage> {
         self.between_nodes(&(at..=at)).find(|arrival| arrival.message.to == node).map(|it| self.handled(it))
     }
 
-    /// The last exchange in `period` that the nodes did not have in the load before `period`, with one message of each shape. If
+    /// The last message in `period` of each shape that the nodes did not exchange in the load before `period`. If
     /// `node` is given, only its messages count.
     pub(super) fn last_unusual(
         &self,
@@ -107,9 +115,7 @@ impl<'a> Arrivals<'a> {
         };
         let mut exchange: Vec<HandledMessage> = Vec::new();
         for arrival in self.between_nodes(period).rev().filter(is_of_node) {
-            let is_over =
-                exchange.last().is_some_and(|last| arrival.at.plus(UNUSUAL_EXCHANGE_NS_MAX) < last.arrived);
-            if is_over || exchange.len() == UNUSUAL_SHAPES_MAX {
+            if exchange.len() == UNUSUAL_SHAPES_MAX {
                 break;
             }
             let is_new = known.insert(arrival.shape());

@@ -11,7 +11,7 @@ use report::Run;
 use traffic::Decoded;
 
 use super::arrivals::Arrivals;
-use super::{Action, Observed, ObservedCall, Sources};
+use super::{Action, Observed, ObservedCall, Sources, shown_at};
 
 const FRAMES_MAX: usize = 12;
 
@@ -39,6 +39,9 @@ pub(super) fn decisive(sources: &Sources<'_>, path: Option<&ValuePath>) -> Vec<D
     calls.extend(
         observed.zip(path).into_iter().flat_map(|(observed, path)| on_files(run, observed, path, arrivals)),
     );
+    if calls.is_empty() && focus.answer.is_none() {
+        calls.extend(last_exchange(run, arrivals));
+    }
     // An answer without a value that its node never had only shows the loss.
     let in_order = if is_fault_of_answer {
         [answer, receipt, change, acknowledgement]
@@ -163,13 +166,20 @@ fn takeover(path: &ValuePath, arrivals: &Arrivals<'_>) -> Option<DecisiveCall> {
 /// did not have before the first fault.
 fn last_change(run: &Run, arrivals: &Arrivals<'_>, answer: Option<&DecisiveCall>) -> Option<DecisiveCall> {
     let first_fault = run.results.applied_faults().map(FaultRecord::begin).min()?;
-    let period = first_fault..=answer.map(|answer| answer.at).or(run.story().at)?;
+    let period = first_fault..=answer.map_or_else(|| shown_at(run), |answer| answer.at);
     if let Some(&(at, node)) = run.new_primaries().iter().rfind(|(at, _)| period.contains(at)) {
         return Some(election(CallRole::NewPrimary, node, at, arrivals));
     }
     let messages = arrivals.last_unusual(&period, answer.map(|answer| answer.node));
     let &HandledMessage { to: node, arrived: at, .. } = messages.last()?;
     Some(DecisiveCall { role: CallRole::UnusualExchange, node, at, messages, stack: Vec::new() })
+}
+
+/// A system that is stuck repeats the exchange that makes no progress.
+fn last_exchange(run: &Run, arrivals: &Arrivals<'_>) -> Option<DecisiveCall> {
+    let messages = arrivals.last_exchange(shown_at(run));
+    let &HandledMessage { to: node, arrived: at, .. } = messages.last()?;
+    Some(DecisiveCall { role: CallRole::LastExchange, node, at, messages, stack: Vec::new() })
 }
 
 fn election(role: CallRole, node: NodeId, at: Moment, arrivals: &Arrivals<'_>) -> DecisiveCall {

@@ -1,4 +1,4 @@
-//! Describes a run by its functions, kinds of messages and log lines, for the comparison with similar runs.
+//! Describes a run by its functions and log lines, for the comparison with similar runs.
 
 use std::io;
 use std::ops::RangeInclusive;
@@ -9,21 +9,13 @@ use record::clues::FeatureKind;
 use record::features::Features;
 use record::store::{RunDirectory, files};
 use report::Run;
-use traffic::Capture;
 
-use super::{Entered, decoding};
+use super::Entered;
 
 const LINE_CHARS_MAX: usize = 160;
 
-pub fn write(
-    analyzed: &AnalyzedRun,
-    directory: &RunDirectory,
-    capture: &Capture<'_>,
-    entered: &[Entered],
-) -> io::Result<()> {
-    let Some((system, run)) = analyzed.case.test.system.as_processes().zip(analyzed.report()) else {
-        return Ok(());
-    };
+pub fn write(analyzed: &AnalyzedRun, directory: &RunDirectory, entered: &[Entered]) -> io::Result<()> {
+    let Some(run) = analyzed.report() else { return Ok(()) };
     let period = compared_period(analyzed, run);
     let mut features = Features::default();
     for Entered { frame, size, .. } in entered.iter().filter(|entered| period.contains(&entered.at)) {
@@ -31,10 +23,6 @@ pub fn write(
     }
     for line in run.log_lines(&period) {
         features.add(FeatureKind::LogLine, template_of(&line), 0);
-    }
-    let messages = decoding::messages(capture, system, run, period);
-    for message in messages.into_iter().filter(|message| !message.bytes.is_empty()) {
-        features.add(FeatureKind::Message, message.kind, 0);
     }
     files::write(&directory.features(), serde_json::to_string(&features)?)
 }

@@ -97,13 +97,11 @@ impl Engine {
             Some(error) => judge::abandoned(case, directory, error, &observations, judged),
             None => judged?,
         };
-        let is_compared = directory.features().exists();
-        if is_compared || clues::needs_packets(&analyzed) {
-            let capture = network.capture();
-            clues::add(&mut analyzed, &capture, None);
-            if is_compared {
-                clues::features::write(&analyzed, directory, &capture, &[])?;
-            }
+        if clues::needs_packets(&analyzed) {
+            clues::add(&mut analyzed, &network.capture(), None);
+        }
+        if directory.features().exists() {
+            clues::features::write(&analyzed, directory, &[])?;
         }
         let durations = &mut analyzed.results.durations_ms;
         (durations.setup, durations.teardown) = (setup, teardown);

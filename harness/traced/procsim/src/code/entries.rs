@@ -20,6 +20,9 @@ use crate::tracee::Tracee;
 /// The log ends after so many entries.
 const ENTRIES_MAX: usize = 1 << 20;
 
+/// Only a few processes of a failing run are watched after arrivals, so they may be as large as the debug build of a big server.
+const WATCHED_CODE_BYTES_MAX: u64 = 256 << 20;
+
 /// A function gets no breakpoint if the code so near its start has been rewritten for a trampoline.
 const REWRITTEN_BYTES_MAX: usize = 16;
 
@@ -61,12 +64,20 @@ pub(super) struct EntryBreakpoints {
     removed: Vec<(u64, u8)>,
 }
 
+/// The programs and functions that get breakpoints.
+#[derive(Clone, Copy)]
+struct Selection {
+    code_bytes_max: u64,
+    is_logged: fn(&Binary, &Function) -> bool,
+}
+
 impl Entries {
-    /// Decides which functions are logged.
-    fn selection(&self) -> fn(&Binary, &Function) -> bool {
+    fn selection(&self) -> Selection {
         match self {
-            Self::First => Binary::is_own,
-            Self::AfterArrivals(_) => is_own_or_of_dependency,
+            Self::First => Selection { code_bytes_max: CODE_BYTES_MAX, is_logged: Binary::is_own },
+            Self::AfterArrivals(_) => {
+                Selection { code_bytes_max: WATCHED_CODE_BYTES_MAX, is_logged: is_own_or_of_dependency }
+            }
         }
     }
 }
@@ -117,7 +128,10 @@ impl Step<'_> {
     pub(crate) fn set_entry_breakpoints(&mut self) -> io::Result<()> {
         let Some(log) = &self.shared.function_log else { return Ok(()) };
         let Some(&round) = log.rounds.get(&self.host.id) else { return Ok(()) };
-        let is_logged = log.entries.selection();
+        if !log.covers(self.host.now) {
+            return Ok(());
+        }
+        let selection = log.entries.selection();
         let process = self.process();
         // After `vfork`, the memory is also that of the parent.
         if process.code.entries.round == round || process.vfork_parent.is_some() {
@@ -131,7 +145,7 @@ impl Step<'_> {
         if before.round == 0
             && let Some(program) = self.observed_code()?.iter().find(|loaded| loaded.is_program)
         {
-            set_breakpoints(&self.thread.tracee, &program.entries(&self.thread.tracee, is_logged))?;
+            set_breakpoints(&self.thread.tracee, &program.entries(&self.thread.tracee, selection))?;
         }
         Ok(())
     }
@@ -157,11 +171,12 @@ impl Step<'_> {
 
 impl Loaded {
     /// The first addresses of the logged functions in the process of `tracee`. A stripped program has none.
-    fn entries(&self, tracee: &Tracee, is_logged: fn(&Binary, &Function) -> bool) -> Vec<u64> {
+    fn entries(&self, tracee: &Tracee, selection: Selection) -> Vec<u64> {
+        let Selection { code_bytes_max, is_logged } = selection;
         let text = self.binary.text();
         let logged = self.binary.functions().iter().filter(|function| is_logged(&self.binary, function));
         let has_names = logged.clone().any(|function| self.binary.symbol(function.code.start).is_some());
-        if CODE_BYTES_MAX < text.end - text.start || !has_names {
+        if code_bytes_max < text.end - text.start || !has_names {
             return Vec::new();
         }
         let original = self.binary.read(text.clone()).unwrap_or_default();
