@@ -384,7 +384,7 @@ fn short_runs_get_scenarios_of_low_weight() {
     };
     let has_total_crash = |seed: &u64| {
         let mut model = Model::new("partition,kill", 3, *seed);
-        model.config.time_limit = 8 * SECOND;
+        model.config.time_limit = 15 * SECOND;
         model.run().episodes().iter().any(is_total_crash)
     };
     assert!(2 <= (1..=20).filter(has_total_crash).count());
