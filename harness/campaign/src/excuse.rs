@@ -5,7 +5,7 @@
 //! effects in the same run:
 //!
 //! * a broken rule of the protocol that an oracle found, if no anomaly of the run is nearer to the cause;
-//! * a node that exited, whose effect is an outage.
+//! * a node that exited, whose effect is a downtime.
 //!
 //! An alarm, an invariant, an assertion or a wrong response is only a symptom. Another symptom may have another cause.
 

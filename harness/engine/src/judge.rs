@@ -185,7 +185,7 @@ fn analyze_run(
     results.count(history);
     checks.extend(commands::check(facts, &mut results));
     if observations.has_malformed_reply {
-        // The operations that it left unanswered are not outages.
+        // The operations that it left unanswered are not downtimes.
         checks.push(Check::found(Cause::Violation, malformed::replies(history)));
     } else {
         checks.extend(service(facts, &mut results));

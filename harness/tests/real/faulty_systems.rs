@@ -28,7 +28,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         assert_eq!(results["verdict"], "valid", "{}", ended.said);
         assert!(results["ops"]["info"].as_u64() > Some(0), "{}", ended.said);
     }),
-    Test::long("a_simulated_system_that_never_accepts_a_write_again_has_an_outage", || {
+    Test::long("a_simulated_system_that_never_accepts_a_write_again_is_unavailable", || {
         let (ended, results) = run("read-only", "plain", &format!("{READ_ONLY} --world sim"));
         assert_eq!(results["cause"], "unavailable", "{}", ended.said);
         let is_last_write =

@@ -23,7 +23,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("no_fault_crashes_more_nodes_than_the_manifest_promises", promised_crashes),
     Test::long("a_report_says_that_a_permanent_crash_has_no_restart", permanent_crash),
     Test::long("a_failure_after_a_restart_without_memory_names_the_key_of_the_manifest", advice),
-    Test::long("a_search_reports_the_loss_that_an_outage_has_hidden", hidden_loss),
+    Test::long("a_search_reports_the_loss_that_a_downtime_has_hidden", hidden_loss),
     Test::long("a_search_names_the_loss_in_a_run_whose_node_has_crashed", loss_beside_crash),
     Test::long("a_simulated_server_that_polls_the_clock_is_replayed_exactly", polling),
 ];

@@ -16,7 +16,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_sanitizer_runs_in_a_series_and_its_report_has_a_stack", sanitizer),
     Test::long("a_search_goes_on_with_real_runs_if_the_simulation_cannot_start_the_server", fallback),
     Test::long("the_exit_of_a_server_that_is_restarted_has_its_error", restarted),
-    Test::long("a_primary_that_the_manifest_does_not_find_is_no_outage", unknown_primary),
+    Test::long("a_primary_that_the_manifest_does_not_find_is_no_downtime", unknown_primary),
     Test::long("an_overload_that_never_ran_is_listed_with_one_line", overloads),
     Test::long("lists_and_losses_have_the_paths_that_the_server_uses", paths),
     Test::long("a_series_replaces_the_same_vacuous_runs_with_any_number_of_jobs", jobs),

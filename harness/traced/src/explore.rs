@@ -68,7 +68,7 @@ struct Trials {
 }
 
 impl Goal {
-    /// A crash or an outage is often an easier symptom of the same windows as a violation, so it does not end the search.
+    /// A crash or a downtime is often an easier symptom of the same windows as a violation, so it does not end the search.
     fn is_reached_by(&self, Trial { results, .. }: &Trial) -> bool {
         let is_new_violation = || match &self.early_stop {
             EarlyStop::Never => false,

@@ -6,10 +6,10 @@ use crate::history::{Ending, History, Operation, PRECONDITION_FAILED, Time};
 
 use super::progress::Window;
 
-/// A pause without any attempt that is longer than this ends an outage, unless it lies between two failed attempts.
+/// A pause without any attempt that is longer than this ends a downtime, unless it lies between two failed attempts.
 pub const PAUSE_NS_MAX: u64 = 1_000_000_000;
 
-/// A time in which operations were attempted and none succeeded.
+/// A downtime: a time in which operations were attempted and none succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outage {
     /// The last success, or the first attempt after a pause.
@@ -36,7 +36,7 @@ impl Outage {
         self.to.0 - self.from.0
     }
 
-    /// The part of the outage inside `window`.
+    /// The part of the downtime inside `window`.
     #[must_use]
     pub fn within(self, window: Window) -> Option<Self> {
         let from = self.from.max(window.from);
@@ -57,7 +57,7 @@ impl Recovery {
     }
 }
 
-/// The longest outage; none if no operation was called.
+/// The longest downtime; none if no operation was called.
 #[must_use]
 pub fn longest_outage(history: &History) -> Option<Outage> {
     // Of equally long ones the earlier.
@@ -67,13 +67,13 @@ pub fn longest_outage(history: &History) -> Option<Outage> {
     outages(history, |_| true).into_iter().reduce(longer)
 }
 
-/// All outages of the operations for which `counts` holds, in time order. They touch at most at their ends.
+/// All downtimes of the operations for which `counts` holds, in time order. They touch at most at their ends.
 #[must_use]
 pub fn outages(history: &History, counts: impl Fn(&Operation) -> bool) -> Vec<Outage> {
     outages_with_pauses(history, counts, |_| true)
 }
 
-/// The same, but an outage continues across a pause between two failed attempts only if `is_bridged` holds for that pause.
+/// The same, but a downtime continues across a pause between two failed attempts only if `is_bridged` holds for that pause.
 #[must_use]
 pub fn outages_with_pauses(
     history: &History,
@@ -87,7 +87,7 @@ pub fn outages_with_pauses(
     outages_between(all, is_bridged)
 }
 
-/// The longest outage of a single group, and that group. An operation without a group does not count.
+/// The longest downtime of a single group, and that group. An operation without a group does not count.
 #[must_use]
 pub fn longest_outage_of_a_group<'a, G: Ord + Clone>(
     history: &'a History,
@@ -235,27 +235,27 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_lasts_from_one_success_to_the_next() {
+    fn a_downtime_lasts_from_one_success_to_the_next() {
         let history =
             reads(&[(0, S, true), (2 * S, 5 * S, false), (5 * S, 6 * S, true), (6 * S, 7 * S, true)]);
         assert_eq!(longest_outage(&history), Some(Outage { from: Time(S), to: Time(6 * S) }));
     }
 
     #[test]
-    fn a_time_without_attempts_is_not_an_outage() {
+    fn a_time_without_attempts_is_not_a_downtime() {
         let history = reads(&[(0, S, true), (20 * S, 21 * S, true), (21 * S, 23 * S, false)]);
         assert_eq!(longest_outage(&history), Some(Outage { from: Time(21 * S), to: Time(23 * S) }));
         assert_eq!(longest_outage(&reads(&[])), None);
     }
 
     #[test]
-    fn failures_without_a_success_between_them_are_one_outage() {
+    fn failures_without_a_success_between_them_are_one_downtime() {
         let history = reads(&[(0, S, false), (60 * S, 61 * S, false), (90 * S, 91 * S, true)]);
         assert_eq!(longest_outage(&history), Some(Outage { from: Time(0), to: Time(61 * S) }));
     }
 
     #[test]
-    fn every_outage_is_reported_and_its_part_inside_a_window() {
+    fn every_downtime_is_reported_and_its_part_inside_a_window() {
         let history = reads(&[(0, S, true), (S, 4 * S, true), (20 * S, 22 * S, false)]);
         let outage = |from: u64, to: u64| Outage { from: Time(from * S), to: Time(to * S) };
         let long: Vec<Outage> =
@@ -295,7 +295,7 @@ mod tests {
     }
 
     #[test]
-    fn the_outage_of_one_key_shows_beside_the_answers_of_others() {
+    fn the_downtime_of_one_key_shows_beside_the_answers_of_others() {
         let mut builder = History::builder();
         for (at, process, key, is_answered) in
             [(0, 0, "a", true), (1, 1, "b", true), (2, 0, "a", true), (3, 1, "b", false), (4, 0, "a", true)]

@@ -117,7 +117,7 @@ impl Conditions {
         span * self.timeouts_percent / 100
     }
 
-    /// Longest outage that a system may need to recover, if it needs `span` under default conditions.
+    /// Longest downtime that a system may need to recover, if it needs `span` under default conditions.
     pub fn answers_within(&self, span: Duration) -> Duration {
         let percent = self.timeouts_percent.max(self.patience_percent).max(100);
         span * percent / 100 + self.fetching() + self.stall()

@@ -128,7 +128,7 @@ pub struct Results {
     /// The longest time without an answer for a single client or key, if it is notably longer.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub longest_alone: Option<PartialOutage>,
-    /// The longest outage while a quorum was connected. `None` where the system names no quorum.
+    /// The longest downtime while a quorum was connected. `None` where the system names no quorum.
     pub longest_silence_in_touch_ns: Option<u64>,
     /// Number of log positions that each node had applied at the end, if the workload waits for the nodes to catch up.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
@@ -193,7 +193,7 @@ impl NodeExit {
     }
 }
 
-/// The outage of a single client or key.
+/// The downtime of a single client or key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartialOutage {
     /// `client 3`, `key k7` or `operation transfer`.

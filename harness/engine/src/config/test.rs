@@ -486,7 +486,7 @@ impl Test {
         Header { seed: Some(self.seed), began_ns: Some(began_ns), test }
     }
 
-    /// The longest outage that the system's claims allow while a quorum is connected.
+    /// The longest downtime that the system's claims allow while a quorum is connected.
     #[must_use]
     pub fn answers_within(&self) -> Duration {
         let conditions = self.conditions.unwrap_or_default();

@@ -83,7 +83,7 @@ fn serves_clients(final_phase: &FinalPhase) -> bool {
     final_phase.healed.unread.is_empty() && final_phase.written.is_none_or(|write| write.accepted)
 }
 
-/// A node that the OOM killer has ended is missing from then on, so an outage in such a run says nothing about the system.
+/// A node that the OOM killer has ended is missing from then on, so a downtime in such a run says nothing about the system.
 pub(super) fn excuse_killed_nodes(observations: &Observations, checks: &mut [Check]) {
     let Some(killed) =
         observations.unexpected_exits.iter().find(|exit| exit.status == ExitReason::OutOfMemory)

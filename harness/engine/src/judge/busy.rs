@@ -1,7 +1,7 @@
 //! Whether the machine was too busy to judge how soon the system answers.
 //!
 //! A system claims to answer within some time. That assumes that its processes run. So time in which one of them waited for a CPU does not
-//! count. If less than the claimed time is left of an outage, it is unknown whether the system would have answered.
+//! count. If less than the claimed time is left of a downtime, it is unknown whether the system would have answered.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -17,15 +17,15 @@ pub(super) fn time_left(starvations: &[Starvation], period: &Range<Duration>) ->
     period.end.saturating_sub(period.start).saturating_sub(waited)
 }
 
-/// The reason why an `outage` says nothing about a system that claims to answer within `bound`. `None` if the machine left it enough time.
+/// The reason why a `downtime` says nothing about a system that claims to answer within `bound`. `None` if the machine left it enough time.
 pub(super) fn excuse(
     starvations: &[Starvation],
-    outage: &Range<Duration>,
+    downtime: &Range<Duration>,
     bound: Duration,
 ) -> Option<Excuse> {
     let &Starvation { node, from, to, waited } =
-        overlapping(starvations, outage).max_by_key(|starvation| starvation.waited)?;
-    let remaining = time_left(starvations, outage);
+        overlapping(starvations, downtime).max_by_key(|starvation| starvation.waited)?;
+    let remaining = time_left(starvations, downtime);
     (remaining <= bound).then_some(Excuse::CpuContention(CpuContention { remaining, node, waited, from, to }))
 }
 
@@ -46,7 +46,7 @@ mod tests {
     use super::*;
     use crate::fixtures::starvation;
 
-    /// Whether an outage from 10 s to 20 s is excused, with a claim of 3 s, if n1 waited for this many milliseconds in these seconds.
+    /// Whether a downtime from 10 s to 20 s is excused, with a claim of 3 s, if n1 waited for this many milliseconds in these seconds.
     fn is_excused(waits: &[(u64, u64)]) -> bool {
         let starvations: Vec<Starvation> = waits.iter().map(|&(second, ms)| starvation(second, ms)).collect();
         excuse(&starvations, &(Duration::from_secs(10)..Duration::from_secs(20)), Duration::from_secs(3))

@@ -14,7 +14,7 @@ use record::text::duration::nanos;
 use report::wording::Violation;
 
 use super::availability::{Missing, unless_busy};
-use super::quorums::{self, ConnectedQuorum, QuorumOutage};
+use super::quorums::{self, ConnectedQuorum, QuorumDowntime};
 use super::starved_clients::Kind;
 use super::{Check, Facts, busy};
 use crate::config::test::Test;
@@ -57,9 +57,9 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     let Facts { test, observations, .. } = facts;
     let end = Time(nanos(observations.load + observations.recover));
     let connected = quorums::connected_in(test, &observations.faults, end)?;
-    let of_all = proven_outages(facts, Selection { kind: Kind::Any, part: None });
-    results.longest_silence_in_touch_ns = quorums::longest_outage(&of_all, &connected, Outage::length_ns)
-        .map(|longest| longest.outage.length_ns());
+    let of_all = proven_downtimes(facts, Selection { kind: Kind::Any, part: None });
+    results.longest_silence_in_touch_ns = quorums::longest_downtime(&of_all, &connected, Outage::length_ns)
+        .map(|longest| longest.downtime.length_ns());
     if observations.was_cut_short() {
         return None;
     }
@@ -67,35 +67,38 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
         |Outage { from, to }| nanos(busy::time_left(&observations.starvations, &busy::period(from, to)));
     let bound = test.system.answers_within;
     let long = Vec::from_iter(Selection::all_of(test).map(|selection| {
-        let mut outages = proven_outages(facts, selection);
-        outages.retain(|outage| outage.length_ns() > nanos(bound));
-        (selection, outages)
+        let mut downtimes = proven_downtimes(facts, selection);
+        downtimes.retain(|downtime| downtime.length_ns() > nanos(bound));
+        (selection, downtimes)
     }));
-    // An outage that CPU contention does not explain takes precedence, even if another one was longer.
-    let (selection, QuorumOutage { outage, quorum }) = first_too_long(&long, &connected, bound, left_ns)
+    // A downtime that CPU contention does not explain takes precedence, even if another one was longer.
+    let (selection, QuorumDowntime { downtime, quorum }) = first_too_long(&long, &connected, bound, left_ns)
         .or_else(|| first_too_long(&long, &connected, bound, Outage::length_ns))?;
     let exits = observations.unexpected_exits.iter().map(|exit| (exit.node, Time(nanos(exit.at))));
     let exits = exits.filter(|(node, at)| quorum.nodes.contains(node) && *at < quorum.window.to);
     let exit = exits.min_by_key(|(_, at)| *at);
     let violation = Violation::Outage {
         kind: format!("{}{}", selection.kind.noun(), selection.suffix()),
-        outage,
+        outage: downtime,
         quorum: quorum.nodes,
         connected: quorum.window,
         exit,
         bound,
     };
-    if outage.length_ns() <= nanos(bound) + time_to_find_leader_ns(facts, outage) {
+    if downtime.length_ns() <= nanos(bound) + time_to_find_leader_ns(facts, downtime) {
         let advice = "but the clients were too few to ask every node in that time; raise --concurrency";
         return Some(Check::unknown(Cause::Unavailable, format!("{violation}; {advice}")));
     }
-    let waited = busy::period(outage.from, outage.to);
+    let waited = busy::period(downtime.from, downtime.to);
     let silent = Missing { anomaly: violation.anomaly(Some(waited.start + bound)), waited };
     Some(unless_busy(vec![silent], facts, Cause::Unavailable))
 }
 
 /// A last write that was never accepted has an anomaly of its own.
-fn proven_outages(Facts { test, history, observations }: Facts<'_>, selection: Selection<'_>) -> Vec<Outage> {
+fn proven_downtimes(
+    Facts { test, history, observations }: Facts<'_>,
+    selection: Selection<'_>,
+) -> Vec<Outage> {
     let is_timed = test.generator.times_recovery();
     let has_last_write = is_timed && observations.final_phase.written.is_some_and(|write| write.accepted);
     availability::outages_with_pauses(
@@ -106,29 +109,29 @@ fn proven_outages(Facts { test, history, observations }: Facts<'_>, selection: S
 }
 
 fn first_too_long<'a>(
-    outages: &[(Selection<'a>, Vec<Outage>)],
+    downtimes: &[(Selection<'a>, Vec<Outage>)],
     connected: &[ConnectedQuorum],
     bound: Duration,
     length_ns: impl Fn(Outage) -> u64,
-) -> Option<(Selection<'a>, QuorumOutage)> {
-    outages.iter().find_map(|(selection, outages)| {
-        let longest = quorums::longest_outage(outages, connected, &length_ns)?;
-        (length_ns(longest.outage) > nanos(bound)).then_some((*selection, longest))
+) -> Option<(Selection<'a>, QuorumDowntime)> {
+    downtimes.iter().find_map(|(selection, downtimes)| {
+        let longest = quorums::longest_downtime(downtimes, connected, &length_ns)?;
+        (length_ns(longest.downtime) > nanos(bound)).then_some((*selection, longest))
     })
 }
 
 /// With fewer clients than nodes, all clients may be waiting at followers while the leader is back.
-fn time_to_find_leader_ns(Facts { test, history, .. }: Facts<'_>, outage: Outage) -> u64 {
+fn time_to_find_leader_ns(Facts { test, history, .. }: Facts<'_>, downtime: Outage) -> u64 {
     if !test.system.has_manifest || !test.generator.times_recovery() {
         return 0;
     }
     let rounds = (test.system.roster.replicas.len() as u64).div_ceil(test.concurrency.get());
-    let during = history.operations().iter().filter(|it| (outage.from..outage.to).contains(&it.call));
+    let during = history.operations().iter().filter(|it| (downtime.from..downtime.to).contains(&it.call));
     let longest_attempt_ns = during.filter_map(|it| Some(it.completed?.0 - it.call.0)).max();
     rounds.saturating_sub(1) * longest_attempt_ns.unwrap_or(0)
 }
 
-/// Measures how long the system took to recover from each fault, and its longest outage.
+/// Measures how long the system took to recover from each fault, and its longest downtime.
 pub(super) fn measure(Facts { test, history, observations }: Facts<'_>, results: &mut Results) {
     let faults = observations.faults.iter();
     let windows: Vec<Window> =
@@ -148,8 +151,8 @@ pub(super) fn measure(Facts { test, history, observations }: Facts<'_>, results:
         let counts = |operation: &Operation<'_>| {
             selection.includes(operation) && (selection.kind == Kind::Write || !is_last_write(operation))
         };
-        let outages = availability::outages_with_pauses(history, counts, |pause| pause.to < load_end);
-        let longest_ns = outages.into_iter().map(Outage::length_ns).max().unwrap_or(0);
+        let downtimes = availability::outages_with_pauses(history, counts, |pause| pause.to < load_end);
+        let longest_ns = downtimes.into_iter().map(Outage::length_ns).max().unwrap_or(0);
         if selection.kind == Kind::Any && selection.part.is_none() {
             results.longest_unavailable_ns = longest_ns;
         } else if longest_ns > results.longest_unavailable_ns.saturating_add(NOTABLE_NS) {
@@ -163,9 +166,9 @@ pub(super) fn measure(Facts { test, history, observations }: Facts<'_>, results:
     }
 }
 
-/// Measures outages per client and per key, which the overall outages would hide.
+/// Measures downtimes per client and per key, which the overall downtimes would hide.
 fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Results) {
-    // A lock that another client holds is not an outage.
+    // A lock that another client holds is not a downtime.
     let others = |operation: &Operation<'_>| operation.f != Function::Acquire && !is_last_write(operation);
     let client = availability::longest_outage_of_a_group(history, |operation| {
         others(operation).then(|| operation.process.0 % test.concurrency.get())
@@ -173,15 +176,15 @@ fn measure_groups(test: &Test<SystemFacts>, history: &History, results: &mut Res
     let key = availability::longest_outage_of_a_group(history, |operation| {
         if others(operation) { operation.key } else { None }
     });
-    let client = client.map(|(client, outage)| (format!("client {client}"), outage));
-    let key = key.map(|(key, outage)| {
+    let client = client.map(|(client, downtime)| (format!("client {client}"), downtime));
+    let key = key.map(|(key, downtime)| {
         let is_name = test.own.is_some() && Object::of_mixed_key(&key.0).is_none();
-        (format!("{} {key}", if is_name { "operation" } else { "key" }), outage)
+        (format!("{} {key}", if is_name { "operation" } else { "key" }), downtime)
     });
-    for (name, outage) in client.into_iter().chain(key) {
+    for (name, downtime) in client.into_iter().chain(key) {
         let known = results.longest_alone.as_ref().map_or(results.longest_unavailable_ns, |alone| alone.ns);
-        if known.saturating_add(NOTABLE_NS) < outage.length_ns() {
-            results.longest_alone = Some(PartialOutage { of: name, ns: outage.length_ns() });
+        if known.saturating_add(NOTABLE_NS) < downtime.length_ns() {
+            results.longest_alone = Some(PartialOutage { of: name, ns: downtime.length_ns() });
         }
     }
 }
@@ -190,7 +193,7 @@ fn is_last_write(operation: &Operation<'_>) -> bool {
     operation.key.is_some_and(|key| key.0.ends_with(LAST_KEY))
 }
 
-/// An outage of one kind of operation is reported if it was longer by this than that of all.
+/// A downtime of one kind of operation is reported if it was longer by this than that of all.
 const NOTABLE_NS: u64 = 500_000_000;
 
 #[cfg(test)]

@@ -43,8 +43,8 @@ pub(super) struct ConnectedQuorum {
 
 /// A time without an answer to any client, while a quorum was connected.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct QuorumOutage {
-    pub(super) outage: Outage,
+pub(super) struct QuorumDowntime {
+    pub(super) downtime: Outage,
     pub(super) quorum: ConnectedQuorum,
 }
 
@@ -60,17 +60,17 @@ struct Disruption {
     needs_peers: bool,
 }
 
-/// The longest part of an outage during which one of `quorums` was connected, as `length_ns` measures it.
-pub(super) fn longest_outage(
-    outages: &[Outage],
+/// The longest part of a downtime during which one of `quorums` was connected, as `length_ns` measures it.
+pub(super) fn longest_downtime(
+    downtimes: &[Outage],
     quorums: &[ConnectedQuorum],
     length_ns: impl Fn(Outage) -> u64,
-) -> Option<QuorumOutage> {
-    let during = outages
-        .iter()
-        .flat_map(|outage| quorums.iter().filter_map(|quorum| Some((outage.within(quorum.window)?, quorum))));
-    let (outage, quorum) = during.max_by_key(|(outage, _)| length_ns(*outage))?;
-    Some(QuorumOutage { outage, quorum: quorum.clone() })
+) -> Option<QuorumDowntime> {
+    let during = downtimes.iter().flat_map(|downtime| {
+        quorums.iter().filter_map(|quorum| Some((downtime.within(quorum.window)?, quorum)))
+    });
+    let (downtime, quorum) = during.max_by_key(|(downtime, _)| length_ns(*downtime))?;
+    Some(QuorumDowntime { downtime, quorum: quorum.clone() })
 }
 
 /// The quorums of a run of `test`. `None` if its system names no quorum.
@@ -344,12 +344,12 @@ mod tests {
     }
 
     #[test]
-    fn an_outage_counts_as_long_as_the_same_nodes_are_connected() {
+    fn a_downtime_counts_as_long_as_the_same_nodes_are_connected() {
         let window = |from: u64, to: u64| Window { from: Time(from * S), to: Time(to * S) };
         let quorum = |from, to| ConnectedQuorum { nodes: Vec::new(), window: window(from, to) };
-        let outages = [Outage { from: Time(2 * S), to: Time(10 * S) }];
-        let longest = longest_outage(&outages, &[quorum(0, 4), quorum(5, 9)], Outage::length_ns);
-        assert_eq!(longest.expect("there is one").outage.length_ns(), 4 * S);
-        assert_eq!(longest_outage(&outages, &[quorum(0, 2)], Outage::length_ns), None);
+        let downtimes = [Outage { from: Time(2 * S), to: Time(10 * S) }];
+        let longest = longest_downtime(&downtimes, &[quorum(0, 4), quorum(5, 9)], Outage::length_ns);
+        assert_eq!(longest.expect("there is one").downtime.length_ns(), 4 * S);
+        assert_eq!(longest_downtime(&downtimes, &[quorum(0, 2)], Outage::length_ns), None);
     }
 }

@@ -1,7 +1,7 @@
 //! Whether every client was answered.
 //!
 //! A system can answer most clients and never answer one of them. The outcome of that client's operation is unknown, and a new client takes
-//! its place, so the outages of the whole system do not show it. An operation counts as starved if its client waited for a long time
+//! its place, so the downtimes of the whole system do not show it. An operation counts as starved if its client waited for a long time
 //! without an answer after the last fault, and operations of the same kind by other clients were answered during that time.
 
 use std::time::Duration;

@@ -32,7 +32,7 @@ const STALL_MIN: Duration = Duration::from_millis(1);
 const DOUBLINGS_MAX: u32 = 6;
 
 /// A loop that no other thread has ended after so many stalls is not a wait. They take five seconds, which is less than any system has to
-/// recover, so that a stalled computation ends the simulation before it counts as an outage.
+/// recover, so that a stalled computation ends the simulation before it counts as a downtime.
 const STALLS_MAX: u32 = 80;
 
 const INSTRUCTION_BYTES_MAX: usize = 15;

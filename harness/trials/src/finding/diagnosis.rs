@@ -8,7 +8,7 @@
 //! 5. The rate of the variations is measured. If `churn` has left many faults, the variations draw new ones.
 //! 6. [`necessity`] compares that rate with the rate under milder faults. The runs of the steps 4 to 6 are also compared by their features.
 //! 7. [`file_systems`] tries a loss of data on ext4, XFS and btrfs.
-//! 8. [`second_cause`] reports a wrong answer that an outage has hidden, or looks for another bug with the same symptom.
+//! 8. [`second_cause`] reports a wrong answer that a downtime has hidden, or looks for another bug with the same symptom.
 //!
 //! When the time is up, the finding has what is known by then.
 

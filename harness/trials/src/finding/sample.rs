@@ -121,7 +121,7 @@ impl Seen {
     ) -> Ending {
         let results = &attempt.results;
         self.symptoms.extend(Symptoms::of(results).identities());
-        // After an exit or an outage, the failure has had no chance to show.
+        // After an exit or a downtime, the failure has had no chance to show.
         let has_answered =
             results.cause.is_none_or(|cause| cause == Cause::Violation && results.exits.is_empty());
         let ending = if experiments.has_failed(&attempt) {

@@ -44,7 +44,7 @@ pub(super) enum Ending {
     OtherFailure,
     /// It has passed, but a fault of the case did not take place.
     Missed,
-    /// It has no verdict, or an excused exit or outage has left the failure no chance to show.
+    /// It has no verdict, or an excused exit or downtime has left the failure no chance to show.
     Undecided,
 }
 

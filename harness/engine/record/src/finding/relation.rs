@@ -151,7 +151,7 @@ fn difference(first: Description<'_>, second: Description<'_>) -> Option<Differe
 }
 
 fn doubt(earlier: Description<'_>, failure: Description<'_>) -> Option<Doubt> {
-    // An exit also causes an outage, but an outage without that exit has another cause.
+    // An exit also causes a downtime, but a downtime without that exit has another cause.
     if !earlier.shows(failure.symptom) || !may_have_one_cause(earlier.symptom, failure.symptom) {
         return Some(Doubt::Symptom);
     }

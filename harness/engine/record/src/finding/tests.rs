@@ -107,9 +107,9 @@ fn a_failure_is_the_same_only_with_the_symptom_and_all_needs() {
     assert_eq!(relation(&reliable(""), &lost_append("kill?")), "unsure");
     assert_eq!(relation(&kill, &with_symptom("lost-element", &["lost-append"], kill.clone())), "unsure");
     assert_eq!(relation(&kill, &with_symptom("lost-element", &[], kill.clone())), "different");
-    let with_outage = with_symptom("lost-append", &["unavailable", "stale-read"], kill.clone());
-    assert_eq!(relation(&with_outage, &with_symptom("stale-read", &[], kill.clone())), "same");
-    assert_eq!(relation(&with_outage, &with_symptom("unavailable", &[], kill)), "unsure");
+    let with_downtime = with_symptom("lost-append", &["unavailable", "stale-read"], kill.clone());
+    assert_eq!(relation(&with_downtime, &with_symptom("stale-read", &[], kill.clone())), "same");
+    assert_eq!(relation(&with_downtime, &with_symptom("unavailable", &[], kill)), "unsure");
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub(super) fn of<'a>(run: &'a Run, found: &Found) -> Vec<&'a FaultRecord> {
         (Some(loss), _) => nearest(&earlier, loss.from),
         (None, EvidenceSource::ByClients) => of_proof(run, &earlier, found, at),
         (None, EvidenceSource::Inside) => nearest(&at_its_nodes(run, &earlier, found, at), at),
-        // An outage is noticed only after a while, so what led to it came before its beginning.
+        // A downtime is noticed only after a while, so what led to it came before its beginning.
         (None, EvidenceSource::Silence) => {
             nearest(&earlier, at.minus(Moment::after_begin(run.results.longest_unavailable_ns).0))
         }

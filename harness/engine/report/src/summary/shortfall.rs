@@ -46,9 +46,9 @@ pub(super) fn shortfall(test: &TestFacts, results: &Results) -> Option<String> {
 /// Why the share `missing` of the operations was not called. A client that is free calls the next operation at once if any is overdue.
 fn reason(test: &TestFacts, results: &Results, missing: f64) -> String {
     let missing_s = missing * results.durations_ms.load / 1_000.0;
-    let outage_s = results.longest_unavailable_ns as f64 / 1e9;
-    if results.injected().next().is_some() && missing_s / 2.0 < outage_s {
-        return format!("no client was answered for {outage_s:.1} s");
+    let downtime_s = results.longest_unavailable_ns as f64 / 1e9;
+    if results.injected().next().is_some() && missing_s / 2.0 < downtime_s {
+        return format!("no client was answered for {downtime_s:.1} s");
     }
     let clients = test.clients;
     let each_ms = clients as f64 * 1_000.0 / results.called_per_s;

@@ -40,14 +40,14 @@ pub enum Inconclusive<'a> {
     RejectedCertificate(&'a Doubt),
 }
 
-/// How the machine may have caused an outage.
+/// How the machine may have caused a downtime.
 #[derive(Debug, Clone, Copy)]
 pub enum Excuse {
     CpuContention(CpuContention),
     OutOfMemory(NodeId),
 }
 
-/// The time that is left of an outage without the waits for a CPU, and the longest of these waits.
+/// The time that is left of a downtime without the waits for a CPU, and the longest of these waits.
 #[derive(Debug, Clone, Copy)]
 pub struct CpuContention {
     pub remaining: Duration,

@@ -163,7 +163,7 @@ impl<'a> Windows<'a> {
         let likely = [
             (Timing::Early, Moment::Afterwards),
             (Timing::AsInRun, Moment::Delay(1.0)),
-            // Without the outages of the other faults, the system gets as far in less time.
+            // Without the downtimes of the other faults, the system gets as far in less time.
             (Timing::AsInRun, Moment::Delay(0.5)),
             (Timing::Early, Moment::SameTime),
             (Timing::AsInRun, Moment::Afterwards),

@@ -50,7 +50,7 @@ impl fmt::Display for Goal {
     }
 }
 
-/// The kinds of the first anomaly: as clients saw it, if they did. An outage is left for last, because every attempt would have to wait for
+/// The kinds of the first anomaly: as clients saw it, if they did. A downtime is left for last, because every attempt would have to wait for
 /// it.
 fn first_anomaly(story: &Story) -> Option<BTreeSet<AnomalyKind>> {
     let kinds = |story: &Story, seen| -> BTreeSet<AnomalyKind> {

@@ -3,7 +3,7 @@
 //! A driver hangs after `silence`, and also after `partial-reply`. Nearly every run with connection faults has
 //! both, and is shrunk to `silence`. So the original run is tried again without the need of its finding.
 //!
-//! An outage may also hide a wrong answer. A server that refuses everything after a power loss shows only after
+//! A downtime may also hide a wrong answer. A server that refuses everything after a power loss shows only after
 //! a milder fault that it has lost its data.
 
 use std::io;

@@ -41,7 +41,7 @@ pub(super) async fn is_primary(backend: &mut Backend) -> Result<bool, Failure> {
 
 /// Creates the table if it is missing.
 pub(super) async fn prepare(backend: &mut Backend) -> Result<(), Failure> {
-    // By default a deadlock lasts for a second, and two in a row would look like an outage. Only a superuser may change that.
+    // By default a deadlock lasts for a second, and two in a row would look like a downtime. Only a superuser may change that.
     let _denied = backend.try_execute("set deadlock_timeout = '50ms'", &[]).await?;
     match backend.try_execute("select 1 from tribunal limit 0", &[]).await? {
         Ok(_) => Ok(()),
