@@ -14,6 +14,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("the_bug_of_the_tutorial_is_found_and_its_fix_is_valid", tutorial),
     Test::long("a_run_is_repeated_on_a_machine_that_has_only_its_files", travelled),
     Test::long("a_mistake_in_a_client_is_reported_before_the_load", wrong_client),
+    Test::long("try_quotes_a_list_that_is_no_json_array", list_as_text),
     Test::short("a_server_that_ends_is_reported_with_its_last_line_also_without_ready", ended),
     Test::short("a_client_that_knows_only_some_operations_can_be_tried", incomplete),
     Test::long("the_first_node_sets_the_cluster_up_once_and_a_stopped_node_may_end_by_itself", || {
@@ -288,6 +289,12 @@ fn try_out(manifest: &str) -> Ended {
     let workdir = Workdir::new();
     workdir.write("kv.toml", manifest);
     workdir.call("try kv.toml")
+}
+
+fn list_as_text() {
+    let manifest = "nodes = 1\nrun = 'exec sleep 600'\noffers = ['read', 'append']\n\
+         client = '''while read -r line; do echo '{\"ok\": \"[t1]\"}'; done'''\n";
+    try_out(manifest).says(&["returned \"[t1]\" instead of a JSON array"]);
 }
 
 fn ended() {

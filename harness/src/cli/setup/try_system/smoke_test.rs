@@ -240,9 +240,16 @@ impl SmokeTest {
         self.servers.served_process().is_some()
     }
 
+    fn returns_items(&self, f: Function) -> bool {
+        f == Function::Read && matches!(self.object, Object::List | Object::Set)
+    }
+
     fn note(&mut self, f: Function, outcome: Option<Outcome>, ms: f64) {
         let message = match outcome {
             Some(Outcome::Fail { error, .. }) if error == NOT_OFFERED => return,
+            Some(Outcome::Ok(answer)) if self.returns_items(f) && !answer.is_array() => {
+                format!("{f} returned {} instead of a JSON array", plain(&answer.to_string()))
+            }
             Some(Outcome::Ok(_)) => format!("{f} {ms:.1} ms"),
             Some(Outcome::Fail { error, .. }) => format!("{f} failed ({error})"),
             Some(Outcome::Info { error }) => format!("{f} has no known outcome ({error})"),
