@@ -3,6 +3,7 @@
 //! 1. [`Focus`] chooses the write to follow and the answer that was wrong.
 //! 2. The packets are decoded, and `exchanges` finds the request and the reply of each operation among them.
 //! 3. `path` follows the value. `calls` chooses the decisive calls, and `arrivals` the messages before each of them.
+//!    For a system that has stopped answering, `downtime` finds what its programs did instead.
 //! 4. `functions` ranks what the nodes did with those messages. That may need another repetition of the run.
 //!
 //! Nothing here changes a verdict. [`features`] describes a run for the comparison with others.
@@ -10,6 +11,7 @@
 mod arrivals;
 mod calls;
 mod decoding;
+mod downtime;
 mod exchanges;
 pub mod features;
 mod focus;
@@ -76,6 +78,7 @@ pub enum Action {
     Removed { file: String, how: Removal },
     Sent { local_port: u16, peer_port: u16 },
     CrashSignal,
+    Sampled { waits_for_lock: bool },
 }
 
 /// A function that a node has entered.
@@ -151,7 +154,7 @@ pub fn add(analyzed: &mut AnalyzedRun, capture: &Capture<'_>, observer: Option<O
     marked.extend(proof.flat_map(|exchange| [exchange.request, exchange.reply]));
     let mut calls = calls::decisive(&sources, path.as_ref());
     if let Some(observer) = observer {
-        functions::add(&mut calls, observer);
+        functions::add(&mut calls, &decoded, observer);
     }
     calls.retain(calls::says_anything);
 

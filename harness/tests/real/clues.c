@@ -4,7 +4,7 @@
 //     server client        always asks n1
 //
 // After 20 requests, the flaw `truncates` empties the log in `compact_log`, `crashes` follows a null pointer in `look_up`, and
-// `hangs` stops answering.
+// `hangs` stops answering in `hang`.
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netdb.h>
@@ -41,6 +41,10 @@ static void compact_log(void) {
     if (ftruncate(log_file, 0) == 0) memset(lists, 0, sizeof lists);
 }
 
+static void hang(void) {
+    pause();
+}
+
 static void append_value(char *list, const char *key, const char *value) {
     struct sockaddr_in backup = address_of("n2");
     char message[256];
@@ -62,7 +66,7 @@ static void serve(const char *flaw) {
         int fields = read(fd, request, sizeof request - 1) > 0 ? sscanf(request, "%*s /%63[^/ ]/%63s", key, value) : 0;
         if (fields > 0) {
             int is_due = *key == 'k' && ++requests == 20;
-            if (is_due && !strcmp(flaw, "hangs")) pause();
+            if (is_due && !strcmp(flaw, "hangs")) hang();
             if (is_due && !strcmp(flaw, "truncates")) compact_log();
             char *list = look_up(key, is_due && !strcmp(flaw, "crashes"));
             if (fields == 2) append_value(list, key, value);

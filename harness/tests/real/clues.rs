@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::program::{Ended, Workdir};
 use super::runner::Test;
+use super::stalls::GO_CACHE;
 
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("a_lost_write_is_followed_to_the_function_that_truncates_it", truncation),
@@ -17,6 +18,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("the_election_before_a_loss_has_the_handler_of_votes_also_without_primary", election),
     Test::long("a_write_that_a_power_loss_has_found_unsynced_is_the_first_call", unsynced_write),
     Test::long("a_downtime_has_the_last_exchange_between_the_nodes", downtime),
+    Test::long("a_downtime_has_the_stack_of_the_thread_that_hangs", hanging_thread),
+    Test::long("a_downtime_of_a_go_server_has_its_goroutines_timers_and_callers", stuck_goroutines),
     Test::long("the_path_of_a_value_is_true_of_the_built_in_servers", truth),
 ];
 
@@ -172,6 +175,56 @@ fn downtime() {
     run(&workdir, "--world sim")
         .exits(1)
         .says(&["got the last message before the failure showed", "n2 got `Replicate` from n1"]);
+}
+
+fn hanging_thread() {
+    let workdir = with_flaw("hangs");
+    run(&workdir, "--world sim").exits(1).says(&[
+        "Where n1 had a thread",
+        "`hang` server.c:",
+        "replays exactly",
+    ]);
+    let report = workdir.call("inspect --json").json();
+    assert_eq!(report["suspects"][0], "hang");
+    let calls = report["calls"].as_array().expect("a downtime has decisive calls");
+    assert!(
+        calls.iter().all(|call| call["role"] != "wait" || call["node"] != "n2"),
+        "n2 is idle: {calls:#?}"
+    );
+}
+
+fn stuck_goroutines() {
+    let workdir = Workdir::new();
+    workdir.write("server.go", include_str!("clues.go"));
+    let mut go = workdir.command("go");
+    go.args(["build", "server.go"]).env("CGO_ENABLED", "0").env("GOCACHE", GO_CACHE);
+    let Ok(status) = go.status() else {
+        skipped::stop("go", "it is not installed");
+    };
+    assert!(status.success());
+    let manifest = r"
+        main = 'primary'
+        recovers-within = '2s'
+        services.backup = { run = ['./server', 'backup'], ready = { tcp = '{ip}:8000' } }
+        services.primary = { run = ['./server', 'primary'], ready = { tcp = '{ip}:8000' }, after = ['backup'] }
+        [client]
+        protocol = 'http'
+        port = 8000
+        operations.read = { path = '/{key}' }
+        operations.write = { path = '/{key}?{value}' }";
+    workdir.write("kv.toml", manifest);
+    let options = "--world sim -s kv.toml -w register --nemesis none -c 2 -r 40 --time-limit 2s --seed 1";
+    workdir.run(options).exits(1).says(&["replays exactly"]);
+
+    let report = workdir.call("inspect --json").json();
+    let calls = report["calls"].as_array().expect("a downtime has decisive calls");
+    let of_role = |role: &'static str| calls.iter().filter(move |call| call["role"] == role);
+    let innermost = Vec::from_iter(of_role("wait").map(|call| call["stack"][0]["function"].clone()));
+    // The other requests wait for the mutex in `serve`.
+    assert_eq!(innermost, ["main.call", "main.(*Backup).Store", "main.serve"], "{calls:#?}");
+    assert!(of_role("timer").any(|call| call["entered"][0]["function"] == "main.tick"), "{calls:#?}");
+    let reply = of_role("last-exchange").next().map(|call| &call["messages"][1]);
+    assert!(reply.is_some_and(|reply| reply["caller"][0]["function"] == "main.tick"), "{calls:#?}");
 }
 
 /// The protocol is correct apart from its reads. So a majority has synced a write before it is acknowledged, and a node has it in

@@ -44,7 +44,7 @@ const SERVER: &str = "nodes = 1\ndurable = false\nready = { tcp = '{ip}:8000' }\
     operations.append = { method = 'POST', path = '/{key}/{value|text}' } }\n";
 
 /// The tests share it, so that the standard library is compiled once.
-const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
+pub(crate) const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
 
 const RUN: &str = "run --world sim --system kv.toml --workload append --seed 1";
 

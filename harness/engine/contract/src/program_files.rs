@@ -66,8 +66,8 @@ pub fn inside(path: &Path) -> Option<PathBuf> {
 
 /// Adds the file at `path` in `directory`, or all files of the directory there.
 fn add(directory: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
-    let relative =
-        inside(path).ok_or_else(|| io::Error::other("it is not inside the manifest's directory"))?;
+    let relative = inside(path)
+        .ok_or_else(|| io::Error::other("name a file or directory below the manifest's directory"))?;
     if fs::metadata(directory.join(&relative))?.is_file() {
         found.push(relative);
         return Ok(());

@@ -135,6 +135,9 @@ pub struct DecisiveCall {
     /// The program's own functions on the stack, the innermost first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stack: Vec<Frame>,
+    /// The largest of the functions that a timer has run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub entered: Vec<Frame>,
 }
 
 /// A message, and what its receiver did next.
@@ -151,6 +154,9 @@ pub struct HandledMessage {
     /// Some of the functions that the receiver entered in that time. The likeliest handler comes first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub entered: Vec<Frame>,
+    /// For a reply, the stack from which its receiver had sent the request, the innermost first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub caller: Vec<Frame>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,6 +174,10 @@ pub enum CallRole {
     UnusualExchange,
     /// The last messages between the nodes before a failure without a wrong answer, such as a downtime.
     LastExchange,
+    /// At the end of a downtime, a thread had a stack that none had before the first request.
+    Wait,
+    /// At the end of a downtime, a node has entered functions while it got no message.
+    Timer,
     WrongAnswer,
     Acknowledgement,
     /// A write of the value that no sync has covered when it was acknowledged.
@@ -268,13 +278,19 @@ where
 }
 
 impl DecisiveCall {
+    /// Without messages and functions.
+    pub const fn new(role: CallRole, node: NodeId, at: Moment) -> Self {
+        Self { role, node, at, messages: Vec::new(), stack: Vec::new(), entered: Vec::new() }
+    }
+
     /// The stack of a reply is mostly network code.
     fn places(&self) -> Places<'_> {
         let is_to_client = matches!(self.role, CallRole::WrongAnswer | CallRole::Acknowledgement);
+        let functions = if self.role == CallRole::Timer { &self.entered } else { &self.stack };
         let (innermost, outer) =
-            self.stack.split_at(if is_to_client { 0 } else { self.stack.len().min(MAIN_FUNCTIONS) });
+            functions.split_at(if is_to_client { 0 } else { functions.len().min(MAIN_FUNCTIONS) });
         let deciding = self.deciding_messages();
-        let called = deciding.iter().flat_map(|message| message.entered.iter().skip(1));
+        let called = deciding.iter().flat_map(|message| message.functions().skip(1));
         Places {
             main: innermost
                 .iter()
@@ -296,6 +312,8 @@ impl DecisiveCall {
             | CallRole::NewPrimary
             | CallRole::Receipt
             | CallRole::LastExchange
+            | CallRole::Wait
+            | CallRole::Timer
             | CallRole::Acknowledgement
             | CallRole::UnsyncedWrite => self.messages.iter().rev().collect(),
         }
@@ -303,8 +321,13 @@ impl DecisiveCall {
 }
 
 impl HandledMessage {
+    /// The likeliest handler comes first. A reply returns to the function that has sent its request.
+    fn functions(&self) -> impl Iterator<Item = &Frame> {
+        self.caller.iter().chain(&self.entered)
+    }
+
     fn handler(&self) -> Option<Place<'_>> {
-        let first = self.entered.first();
+        let first = self.functions().next();
         if is_unnamed(&self.kind) || is_reply(&self.kind) && first.is_some() {
             return first.map(Frame::place);
         }
@@ -375,13 +398,12 @@ mod tests {
             arrived: Moment(0),
             handled: Moment(0),
             entered: vec![frame(function)],
+            caller: Vec::new(),
         };
         DecisiveCall {
-            role,
-            node,
-            at: Moment(0),
             messages: messages.iter().map(message).collect(),
             stack: stack.iter().map(frame).collect(),
+            ..DecisiveCall::new(role, node, Moment(0))
         }
     }
 

@@ -187,7 +187,7 @@ pub(crate) fn fate(sent: Moment, arrived: Option<Moment>) -> String {
 }
 
 fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
-    let DecisiveCall { role, node, at, messages, stack } = call;
+    let DecisiveCall { role, node, at, messages, stack, entered } = call;
     let what = match role {
         CallRole::Crash => "crashed",
         CallRole::Removal => "removed the value",
@@ -195,6 +195,9 @@ fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
         CallRole::NewPrimary => "became primary",
         CallRole::Receipt => "got the value, before its wrong answer",
         CallRole::LastExchange => "got the last message before the failure showed",
+        CallRole::Wait if node.as_str() == CLIENTS => "was while no request reached a node",
+        CallRole::Wait => "had a thread during the downtime",
+        CallRole::Timer => "worked without a message during the downtime",
         CallRole::UnusualExchange => "got the last unusual message",
         CallRole::WrongAnswer => "gave the answer that shows the failure",
         CallRole::Acknowledgement => "acknowledged the write",
@@ -207,7 +210,9 @@ fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
         rows.push([message.arrived.to_string(), arrival_in_words(message)]);
         let entered = message.entered.iter().take(entered_max);
         rows.extend(entered.map(|frame| [String::new(), format!("  {}", frame_in_words(frame))]));
+        rows.extend(labelled("caller", &message.caller[..message.caller.len().min(entered_max)]));
     }
+    rows.extend(labelled("entered", &entered[..entered.len().min(frames_max)]));
     if messages.is_empty() && matches!(role, CallRole::Takeover | CallRole::NewPrimary) {
         rows.push([
             String::new(),
@@ -215,7 +220,9 @@ fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
         ]);
     }
     rows.extend(labelled("stack", &stack[..stack.len().min(frames_max)]));
-    Section { heading: format!("Where {node} {what}, at {at}"), rows }
+    let who = if node.as_str() == CLIENTS { "a client" } else { node.as_str() };
+    let when = if *role == CallRole::Timer { "until" } else { "at" };
+    Section { heading: format!("Where {who} {what}, {when} {at}"), rows }
 }
 
 fn arrival_in_words(HandledMessage { from, to, kind, entered, .. }: &HandledMessage) -> String {

@@ -126,6 +126,14 @@ impl<'a> Arrivals<'a> {
         exchange
     }
 
+    pub(super) fn has_request_in(&self, period: &RangeInclusive<Moment>) -> bool {
+        self.within(period).any(|arrival| Some(arrival.message.from) == self.clients)
+    }
+
+    pub(super) fn has_any_at(&self, node: NodeId, period: &RangeInclusive<Moment>) -> bool {
+        self.within(period).any(|arrival| arrival.message.to == node)
+    }
+
     fn within(
         &self,
         period: &RangeInclusive<Moment>,
@@ -173,6 +181,7 @@ impl<'a> Arrival<'a> {
             arrived: self.at,
             handled,
             entered: Vec::new(),
+            caller: Vec::new(),
         }
     }
 }

@@ -8,10 +8,10 @@ use record::fault::FaultRecord;
 use record::message::is_unnamed;
 use record::{Moment, NodeId};
 use report::Run;
-use traffic::Decoded;
+use traffic::{Channel, Decoded};
 
 use super::arrivals::Arrivals;
-use super::{Action, Observed, ObservedCall, Sources, shown_at};
+use super::{Action, Observed, ObservedCall, Sources, downtime, shown_at};
 
 const FRAMES_MAX: usize = 12;
 
@@ -40,6 +40,9 @@ pub(super) fn decisive(sources: &Sources<'_>, path: Option<&ValuePath>) -> Vec<D
         observed.zip(path).into_iter().flat_map(|(observed, path)| on_files(run, observed, path, arrivals)),
     );
     if calls.is_empty() && focus.answer.is_none() {
+        if let Some((period, observed)) = focus.downtime.as_ref().zip(observed) {
+            calls.extend(downtime::calls(period, observed, arrivals));
+        }
         calls.extend(last_exchange(run, arrivals));
     }
     // An answer without a value that its node never had only shows the loss.
@@ -57,7 +60,10 @@ pub(super) fn decisive(sources: &Sources<'_>, path: Option<&ValuePath>) -> Vec<D
 /// Whether `call` has a function, a kind of message, or a new primary.
 pub(super) fn says_anything(call: &DecisiveCall) -> bool {
     let names_a_place = |message: &HandledMessage| !is_unnamed(&message.kind) || !message.entered.is_empty();
-    call.role == CallRole::Takeover || !call.stack.is_empty() || call.messages.iter().any(names_a_place)
+    call.role == CallRole::Takeover
+        || !call.stack.is_empty()
+        || !call.entered.is_empty()
+        || call.messages.iter().any(names_a_place)
 }
 
 /// Whether the value was seen to reach at most half of the replicas before it was acknowledged.
@@ -100,7 +106,7 @@ fn crash(run: &Run, observed: Option<&Observed>, arrivals: &Arrivals<'_>) -> Opt
     };
     let is_starting = run.results.applied_faults().any(is_recent_restart);
     let messages = if is_starting { Vec::new() } else { Vec::from_iter(arrivals.last_before(exit.node, at)) };
-    Some(DecisiveCall { role: CallRole::Crash, node: exit.node, at, messages, stack })
+    Some(DecisiveCall { messages, stack, ..DecisiveCall::new(CallRole::Crash, exit.node, at) })
 }
 
 /// The first removal, and the first write that a power loss has found unsynced.
@@ -108,7 +114,7 @@ fn on_files(run: &Run, observed: &Observed, path: &ValuePath, arrivals: &Arrival
     let call_of = |role: CallRole, node: NodeId, at: Moment| {
         let call = observed.calls.iter().find(|call| (call.node, call.at) == (node, at))?;
         let messages = Vec::from_iter(arrivals.last_before(node, at));
-        Some(DecisiveCall { role, node, at, messages, stack: innermost(&call.stack) })
+        Some(DecisiveCall { messages, stack: innermost(&call.stack), ..DecisiveCall::new(role, node, at) })
     };
     let removal = path.steps.iter().find_map(|step| match step.event {
         StepEvent::Removed { node, .. } => call_of(CallRole::Removal, node, step.at),
@@ -140,13 +146,8 @@ fn receipt(path: &ValuePath, node: NodeId, arrivals: &Arrivals<'_>) -> Option<De
         }
         _ => None,
     })?;
-    Some(DecisiveCall {
-        role: CallRole::Receipt,
-        node,
-        at: message.arrived,
-        messages: vec![message],
-        stack: Vec::new(),
-    })
+    let at = message.arrived;
+    Some(DecisiveCall { messages: vec![message], ..DecisiveCall::new(CallRole::Receipt, node, at) })
 }
 
 /// The first node that has become primary after the acknowledgement, and before the value had reached it.
@@ -172,18 +173,21 @@ fn last_change(run: &Run, arrivals: &Arrivals<'_>, answer: Option<&DecisiveCall>
     }
     let messages = arrivals.last_unusual(&period, answer.map(|answer| answer.node));
     let &HandledMessage { to: node, arrived: at, .. } = messages.last()?;
-    Some(DecisiveCall { role: CallRole::UnusualExchange, node, at, messages, stack: Vec::new() })
+    Some(DecisiveCall { messages, ..DecisiveCall::new(CallRole::UnusualExchange, node, at) })
 }
 
 /// A system that is stuck repeats the exchange that makes no progress.
 fn last_exchange(run: &Run, arrivals: &Arrivals<'_>) -> Option<DecisiveCall> {
     let messages = arrivals.last_exchange(shown_at(run));
     let &HandledMessage { to: node, arrived: at, .. } = messages.last()?;
-    Some(DecisiveCall { role: CallRole::LastExchange, node, at, messages, stack: Vec::new() })
+    Some(DecisiveCall { messages, ..DecisiveCall::new(CallRole::LastExchange, node, at) })
 }
 
 fn election(role: CallRole, node: NodeId, at: Moment, arrivals: &Arrivals<'_>) -> DecisiveCall {
-    DecisiveCall { role, node, at, messages: arrivals.chain_before(node, Moment(0)..=at), stack: Vec::new() }
+    DecisiveCall {
+        messages: arrivals.chain_before(node, Moment(0)..=at),
+        ..DecisiveCall::new(role, node, at)
+    }
 }
 
 fn reply(
@@ -198,16 +202,20 @@ fn reply(
     let send = sources.observed.and_then(|observed| send_of(reply, observed));
     let stack = send.map(|call| innermost(&call.stack)).unwrap_or_default();
     let messages = arrivals.of_exchange(request, reply);
-    Some(DecisiveCall { role, node: reply.from, at: reply.sent, messages, stack })
+    Some(DecisiveCall { messages, stack, ..DecisiveCall::new(role, reply.from, reply.sent) })
 }
 
-fn send_of<'a>(reply: &Decoded, observed: &'a Observed) -> Option<&'a ObservedCall> {
-    let action = Action::Sent { local_port: reply.channel.server_port, peer_port: reply.channel.client_port };
-    let times = reply.sent.minus(SEND_DELAY_NS_MAX)..=reply.sent;
-    observed
-        .calls
-        .iter()
-        .rfind(|call| call.node == reply.from && call.action == action && times.contains(&call.at))
+/// The call that has written `message` to its connection.
+pub(super) fn send_of<'a>(message: &Decoded, observed: &'a Observed) -> Option<&'a ObservedCall> {
+    let Channel { client_port, server_port, .. } = message.channel;
+    let actions = [
+        Action::Sent { local_port: server_port, peer_port: client_port },
+        Action::Sent { local_port: client_port, peer_port: server_port },
+    ];
+    let times = message.sent.minus(SEND_DELAY_NS_MAX)..=message.sent;
+    let mut calls = observed.calls.iter();
+    calls
+        .rfind(|call| call.node == message.from && actions.contains(&call.action) && times.contains(&call.at))
 }
 
 fn innermost(stack: &[Frame]) -> Vec<Frame> {

@@ -8,12 +8,17 @@ use histories::report::scene::Part;
 use histories::values::Datum;
 use histories::{Function, History};
 use record::Moment;
+use record::story::EvidenceSource;
 use report::Run;
 use serde_json::Value;
 use traffic::Needle;
 
 /// An operation that takes longer is watched only at its beginning and its end, for this long.
 const WATCHED_NS_MAX: i64 = 300_000_000;
+
+/// A downtime is watched for so long. That time ends so long before the downtime is reported, when its last request is still open.
+const DOWNTIME_WATCHED_NS: i64 = 1_000_000_000;
+const DOWNTIME_MARGIN_NS: i64 = 100_000_000;
 
 /// The messages of so many operations of a proof are marked.
 const PROOF_MAX: usize = 6;
@@ -25,7 +30,9 @@ pub struct Focus {
     /// The answer that shows the failure.
     pub(super) answer: Option<Index>,
     pub(super) proof: Vec<Index>,
-    /// When the nodes are watched: while they handle that write and that answer.
+    /// The last part of a time without answers.
+    pub(super) downtime: Option<Range<Moment>>,
+    /// When the nodes are watched: while they handle that write and that answer, and in that downtime.
     pub periods: Vec<Range<Moment>>,
 }
 
@@ -48,8 +55,12 @@ impl Focus {
         );
         let (write, answer) = write_and_answer(&run.history, &proof);
         let watched = write.iter().map(|(operation, _)| *operation).chain(answer);
+        let silence = story.findings.first().filter(|finding| finding.seen == EvidenceSource::Silence);
+        let end = silence.and_then(|finding| finding.at).map(|at| at.minus(DOWNTIME_MARGIN_NS));
+        let downtime = end.map(|end| end.minus(DOWNTIME_WATCHED_NS)..end);
         Self {
-            periods: watched.flat_map(periods_of).collect(),
+            periods: watched.flat_map(periods_of).chain(downtime.clone()).collect(),
+            downtime,
             write: write.map(|(operation, needle)| Write {
                 operation: operation.index,
                 needle: with_successors(needle, &run.history),
@@ -57,6 +68,11 @@ impl Focus {
             answer: answer.map(|answer| answer.index),
             proof: proof.iter().rev().take(PROOF_MAX).map(|operation| operation.index).collect(),
         }
+    }
+
+    /// When all stacks are sampled: before the first request, and at the end of a downtime.
+    pub fn sample_times(&self) -> impl Iterator<Item = Moment> {
+        self.downtime.iter().flat_map(|downtime| [Moment(0), downtime.end])
     }
 }
 

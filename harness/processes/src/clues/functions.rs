@@ -11,7 +11,9 @@ use record::Moment;
 use record::clues::{DecisiveCall, Frame, HandledMessage};
 use record::fault::CLIENTS;
 use record::message::{is_reply, is_unnamed};
+use traffic::Decoded;
 
+use super::calls::send_of;
 use super::{Entered, Focus, Observer};
 
 const LISTED_MAX: usize = 4;
@@ -26,7 +28,7 @@ const OWN_FUNCTIONS_MIN: usize = 3;
 const MAIN_LOOP_SHARE_MIN: f64 = 0.75;
 
 /// A function with one of these in its name, in any case, is unlikely to decide anything.
-const SUPPORT_CODE: [&str; 14] = [
+const SUPPORT_CODE: [&str; 17] = [
     "codec",
     "decode",
     "encode",
@@ -37,19 +39,32 @@ const SUPPORT_CODE: [&str; 14] = [
     "metric",
     "logger",
     "logging",
+    "dlog",
+    "printf",
+    "debug",
     "trace",
     "intercept",
     "middleware",
     "::fmt",
 ];
 
+/// A function with one of these as the last word of its name passes any request on.
+const CALL_HELPERS: [&str; 6] = ["call", "rpc", "send", "write", "flush", "invoke"];
+
 /// The nodes are watched from so long before an arrival, and a wait is watched for at most so long.
 const MARGIN_NS: i64 = 1_000_000;
 const WATCHED_NS_MAX: i64 = 300_000_000;
 
 /// Adds the functions to the messages of `calls`. If some of those arrived while the nodes were not watched, the run is repeated.
-pub(super) fn add(calls: &mut [DecisiveCall], Observer { observed, observe_again }: Observer<'_>) {
-    let periods = calls.iter().flat_map(|call| &call.messages).map(period_of);
+pub(super) fn add(
+    calls: &mut [DecisiveCall],
+    sent: &[Decoded],
+    Observer { observed, observe_again }: Observer<'_>,
+) {
+    let messages = calls.iter().flat_map(|call| &call.messages);
+    let requests = messages.clone().filter_map(|message| request_of(message, sent));
+    let periods =
+        messages.map(period_of).chain(requests.map(|it| it.sent.minus(2 * MARGIN_NS)..it.sent.plus(1)));
     let missed = Vec::from_iter(periods.filter(|period| !is_watched(period, &observed.focus)));
     // A program that has shown no function so far has no symbols.
     let has_symbols = !observed.entered.is_empty() || observed.focus.periods.is_empty();
@@ -67,7 +82,38 @@ pub(super) fn add(calls: &mut [DecisiveCall], Observer { observed, observe_again
             handling.retain(|entered| !main_loop.contains(&entered.frame.function));
         }
         message.entered = likeliest_handlers(handling, &message.kind);
+        let send = request_of(message, sent)
+            .and_then(|request| again.iter().chain([observed]).find_map(|it| send_of(request, it)));
+        message.caller = send.map(|send| callers(&send.stack)).unwrap_or_default();
     }
+}
+
+/// The request that `reply` answers. `None` if it is no reply, or if several requests were open on its connection.
+fn request_of<'a>(reply: &HandledMessage, sent: &'a [Decoded]) -> Option<&'a Decoded> {
+    let is_it = |it: &Decoded| (it.from, it.to, it.arrived) == (reply.from, reply.to, Some(reply.arrived));
+    let position = sent.iter().position(is_it).filter(|_| is_reply(&reply.kind))?;
+    let is_on_channel = |it: &&Decoded| it.channel == sent[position].channel && !it.bytes.is_empty();
+    let mut earlier = sent[..position].iter().rev().filter(is_on_channel);
+    let request = earlier.next().filter(|request| request.from == reply.to)?;
+    earlier.next().is_none_or(|before| before.from == reply.from).then_some(request)
+}
+
+/// The part of the `stack` of a request above the functions that only make the call.
+fn callers(stack: &[Frame]) -> Vec<Frame> {
+    stack.iter().skip_while(|frame| is_call_helper(frame)).take(LISTED_MAX).cloned().collect()
+}
+
+fn is_call_helper(frame: &Frame) -> bool {
+    CALL_HELPERS.contains(&last_word(&frame.function).as_str())
+}
+
+/// The largest of the functions, each once.
+pub(super) fn largest(entered: Vec<&Entered>) -> Vec<Frame> {
+    let mut entered = without_support_code(entered);
+    entered.retain(|entered| !is_call_helper(&entered.frame));
+    entered.sort_by_key(|entered| (Reverse(entered.size), &entered.frame.function));
+    entered.dedup_by_key(|entered| &entered.frame.function);
+    entered.into_iter().take(LISTED_MAX).map(|entered| entered.frame.clone()).collect()
 }
 
 /// Each function once, in the order of their first entries.
@@ -108,15 +154,20 @@ fn is_watched(period: &Range<Moment>, focus: &Focus) -> bool {
         .any(|watched| watched.start <= period.start.plus(MARGIN_NS) && period.end <= watched.end)
 }
 
-/// The likeliest comes first.
-fn likeliest_handlers(mut entered: Vec<&Entered>, kind: &str) -> Vec<Frame> {
+/// Also without the functions of libraries, if enough others remain.
+fn without_support_code(mut entered: Vec<&Entered>) -> Vec<&Entered> {
     entered.retain(|entered| !is_support_code(&entered.frame.function));
     if OWN_FUNCTIONS_MIN <= entered.iter().filter(|entered| entered.is_own).count() {
         entered.retain(|entered| entered.is_own);
     }
+    entered
+}
+
+/// The likeliest comes first.
+fn likeliest_handlers(entered: Vec<&Entered>, kind: &str) -> Vec<Frame> {
     let mut position = 1;
     let mut scored = Vec::new();
-    for Entered { frame, size, .. } in entered {
+    for Entered { frame, size, .. } in without_support_code(entered) {
         scored.push(((is_named_after(&frame.function, kind), size / position), frame));
         position += u64::from(SUBSTANTIAL_BYTES_MIN <= *size);
     }
@@ -126,12 +177,14 @@ fn likeliest_handlers(mut entered: Vec<&Entered>, kind: &str) -> Vec<Frame> {
 
 /// Whether the last part of the name of `function` has the last word of `kind`, as `on_request_vote` has `RequestVote`.
 fn is_named_after(function: &str, kind: &str) -> bool {
-    let last_word = |name: &str| {
-        let mut words = name.rsplit(|char: char| !char.is_alphanumeric() && char != '_');
-        words.next().unwrap_or_default().to_lowercase().replace('_', "")
-    };
     let word = last_word(kind);
     !is_unnamed(kind) && !is_reply(kind) && !word.is_empty() && last_word(function).contains(&word)
+}
+
+/// In lower case, and without underscores.
+fn last_word(name: &str) -> String {
+    let mut words = name.rsplit(|char: char| !char.is_alphanumeric() && char != '_');
+    words.next().unwrap_or_default().to_lowercase().replace('_', "")
 }
 
 fn is_support_code(function: &str) -> bool {

@@ -125,7 +125,10 @@ fn in_files(observed: &Observed, period: &RangeInclusive<Moment>) -> Vec<Step> {
                         event: StepEvent::Removed { node, file: file.clone(), how: *how },
                     });
                 }
-                Action::Synced { .. } | Action::Sent { .. } | Action::CrashSignal => {}
+                Action::Synced { .. }
+                | Action::Sent { .. }
+                | Action::CrashSignal
+                | Action::Sampled { .. } => {}
             }
         }
         steps.extend(removal);

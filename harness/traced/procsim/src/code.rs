@@ -25,7 +25,7 @@ use self::stalls::{Place, Site};
 use self::trap_signal::TrapAction;
 use crate::buffered::trampoline::BREAKPOINT;
 use crate::error::StepError;
-use crate::host::{ProcessId, Step};
+use crate::host::{Host, ProcessId, Step};
 use crate::launch::Role;
 use crate::procfs;
 use crate::tracee::Tracee;
@@ -67,6 +67,13 @@ pub(crate) enum AfterTrap {
 }
 
 impl ProcessCode {
+    /// The present code of the process of `tid`, only to be read.
+    pub(crate) fn of(tid: Pid, binaries: &mut Binaries) -> io::Result<Self> {
+        let mut code = Self { is_observed: true, ..Self::default() };
+        code.complete(tid, binaries)?;
+        Ok(code)
+    }
+
     /// After `execve`.
     pub(crate) fn forget_program(&mut self) {
         let trap_action = self.trap_action.filter(|action| action.is_ignore());
@@ -111,6 +118,25 @@ impl ProcessCode {
             }
         }
         Ok(())
+    }
+
+    /// Those of the functions at `addresses` that are the program's own, each after its own functions that were inlined there.
+    pub(crate) fn own_functions_at(&self, addresses: &[u64]) -> Vec<SourceFrame> {
+        let mut frames = Vec::new();
+        for address in addresses {
+            let Some(loaded) = self.loaded.iter().find(|loaded| loaded.addresses.contains(address)) else {
+                continue;
+            };
+            let binary = &loaded.binary;
+            let linked = address.wrapping_sub(loaded.bias);
+            if binary.function_at(linked).is_some_and(|index| binary.is_own(&binary.functions()[index])) {
+                frames.push(binary.own_source(linked));
+                frames.extend(binary.source(linked).pop());
+            }
+        }
+        frames.dedup();
+        frames.retain(|frame| frame.function.is_some());
+        frames
     }
 
     /// Adds the files that have been mapped since the last call.
@@ -166,6 +192,13 @@ impl Loaded {
     }
 }
 
+impl Host {
+    /// On a host without a supervisor, every process is one.
+    pub(crate) fn is_server(&self, process: ProcessId) -> bool {
+        self.processes[&process].code.is_under_test || self.first_role != Role::Observer
+    }
+}
+
 impl Step<'_> {
     /// Before the first instruction of a program.
     pub(crate) fn prepare_code(&mut self) -> io::Result<()> {
@@ -215,29 +248,17 @@ impl Step<'_> {
         Ok(AfterTrap::GoesOn)
     }
 
-    /// Those of the functions at `addresses` that are the program's own, each after its own functions that were inlined there.
+    /// See [`ProcessCode::own_functions_at`]. There are none unless the thread belongs to a server.
     pub(crate) fn own_functions_at(&mut self, addresses: &[u64]) -> Vec<SourceFrame> {
-        let code = self.observed_code().unwrap_or_default();
-        let mut frames = Vec::new();
-        for address in addresses {
-            let Some(loaded) = code.iter().find(|loaded| loaded.addresses.contains(address)) else {
-                continue;
-            };
-            let binary = &loaded.binary;
-            let linked = address.wrapping_sub(loaded.bias);
-            if binary.function_at(linked).is_some_and(|index| binary.is_own(&binary.functions()[index])) {
-                frames.push(binary.own_source(linked));
-                frames.extend(binary.source(linked).pop());
-            }
+        if self.observed_code().is_ok() {
+            self.process().code.own_functions_at(addresses)
+        } else {
+            Vec::new()
         }
-        frames.dedup();
-        frames.retain(|frame| frame.function.is_some());
-        frames
     }
 
-    /// Whether the thread belongs to a server. On a host without a supervisor, every process does.
     pub(crate) fn is_of_server(&self) -> bool {
-        self.host.processes[&self.thread.process].code.is_under_test || self.host.first_role != Role::Observer
+        self.host.is_server(self.thread.process)
     }
 
     /// The code of the thread's process if that is under test, with all that it has mapped.

@@ -75,4 +75,5 @@ pub use profile::{Profile, ProgramCost};
 pub use simulation::{Config, FaultModel, Forked, Simulation, Surroundings};
 pub use software::{RootConfig, Software};
 pub use trace::{CallLog, Divergence, Summary};
+pub use watch::stacks::StackSamples;
 pub use watch::{Action, Removal, ValueFinder, WatchConfig, WatchedCall};

@@ -35,6 +35,7 @@ use crate::sys::Ticker;
 use crate::time::Time;
 use crate::trace::Trace;
 use crate::tracee::WATCHDOG_PERIOD;
+use crate::watch::stacks;
 use crate::{
     Buffering, CallLog, Error, Event, HostConfig, HostId, IdleLoops, Input, LinkConditions, LinkProbe,
     Obstacle, Profile, Program, Summary, Traffic,
@@ -433,6 +434,11 @@ impl Simulation {
                 return Err(Error::Interrupted);
             }
             let next = self.hosts.iter().map(|host| (self.next_time(host), host.id)).min();
+            stacks::sample_before(
+                next.map_or(until, |(time, _)| time.min(until)),
+                &self.hosts,
+                &mut self.shared,
+            );
             let Some((time, host)) = next.filter(|(time, _)| *time < until) else {
                 self.now = self.now.max(until);
                 break;

@@ -1,10 +1,11 @@
 //! Notes the few system calls that explain a failure, with the stacks of the threads that made them: what becomes of one value in the
-//! files of a host, what is sent in some periods, and the signals of a crash.
+//! files of a host, what is sent in some periods, and the signals of a crash. It also samples all stacks at some times.
 //!
 //! A watch only reads, from `/proc` and from the memory of stopped threads, so a run is the same without it.
 
 mod file_change;
 mod holders;
+pub(crate) mod stacks;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -15,6 +16,7 @@ use libc::user_regs_struct;
 
 pub(crate) use self::file_change::FileChange;
 use self::holders::Holders;
+use self::stacks::StackSamples;
 use crate::HostId;
 use crate::debug::call_details::is_write;
 use crate::debug::threads;
@@ -43,6 +45,7 @@ pub struct WatchConfig {
     pub value: Option<Box<dyn ValueFinder>>,
     /// In these periods since the start of the simulation, every write to a connection is noted.
     pub sends: Vec<Range<Duration>>,
+    pub samples: StackSamples,
 }
 
 #[derive(Debug, Clone)]
@@ -74,6 +77,10 @@ pub enum Action {
         peer_port: u16,
     },
     CrashSignal,
+    /// A thread or a goroutine had this stack at the time of a sample.
+    Sampled {
+        waits_for_lock: bool,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -88,6 +95,8 @@ pub enum Removal {
 pub(crate) struct CallWatch {
     value: Option<Box<dyn ValueFinder>>,
     sends: Vec<Range<Duration>>,
+    /// Those that have not been taken yet.
+    samples: StackSamples,
     hosts: BTreeMap<HostId, HostWatch>,
     pub(crate) calls: Vec<WatchedCall>,
 }
@@ -103,9 +112,15 @@ struct HostWatch {
 }
 
 impl CallWatch {
-    pub(crate) fn new(WatchConfig { hosts, value, sends }: WatchConfig) -> Self {
+    pub(crate) fn new(WatchConfig { hosts, value, sends, samples }: WatchConfig) -> Self {
         let hosts = hosts.into_iter().map(|host| (host, HostWatch::default())).collect();
-        Self { value, sends, hosts, calls: Vec::new() }
+        Self { value, sends, samples, hosts, calls: Vec::new() }
+    }
+
+    fn note(&mut self, call: WatchedCall) {
+        if self.calls.len() < CALLS_MAX {
+            self.calls.push(call);
+        }
     }
 }
 
@@ -205,13 +220,8 @@ impl Step<'_> {
     }
 
     fn note_call(&mut self, action: Action, stack: Vec<SourceFrame>) {
-        if let Some(watch) = self.shared.call_watch.as_mut().filter(|watch| watch.calls.len() < CALLS_MAX) {
-            watch.calls.push(WatchedCall {
-                time: self.host.now.since_start(),
-                host: self.host.id,
-                action,
-                stack,
-            });
+        if let Some(watch) = self.shared.call_watch.as_mut() {
+            watch.note(WatchedCall { time: self.host.now.since_start(), host: self.host.id, action, stack });
         }
     }
 }

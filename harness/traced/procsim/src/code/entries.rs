@@ -31,8 +31,8 @@ const REWRITTEN_BYTES_MAX: usize = 16;
 pub enum Entries {
     /// The first one of each of the program's own functions in each process.
     First,
-    /// Within these periods, the first one after each arrival of data at the host. A library may implement the protocol, so the
-    /// functions of dependencies are logged too.
+    /// Within these periods, the first one, and the first after each arrival of data at the host. A library may implement the
+    /// protocol, so the functions of dependencies are logged too.
     AfterArrivals(Vec<Range<Duration>>),
 }
 
@@ -50,8 +50,8 @@ pub struct EnteredFunction {
 #[derive(Debug)]
 pub(crate) struct FunctionLog {
     entries: Entries,
-    /// For each host, how often its breakpoints were to be set.
-    rounds: BTreeMap<HostId, u64>,
+    /// For each host, the arrivals within the periods.
+    arrivals: BTreeMap<HostId, u64>,
     pub(crate) entered: Vec<EnteredFunction>,
 }
 
@@ -100,17 +100,28 @@ impl EnteredFunction {
 
 impl FunctionLog {
     pub(crate) fn new(hosts: impl IntoIterator<Item = HostId>, entries: Entries) -> Self {
-        let round = u64::from(entries == Entries::First);
-        Self { entries, rounds: hosts.into_iter().map(|host| (host, round)).collect(), entered: Vec::new() }
+        Self { entries, arrivals: hosts.into_iter().map(|host| (host, 0)).collect(), entered: Vec::new() }
     }
 
     pub(crate) fn note_arrival(&mut self, now: Time, host: HostId) {
         if self.entries != Entries::First
             && self.covers(now)
-            && let Some(round) = self.rounds.get_mut(&host)
+            && let Some(arrivals) = self.arrivals.get_mut(&host)
         {
-            *round += 1;
+            *arrivals += 1;
         }
+    }
+
+    /// How often the breakpoints of `host` were to be set. `None` unless its entries are logged `now`.
+    fn round(&self, now: Time, host: HostId) -> Option<u64> {
+        let arrivals = *self.arrivals.get(&host).filter(|_| self.covers(now))?;
+        let begun = match &self.entries {
+            Entries::First => 1,
+            Entries::AfterArrivals(periods) => {
+                periods.iter().filter(|period| period.start <= now.since_start()).count()
+            }
+        };
+        Some(arrivals + begun as u64)
     }
 
     fn covers(&self, now: Time) -> bool {
@@ -127,10 +138,7 @@ impl Step<'_> {
     /// Before the thread runs.
     pub(crate) fn set_entry_breakpoints(&mut self) -> io::Result<()> {
         let Some(log) = &self.shared.function_log else { return Ok(()) };
-        let Some(&round) = log.rounds.get(&self.host.id) else { return Ok(()) };
-        if !log.covers(self.host.now) {
-            return Ok(());
-        }
+        let Some(round) = log.round(self.host.now, self.host.id) else { return Ok(()) };
         let selection = log.entries.selection();
         let process = self.process();
         // After `vfork`, the memory is also that of the parent.

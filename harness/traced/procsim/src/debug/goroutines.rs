@@ -43,6 +43,18 @@ pub struct Goroutine {
 
 /// Those of the process of `tracee`. There are none unless it runs a Go program.
 pub(crate) fn parked(tracee: &Tracee, modules: &mut Modules) -> io::Result<Vec<Goroutine>> {
+    parked_with(Detail::Source, tracee, modules)
+}
+
+/// Their frames, without lines and inlined functions.
+pub(crate) fn parked_stacks(tracee: &Tracee, modules: &mut Modules) -> io::Result<Vec<Vec<Frame>>> {
+    Ok(parked_with(Detail::Function, tracee, modules)?
+        .into_iter()
+        .map(|goroutine| goroutine.frames)
+        .collect())
+}
+
+fn parked_with(detail: Detail, tracee: &Tracee, modules: &mut Modules) -> io::Result<Vec<Goroutine>> {
     let space = AddressSpace::of(tracee.tid())?;
     let Some((program, bias)) = space.go_program(modules) else { return Ok(Vec::new()) };
     let mut candidates = candidates_for_goroutines(&program).into_iter();
@@ -50,7 +62,7 @@ pub(crate) fn parked(tracee: &Tracee, modules: &mut Modules) -> io::Result<Vec<G
     let Some(id) = IDS.into_iter().find(|id| all.first().is_some_and(|main| main[*id] == MAIN_ID)) else {
         return Ok(Vec::new());
     };
-    let mut unwinder = Unwinder { tracee, space: &space, modules, detail: Detail::Source };
+    let mut unwinder = Unwinder { tracee, space: &space, modules, detail };
     let goroutine = |words: [u64; WORDS]| {
         let status = words[id - 1] & STATUS_MASK;
         [RUNNABLE, WAITING, PREEMPTED].contains(&status).then(|| Goroutine {

@@ -1,0 +1,73 @@
+//! What the programs did at the end of a downtime: where their threads were, and what they ran without a message.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use record::clues::{CallRole, DecisiveCall};
+use record::fault::CLIENTS;
+use record::{Moment, NodeId};
+
+use super::arrivals::Arrivals;
+use super::functions::largest;
+use super::{Action, Observed, ObservedCall};
+
+/// So many stacks of servers are reported, and the timers of so many nodes.
+const STACKS_MAX: usize = 3;
+const TIMERS_MAX: usize = 2;
+
+/// A function that is entered so long after the last arrival at its node does not handle that message.
+const QUIET_NS_MIN: i64 = 10_000_000;
+
+/// The most telling comes first. A client is a suspect only if its requests reach no node.
+pub(super) fn calls(
+    period: &Range<Moment>,
+    observed: &Observed,
+    arrivals: &Arrivals<'_>,
+) -> Vec<DecisiveCall> {
+    let (of_clients, of_servers): (Vec<_>, Vec<_>) =
+        new_stacks(period.end, observed).into_iter().partition(|sample| sample.node.as_str() == CLIENTS);
+    let mut samples = Vec::from_iter(of_servers.into_iter().take(STACKS_MAX));
+    if !arrivals.has_request_in(&(period.start..=period.end)) {
+        samples.extend(of_clients.first());
+    }
+    let waits = samples.into_iter().map(|sample| DecisiveCall {
+        stack: sample.stack.clone(),
+        ..DecisiveCall::new(CallRole::Wait, sample.node, sample.at)
+    });
+    waits.chain(timers(period, observed, arrivals)).collect()
+}
+
+/// The distinct stacks `at` that time that no program had before the first request. A thread that waits for a lock only suffers
+/// from its holder, so it comes last.
+fn new_stacks(at: Moment, observed: &Observed) -> Vec<&ObservedCall> {
+    let samples = observed.calls.iter().filter(|call| matches!(call.action, Action::Sampled { .. }));
+    let (mut late, idle): (Vec<_>, Vec<_>) = samples.partition(|sample| sample.at == at);
+    let mut known = BTreeSet::from_iter(idle.into_iter().map(place_of));
+    late.sort_by_key(|it| (it.action == Action::Sampled { waits_for_lock: true }, Reverse(it.stack.len())));
+    late.retain(|sample| !sample.stack.is_empty() && known.insert(place_of(sample)));
+    late
+}
+
+/// With the line of the innermost, because an event loop may wait at several.
+fn place_of(sample: &ObservedCall) -> (Vec<&str>, Option<&str>) {
+    let line = sample.stack.first().and_then(|frame| frame.source.as_deref());
+    (sample.stack.iter().map(|frame| frame.function.as_str()).collect(), line)
+}
+
+/// For each node with other timers than those before it, the functions that it entered while it got no message.
+fn timers(period: &Range<Moment>, observed: &Observed, arrivals: &Arrivals<'_>) -> Vec<DecisiveCall> {
+    let unprompted = Vec::from_iter(observed.entered.iter().filter(|entered| {
+        period.contains(&entered.at)
+            && !arrivals.has_any_at(entered.node, &(entered.at.minus(QUIET_NS_MIN)..=entered.at))
+    }));
+    let mut calls: Vec<DecisiveCall> = Vec::new();
+    for node in BTreeSet::<NodeId>::from_iter(unprompted.iter().map(|entered| entered.node)) {
+        let entered = largest(unprompted.iter().copied().filter(|entered| entered.node == node).collect());
+        if !entered.is_empty() && calls.iter().all(|call| call.entered.first() != entered.first()) {
+            calls.push(DecisiveCall { entered, ..DecisiveCall::new(CallRole::Timer, node, period.end) });
+        }
+    }
+    calls.truncate(TIMERS_MAX);
+    calls
+}
