@@ -113,6 +113,11 @@ pub(crate) fn next_cell(
     let cells = &progress.plan.goals.cells;
     let (churn, long): (Vec<usize>, Vec<usize>) =
         long.into_iter().partition(|cell| cells[*cell].long_run == Some(LongRun::Churn));
+    if churn::has_tested_nothing(&churn, progress)
+        && let Some(cell) = long_runs::early_outage(&long, &ordinary, progress)
+    {
+        return Some(cell);
+    }
     if let Some(cell) = churn::due(&churn, &usages, progress) {
         return Some(cell);
     }

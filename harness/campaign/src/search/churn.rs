@@ -32,3 +32,9 @@ pub(super) fn due(churn: &[usize], ordinary: &[Usage<'_>], progress: &Progress<'
     let due = |usage: &Usage<'_>| usage.due(usage.cost_s().unwrap_or(cost_s), None) / usage.weight_left();
     usages.iter().min_by(|left, right| due(left).total_cmp(&due(right))).map(|usage| usage.index)
 }
+
+/// Whether no run of the `churn` cells had a verdict. Usually, such a system serves nobody while a minority is cut off.
+pub(super) fn has_tested_nothing(churn: &[usize], progress: &Progress<'_>) -> bool {
+    let total = churn.iter().map(|cell| Usage::of_cell(*cell, progress)).reduce(Usage::plus);
+    total.is_some_and(Usage::is_all_unknown)
+}

@@ -30,6 +30,10 @@ const PAID_IN_ADVANCE: f64 = 0.5;
 /// There are few different long runs, so the share of a cell falls with each.
 const RUNS_UNTIL_HALF_SHARE: f64 = 8.0;
 
+/// So many outages may come before their turn, because the last of them cuts one node off. Each may take this part of the budget.
+const EARLY_OUTAGES: u64 = 3;
+const EARLY_OUTAGE_SHARE_MAX: f64 = 0.15;
+
 pub(super) const OUTAGES: LongCells = LongCells {
     kind: LongRun::Outage,
     lengths: &[
@@ -112,6 +116,18 @@ pub(super) fn due(long: &[usize], ordinary: &[usize], progress: &Progress<'_>) -
         return next.map(|(_, cell)| cell).or(long.first().copied());
     }
     next.filter(|(due_s, _)| *due_s <= spent_s).map(|(_, cell)| cell)
+}
+
+/// The shortest cell of outages, if its first runs are still to come and each fits the budget well.
+///
+/// Only a fault that outlasts `recovers-within` proves that a system does not survive the loss of a minority.
+pub(super) fn early_outage(long: &[usize], ordinary: &[usize], progress: &Progress<'_>) -> Option<usize> {
+    let goals = &progress.plan.goals;
+    let outages = long.iter().copied().filter(|cell| goals.cells[*cell].long_run == Some(LongRun::Outage));
+    let begun: u64 = outages.clone().map(progress.begun).sum();
+    let shortest = outages.min_by_key(|cell| goals.cells[*cell].settings.time_limit)?;
+    let cost_max_s = EARLY_OUTAGE_SHARE_MAX * goals.budget.unwrap_or(Duration::MAX).as_secs_f64();
+    (begun < EARLY_OUTAGES && cost_s(shortest, long, ordinary, progress)? <= cost_max_s).then_some(shortest)
 }
 
 /// The expected CPU time of a run of `cell`, from the most similar runs. `None` before any run has ended.

@@ -105,6 +105,11 @@ impl<'a> Usage<'a> {
         valid_share * valid_share
     }
 
+    /// Whether there were trials, and none of them had a verdict.
+    pub(super) const fn is_all_unknown(self) -> bool {
+        0 < self.trials && self.failed == self.trials && self.invalid == 0
+    }
+
     /// The same for a larger set of faults. Only invalid trials count: a subset that tests too little says
     /// nothing about the whole.
     pub(super) fn weight_left_of_superset(self) -> f64 {

@@ -328,7 +328,7 @@ impl HandledMessage {
 
     fn handler(&self) -> Option<Place<'_>> {
         let first = self.functions().next();
-        if is_unnamed(&self.kind) || is_reply(&self.kind) && first.is_some() {
+        if is_unnamed(&self.kind) || is_reply(&self.kind) {
             return first.map(Frame::place);
         }
         Some(Place::Handler { kind: &self.kind, function: first.map(|frame| frame.function.as_str()) })

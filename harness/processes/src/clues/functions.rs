@@ -67,7 +67,9 @@ pub(super) fn add(
         messages.map(period_of).chain(requests.map(|it| it.sent.minus(2 * MARGIN_NS)..it.sent.plus(1)));
     let missed = Vec::from_iter(periods.filter(|period| !is_watched(period, &observed.focus)));
     // A program that has shown no function so far has no symbols.
-    let has_symbols = !observed.entered.is_empty() || observed.focus.periods.is_empty();
+    let has_symbols = !observed.entered.is_empty()
+        || observed.calls.iter().any(|call| !call.stack.is_empty())
+        || observed.focus.periods.is_empty();
     let again = if has_symbols && !missed.is_empty() {
         observe_again(Focus { periods: missed, ..Focus::default() })
     } else {

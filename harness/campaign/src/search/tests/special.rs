@@ -32,6 +32,17 @@ fn a_search_is_valid_although_churn_never_tests_anything_and_soon_stops_trying()
 }
 
 #[test]
+fn outages_come_early_if_churn_has_served_nobody() {
+    let plan = plan_with_long_runs("", "");
+    let outages = |cause: Option<Cause>| {
+        let summary = search(&plan, 6, |cell| cause.filter(|_| has_churn(cell)));
+        runs_with(&summary, |cell| cell.long_run == Some(LongRun::Outage))
+    };
+    assert_eq!(outages(Some(Cause::Vacuous)), 3);
+    assert_eq!(outages(None), 0);
+}
+
+#[test]
 fn churn_is_planned_only_for_replicas_and_with_the_crashes_that_they_survive() {
     let check = |keys: &str, options: &str, expected: &[&str]| {
         let plan = plan_with_long_runs(keys, options);
