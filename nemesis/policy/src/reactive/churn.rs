@@ -22,6 +22,9 @@ use crate::trigger::{Event, Trigger};
 /// The first guess of the longest turn, as a multiple of the time in which the system claims to notice a silent node.
 const TURN_DETECTORS: u32 = 6;
 
+/// A system tolerates delays if it then acknowledges so many writes, each within the time in which it claims to notice a silent node.
+const DELAYED_WRITES: u32 = 3;
+
 /// The cluster is healed after so many turns in a row that have timed out. The system may need all its nodes, or faster links.
 const TIMEOUTS_MAX: u32 = 2;
 
@@ -85,6 +88,7 @@ struct Churn {
     candidate: Option<NodeId>,
     /// The fault that holds some connections of one node.
     hold: Option<Injected>,
+    tolerates_delays: bool,
     timeout: Duration,
     timeouts: u32,
 }
@@ -125,14 +129,33 @@ impl Churn {
             is_failing_over: false,
             candidate: None,
             hold: None,
+            tolerates_delays: true,
             timeout: TURN_DETECTORS * script.config().detector,
             timeouts: 0,
             script,
         }
     }
 
-    /// With latency, every cut finds messages in flight.
-    async fn delay_messages(&self) {
+    /// With latency, every cut finds messages in flight. A system whose timeouts are too short for that gets no delays, because
+    /// it would only retry.
+    async fn delay_messages(&mut self) {
+        if !self.tolerates_delays {
+            return;
+        }
+        self.add_delays().await;
+        let script = &self.script;
+        if let Some(write) = script.write_trigger() {
+            let writes = Trigger { count: DELAYED_WRITES, ..write };
+            let timeout = DELAYED_WRITES * script.config().detector;
+            self.tolerates_delays = script.event(writes, timeout).await.is_some();
+        }
+        if !self.tolerates_delays {
+            script.begin_scenario_at_whole_ms().await;
+            script.end_all().await;
+        }
+    }
+
+    async fn add_delays(&self) {
         let script = &self.script;
         if !script.one_in(4) {
             script.add_latency().await;

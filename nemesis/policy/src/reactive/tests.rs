@@ -39,6 +39,8 @@ struct Model {
     lost_data_at: Option<Duration>,
     /// From then on it serves nothing.
     hangs_at: Duration,
+    /// Whether it serves while its messages are delayed.
+    tolerates_delays: bool,
     /// Whether the nemesis is told who is primary, or only who acknowledges writes.
     reports_primary: bool,
     /// The steps in which no node was cut off.
@@ -81,6 +83,7 @@ impl Model {
             first_end: None,
             lost_data_at: None,
             hangs_at: Duration::MAX,
+            tolerates_delays: true,
             reports_primary: true,
             connected_steps: 0,
         }
@@ -90,7 +93,7 @@ impl Model {
         let mut reactive = Reactive::new(self.config.clone()).unwrap();
         let mut now = Duration::ZERO;
         while now < self.config.time_limit {
-            if now < self.hangs_at {
+            if now < self.hangs_at && (self.tolerates_delays || !self.is_delayed()) {
                 self.work(&mut reactive);
             }
             if reactive.next_due().is_some_and(|due| due <= now) {
@@ -155,6 +158,10 @@ impl Model {
                 tell(reactive, Event::NewPrimary, winner);
             }
         }
+    }
+
+    fn is_delayed(&self) -> bool {
+        self.active.values().any(|action| matches!(action, Action::Disturb(_)))
     }
 
     fn running(&self) -> BTreeSet<NodeId> {
@@ -437,6 +444,15 @@ fn churn_heals_a_system_that_has_stopped_serving() {
     model.run();
     let connected = STEP * model.connected_steps;
     assert!(model.config.recovery <= connected, "{connected:?}");
+}
+
+#[test]
+fn churn_goes_on_without_delays_if_the_system_serves_nobody_with_them() {
+    for seed in 1..=5 {
+        let mut model = Model { tolerates_delays: false, ..Model::new("churn", 3, seed) };
+        model.run();
+        assert!(80 <= model.elections, "{} elections with seed {seed}", model.elections);
+    }
 }
 
 #[test]
