@@ -2,6 +2,7 @@
 //
 //     server NAME FLAW     n1 serves HTTP, logs each append, and sends it to n2 in a datagram
 //     server client        always asks n1
+//     server stray-client  asks a closed port from the append of t5 on
 //
 // After 20 requests, the flaw `truncates` empties the log in `compact_log`, `crashes` follows a null pointer in `look_up`, and
 // `hangs` stops answering in `hang`.
@@ -85,9 +86,16 @@ static void back_up(void) {
     }
 }
 
-static void ask_n1(void) {
-    struct sockaddr_in primary = address_of("n1");
+static struct sockaddr_in choose_server(int strays) {
+    struct sockaddr_in server = address_of("n1");
+    if (strays && access("/tmp/strayed", F_OK) == 0) server.sin_port = htons(1);
+    return server;
+}
+
+static void ask_n1(int strays) {
     for (char line[512]; fgets(line, sizeof line, stdin); fflush(stdout)) {
+        if (strays && strstr(line, "\"t5\"")) close(creat("/tmp/strayed", 0644));
+        struct sockaddr_in primary = choose_server(strays);
         char key[64], value[64] = "", reply[8192] = "";
         sscanf(strstr(line, "\"key\""), "\"key\":\"%63[^\"]", key);
         if (strstr(line, "\"append\"")) sscanf(strstr(line, "\"value\""), "\"value\":\"%63[^\"]", value);
@@ -99,12 +107,12 @@ static void ask_n1(void) {
         close(fd);
         char *body = strchr(reply, '[');
         if (body) printf("{\"ok\":%s}\n", *value ? "null" : body);
-        else puts("{\"info\":\"no answer\"}");
+        else puts(strays ? "{\"fail\":\"refused\"}" : "{\"info\":\"no answer\"}");
     }
 }
 
 int main(int count, char **args) {
-    if (count == 2) ask_n1();
+    if (count == 2) ask_n1(strcmp(args[1], "client"));
     if (count != 3) return 0;
     log_file = open("log", O_WRONLY | O_CREAT | O_APPEND, 0644);
     if (strcmp(args[1], "n1")) back_up();

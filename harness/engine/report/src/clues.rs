@@ -197,6 +197,7 @@ fn of_call(call: &DecisiveCall, detail: Detail) -> Section {
         CallRole::LastExchange => "got the last message before the failure showed",
         CallRole::Wait if node.as_str() == CLIENTS => "was while no request reached a node",
         CallRole::Wait => "had a thread during the downtime",
+        CallRole::Timer if node.as_str() == CLIENTS => "worked while no request reached a node",
         CallRole::Timer => "worked without a message during the downtime",
         CallRole::UnusualExchange => "got the last unusual message",
         CallRole::WrongAnswer => "gave the answer that shows the failure",

@@ -26,16 +26,27 @@ pub(super) fn calls(
     arrivals: &Arrivals<'_>,
 ) -> Vec<DecisiveCall> {
     let (of_clients, of_servers): (Vec<_>, Vec<_>) =
-        new_stacks(period.end, observed).into_iter().partition(|sample| sample.node.as_str() == CLIENTS);
-    let mut samples = Vec::from_iter(of_servers.into_iter().take(STACKS_MAX));
+        new_stacks(period.end, observed).into_iter().map(wait).partition(is_of_client);
+    let (work_of_clients, mut timers): (Vec<_>, Vec<_>) =
+        work_without_message(period, observed, arrivals).into_iter().partition(is_of_client);
+    timers.truncate(TIMERS_MAX);
+
+    let mut calls = Vec::from_iter(of_servers.into_iter().take(STACKS_MAX));
     if !arrivals.has_request_in(&(period.start..=period.end)) {
-        samples.extend(of_clients.first());
+        // A client with only its main function on the stack waits for its next operation.
+        let busy_client = of_clients.into_iter().find(|call| 1 < call.stack.len());
+        calls.extend(busy_client.or_else(|| work_of_clients.into_iter().next()));
     }
-    let waits = samples.into_iter().map(|sample| DecisiveCall {
-        stack: sample.stack.clone(),
-        ..DecisiveCall::new(CallRole::Wait, sample.node, sample.at)
-    });
-    waits.chain(timers(period, observed, arrivals)).collect()
+    calls.extend(timers);
+    calls
+}
+
+fn is_of_client(call: &DecisiveCall) -> bool {
+    call.node.as_str() == CLIENTS
+}
+
+fn wait(sample: &ObservedCall) -> DecisiveCall {
+    DecisiveCall { stack: sample.stack.clone(), ..DecisiveCall::new(CallRole::Wait, sample.node, sample.at) }
 }
 
 /// The distinct stacks `at` that time that no program had before the first request. A thread that waits for a lock only suffers
@@ -55,8 +66,12 @@ fn place_of(sample: &ObservedCall) -> (Vec<&str>, Option<&str>) {
     (sample.stack.iter().map(|frame| frame.function.as_str()).collect(), line)
 }
 
-/// For each node with other timers than those before it, the functions that it entered while it got no message.
-fn timers(period: &Range<Moment>, observed: &Observed, arrivals: &Arrivals<'_>) -> Vec<DecisiveCall> {
+/// The functions that each host entered while it got no message. Of hosts with the same largest function, only the first is listed.
+fn work_without_message(
+    period: &Range<Moment>,
+    observed: &Observed,
+    arrivals: &Arrivals<'_>,
+) -> Vec<DecisiveCall> {
     let unprompted = Vec::from_iter(observed.entered.iter().filter(|entered| {
         period.contains(&entered.at)
             && !arrivals.has_any_at(entered.node, &(entered.at.minus(QUIET_NS_MIN)..=entered.at))
@@ -68,6 +83,5 @@ fn timers(period: &Range<Moment>, observed: &Observed, arrivals: &Arrivals<'_>) 
             calls.push(DecisiveCall { entered, ..DecisiveCall::new(CallRole::Timer, node, period.end) });
         }
     }
-    calls.truncate(TIMERS_MAX);
     calls
 }

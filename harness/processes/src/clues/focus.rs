@@ -70,6 +70,10 @@ impl Focus {
         }
     }
 
+    pub const fn has_downtime(&self) -> bool {
+        self.downtime.is_some()
+    }
+
     /// When all stacks are sampled: before the first request, and at the end of a downtime.
     pub fn sample_times(&self) -> impl Iterator<Item = Moment> {
         self.downtime.iter().flat_map(|downtime| [Moment(0), downtime.end])

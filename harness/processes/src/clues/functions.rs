@@ -112,7 +112,6 @@ fn is_call_helper(frame: &Frame) -> bool {
 /// The largest of the functions, each once.
 pub(super) fn largest(entered: Vec<&Entered>) -> Vec<Frame> {
     let mut entered = without_support_code(entered);
-    entered.retain(|entered| !is_call_helper(&entered.frame));
     entered.sort_by_key(|entered| (Reverse(entered.size), &entered.frame.function));
     entered.dedup_by_key(|entered| &entered.frame.function);
     entered.into_iter().take(LISTED_MAX).map(|entered| entered.frame.clone()).collect()

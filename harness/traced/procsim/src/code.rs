@@ -266,12 +266,14 @@ impl Step<'_> {
         if self.process().code.is_under_test { self.observed_code() } else { Ok(Vec::new()) }
     }
 
-    /// The same for any server.
+    /// The same for any server, and for a client program that is watched.
     fn observed_code(&mut self) -> io::Result<Vec<Loaded>> {
-        let is_of_server = self.is_of_server();
+        let watch = self.shared.call_watch.as_ref();
+        let is_observed = self.is_of_server()
+            || watch.is_some_and(|watch| watch.samples.has_client(self.host, self.thread.process));
         let process =
             self.host.processes.get_mut(&self.thread.process).expect("a thread belongs to a process");
-        process.code.is_observed = is_of_server;
+        process.code.is_observed = is_observed;
         process.code.complete(self.thread.tracee.tid(), &mut self.shared.binaries)?;
         Ok(process.code.loaded.clone())
     }

@@ -96,7 +96,7 @@ pub(crate) struct CallWatch {
     value: Option<Box<dyn ValueFinder>>,
     sends: Vec<Range<Duration>>,
     /// Those that have not been taken yet.
-    samples: StackSamples,
+    pub(crate) samples: StackSamples,
     hosts: BTreeMap<HostId, HostWatch>,
     pub(crate) calls: Vec<WatchedCall>,
 }

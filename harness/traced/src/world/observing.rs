@@ -58,10 +58,14 @@ impl TracedWorld {
                 );
                 let value =
                     focus.write.as_ref().map(|write| Box::new(InDataFiles(write.needle.clone())) as _);
-                simulation.log_functions(hosts.clone(), Entries::AfterArrivals(sends.clone()));
+                let clients = focus.has_downtime().then(|| self.cluster.hosts.clients());
+                simulation.log_functions(
+                    hosts.iter().copied().chain(clients),
+                    Entries::AfterArrivals(sends.clone()),
+                );
                 let samples = StackSamples {
                     of_servers: hosts.clone(),
-                    of_clients: Some(self.cluster.hosts.clients()),
+                    of_clients: clients,
                     times: focus.sample_times().map(since_start).collect(),
                 };
                 simulation.watch_calls(WatchConfig { hosts, value, sends, samples });

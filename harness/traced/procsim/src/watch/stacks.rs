@@ -19,7 +19,7 @@ const LOCK_FUNCTIONS: [&str; 5] =
 pub struct StackSamples {
     /// Hosts whose servers are sampled.
     pub of_servers: Vec<HostId>,
-    /// A host on which all programs but the first are sampled.
+    /// A host on which all programs but the first are sampled. Their functions can then be logged, too.
     pub of_clients: Option<HostId>,
     /// Since the start of the simulation.
     pub times: BTreeSet<Duration>,
@@ -41,9 +41,12 @@ pub(crate) fn sample_before(next: Time, hosts: &[Host], shared: &mut Shared) {
 }
 
 impl StackSamples {
+    pub(crate) fn has_client(&self, host: &Host, process: ProcessId) -> bool {
+        self.of_clients == Some(host.id) && process != ProcessId::FIRST
+    }
+
     fn includes(&self, host: &Host, process: ProcessId) -> bool {
-        self.of_servers.contains(&host.id) && host.is_server(process)
-            || self.of_clients == Some(host.id) && process != ProcessId::FIRST
+        self.of_servers.contains(&host.id) && host.is_server(process) || self.has_client(host, process)
     }
 }
 
