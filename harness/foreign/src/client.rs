@@ -19,6 +19,7 @@ mod node_addresses;
 mod pauses;
 mod pool;
 mod program;
+mod slow_answers;
 mod warm_up;
 
 use std::net::IpAddr;
@@ -239,6 +240,7 @@ impl ExternalClient {
     async fn attempt(&mut self, invocation: &Invocation) -> Result<Outcome, String> {
         let mut program = self.ready_program()?;
         let is_new = !program.has_read;
+        let asked = Instant::now();
         let is_read = timeout(READ_TIMEOUT, program.ask(self.question(invocation).as_bytes())).await;
         is_read.unwrap_or_else(|_| Err("the client does not read its standard input".to_owned()))?;
         let object = self.all.config.object_of(invocation);
@@ -249,12 +251,15 @@ impl ExternalClient {
             }
             let may_be_watched =
                 self.all.config.hung_after.is_some() && matches!(self.purpose, Purpose::Load(_));
-            self.all.pool.await_late_answer(program, may_be_watched.then_some(invocation));
+            self.all.pool.await_late_answer(program, asked, may_be_watched.then_some(invocation));
             return Err("timeout".to_owned());
         };
         let Reply { outcome, node } =
             answer::read(&line?, self.asked, invocation, object).map_err(|error| error.to_string())?;
         self.note_outcome(invocation, &outcome);
+        if matches!(outcome, Outcome::Ok(_)) && asked.elapsed() <= self.all.pool.manifest.timeout.0 {
+            self.all.pool.slow_answers().note_timely_success(self.node);
+        }
         self.answered_by = node.map_or(Some(self.node), |name| self.all.node_called(&name));
         if matches!(&outcome, Outcome::Fail { error, .. } if is_node_failure(error))
             && self.purpose != Purpose::Alone
@@ -318,7 +323,8 @@ impl ExternalClient {
         let pool = &self.all.pool;
         loop {
             let pauses = pool.pauses().ended;
-            match timeout(pool.manifest.timeout.0 + waits, program.answer()).await {
+            let limit = pool.slow_answers().timeout(self.node).unwrap_or(pool.manifest.timeout.0);
+            match timeout(limit + waits, program.answer()).await {
                 Ok(line) => return Some(line),
                 Err(_) if pauses != pool.pauses().ended => {}
                 Err(_) => return None,

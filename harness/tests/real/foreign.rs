@@ -27,6 +27,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("the_fix_of_the_tutorial_is_valid_in_a_simulation", || fix(&init(""), "sim")),
     Test::long("the_commands_of_the_tutorial_on_your_system_print_what_is_quoted", simulated_tutorial),
     Test::long("the_error_of_the_bank_in_the_tutorial_is_found_and_its_fix_is_valid", bank),
+    Test::long("a_client_that_always_succeeds_just_after_the_timeout_is_not_unavailable", slow_client),
     Test::long("what_fails_on_the_base_branch_too_does_not_count", base),
     Test::long("the_stop_of_a_simulated_node_that_ends_by_itself_is_verified", || stopped("sim")),
 ];
@@ -295,6 +296,31 @@ fn list_as_text() {
     let manifest = "nodes = 1\nrun = 'exec sleep 600'\noffers = ['read', 'append']\n\
          client = '''while read -r line; do echo '{\"ok\": \"[t1]\"}'; done'''\n";
     try_out(manifest).says(&["returned \"[t1]\" instead of a JSON array"]);
+}
+
+/// From its first request of the load on, it takes 1.2 s for each.
+const SLOW_CLIENT: &str = r#"
+while read -r line; do
+    key=${line#*'"key":"'}; key=${key%%'"'*}
+    value=${line#*'"value":'}; value=${value%%[,\}]*}
+    case $key in k*) : >/tmp/slow ;; esac
+    [ ! -e /tmp/slow ] || sleep 1.2
+    case $line in
+        *'"write"'*) echo "$value" >"/tmp/$key"; echo '{"ok": null}' ;;
+        *) echo "{\"ok\": $(cat "/tmp/$key" 2>/dev/null || echo null)}" ;;
+    esac
+done
+"#;
+
+fn slow_client() {
+    let workdir = Workdir::new();
+    workdir.write("client.sh", SLOW_CLIENT);
+    let manifest = "nodes = 1\nrun = 'exec sleep 600'\nclient = 'sh client.sh'\noffers = ['read', 'write']\n\
+         timeout = '1s'\nrecovers-within = '10s'";
+    workdir.write("kv.toml", manifest);
+    workdir
+        .run("-s kv.toml -w register --world sim --nemesis none -c 1 --time-limit 30s --seed 1")
+        .finds_nothing();
 }
 
 fn ended() {

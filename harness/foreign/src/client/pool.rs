@@ -14,12 +14,15 @@ use std::time::Duration;
 use contract::Addresses;
 use histories::Invocation;
 use replication::NodeId;
+use serde_json::Value;
+use tokio::time::Instant;
 
 use super::CLIENT_LOGS;
 use super::hangs::Hangs;
 use super::node_addresses::NodeAddresses;
 use super::pauses::Pauses;
 use super::program::Program;
+use super::slow_answers::SlowAnswers;
 use crate::template::Template;
 use crate::{Manifest, is_simulated, lock};
 
@@ -35,6 +38,7 @@ pub(crate) struct Pool {
     idle: Mutex<Idle>,
     pauses: Mutex<Pauses>,
     hangs: Mutex<Hangs>,
+    slow_answers: Mutex<SlowAnswers>,
 }
 
 #[derive(Debug, Default)]
@@ -52,6 +56,7 @@ impl Pool {
             idle: Mutex::default(),
             pauses: Mutex::default(),
             hangs: Mutex::default(),
+            slow_answers: Mutex::default(),
         }
     }
 
@@ -61,6 +66,10 @@ impl Pool {
 
     pub(super) fn hangs(&self) -> MutexGuard<'_, Hangs> {
         lock(&self.hangs)
+    }
+
+    pub(super) fn slow_answers(&self) -> MutexGuard<'_, SlowAnswers> {
+        lock(&self.slow_answers)
     }
 
     /// Returns a program for `node`: an idle one, or else a new one. In a real run, keeps a spare one ready.
@@ -91,7 +100,12 @@ impl Pool {
     }
 
     /// Takes back a program that exceeded the timeout, as soon as it has given its late answer. With its `invocation`, it may be watched.
-    pub(super) fn await_late_answer(self: &Arc<Self>, mut program: Program, invocation: Option<&Invocation>) {
+    pub(super) fn await_late_answer(
+        self: &Arc<Self>,
+        mut program: Program,
+        asked: Instant,
+        invocation: Option<&Invocation>,
+    ) {
         let is_watched = self.is_current(&program)
             && invocation.is_some_and(|invocation| self.hangs().watch(program.node, invocation));
         let pool = Arc::clone(self);
@@ -104,7 +118,11 @@ impl Pool {
             if is_watched {
                 pool.hangs().forget(program.node);
             }
-            if let Ok(Ok(_)) = answer {
+            if let Ok(Ok(line)) = answer {
+                if is_success(&line) {
+                    let timeout_max = pool.manifest.recovers_within.0;
+                    pool.slow_answers().note_late_success(program.node, asked..Instant::now(), timeout_max);
+                }
                 if is_watched {
                     pool.hangs().note_late_answer(program.node);
                 }
@@ -128,4 +146,8 @@ impl Pool {
             logs.join(format!("{node}-{started}.log")),
         )
     }
+}
+
+fn is_success(answer: &[u8]) -> bool {
+    serde_json::from_slice::<Value>(answer).is_ok_and(|answer| answer.get("ok").is_some())
 }
