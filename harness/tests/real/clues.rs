@@ -17,6 +17,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_diagnosis_names_the_function_that_only_failing_runs_enter", comparison),
     Test::long("the_election_before_a_loss_has_the_handler_of_votes_also_without_primary", election),
     Test::long("a_write_that_a_power_loss_has_found_unsynced_is_the_first_call", unsynced_write),
+    Test::long("the_answer_of_a_replaced_primary_is_the_first_call", replaced_primary),
     Test::long("a_downtime_has_the_last_exchange_between_the_nodes", downtime),
     Test::long("a_downtime_has_the_stack_of_the_thread_that_hangs", hanging_thread),
     Test::long("a_downtime_of_a_go_server_has_its_goroutines_timers_and_callers", stuck_goroutines),
@@ -168,6 +169,18 @@ fn unsynced_write() {
     let call = &report["calls"][0];
     assert_eq!(call["role"], "unsynced-write", "{:#}", report["calls"]);
     assert!(call["stack"].to_string().contains("server::run"), "{call:#}");
+}
+
+fn replaced_primary() {
+    let program = std::env::current_exe().expect("this binary has a path");
+    let workdir = Workdir::new();
+    workdir.write("raft.toml", buggy_raft::manifest(&program, Some(Bug::ReadWithoutQuorum)));
+    let series = "--rate 20 --time-limit 10s --seed 1 --runs 200 --jobs 1 --fail-fast";
+    workdir
+        .call(&format!("run raft.toml --world sim --workload append --nemesis primaries {series}"))
+        .exits(1);
+    let report = workdir.call("inspect --json").json();
+    assert_eq!(report["calls"][0]["role"], "wrong-answer", "{:#}", report["calls"]);
 }
 
 /// The server of `n1` sends its last message to `n2`, and then never answers again.

@@ -32,7 +32,9 @@ pub(super) fn decisive(sources: &Sources<'_>, path: Option<&ValuePath>) -> Vec<D
     let answering = answer.as_ref().map(|answer| answer.node);
     let receipt = path.zip(answering).and_then(|(path, node)| receipt(path, node, arrivals));
     let takeover = path.and_then(|path| takeover(path, arrivals));
-    let is_fault_of_answer = run.story().lost_between.is_none() || receipt.is_some() && takeover.is_none();
+    let is_value_available = receipt.is_some()
+        || path.zip(answer.as_ref()).is_some_and(|(path, answer)| has_reached_primary(run, path, answer.at));
+    let is_fault_of_answer = run.story().lost_between.is_none() || is_value_available && takeover.is_none();
     let change = takeover.or_else(|| last_change(run, arrivals, answer.as_ref()));
 
     let mut calls = Vec::from_iter(crash(run, observed, arrivals));
@@ -75,6 +77,13 @@ fn is_acknowledged_by_minority(path: &ValuePath, replicas: usize) -> bool {
     };
     let is_traced = matches!(path.traced_in, Traced::Messages | Traced::MessagesAndFiles);
     is_traced && 2 * reached_by(path, acknowledged.at).len() <= replicas
+}
+
+/// Whether the value had reached the latest primary `at` that time. Another node that answers without it is then out of date.
+fn has_reached_primary(run: &Run, path: &ValuePath, at: Moment) -> bool {
+    let primaries = run.new_primaries();
+    let latest = primaries.iter().rfind(|(since, _)| *since <= at);
+    latest.is_some_and(|(_, primary)| reached_by(path, at).contains(primary))
 }
 
 fn reached_by(path: &ValuePath, at: Moment) -> BTreeSet<NodeId> {
