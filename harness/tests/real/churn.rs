@@ -13,6 +13,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("churn_needs_no_primary_in_the_manifest", without_primary),
     Test::long("churn_holds_single_connections_only_if_nodes_dial_for_each_message", held_connections),
     Test::long("a_held_connection_delivers_an_old_request_after_newer_ones", outdated_request),
+    Test::long("the_replies_of_an_earlier_term_reach_a_primary_of_five_nodes", second_term),
     Test::long("a_correct_raft_server_survives_churn_with_crashes", correct),
     Test::long("churn_that_serves_clients_in_only_one_turn_is_unknown", too_few_turns),
     Test::long("churn_that_removes_only_backups_has_not_exercised_a_change_of_the_primary", only_backups),
@@ -76,6 +77,14 @@ fn outdated_request() {
         workdir.write("hold.toml", schedule);
         workdir.call(&format!("{RUN} --schedule hold.toml --time-limit 5s --runs 4 --jobs 1")).exits(code);
     }
+}
+
+/// Churn does not find this bug, so it has a scenario.
+fn second_term() {
+    let workdir = with_manifest(manifest(Some(Bug::StaleAck)));
+    workdir
+        .call(&format!("{RUN} --nemesis partition,packet --time-limit 20s --runs 200 --jobs 1 --fail-fast"))
+        .exits(1);
 }
 
 fn correct() {

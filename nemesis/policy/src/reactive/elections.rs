@@ -6,14 +6,15 @@
 //! |---|---|---|
 //! | succession | Three or four primaries are removed in a row, each before or just after its first commit. The nodes removed earlier return at that moment. | `partition`, `pause`, `kill` or `power` |
 //! | same term | The primary crashes, and its successor is cut off as it wins. The voters restart, and the old primary asks for their votes in the same term. | `kill` or `power` |
+//! | second term | A primary gets the replies of its first term after it has been elected again and cut off. | `partition` and `packet` |
 //!
-//! Bugs that need late or repeated messages in an election are left to [`churn`](super::churn), which finds them sooner than a scenario
+//! Other bugs that need late or repeated messages in an election are left to [`churn`](super::churn), which finds them sooner than a scenario
 //! for each of them does.
 
 use replication_core::NodeId;
 
 use super::script::{Injected, Script};
-use crate::fault::Fault;
+use crate::fault::{Fault, PacketFault, Shape};
 use crate::trigger::{Event, Trigger};
 
 /// Deposes several primaries in a row, each before or just after its first commit. The nodes that were removed before return at the same
@@ -83,6 +84,29 @@ pub(super) async fn same_term(script: &Script) -> Option<()> {
     script.sleep(script.failovers(0.0..=0.25)).await;
     script.end(restart).await;
     script.failover(&winners).await?;
+    script.let_clients_work().await;
+    Some(())
+}
+
+/// A primary is deposed, elected again, and then cut off and replaced. Only now does it get the replies that a minority sent in its first
+/// term. If it counts them, it believes that it still has a majority.
+pub(super) async fn second_term(script: &Script) -> Option<()> {
+    let primary = [script.primary()?];
+    let late = script.minority_with(script.pick(&script.replicas_except(&primary))?, &primary);
+    let holds = script.inject_on_links(Fault::Packet(PacketFault::HoldLink), &late, &primary).await;
+    // The counters of the first term should get ahead of those of the second.
+    script.sleep(script.failovers(2.0..=4.0)).await;
+    // Any later message of these nodes would give the newer terms away.
+    let cuts = script.inject_on_links(Fault::Partition(Shape::SingleLink), &late, &primary).await;
+    let no_writes = script.stop_writes().await?;
+    script.promote(script.pick(&script.replicas_except(&[&primary[..], &late].concat()))?).await?;
+    script.promote(primary[0]).await?;
+    let isolation = script.cut_off(&primary).await?;
+    script.end([no_writes]).await;
+    script.failover(&primary).await?;
+    script.let_clients_work().await;
+    script.sleep(script.failovers(0.0..=2.0)).await;
+    script.end([isolation].into_iter().chain(cuts).chain(holds)).await;
     script.let_clients_work().await;
     Some(())
 }

@@ -58,9 +58,10 @@ const UPGRADE_SHARE: f64 = 0.7;
 const INTERRUPTED_RECOVERY_ONE_IN: u32 = 2;
 
 /// The other scenarios, with their weights.
-const COMBINED: [(Scenario, f64); 7] = [
+const COMBINED: [(Scenario, f64); 8] = [
     (Scenario::Succession, 28.0),
     (Scenario::SameTerm, 14.0),
+    (Scenario::SecondTerm, 28.0),
     (Scenario::ServiceRestart, 12.0),
     (Scenario::InterruptedReaction, 20.0),
     (Scenario::TotalCrash, 6.0),
@@ -87,6 +88,7 @@ enum Scenario {
     Pair,
     Succession,
     SameTerm,
+    SecondTerm,
     TotalCrash,
     CatchUp,
     BareQuorum,
@@ -284,6 +286,11 @@ impl Scheduler {
             Scenario::Pair => 2 <= self.attacks.len(),
             Scenario::Succession | Scenario::ChangeInElections => can_depose,
             Scenario::SameTerm => can_depose && has_quorums && script.allows_any(CRASHING),
+            Scenario::SecondTerm => {
+                let can_hold = script.allows(FaultFamily::Partition) && script.allows(FaultFamily::Packet);
+                // With three nodes, it has found no bug that churn misses.
+                can_depose && can_hold && 5 <= script.replicas().len()
+            }
             Scenario::InterruptedChanges => is_durable,
             Scenario::InterruptedReaction => {
                 is_durable && 1 < script.replicas().len() && script.allows(FaultFamily::Power)
@@ -358,6 +365,7 @@ impl Scheduler {
             }
             Scenario::Succession => elections::succession(script).await,
             Scenario::SameTerm => elections::same_term(script).await,
+            Scenario::SecondTerm => elections::second_term(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,
             Scenario::BareQuorum => restarts::bare_quorum(script).await,
