@@ -113,7 +113,9 @@ mod tests {
             Action::Wrote { path } => format!("wrote {path}"),
             Action::Synced { path } => format!("synced {path}"),
             Action::Removed { path, how } => format!("{how:?} {path}"),
-            Action::Sent { .. } | Action::CrashSignal => unreachable!("files cause neither"),
+            Action::Sent { .. } | Action::CrashSignal | Action::Sampled { .. } => {
+                unreachable!("files cause none of these")
+            }
         });
         assert_eq!(Vec::from_iter(words).join(", "), expected);
     }
