@@ -79,7 +79,7 @@ fn outdated_request() {
     }
 }
 
-/// Churn does not find this bug, so it has a scenario.
+/// Churn rarely finds this bug, so it has a scenario.
 fn second_term() {
     let workdir = with_manifest(manifest(Some(Bug::StaleAck)));
     workdir
