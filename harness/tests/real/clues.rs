@@ -186,8 +186,9 @@ fn replaced_primary() {
 /// The server of `n1` sends its last message to `n2`, and then never answers again.
 fn downtime() {
     let workdir = with_flaw("hangs");
-    run(&workdir, "--world sim")
-        .exits(1)
+    run(&workdir, "--world sim").exits(1);
+    workdir
+        .call("inspect")
         .says(&["got the last message before the failure showed", "n2 got `Replicate` from n1"]);
 }
 
