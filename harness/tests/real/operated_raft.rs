@@ -40,6 +40,9 @@ esac"#;
 /// Whether a client asks the right node in time depends on the seed.
 const SEEDS_MAX: u64 = 3;
 
+/// Most runs play a given scenario, but not all. What a seed draws also depends on the build and on the path of this binary.
+const SCENARIO_SEEDS_MAX: u64 = 12;
+
 fn under_nemesis() {
     let workdir = Workdir::new();
     let program = std::env::current_exe().expect("this binary has a path");
@@ -61,11 +64,16 @@ fn change_in_elections() {
     workdir.write("raft.toml", buggy_raft::operated_manifest(&program, None));
     let options =
         "--world sim -w append -r 10 --nemesis membership,partition --branching never --time-limit 30s";
-    workdir.run(&format!("-s raft.toml {options} --seed 1")).exits(0);
-    let results = workdir.json("store/latest/results.json");
-    let faults = results["faults"].as_array().expect("it has faults");
-    let mut changes = faults.iter().filter(|fault| fault["family"] == "membership");
-    assert!(changes.any(|change| 3 <= partitions_during(change, faults)), "{faults:?}");
+    for seed in 1..=SCENARIO_SEEDS_MAX {
+        workdir.run(&format!("-s raft.toml {options} --seed {seed}")).exits(0);
+        let results = workdir.json("store/latest/results.json");
+        let faults = results["faults"].as_array().expect("it has faults");
+        let mut changes = faults.iter().filter(|fault| fault["family"] == "membership");
+        if changes.any(|change| 3 <= partitions_during(change, faults)) {
+            return;
+        }
+    }
+    panic!("no change of the members had three partitions");
 }
 
 fn partitions_during(change: &Value, faults: &[Value]) -> usize {

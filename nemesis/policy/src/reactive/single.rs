@@ -111,7 +111,12 @@ impl Attacks {
         let (_, other) =
             second.inject(script, start_condition.and_then(|start_condition| start_condition.node)).await?;
         script.sleep(second.brief(script)).await;
-        await_completion(script, &other).await;
+        let timeout = script.failover_time().timeout();
+        if !completes_within(script, &other, timeout).await {
+            // The first fault may be what blocks a change of the members.
+            script.end([first.clone()]).await;
+            await_completion(script, &other).await;
+        }
         script.end([other]).await;
         script.writes(1).await;
         await_completion(script, &first).await;
@@ -259,9 +264,11 @@ pub(super) async fn await_reaction(script: &Script, fault: Fault, injected: &Inj
 }
 
 /// Waits until the system has done what the fault asks of it, such as a membership change.
-pub(super) async fn await_completion(script: &Script, Injected { id, .. }: &Injected) {
+pub(super) async fn await_completion(script: &Script, injected: &Injected) {
+    completes_within(script, injected, script.config().recovery).await;
+}
+
+async fn completes_within(script: &Script, Injected { id, .. }: &Injected, timeout: Duration) -> bool {
     let is_pending = script.observed().snapshot.pending.contains(id);
-    if is_pending {
-        script.until(script.config().recovery, |observed| !observed.snapshot.pending.contains(id)).await;
-    }
+    !is_pending || script.until(timeout, |observed| !observed.snapshot.pending.contains(id)).await
 }
