@@ -16,6 +16,7 @@ mod convergence;
 mod coverage;
 mod downtime;
 pub(crate) mod hung_clients;
+mod late_successes;
 pub mod malformed;
 mod nemeses;
 pub mod operation_json;
@@ -193,6 +194,7 @@ fn analyze_run(
     if let Some(level) = test.level().filter(|level| !level.implies(Level::ReadAtomic)) {
         results.notes.extend(own_writes::warning(history, level.name()));
     }
+    results.notes.extend(late_successes::note(facts));
     checks.extend(observations.generator_failure.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     if test.system.has_manifest {
         clients::suspect(history, &mut checks);

@@ -139,6 +139,11 @@ impl System for ExternalSystem {
         self.package.manifest.builtin_client().is_some()
     }
 
+    fn client_timeout(&self) -> Option<Duration> {
+        let manifest = &self.package.manifest;
+        manifest.client_command().map(|_| manifest.timeout.0)
+    }
+
     fn offered_workload_files(&self) -> Vec<&str> {
         self.package.manifest.offered_workload_files()
     }

@@ -318,7 +318,10 @@ fn slow_client() {
     let manifest = "nodes = 1\nrun = 'exec sleep 600'\nclient = 'sh client.sh'\noffers = ['read', 'write']\n\
          timeout = '1s'\nrecovers-within = '10s'";
     workdir.write("kv.toml", manifest);
-    workdir.run("-s kv.toml -w register --world sim --nemesis none -c 1 --time-limit 30s --seed 1").exits(0);
+    workdir
+        .run("-s kv.toml -w register --world sim --nemesis none -c 1 --time-limit 30s --seed 1")
+        .exits(0)
+        .says(&["succeeded only after the manifest's timeout of 1s"]);
 }
 
 fn ended() {

@@ -106,6 +106,11 @@ pub trait System: fmt::Debug + Send + Sync {
         false
     }
 
+    /// The `timeout` of its manifest, if its clients are programs.
+    fn client_timeout(&self) -> Option<Duration> {
+        None
+    }
+
     /// The shipped workload files whose operations its clients are known to offer, and that `tribunal try` performs unasked.
     fn offered_workload_files(&self) -> Vec<&str> {
         Vec::new()

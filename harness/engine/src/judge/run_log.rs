@@ -9,7 +9,7 @@ use contract::log_checker::LogReport;
 use contract::observations::Observations;
 use histories::History;
 use nemesis_policy::Roster;
-use record::text::duration::nanoseconds;
+use record::text::duration::{nanoseconds, optional_nanoseconds};
 use serde::{Deserialize, Serialize};
 
 use crate::config::test::WorldKind;
@@ -62,6 +62,9 @@ pub struct SystemFacts {
     /// See [`System::detector`](contract::System::detector). Earlier versions did not write it.
     #[serde(default, with = "nanoseconds")]
     pub(crate) detector: Duration,
+    /// See [`System::client_timeout`](contract::System::client_timeout).
+    #[serde(default, with = "optional_nanoseconds", skip_serializing_if = "Option::is_none")]
+    pub(crate) client_timeout: Option<Duration>,
 }
 
 impl Test<SystemFacts> {
@@ -131,6 +134,7 @@ impl SystemFacts {
             has_manifest: test.system.manifest().is_some(),
             may_never_communicate: test.system.may_never_communicate(),
             detector: test.system.detector(),
+            client_timeout: test.system.client_timeout(),
         }
     }
 }

@@ -63,8 +63,7 @@ pub enum AnswerError {
 pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Result<Reply, AnswerError> {
     let no_answer =
         || AnswerError::Malformed(String::from_utf8_lossy(line).chars().take(SHOWN_MAX).collect());
-    let Ok(fields @ Value::Object(_)) = crate::json::parse(line) else { return Err(no_answer()) };
-    let mut answer: Answer = serde_json::from_value(fields).map_err(|_| no_answer())?;
+    let mut answer = parse(line).ok_or_else(no_answer)?;
     if let Some(other) = &answer.id
         && *other != id
     {
@@ -84,6 +83,16 @@ pub fn read(line: &[u8], id: u64, invocation: &Invocation, object: Object) -> Re
         _ => return Err(no_answer()),
     };
     Ok(Reply { outcome, node })
+}
+
+/// Whether `line` reports a success, whatever the request was.
+pub(super) fn is_success(line: &[u8]) -> bool {
+    matches!(parse(line), Some(Answer { ok: Some(_), fail: None, info: None, .. }))
+}
+
+fn parse(line: &[u8]) -> Option<Answer> {
+    let Ok(fields @ Value::Object(_)) = crate::json::parse(line) else { return None };
+    serde_json::from_value(fields).ok()
 }
 
 /// The outcome of an operation that the client has answered with `{"ok": value}`.

@@ -14,10 +14,10 @@ use std::time::Duration;
 use contract::Addresses;
 use histories::Invocation;
 use replication::NodeId;
-use serde_json::Value;
 use tokio::time::Instant;
 
 use super::CLIENT_LOGS;
+use super::answer::is_success;
 use super::hangs::Hangs;
 use super::node_addresses::NodeAddresses;
 use super::pauses::Pauses;
@@ -146,8 +146,4 @@ impl Pool {
             logs.join(format!("{node}-{started}.log")),
         )
     }
-}
-
-fn is_success(answer: &[u8]) -> bool {
-    serde_json::from_slice::<Value>(answer).is_ok_and(|answer| answer.get("ok").is_some())
 }
