@@ -92,8 +92,11 @@ pub(super) fn add(
 
 /// The request that `reply` answers. `None` if it is no reply, or if several requests were open on its connection.
 fn request_of<'a>(reply: &HandledMessage, sent: &'a [Decoded]) -> Option<&'a Decoded> {
+    if !is_reply(&reply.kind) {
+        return None;
+    }
     let is_it = |it: &Decoded| (it.from, it.to, it.arrived) == (reply.from, reply.to, Some(reply.arrived));
-    let position = sent.iter().position(is_it).filter(|_| is_reply(&reply.kind))?;
+    let position = sent.iter().position(is_it)?;
     let is_on_channel = |it: &&Decoded| it.channel == sent[position].channel && !it.bytes.is_empty();
     let mut earlier = sent[..position].iter().rev().filter(is_on_channel);
     let request = earlier.next().filter(|request| request.from == reply.to)?;

@@ -114,7 +114,10 @@ impl FunctionLog {
 
     /// How often the breakpoints of `host` were to be set. `None` unless its entries are logged `now`.
     fn round(&self, now: Time, host: HostId) -> Option<u64> {
-        let arrivals = *self.arrivals.get(&host).filter(|_| self.covers(now))?;
+        if !self.covers(now) {
+            return None;
+        }
+        let arrivals = *self.arrivals.get(&host)?;
         let begun = match &self.entries {
             Entries::First => 1,
             Entries::AfterArrivals(periods) => {

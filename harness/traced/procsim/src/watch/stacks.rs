@@ -63,7 +63,9 @@ fn sample_process(time: Duration, host: &Host, process: ProcessId, shared: &mut 
             continue;
         }
         let stack = code.own_functions_at(&addresses);
-        if let Some(watch) = shared.call_watch.as_mut().filter(|_| !stack.is_empty()) {
+        if !stack.is_empty()
+            && let Some(watch) = &mut shared.call_watch
+        {
             let action = Action::Sampled { waits_for_lock: frames.iter().any(is_of_lock) };
             watch.note(WatchedCall { time, host: host.id, action, stack });
         }
