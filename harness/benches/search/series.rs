@@ -10,6 +10,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
+use buggy_raft::Bug;
 use campaign::CampaignDirectory;
 use campaign::plan::Cell;
 use record::aggregate::shard::{Group, Symptoms};
@@ -22,6 +23,18 @@ use crate::table::{Search, Section, Table};
 use crate::{Options, shrinking};
 
 const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
+
+/// The bugs that need late messages or two candidates in one term, and their hints.
+const BUGS_OF_CHURN: [Bug; 6] = [
+    Bug::AlwaysTruncate,
+    Bug::DuplicateVote,
+    Bug::StaleAck,
+    Bug::StaleVote,
+    Bug::VoteNotPersisted,
+    Bug::VoteResetInTerm,
+];
+const CHURN_OPTIONS: &str =
+    "--workload append --nemesis churn,kill,power --rate 20 --concurrency 9 --time-limit 30s";
 
 /// The field that an old version drops is a number, and only registers have those.
 const OPERATED_RAFT_OPTIONS: &str =
@@ -86,6 +99,15 @@ impl Case {
     }
 }
 
+fn raft_options(subject: Subject) -> &'static str {
+    match subject {
+        Subject::OperatedRaft => OPERATED_RAFT_OPTIONS,
+        Subject::Raft(Some(bug)) if bug.needs_operator() => OPERATED_RAFT_OPTIONS,
+        Subject::Raft(Some(bug)) if BUGS_OF_CHURN.contains(&bug) => CHURN_OPTIONS,
+        Subject::Raft(_) | Subject::BuiltIn(_) => RAFT_OPTIONS,
+    }
+}
+
 pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Error>> {
     let mut cases: Vec<Case> = real_bugs::ALL.iter().flat_map(|bug| cases_of(bug, options)).collect();
     fs::create_dir_all(store)?;
@@ -95,8 +117,6 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
     {
         let manifest = store.join(format!("{}.toml", subject.name()));
         fs::write(&manifest, subject.manifest(&std::env::current_exe()?, &options.program))?;
-        let is_operated = subject == Subject::OperatedRaft
-            || matches!(subject, Subject::Raft(Some(bug)) if bug.needs_operator());
         cases.push(Case {
             name: subject.name(),
             section: if matches!(subject, Subject::Raft(Some(_))) {
@@ -105,7 +125,7 @@ pub(crate) fn measure(options: &Options, store: &Path) -> Result<(), Box<dyn Err
                 Section::Controls
             },
             system: Some(manifest),
-            options: if is_operated { OPERATED_RAFT_OPTIONS } else { RAFT_OPTIONS },
+            options: raft_options(subject),
             symptoms: &[],
             version: Version::Machine,
         });

@@ -356,7 +356,8 @@ impl<'run> Interpreter<'run> {
         } else if let Some(read) = self.read_by_new_client(process) {
             self.invoke(read)?;
         } else {
-            match load.next(now, process) {
+            let (process, next) = self.next_operation(load, process);
+            match next {
                 Next::Op(op) => self.invoke(op.by(process))?,
                 Next::Rest(until) => {
                     self.observations.rested += until.saturating_sub(now);
@@ -434,6 +435,7 @@ impl<'run> Interpreter<'run> {
             answers.note(invocation, completion);
         }
         self.follow_leader(invocation.f, completion);
+        self.around_failovers.iter_mut().for_each(|load| load.note_completion(completion));
         match &completion.outcome {
             Outcome::Ok(_) => {
                 if !is_read(invocation.f)

@@ -9,11 +9,16 @@ pub(crate) const TESTS: &[Test] =
     &[Test::long("churn_changes_the_leader_of_real_processes_again_and_again", real)];
 
 pub(crate) const SIMULATED: &[Test] = &[
-    Test::long("churn_finds_figure_8_of_the_raft_paper_and_the_run_replays_exactly", figure_8),
+    Test::long("churn_elects_a_node_with_a_long_stale_log_and_the_run_replays_exactly", stale_log),
     Test::long("churn_needs_no_primary_in_the_manifest", without_primary),
     Test::long("churn_holds_single_connections_only_if_nodes_dial_for_each_message", held_connections),
     Test::long("a_held_connection_delivers_an_old_request_after_newer_ones", outdated_request),
-    Test::long("the_replies_of_an_earlier_term_reach_a_primary_of_five_nodes", second_term),
+    Test::long("the_replies_of_an_earlier_term_reach_a_primary_of_five_nodes", || {
+        finds(Bug::StaleAck, "churn")
+    }),
+    Test::long("a_restarted_voter_is_asked_again_in_the_same_term", || {
+        finds(Bug::VoteNotPersisted, "churn,kill")
+    }),
     Test::long("a_correct_raft_server_survives_churn_with_crashes", correct),
     Test::long("churn_that_serves_clients_in_only_one_turn_is_unknown", too_few_turns),
     Test::long("churn_that_removes_only_backups_has_not_exercised_a_change_of_the_primary", only_backups),
@@ -46,8 +51,8 @@ fn real() {
     assert_ne!(workdir.json("store/latest/results.json")["verdict"], "invalid");
 }
 
-fn figure_8() {
-    let workdir = with_manifest(manifest(Some(Bug::CommitOldTerm)));
+fn stale_log() {
+    let workdir = with_manifest(manifest(Some(Bug::VoteByLength)));
     workdir.call(&format!("{RUN} --nemesis churn --time-limit 30s --runs 200 --jobs 1 --fail-fast")).exits(1);
     workdir.call("replay latest").exits(1).says(&["exact       1 of 1"]);
 }
@@ -79,12 +84,10 @@ fn outdated_request() {
     }
 }
 
-/// Churn rarely finds this bug, so it has a scenario.
-fn second_term() {
-    let workdir = with_manifest(manifest(Some(Bug::StaleAck)));
-    workdir
-        .call(&format!("{RUN} --nemesis partition,packet --time-limit 20s --runs 200 --jobs 1 --fail-fast"))
-        .exits(1);
+fn finds(bug: Bug, nemesis: &str) {
+    let workdir = with_manifest(manifest(Some(bug)));
+    let options = "--concurrency 9 --time-limit 30s --runs 40 --jobs 1 --fail-fast";
+    workdir.call(&format!("{RUN} --nemesis {nemesis} {options}")).exits(1);
 }
 
 fn correct() {

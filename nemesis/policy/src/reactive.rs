@@ -2,7 +2,7 @@
 //! system does.
 //!
 //! A run is a series of *scenarios*, each a few faults that begin and end at events of the system. The next scenario begins when clients
-//! succeed again. [`scheduler`] chooses them; [`single`], [`elections`], [`restarts`], [`files`], [`operations`], [`stalls`] and
+//! succeed again. [`scheduler`] chooses them; [`single`], [`succession`], [`restarts`], [`files`], [`operations`], [`stalls`] and
 //! [`callers`] define them. An [`outage`] is the only scenario of its run, and so is [`churn`].
 //! A simulated run also [`offers`] moments in its [`windows`], at which a branch replaces the scenario by one of the [`interruptions`].
 //!
@@ -30,7 +30,6 @@ use crate::{CHURN, OUTAGE, ResolvedChoices, RunChoices};
 
 mod callers;
 mod churn;
-mod elections;
 mod failover;
 mod files;
 mod interruptions;
@@ -45,6 +44,7 @@ mod script;
 mod single;
 mod stalls;
 mod steps;
+mod succession;
 mod windows;
 
 pub(crate) use self::files::pattern;

@@ -68,7 +68,7 @@ pub enum Pacing {
     Sparse,
     /// All clients begin an operation at the same moment, so rarely that the mean rate is that of the test.
     Bursts,
-    /// Steady, but the clients wait while the primary is replaced. A removed node is asked for the first write that it has missed.
+    /// After the first partition, the connected nodes get one write at a time, and a removed primary gets a few operations at once.
     AroundFailovers,
 }
 

@@ -9,7 +9,7 @@
 //! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. Such
 //!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
 //!   start, the search warns and goes on without it.
-//! * The first workload also gets the [`special`] cells.
+//! * The first workload also gets the [`special`] cells. The second one gets those with `churn` if it is `register`.
 //! * A set with `power` also runs without it. Each fault that the user has named also runs by itself.
 //! * For a built-in system, each seed draws the faults, the nodes and the load instead.
 
@@ -215,7 +215,9 @@ impl Request<'_> {
             }
         }
         if has_processes {
-            self.add_churn(&mut cells, &first, &sizes);
+            for (workload, given) in self.workloads_of_churn() {
+                self.add_churn(&mut cells, workload, &Settings { world, ..given.clone() }, &sizes);
+            }
         }
         let total: f64 = cells.iter().map(|cell| cell.weight).sum();
         Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight / total, ..cell }).collect())

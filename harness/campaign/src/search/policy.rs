@@ -164,8 +164,8 @@ table!(Weights of f64, read by "weight" {
     /// The factor for the sets with `action` in a mix.
     actions_in_mix = 10.0,
     /// These two are relative to `churn` without crashes, on the usual number of nodes.
-    churn_with_crashes = 0.5,
-    churn_of_five_nodes = 1.25,
+    churn_with_crashes = 0.8,
+    churn_of_five_nodes = 0.9,
     /// These two are relative to the usual number of nodes.
     one_node = 0.18,
     five_nodes = 0.1,

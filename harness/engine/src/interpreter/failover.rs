@@ -17,8 +17,17 @@ impl Interpreter<'_> {
     /// Otherwise all of them would wait for a timeout at the old primary, and nobody would ask the new one while it is still catching up.
     pub(super) fn awaits_failover(&mut self, process: Process) -> bool {
         let since = self.faults.primary().and_then(|primary| primary.failing_over_since());
-        (self.around_failovers.is_some() || self.processes.client_index(process) % 4 == 1)
-            && since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector())
+        let is_failing_over =
+            since.is_some_and(|since| self.since(since) < STANDBY_DETECTORS * self.test.system.detector());
+        let now = self.now();
+        match &mut self.around_failovers {
+            Some(load) if is_failing_over => {
+                load.note_failover(now);
+                true
+            }
+            Some(load) => load.waits_after_election(now),
+            None => is_failing_over && self.processes.client_index(process) % 4 == 1,
+        }
     }
 
     pub(super) fn returns_to_its_node(&mut self, process: Process) -> bool {

@@ -23,7 +23,7 @@ struct Minimum {
 /// A slow system is tested by a hundred operations, however many were planned. A handful is enough only if few were planned.
 const MINIMUMS: [Minimum; 2] = [Minimum { share: 0.01, enough: 100.0 }, Minimum { share: 0.1, enough: 10.0 }];
 
-/// The sparse load of an outage has about so many operations, however long it is.
+/// The sparse load of an outage has about so many operations, however long it is. That of `churn` may have as few, whatever its rate.
 const SPARSE_OPERATIONS: f64 = 50.0;
 
 /// A node may refuse fewer operations than this because of a fault.
@@ -63,7 +63,8 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     // Time in which the workload itself let clients rest is not planned for operations.
     let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
     let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
-    let is_sparse = observations.choices.resolve(test.seed, &test.nemesis).load == Pacing::Sparse;
+    let pacing = observations.choices.resolve(test.seed, &test.nemesis).load;
+    let is_sparse = matches!(pacing, Pacing::Sparse | Pacing::AroundFailovers);
     let planned = if is_sparse { planned.min(SPARSE_OPERATIONS) } else { planned };
     let load =
         history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);

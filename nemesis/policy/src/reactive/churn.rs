@@ -3,21 +3,25 @@
 //! Deep bugs need what several interrupted primaries leave behind: divergent logs, old messages and pending retries. A scenario that
 //! heals the cluster erases all that. So this run is a series of *turns*. In each, a minority is removed, usually with the primary, and
 //! the nodes that were removed before return at that moment. What was in flight on a link arrives when its nodes meet again.
-//! Most runs add latency, and half add a long tail of late messages.
+//! Most runs add latency, and some add a long tail of late messages.
 //! If the nodes dial for each request, single requests and replies are also held over several turns, while later ones pass.
 //!
-//! A turn ends at one of the first writes, at one of the first syncs, which are the steps of an election, or at a candidacy or a new
-//! primary if the manifest reports those. Each run draws its own [`Style`], because a bug needs one kind of turn many times.
+//! Most turns draw their minority and their [ending](endings) one by one, and the others lead to [`rare_elections`]. Each run draws its own
+//! [`Style`], because a bug needs one kind of turn many times. The engine's `around_failovers` places the operations of each turn.
+
+mod endings;
+mod rare_elections;
 
 use std::time::Duration;
 
 use replication_core::NodeId;
 
+use self::endings::Ending;
 use super::script::{Injected, Script};
 use crate::episode::Episode;
-use crate::fault::{ConnectionFault, Fault, PacketFault, Shape};
+use crate::fault::{ConnectionFault, Fault, FaultFamily, PacketFault, Shape};
 use crate::target::Target;
-use crate::trigger::{Event, Trigger};
+use crate::trigger::Trigger;
 
 /// The first guess of the longest turn, as a multiple of the time in which the system claims to notice a silent node.
 const TURN_DETECTORS: u32 = 6;
@@ -28,14 +32,8 @@ const DELAYED_WRITES: u32 = 3;
 /// The cluster is healed after so many turns in a row that have timed out. The system may need all its nodes, or faster links.
 const TIMEOUTS_MAX: u32 = 2;
 
-/// A turn that waits for a sync goes on with the next write if its nodes sync no more for this long.
-const NEXT_SYNC_TIMEOUT: Duration = Duration::from_millis(250);
-
 /// What happens so soon after the removal of a primary was under way before. The removed nodes still run for this long.
 const UNDER_WAY_MAX: Duration = Duration::from_millis(150);
-
-/// A turn goes on for up to this long after its event, which is a few rounds of messages.
-const LINGERING_MAX: Duration = Duration::from_millis(128);
 
 /// The most faults of one turn, with a margin.
 const TURN_FAULTS_MAX: usize = 50;
@@ -61,22 +59,29 @@ struct Style {
     pauses: u32,
     /// A node that stays restarts, if the user has asked for crashes. Half as often, the removed nodes crash.
     crashes: u32,
+    /// The next two turns are [`Churn::elect_among_close_logs`].
+    has_close_logs: u32,
+    /// The next two turns are [`Churn::elect_twice_in_one_term`], if the user has asked for crashes.
+    repeats_term: u32,
 }
 
-/// When a turn ends.
+/// The nodes that a turn removes.
 #[derive(Debug, Clone, Copy)]
-enum Ending {
-    Writes(u32),
-    Candidacy,
-    NewPrimary,
-    /// At this sync of the connected nodes. In Raft, the candidate syncs first, then a voter, the winner and a follower.
-    Syncs(u32),
+enum Minority {
+    Backups,
+    /// The primary, with any other nodes.
+    WithPrimary,
+    /// The primary, with the nodes that were removed beside the last one. They keep entries that only they and that primary had.
+    ProlongedWithPrimary,
+    /// The primary, with nodes that are connected.
+    NewWithPrimary,
 }
 
 #[derive(Debug)]
 struct Churn {
     script: Script,
     style: Style,
+    /// If the primary is among them, it is the first.
     removed: Vec<NodeId>,
     /// The faults that keep them away.
     removal: Vec<Injected>,
@@ -91,26 +96,38 @@ struct Churn {
     tolerates_delays: bool,
     timeout: Duration,
     timeouts: u32,
+    /// Whether the last turn had a successful write.
+    has_written: bool,
 }
 
 pub(super) async fn run(script: Script) {
     script.sleep(script.window().start).await;
     let mut churn = Churn::new(script.clone());
+    // With three nodes, this has found no bug that the turns miss.
+    if 5 <= script.replicas().len() && script.can_fail_over() && script.one_in(2) {
+        script.begin_scenario();
+        rare_elections::second_term(&script).await;
+        script.end_all().await;
+        script.begin_scenario_at_whole_ms().await;
+    }
     churn.delay_messages().await;
-    while script.fault_count() + TURN_FAULTS_MAX < Episode::COUNT_MAX {
-        churn.play_turn().await;
+    churn.await_end_of_turn(churn.draw_writes()).await;
+    while script.fault_count() + 2 * TURN_FAULTS_MAX < Episode::COUNT_MAX {
+        churn.play().await;
     }
 }
 
 impl Style {
     fn draw(script: &Script) -> Self {
         Self {
-            ends_early: level(script, [20, 45, 80]),
+            ends_early: level(script, [25, 60, 90]),
             removes_backup: level(script, [10, 30, 55]),
             cuts_one_way: level(script, [0, 10, 30]),
-            prolongs_absence: level(script, [0, 25, 60]),
+            prolongs_absence: level(script, [20, 50, 80]),
             pauses: level(script, [0, 40, 90]),
             crashes: level(script, [10, 20, 40]),
+            has_close_logs: level(script, [0, 20, 50]),
+            repeats_term: level(script, [10, 40, 70]),
         }
     }
 }
@@ -132,6 +149,7 @@ impl Churn {
             tolerates_delays: true,
             timeout: TURN_DETECTORS * script.config().detector,
             timeouts: 0,
+            has_written: false,
             script,
         }
     }
@@ -160,7 +178,10 @@ impl Churn {
         if !script.one_in(4) {
             script.add_latency().await;
         }
-        if script.one_in(2) {
+        // On a lasting connection, a late message overtakes nothing, and delays all that follow.
+        let can_reorder =
+            script.observed().snapshot.uses_datagrams || script.observed().snapshot.dials_per_request;
+        if script.one_in(if can_reorder { 2 } else { 6 }) {
             script.begin(Fault::Packet(PacketFault::LongTail), Target::All).await;
         }
         if script.observed().snapshot.uses_datagrams && script.one_in(2) {
@@ -168,7 +189,40 @@ impl Churn {
         }
     }
 
-    async fn play_turn(&mut self) {
+    /// Plays the next turn, or the next two.
+    async fn play(&mut self) {
+        let script = self.script.clone();
+        let is_serving = self.has_written && !self.is_failing_over;
+        let can_crash = script.allows_any(&[FaultFamily::Kill, FaultFamily::Power]);
+        if self.timeouts == TIMEOUTS_MAX {
+            self.recover().await;
+            self.await_end_of_turn(self.draw_writes()).await;
+        } else if is_serving && can_crash && script.percent(self.style.repeats_term) {
+            self.elect_twice_in_one_term().await;
+        } else if is_serving && script.percent(self.style.has_close_logs) {
+            self.elect_among_close_logs().await;
+        } else {
+            self.play_random_turn().await;
+        }
+    }
+
+    async fn play_random_turn(&mut self) {
+        let script = self.script.clone();
+        let removed = self.choose(self.draw_minority());
+        let removal = self.remove(&removed).await;
+        let restarts = if self.has_written { self.style.crashes } else { RESTARTS_IN_ELECTION };
+        if script.percent(restarts)
+            && let Some(node) = script.pick(&self.staying_beside(&removed))
+        {
+            let restart = script.crash(&[node]).await;
+            script.end(restart).await;
+        }
+        self.exchange(removed, removal).await;
+        self.await_end_of_turn(self.draw_ending()).await;
+    }
+
+    /// Returns false after the timeout.
+    async fn await_end_of_turn(&mut self, ending: Ending) -> bool {
         let script = self.script.clone();
         script.begin_scenario_at_whole_ms().await;
         self.hold_connections().await;
@@ -180,21 +234,17 @@ impl Churn {
             }
         }
         let writes = script.observed().counts.writes;
-        let has_ended = self.await_ending(self.draw_ending()).await;
+        let has_ended = self.await_ending(ending).await;
         if !has_ended {
             script.sleep_whole_ms(Duration::ZERO).await;
         }
         let counts = script.observed().counts;
-        if elections < counts.new_primaries || writes < counts.writes {
+        self.has_written = writes < counts.writes;
+        if elections < counts.new_primaries || self.has_written {
             self.is_failing_over = false;
         }
         self.timeouts = if has_ended { 0 } else { self.timeouts + 1 };
-        if self.timeouts == TIMEOUTS_MAX {
-            self.recover().await;
-        } else {
-            let restarts = if writes < counts.writes { self.style.crashes } else { RESTARTS_IN_ELECTION };
-            self.exchange_nodes(restarts).await;
-        }
+        has_ended
     }
 
     /// With lasting connections, a hold would block its link, and the remaining nodes would have no majority.
@@ -209,110 +259,48 @@ impl Churn {
         }
     }
 
-    fn draw_ending(&self) -> Ending {
+    fn draw_minority(&self) -> Minority {
+        if self.script.percent(self.style.removes_backup) {
+            Minority::Backups
+        } else if self.script.percent(self.style.prolongs_absence) {
+            Minority::ProlongedWithPrimary
+        } else {
+            Minority::WithPrimary
+        }
+    }
+
+    fn choose(&self, minority: Minority) -> Vec<NodeId> {
         let script = &self.script;
-        let writes = Ending::Writes(script.number(1..=3));
-        if !self.is_failing_over || !script.percent(self.style.ends_early) {
-            return writes;
-        }
-        let mut endings = Vec::new();
-        if script.primary().is_some() {
-            endings.push(Ending::NewPrimary);
-        }
-        if 0 < script.observed().counts.view_changes {
-            endings.push(Ending::Candidacy);
-        }
-        if 0 < script.observed().counts.syncs {
-            let voters = self.connected.len() as u32;
-            endings.push(Ending::Syncs(script.number(voters..=2 * voters + 1)));
-        }
-        script.pick(&endings).unwrap_or(writes)
-    }
-
-    /// Returns false after the timeout.
-    async fn await_ending(&mut self, ending: Ending) -> bool {
-        let script = self.script.clone();
-        match ending {
-            Ending::Writes(count) => self.await_writes(count).await,
-            Ending::Candidacy => {
-                self.candidate = self.await_connected(Event::ViewChange, self.timeout).await;
-                script.sleep_whole_ms(script.scaled(LINGERING_MAX, 0.0..=1.0)).await;
-                self.candidate.is_some()
-            }
-            Ending::NewPrimary => {
-                let winner = self.await_connected(Event::NewPrimary, self.timeout).await;
-                if script.one_in(2) {
-                    script.sleep_whole_ms(script.up_to(LINGERING_MAX)).await;
-                }
-                winner.is_some()
-            }
-            Ending::Syncs(count) => {
-                self.candidate = self.await_connected(Event::FileSync, self.timeout).await;
-                self.candidate.is_some() && (self.await_syncs(count - 1).await || self.await_writes(1).await)
-            }
-        }
-    }
-
-    async fn await_writes(&self, count: u32) -> bool {
-        let Some(write) = self.script.write_trigger() else {
-            // Without any load, only time can end a turn.
-            self.script.sleep_whole_ms(self.timeout).await;
-            return true;
-        };
-        self.script.event(Trigger { count, ..write }, self.timeout).await.is_some()
-    }
-
-    /// Waits until the connected nodes are about to make so many further syncs. Returns false if they pause before.
-    async fn await_syncs(&self, count: u32) -> bool {
-        for _ in 0..count {
-            let node = self.await_connected(Event::FileSync, NEXT_SYNC_TIMEOUT).await;
-            if node.is_none() {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// Waits for `event` at a connected node, and returns that node.
-    async fn await_connected(&self, event: Event, timeout: Duration) -> Option<NodeId> {
-        let deadline = self.script.now() + timeout;
-        loop {
-            let left = deadline.saturating_sub(self.script.now());
-            let node = self.script.event(Trigger::next(event), left).await?.node?;
-            if self.connected.contains(&node) {
-                return Some(node);
-            }
-        }
-    }
-
-    /// Removes the next minority, and only then lets the last one return. So the links between the two never open.
-    async fn exchange_nodes(&mut self, restart_percent: u32) {
-        let script = self.script.clone();
         let primary = self.likely_primary();
-        let backups = Vec::from_iter(self.connected.iter().copied().filter(|node| *node != primary));
-        let removed = match script.pick(&backups) {
-            Some(backup) if script.percent(self.style.removes_backup) => {
-                script.minority_with(backup, &[primary])
+        match minority {
+            Minority::Backups => {
+                let backup = script.pick(&self.staying_beside(&[primary]));
+                script.minority_with(backup.unwrap_or(primary), &[primary])
             }
-            Some(_) | None if script.percent(self.style.prolongs_absence) => {
-                script.minority_with(primary, &self.connected)
+            Minority::WithPrimary => script.minority_with(primary, &[]),
+            Minority::ProlongedWithPrimary => {
+                let excluded = Vec::from_iter(self.connected.iter().chain(self.removed.first()).copied());
+                script.minority_with(primary, &excluded)
             }
-            Some(_) | None => script.minority_with(primary, &[]),
-        };
-        let removal = self.remove(&removed).await;
-        self.connected.retain(|node| !removed.contains(node));
-        if script.percent(restart_percent)
-            && let Some(node) = script.pick(&self.connected)
-        {
-            let restart = script.crash(&[node]).await;
-            script.end(restart).await;
+            Minority::NewWithPrimary => script.minority_with(primary, &self.removed),
         }
+    }
+
+    /// The connected nodes that are not among those to be `removed`.
+    fn staying_beside(&self, removed: &[NodeId]) -> Vec<NodeId> {
+        Vec::from_iter(self.connected.iter().copied().filter(|node| !removed.contains(node)))
+    }
+
+    /// Lets the last minority return, now that the `removal` of the next one has begun. So the links between the two never open.
+    async fn exchange(&mut self, removed: Vec<NodeId>, removal: Vec<Injected>) {
+        let script = self.script.clone();
+        self.is_failing_over |= removed.contains(&self.likely_primary());
         script.end(std::mem::replace(&mut self.removal, removal)).await;
-        self.connected.extend(self.removed.iter().filter(|node| !removed.contains(node)));
+        self.connected.append(&mut self.removed);
+        self.connected.retain(|node| !removed.contains(node));
         if self.hold.is_some() && script.one_in(HOLDS_ONE_IN) {
             script.end(self.hold.take()).await;
         }
-        self.is_failing_over |= removed.contains(&primary);
         self.removed = removed;
         self.candidate = None;
     }

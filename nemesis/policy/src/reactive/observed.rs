@@ -1,6 +1,6 @@
 //! What the nemesis has observed of the system so far.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use replication_core::NodeId;
 
@@ -17,8 +17,6 @@ pub(super) struct Observed {
     pub(super) failures: u64,
     /// The last node that became primary. It may be down by now.
     pub(super) primary: Option<NodeId>,
-    /// How often each node has stood for election.
-    pub(super) candidacies: BTreeMap<NodeId, u32>,
     /// Nodes that were restarted and are not ready yet.
     pub(super) starting: BTreeSet<NodeId>,
     /// How many threads have stalled.
@@ -68,10 +66,7 @@ impl Observed {
                 self.counts.new_primaries += 1;
                 self.primary = *node;
             }
-            (Event::ViewChange, Some(node)) => {
-                self.counts.view_changes += 1;
-                *self.candidacies.entry(*node).or_default() += 1;
-            }
+            (Event::ViewChange, Some(_)) => self.counts.view_changes += 1,
             (Event::Acknowledgement, _) => {
                 self.counts.acknowledgements += 1;
                 self.counts.writes += u64::from(detail == WRITE);

@@ -18,7 +18,7 @@ use replication_core::NodeId;
 use super::observed::Observed;
 use super::script::{Injected, Script};
 use super::single::{Attacks, await_completion, await_reaction};
-use super::{elections, restarts};
+use super::{restarts, succession};
 use crate::fault::{Fault, FaultFamily, Rollout, Shape};
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
@@ -87,7 +87,7 @@ pub(super) async fn change_in_elections(membership: &Attacks, script: &Script) -
     let (change, operation) = membership.inject(script, None).await?;
     await_task(script, change).await?;
     script.sleep(script.failovers(0.0..=0.4)).await;
-    elections::remove_primaries(script).await;
+    succession::remove_primaries(script).await;
     script.end_all().await;
     await_completion(script, &operation).await;
     Some(())

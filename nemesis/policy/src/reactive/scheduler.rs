@@ -16,7 +16,7 @@ use rand_chacha::ChaCha8Rng;
 use super::observed::Observed;
 use super::script::Script;
 use super::single::{Attacks, Length};
-use super::{Focus, LastCopy, elections, files, operations, restarts, stalls};
+use super::{Focus, LastCopy, files, operations, restarts, stalls, succession};
 use crate::Crashes;
 use crate::episode::Episode;
 use crate::fault::FaultFamily;
@@ -58,10 +58,8 @@ const UPGRADE_SHARE: f64 = 0.7;
 const INTERRUPTED_RECOVERY_ONE_IN: u32 = 2;
 
 /// The other scenarios, with their weights.
-const COMBINED: [(Scenario, f64); 8] = [
+const COMBINED: [(Scenario, f64); 6] = [
     (Scenario::Succession, 28.0),
-    (Scenario::SameTerm, 14.0),
-    (Scenario::SecondTerm, 28.0),
     (Scenario::ServiceRestart, 12.0),
     (Scenario::InterruptedReaction, 20.0),
     (Scenario::TotalCrash, 6.0),
@@ -87,8 +85,6 @@ enum Scenario {
     Single(usize, Length),
     Pair,
     Succession,
-    SameTerm,
-    SecondTerm,
     TotalCrash,
     CatchUp,
     BareQuorum,
@@ -285,12 +281,6 @@ impl Scheduler {
             Scenario::Single(..) | Scenario::LastCopy => true,
             Scenario::Pair => 2 <= self.attacks.len(),
             Scenario::Succession | Scenario::ChangeInElections => can_depose,
-            Scenario::SameTerm => can_depose && has_quorums && script.allows_any(CRASHING),
-            Scenario::SecondTerm => {
-                let can_hold = script.allows(FaultFamily::Partition) && script.allows(FaultFamily::Packet);
-                // With three nodes, it has found no bug that churn misses.
-                can_depose && can_hold && 5 <= script.replicas().len()
-            }
             Scenario::InterruptedChanges => is_durable,
             Scenario::InterruptedReaction => {
                 is_durable && 1 < script.replicas().len() && script.allows(FaultFamily::Power)
@@ -363,9 +353,7 @@ impl Scheduler {
                 order.shuffle(&mut *script.rng());
                 order.first()?.followed_by(order.get(1)?, script).await
             }
-            Scenario::Succession => elections::succession(script).await,
-            Scenario::SameTerm => elections::same_term(script).await,
-            Scenario::SecondTerm => elections::second_term(script).await,
+            Scenario::Succession => succession::run(script).await,
             Scenario::TotalCrash => restarts::total_crash(script).await,
             Scenario::CatchUp => restarts::catch_up(script).await,
             Scenario::BareQuorum => restarts::bare_quorum(script).await,

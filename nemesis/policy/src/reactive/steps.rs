@@ -163,19 +163,6 @@ impl Script {
         injected
     }
 
-    /// Makes `node` the next primary: it hears nothing from the current one until it stands for election. No write may be in progress.
-    pub(super) async fn promote(&self, node: NodeId) -> Option<()> {
-        let hold = self.inject(Fault::Packet(PacketFault::HoldLink), &[self.primary()?, node]).await?;
-        self.event(Trigger::next(Event::ViewChange), self.failovers(2.0..=2.0)).await;
-        self.end([hold]).await;
-        if self.primary() != Some(node) {
-            self.new_primary(&[], self.failovers(1.0..=1.0)).await;
-        }
-        // The others must get the first entry of its term.
-        self.sleep(self.failovers(0.15..=0.15)).await;
-        (self.primary() == Some(node)).then_some(())
-    }
-
     /// Kills `nodes` or cuts their power, unless they hold all copies of data that is kept in memory.
     pub(super) async fn crash(&self, nodes: &[NodeId]) -> Option<Injected> {
         if self.are_all_copies_in(&nodes.iter().copied().collect()) {
@@ -247,13 +234,6 @@ impl Script {
         if let Some(seed) = seeds.find(|seed| self.plan(fault, &Target::All, *seed).is_some_and(is_strong)) {
             self.begin_with_seed(fault, Target::All, seed).await;
         }
-    }
-
-    /// Cuts the clients off, and lets the writes that are in progress finish. All logs are then equal, so any node can win an election.
-    pub(super) async fn stop_writes(&self) -> Option<Injected> {
-        let cut = self.inject(Fault::Partition(Shape::ClientToNode), &self.replicas()).await?;
-        self.sleep(self.failovers(0.1..=0.1)).await;
-        Some(cut)
     }
 }
 

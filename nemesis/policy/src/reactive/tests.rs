@@ -43,6 +43,8 @@ struct Model {
     tolerates_delays: bool,
     /// Whether the nemesis is told who is primary, or only who acknowledges writes.
     reports_primary: bool,
+    /// No step before this time counts as connected.
+    counts_from: Duration,
     /// The steps in which no node was cut off.
     connected_steps: u32,
 }
@@ -85,6 +87,7 @@ impl Model {
             hangs_at: Duration::MAX,
             tolerates_delays: true,
             reports_primary: true,
+            counts_from: Duration::ZERO,
             connected_steps: 0,
         }
     }
@@ -105,7 +108,8 @@ impl Model {
                     self.obey(command, now, &mut reactive);
                 }
             }
-            self.connected_steps += u32::from(!self.active.values().any(|it| matches!(it, Action::Cut(_))));
+            let is_connected = !self.active.values().any(|it| matches!(it, Action::Cut(_)));
+            self.connected_steps += u32::from(is_connected && self.counts_from <= now);
             now += STEP;
         }
         assert_eq!(self.active, BTreeMap::new(), "all faults have ended");
@@ -420,7 +424,9 @@ fn no_fault_ends_with_a_restart_of_the_only_copy_in_memory() {
 fn churn_replaces_one_primary_after_another_and_never_connects_all_nodes() {
     for (nodes, reports_primary) in [(3, true), (3, false), (5, true), (5, false)] {
         for seed in 1..=5 {
-            let mut model = Model { reports_primary, ..Model::new("churn", nodes, seed) };
+            // A second term of the first primary may come before the turns.
+            let counts_from = if nodes == 5 && reports_primary { 10 * SECOND } else { Duration::ZERO };
+            let mut model = Model { reports_primary, counts_from, ..Model::new("churn", nodes, seed) };
             let schedule = model.run();
             let case = format!("{nodes} nodes, seed {seed}, reports its primary: {reports_primary}");
             assert!(80 <= model.elections, "{} elections with {case}", model.elections);
@@ -436,6 +442,17 @@ fn churn_restarts_nodes_only_with_the_crashes_that_were_named() {
     let schedule = Model::new("churn,kill", 3, 1).run();
     let has = |fault| schedule.episodes().iter().any(|episode| episode.fault == fault);
     assert!(has(Fault::Kill) && !has(Fault::Power));
+}
+
+#[test]
+fn churn_restarts_an_old_primary_while_the_voters_of_its_successor_are_down() {
+    let schedule = Model::new("churn,kill", 3, 1).run();
+    let kills = Vec::from_iter(schedule.episodes().iter().filter(|episode| episode.fault == Fault::Kill));
+    let is_at_election = |episode: &Episode| {
+        episode.triggers.on.as_ref().is_some_and(|trigger| trigger.event == Event::NewPrimary)
+    };
+    let is_wanted = |pair: &[&Episode]| is_at_election(pair[1]) && pair[1].from + 2 * STEP < pair[1].until;
+    assert!(kills.windows(2).any(|pair| is_wanted(pair) && pair[0].from < pair[1].from), "{schedule}");
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The cells that only the first workload gets: bursts, outages, bulk loads, `churn`, and real runs among simulated ones.
+//! The cells that not every workload gets: bursts, outages, bulk loads, `churn`, and real runs among simulated ones.
 
 use std::time::Duration;
 
@@ -7,6 +7,8 @@ use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::settings::Concurrency;
 use trials::config::test::NODES_MAX;
+use trials::workload::Workload;
+use trials::workload::custom::WorkloadChoice;
 
 use super::{ClusterSize, Load, Request};
 use crate::plan::Cell;
@@ -28,6 +30,9 @@ const BURST_CLIENTS_PER_NODE: u64 = 5;
 const BURST_CLIENTS_MIN: u64 = 16;
 const BURST_PROGRAMS_MIN: u64 = 6;
 
+/// Under `churn`, some clients wait at a removed primary, while others write to its successor.
+const CHURN_CLIENTS_MIN: u64 = 9;
+
 /// The load of a real run among simulated ones.
 const REAL_LENGTH: Duration = Duration::from_secs(3);
 const REAL_RATE: f64 = 500.0;
@@ -41,7 +46,8 @@ impl Request<'_> {
             return;
         }
         let first = cells[0].clone();
-        let clients = given.concurrency.or(Some(self.burst_clients(first.settings.nodes)));
+        let clients =
+            given.concurrency.or(Some(Concurrency::Clients(self.burst_clients(first.settings.nodes))));
         let mut added = Vec::new();
         for cell in cells.iter_mut() {
             if cell.settings
@@ -58,13 +64,13 @@ impl Request<'_> {
         cells.splice(end..end, added);
     }
 
-    fn burst_clients(&self, nodes: Option<Count<NODES_MAX>>) -> Concurrency {
+    fn burst_clients(&self, nodes: Option<Count<NODES_MAX>>) -> u64 {
         let nodes = nodes.map_or(self.system.claims().servers_default as u64, Count::get);
-        Concurrency::Clients(if self.system.has_builtin_client() {
+        if self.system.has_builtin_client() {
             (BURST_CLIENTS_PER_NODE * nodes).max(BURST_CLIENTS_MIN)
         } else {
             (2 * nodes).max(BURST_PROGRAMS_MIN)
-        })
+        }
     }
 
     /// Adds the long runs of the first workload, whose settings are `given`, after its other cells.
@@ -113,10 +119,25 @@ impl Request<'_> {
         cells.splice(end..end, long);
     }
 
-    /// Adds the runs with `churn` of the first workload, whose settings are `given`, after its other cells. If the user has named
-    /// faults, only the name `churn` asks for them.
-    pub(super) fn add_churn(&self, cells: &mut Vec<Cell>, given: &Settings, sizes: &[ClusterSize]) {
-        let workload = &self.workloads[0].0;
+    /// The first workload, and `register` if that is the second. Many clients append with a read and a compare-and-set. A removed primary
+    /// answers no read, so only a plain write gets into its log.
+    pub(super) fn workloads_of_churn(&self) -> impl Iterator<Item = &(WorkloadChoice, Settings)> {
+        let has_register = self
+            .workloads
+            .get(1)
+            .is_some_and(|(it, _)| matches!(it, WorkloadChoice::Known(Workload::Register)));
+        self.workloads.iter().take(if has_register { 2 } else { 1 })
+    }
+
+    /// Adds the runs with `churn` of a `workload`, whose settings are `given`, after its other cells. If the user has named faults, only the
+    /// name `churn` asks for them.
+    pub(super) fn add_churn(
+        &self,
+        cells: &mut Vec<Cell>,
+        workload: &WorkloadChoice,
+        given: &Settings,
+        sizes: &[ClusterSize],
+    ) {
         let roster = self.usual_roster();
         let is_replicated = roster.spares > 0 && self.system.availability().is_none();
         let is_application =
@@ -144,12 +165,12 @@ impl Request<'_> {
         let mut added = Vec::new();
         for (index, size) in sizes.iter().enumerate() {
             let size_weight = if index == 0 { 1.0 } else { weights.churn_of_five_nodes };
+            let clients = self.burst_clients(size.nodes).max(CHURN_CLIENTS_MIN);
             for set in self.size(size.nodes, 1.0, &sets, &settings).fault_sets {
                 let settings = Settings {
                     nemesis: set.faults.to_string(),
                     nodes: size.nodes,
-                    // The more clients write to a removed primary, the further its log diverges.
-                    concurrency: given.concurrency.or(Some(self.burst_clients(size.nodes))),
+                    concurrency: given.concurrency.or(Some(Concurrency::Clients(clients))),
                     ..settings.clone()
                 };
                 let cell = self.cell(workload, set.faults, CHURN_WEIGHT * size_weight * set.weight, settings);
@@ -157,7 +178,7 @@ impl Request<'_> {
             }
         }
         cells.retain(|cell| !is_replaced(cell));
-        let end = cells.iter().take_while(|cell| cell.workload == name).count();
+        let end = cells.iter().rposition(|cell| cell.workload == name).map_or(cells.len(), |last| last + 1);
         cells.splice(end..end, added);
     }
 

@@ -35,7 +35,7 @@ fn a_search_is_valid_although_churn_never_tests_anything_and_soon_stops_trying()
 fn outages_come_early_if_churn_has_served_nobody() {
     let plan = plan_with_long_runs("", "");
     let outages = |cause: Option<Cause>| {
-        let summary = search(&plan, 6, |cell| cause.filter(|_| has_churn(cell)));
+        let summary = search(&plan, 6, |cell| if has_churn(cell) { cause } else { None });
         runs_with(&summary, |cell| cell.long_run == Some(LongRun::Outage))
     };
     assert_eq!(outages(Some(Cause::Vacuous)), 3);
@@ -56,6 +56,13 @@ fn churn_is_planned_only_for_replicas_and_with_the_crashes_that_they_survive() {
     check("", "nemesis = 'kill'", &[]);
     check("", "nemesis = 'churn'", &["churn"]);
     check("", "nemesis = 'clock,kill,churn'", &["churn", "churn,kill"]);
+}
+
+#[test]
+fn churn_also_runs_with_plain_writes() {
+    let plan = plan_with_long_runs("", "");
+    let cells = plan.goals.cells.iter().filter(|cell| has_churn(cell));
+    assert_eq!(BTreeSet::from_iter(cells.map(|cell| cell.workload.as_str())), ["append", "register"].into());
 }
 
 #[test]
