@@ -23,8 +23,11 @@ struct Minimum {
 /// A slow system is tested by a hundred operations, however many were planned. A handful is enough only if few were planned.
 const MINIMUMS: [Minimum; 2] = [Minimum { share: 0.01, enough: 100.0 }, Minimum { share: 0.1, enough: 10.0 }];
 
-/// The sparse load of an outage has about so many operations, however long it is. That of `churn` may have as few, whatever its rate.
+/// The sparse load of an outage has about so many operations, however long it is.
 const SPARSE_OPERATIONS: f64 = 50.0;
+
+/// Under `churn` the rate is only a limit, because operations wait for each other. So at most so many count as planned.
+const CHURN_OPERATIONS: f64 = 100.0;
 
 /// A node may refuse fewer operations than this because of a fault.
 const REFUSALS_MIN: u64 = 3;
@@ -64,8 +67,11 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
     let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
     let pacing = observations.choices.resolve(test.seed, &test.nemesis).load;
-    let is_sparse = matches!(pacing, Pacing::Sparse | Pacing::AroundFailovers);
-    let planned = if is_sparse { planned.min(SPARSE_OPERATIONS) } else { planned };
+    let planned = match pacing {
+        Pacing::Sparse => planned.min(SPARSE_OPERATIONS),
+        Pacing::AroundFailovers => planned.min(CHURN_OPERATIONS),
+        _ => planned,
+    };
     let load =
         history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
     let answered = load.filter(is_answered).count();

@@ -35,7 +35,8 @@ pub(super) fn note(Facts { test, history, observations }: Facts<'_>) -> Option<S
 
 /// `None` also if the time may not be the system's: a transaction can wait on purpose, and a fault can pause its client.
 fn time_to_success(operation: Operation<'_>, faults_of_clients: &[&FaultRecord]) -> Option<Duration> {
-    let (call_ns, completed_ns) = (operation.call.0, operation.completed?.0);
+    let call_ns = operation.call.0;
+    let completed_ns = operation.completed?.0;
     let was_hit =
         faults_of_clients.iter().any(|fault| fault.begin_ns <= completed_ns && call_ns <= fault.end_ns);
     let counts = matches!(operation.ending, Ending::Ok(_)) && operation.f != Function::Txn && !was_hit;

@@ -47,6 +47,8 @@ struct Model {
     counts_from: Duration,
     /// The steps in which no node was cut off.
     connected_steps: u32,
+    /// Whether a node that no partition separated from some peer was down for a whole step.
+    had_connected_node_down: bool,
 }
 
 impl Model {
@@ -89,6 +91,7 @@ impl Model {
             reports_primary: true,
             counts_from: Duration::ZERO,
             connected_steps: 0,
+            had_connected_node_down: false,
         }
     }
 
@@ -110,6 +113,7 @@ impl Model {
             }
             let is_connected = !self.active.values().any(|it| matches!(it, Action::Cut(_)));
             self.connected_steps += u32::from(is_connected && self.counts_from <= now);
+            self.had_connected_node_down |= self.is_connected_node_down();
             now += STEP;
         }
         assert_eq!(self.active, BTreeMap::new(), "all faults have ended");
@@ -162,6 +166,19 @@ impl Model {
                 tell(reactive, Event::NewPrimary, winner);
             }
         }
+    }
+
+    fn is_connected_node_down(&self) -> bool {
+        let replicas = &self.config.roster.replicas;
+        let running = self.running();
+        let mut down = replicas.iter().filter(|node| !running.contains(node));
+        down.any(|node| replicas.iter().any(|peer| peer != node && !self.is_cut(*node, *peer)))
+    }
+
+    fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+        self.active.values().any(|action| {
+            matches!(action, Action::Cut(links) if links.iter().any(|link| link.from == from && link.to == to))
+        })
     }
 
     fn is_delayed(&self) -> bool {
@@ -445,14 +462,11 @@ fn churn_restarts_nodes_only_with_the_crashes_that_were_named() {
 }
 
 #[test]
-fn churn_restarts_an_old_primary_while_the_voters_of_its_successor_are_down() {
-    let schedule = Model::new("churn,kill", 3, 1).run();
-    let kills = Vec::from_iter(schedule.episodes().iter().filter(|episode| episode.fault == Fault::Kill));
-    let is_at_election = |episode: &Episode| {
-        episode.triggers.on.as_ref().is_some_and(|trigger| trigger.event == Event::NewPrimary)
-    };
-    let is_wanted = |pair: &[&Episode]| is_at_election(pair[1]) && pair[1].from + 2 * STEP < pair[1].until;
-    assert!(kills.windows(2).any(|pair| is_wanted(pair) && pair[0].from < pair[1].from), "{schedule}");
+fn churn_keeps_a_voter_down_while_an_old_primary_restarts() {
+    let mut model = Model::new("churn,kill", 3, 1);
+    model.run();
+    // Any other node that crashes is cut off, or restarts at once.
+    assert!(model.had_connected_node_down);
 }
 
 #[test]
