@@ -58,6 +58,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("the_etcd_client_is_correct_when_connections_break", || {
         survives_broken_connections(&with("etcd", ETCD));
     }),
+    Test::long("the_etcd_client_sends_its_appends_to_a_leader_that_is_cut_off", appends_without_quorum),
     Test::long("the_postgres_client_is_correct_when_connections_break", || {
         survives_broken_connections(&with("pg_ctlcluster", &format!("nodes = 1\n{POSTGRES}")));
     }),
@@ -65,6 +66,22 @@ pub(crate) const SIMULATED: &[Test] = &[
         survives_broken_connections(&list_server::built(&[]));
     }),
 ];
+
+/// Without a quorum, etcd answers no linearizable read. An append that began with one would fail before it was sent.
+fn appends_without_quorum() {
+    needs::program("servers", "etcd");
+    let workdir = Workdir::new();
+    let cut = "[[fault]]\nfault = 'partition.one'\ntarget = 'primaries'\nfrom = '1s'\nuntil = '6s'";
+    workdir.write("cut.toml", cut);
+    let load = "--workload append --rate 20 --concurrency 9 --time-limit 8s";
+    workdir.run(&format!("etcd --world sim --seed 1 --schedule cut.toml {load}")).exits(0);
+    let journal = workdir.so_far("journal.jsonl");
+    let timeouts = Vec::from_iter(
+        journal.lines().filter(|line| line.contains(r#""f":"append""#) && line.contains("timeout")),
+    );
+    assert!(!timeouts.is_empty(), "{journal}");
+    assert!(timeouts.iter().all(|line| line.contains(r#""type":"info""#)), "{timeouts:#?}");
+}
 
 /// Each kind of broken connection, three times on all nodes.
 fn survives_broken_connections(workdir: &Workdir) {

@@ -7,7 +7,7 @@ use super::choice::Progress;
 use super::usage::Usage;
 
 /// The larger share holds for so many CPU seconds.
-const EARLY_CPU_S: f64 = 120.0;
+const EARLY_CPU_S: f64 = 90.0;
 
 /// The cell among those with `churn` whose turn it is, beside these `ordinary` ones.
 pub(super) fn due(churn: &[usize], ordinary: &[Usage<'_>], progress: &Progress<'_>) -> Option<usize> {

@@ -130,7 +130,7 @@ table!(FaultSetWeights of f64, read by "weight" {
     clock = 1.0,
     kill_pause_power = 2.5,
     pause_partition_packet = 1.0,
-    membership_partition_packet = 1.5,
+    membership_partition_packet = 3.0,
     upgrade_partition = 1.5,
     stall_kill = 6.0,
     lag_kill_power = 1.0,
@@ -192,10 +192,10 @@ table!(Shares of f64, read by "share" {
     /// The share of bursts among the short runs of the first workload.
     bursts = 0.6,
     real_threads = 0.1,
-    /// The share of `churn` in the first two CPU minutes, and afterwards.
-    early_churn = 0.6,
+    /// The share of `churn` in the first 90 CPU seconds, and afterwards.
+    early_churn = 0.7,
     late_churn = 0.15,
-    /// A run begins branches for at most this share of the budget.
+    /// A run begins branches for this share of the time that the search has spent.
     branches_of_run = 0.25,
 });
 

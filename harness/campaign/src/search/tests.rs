@@ -27,7 +27,8 @@ fn plan_with_long_runs(keys: &str, options: &str) -> Plan {
 /// The same with these keys of its `policy`.
 fn plan_with_policy(keys: &str, options: &str, policy: &str) -> Plan {
     let directory = tempfile::tempdir().unwrap();
-    std::fs::write(directory.path().join("kv.toml"), format!("run = 'a'\nclient = 'b'\n{keys}")).unwrap();
+    let client = if keys.starts_with("client") { "" } else { "client = 'b'" };
+    std::fs::write(directory.path().join("kv.toml"), format!("run = 'a'\n{client}\n{keys}")).unwrap();
     let file = directory.path().join("search.toml");
     std::fs::write(&file, format!("[[cells]]\nsearch = true\nsystem = 'kv.toml'\n{options}")).unwrap();
     let mut file = CampaignFile::read(&file).unwrap();

@@ -121,6 +121,11 @@ pub(super) fn stalls_before_crashes(faults: &FaultSet) -> bool {
     is_with_crashes(Stall, faults)
 }
 
+/// Whether the members change, and only the network can interrupt that.
+pub(super) fn elects_during_changes(faults: &FaultSet) -> bool {
+    *faults == FaultSet::from_iter([Membership, Partition, Packet])
+}
+
 pub(super) fn interrupts_actions(faults: &FaultSet) -> bool {
     is_with_crashes(Action, faults)
 }

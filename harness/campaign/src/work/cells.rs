@@ -34,6 +34,9 @@ const COST_S: f64 = 0.01;
 /// The least that a run counts for. The CPU time of a short run may be measured as zero.
 const COST_S_MIN: f64 = 0.001;
 
+/// Even the first runs of a search may branch for as long as so many runs or branches take.
+const BRANCHING_TRIALS_MIN: u32 = 2;
+
 /// The runs of all cells of one world.
 pub(super) struct Cells<'a, 'b> {
     world: WorldKind,
@@ -135,13 +138,11 @@ impl<'a, 'b> Cells<'a, 'b> {
         let begun = |cell: usize| self.queues.get(&cell).map(|queue| queue.begun);
         let searches = Search::all(self.work.plan, &self.work.shard);
         let untried = searches.iter().map(|search| search.untried_nemeses(self.work.plan, begun)).sum();
-        let Counts { runs, branches, cpu_s, .. } = self.work.shard.sum();
-        let trial_cost = Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64);
         let waits = goals.policy.rules.diagnoses_wait;
         let novelty = self.work.failures.novelty_needed(&Pace {
             workers: self.runs_max,
             untried_nemeses: if waits { untried } else { 0 },
-            trial_cost: if waits { trial_cost } else { Duration::ZERO },
+            trial_cost: if waits { self.trial_cost() } else { Duration::ZERO },
             spent: self.work.spent(),
             budget: goals.budget?,
         });
@@ -151,6 +152,12 @@ impl<'a, 'b> Cells<'a, 'b> {
             cpus: 1,
         });
         self.work.failures.next(self.work.plan, &self.work.shard, allowance)
+    }
+
+    /// The mean CPU time of the runs and branches so far.
+    fn trial_cost(&self) -> Duration {
+        let Counts { runs, branches, cpu_s, .. } = self.work.shard.sum();
+        Duration::from_secs_f64(cpu_s / (runs + branches).max(1) as f64)
     }
 
     fn next_run(&mut self) -> Option<(Run, Job)> {
@@ -179,7 +186,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             known: shard.failures_before(run),
             search: cell.is_of_search.then(|| self.memory_for(run.cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
-            branching_time: branching_time(&plan.goals, cell),
+            branching_time: branching_time(&plan.goals, cell, self.work.spent(), self.trial_cost()),
         };
         SeedOptions {
             explore,
@@ -384,14 +391,14 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
     EarlyStop::AtViolationBeyond(shown.chain(known).cloned().collect())
 }
 
-/// In a system that restarts slowly, the branches of the first runs could take the whole budget, and leave most faults untried. Later
+/// How long a run of `cell` may begin branches, in a search that has `spent` this time.
+///
+/// The branches of one run can take minutes, while most faults have not been tried at all. So the limit grows with the search, and later
 /// runs branch at the moments that are left.
-fn branching_time(goals: &Goals, cell: &Cell) -> Option<Duration> {
-    if cell.is_of_search {
-        goals.budget.map(|budget| budget.mul_f64(goals.policy.shares.branches_of_run))
-    } else {
-        None
-    }
+fn branching_time(goals: &Goals, cell: &Cell, spent: Duration, trial_cost: Duration) -> Option<Duration> {
+    let budget = goals.budget.filter(|_| cell.is_of_search)?;
+    let share = goals.policy.shares.branches_of_run;
+    Some(spent.mul_f64(share).max(BRANCHING_TRIALS_MIN * trial_cost).min(budget.mul_f64(share)))
 }
 
 /// `outcome` without the runs that the end of the budget has interrupted. If its trunk is one, a failing branch takes its place.
@@ -431,13 +438,16 @@ mod tests {
     }
 
     #[test]
-    fn only_a_search_limits_the_branches_of_a_run_to_a_part_of_its_budget() {
-        let of = |cell: &str| {
+    fn a_run_of_a_search_may_branch_for_longer_as_the_search_goes_on() {
+        let seconds = |cell: &str, spent_s, trial_cost_s| {
             let goals = goals_of(&format!("budget = '2m'\n[[cells]]\nsystem = 'pb'\n{cell}"));
-            branching_time(&goals, &goals.cells[0])
+            let [spent, trial_cost] = [spent_s, trial_cost_s].map(Duration::from_secs);
+            branching_time(&goals, &goals.cells[0], spent, trial_cost).map(|time| time.as_secs())
         };
-        assert_eq!(of("search = true"), Some(Duration::from_secs(30)));
-        assert_eq!(of("workload = 'append'"), None);
+        assert_eq!(seconds("search = true", 4, 1), Some(2));
+        assert_eq!(seconds("search = true", 80, 1), Some(20));
+        assert_eq!(seconds("search = true", 80, 20), Some(30));
+        assert_eq!(seconds("workload = 'append'", 4, 1), None);
     }
 
     #[test]

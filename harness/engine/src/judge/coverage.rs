@@ -67,14 +67,18 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
     let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
     let pacing = observations.choices.resolve(test.seed, &test.nemesis).load;
+    let load =
+        history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
+    too_few_answers(load.filter(is_answered).count(), planned, pacing)
+}
+
+/// The gap of a run with so many `answered` operations, if its rate and its length allow for `planned` ones.
+fn too_few_answers(answered: usize, planned: f64, pacing: Pacing) -> Option<Gap> {
     let planned = match pacing {
         Pacing::Sparse => planned.min(SPARSE_OPERATIONS),
         Pacing::AroundFailovers => planned.min(CHURN_OPERATIONS),
         _ => planned,
     };
-    let load =
-        history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
-    let answered = load.filter(is_answered).count();
     let is_below = |Minimum { share, enough }: &Minimum| (answered as f64) < (share * planned).min(*enough);
     MINIMUMS.iter().any(is_below).then(|| CoverageGap::TooFewOperations { answered, planned }.essential())
 }
@@ -133,4 +137,17 @@ fn silent_nodes(Facts { test, observations, .. }: Facts<'_>) -> Option<Gap> {
 /// A compare-and-set that found another value was executed, too.
 fn is_answered(operation: &Operation<'_>) -> bool {
     matches!(operation.ending, Ending::Ok(_) | Ending::Fail { error: PRECONDITION_FAILED, .. })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn churn_needs_ten_answers_whatever_its_rate() {
+        let fewest_answers =
+            |pacing| (0..=100).find(|answered| too_few_answers(*answered, 20_000.0, pacing).is_none());
+        assert_eq!(fewest_answers(Pacing::Steady), Some(100));
+        assert_eq!(fewest_answers(Pacing::AroundFailovers), Some(10));
+    }
 }

@@ -119,14 +119,14 @@ impl Request<'_> {
         cells.splice(end..end, long);
     }
 
-    /// The first workload, and `register` if that is the second. Many clients append with a read and a compare-and-set. A removed primary
-    /// answers no read, so only a plain write gets into its log.
+    /// The first workload, and `register` if that is the second and the client is a program. Such a client may append with a read and a
+    /// compare-and-set. A removed primary answers no read, so then only a plain write gets into its log.
     pub(super) fn workloads_of_churn(&self) -> impl Iterator<Item = &(WorkloadChoice, Settings)> {
         let has_register = self
             .workloads
             .get(1)
             .is_some_and(|(it, _)| matches!(it, WorkloadChoice::Known(Workload::Register)));
-        self.workloads.iter().take(if has_register { 2 } else { 1 })
+        self.workloads.iter().take(if has_register && !self.system.has_builtin_client() { 2 } else { 1 })
     }
 
     /// Adds the runs with `churn` of a `workload`, whose settings are `given`, after its other cells. If the user has named faults, only the
@@ -162,6 +162,8 @@ impl Request<'_> {
         }
         let long = Load { length: CHURN_LENGTH, rate: 1.0, is_contended: false, weight: 1.0 };
         let (settings, _) = self.with_loads(given, workload, &[long]).remove(0);
+        let is_first = name == self.workloads[0].0.to_string();
+        let weight = CHURN_WEIGHT * if is_first { 1.0 } else { weights.repeated_feature };
         let mut added = Vec::new();
         for (index, size) in sizes.iter().enumerate() {
             let size_weight = if index == 0 { 1.0 } else { weights.churn_of_five_nodes };
@@ -173,7 +175,7 @@ impl Request<'_> {
                     concurrency: given.concurrency.or(Some(Concurrency::Clients(clients))),
                     ..settings.clone()
                 };
-                let cell = self.cell(workload, set.faults, CHURN_WEIGHT * size_weight * set.weight, settings);
+                let cell = self.cell(workload, set.faults, weight * size_weight * set.weight, settings);
                 added.push(Cell { long_run: Some(LongRun::Churn), ..cell });
             }
         }

@@ -20,7 +20,7 @@ fn churn_gets_most_of_a_short_search_and_less_of_a_long_one() {
     let plan = plan_with_long_runs("", "");
     let share = |runs| runs_with(&search(&plan, runs, |_| None), has_churn) as f64 / runs as f64;
     assert_eq!(share(1), 0.0);
-    assert!((0.5..0.7).contains(&share(20)), "{}", share(20));
+    assert!((0.6..0.8).contains(&share(20)), "{}", share(20));
     assert!((0.25..0.45).contains(&share(300)), "{}", share(300));
 }
 
@@ -59,10 +59,22 @@ fn churn_is_planned_only_for_replicas_and_with_the_crashes_that_they_survive() {
 }
 
 #[test]
-fn churn_also_runs_with_plain_writes() {
-    let plan = plan_with_long_runs("", "");
-    let cells = plan.goals.cells.iter().filter(|cell| has_churn(cell));
-    assert_eq!(BTreeSet::from_iter(cells.map(|cell| cell.workload.as_str())), ["append", "register"].into());
+fn a_smaller_part_of_churn_has_plain_writes_if_the_client_is_a_program() {
+    let percent_of_register = |keys: &str| {
+        let plan = plan_with_long_runs(keys, "");
+        let churn = Vec::from_iter(plan.goals.cells.iter().filter(|cell| has_churn(cell)));
+        let of_register = Vec::from_iter(churn.iter().copied().filter(|cell| cell.workload == "register"));
+        (100.0 * weight_of(&of_register) / weight_of(&churn)).round()
+    };
+    assert_eq!(percent_of_register(""), 23.0);
+    assert_eq!(percent_of_register("client.protocol = 'etcd'"), 0.0);
+}
+
+#[test]
+fn changes_of_the_members_branch_only_beside_crashes() {
+    let plan = plan("membership = { join = 'j', leave = 'l' }", "");
+    assert_eq!(foci(&plan, "membership,partition,packet"), [40, 0, 0]);
+    assert_eq!(foci(&plan, "membership,kill"), [20, 10, 10]);
 }
 
 #[test]

@@ -81,7 +81,7 @@ impl Etcd {
         attempt: &mut Attempt<'_>,
     ) -> Result<Value, Failure> {
         match operation {
-            Operation::Read => Ok(self.load(attempt).await?.value),
+            Operation::Read => Ok(self.load(attempt.scope, attempt).await?.value),
             Operation::Write(value) => {
                 self.call(&api::put(attempt.key(), value), Access::Writes, attempt).await.map(|_| Value::Null)
             }
@@ -140,12 +140,16 @@ impl Etcd {
     }
 
     /// Replaces the value, and starts again if another client was faster. The timeout of the operation ends that.
+    ///
+    /// An append begins with the node's own copy of the value, so that it also gets into the log of a leader that is cut off. If that copy
+    /// is stale, the comparison of the revisions fails.
     async fn update(
         &mut self,
         operation: Operation<'_>,
         attempt: &mut Attempt<'_>,
     ) -> Result<Value, Failure> {
-        let mut entry = self.load(attempt).await?;
+        let scope = if matches!(operation, Operation::Append(_)) { Scope::Node } else { attempt.scope };
+        let mut entry = self.load(scope, attempt).await?;
         loop {
             let result = if operation == Operation::Dequeue { entry.value[0].clone() } else { Value::Null };
             let Some(value) = updated(entry.value, operation)? else { return Ok(result) };
@@ -197,8 +201,8 @@ impl Etcd {
         self.call(&api::grant_lease(lease.as_secs()), Access::Reads, attempt).await.map(Some)
     }
 
-    async fn load(&mut self, attempt: &mut Attempt<'_>) -> Result<Entry, Failure> {
-        let consistency = match attempt.scope {
+    async fn load(&mut self, scope: Scope, attempt: &mut Attempt<'_>) -> Result<Entry, Failure> {
+        let consistency = match scope {
             Scope::Cluster => Consistency::Linearizable,
             Scope::Node => Consistency::Serializable,
         };
