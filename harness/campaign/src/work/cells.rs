@@ -34,7 +34,8 @@ const COST_S: f64 = 0.01;
 /// The least that a run counts for. The CPU time of a short run may be measured as zero.
 const COST_S_MIN: f64 = 0.001;
 
-/// Even the first runs of a search may branch for as long as so many runs or branches take.
+/// Even the first runs of a search may branch for this time, and for as long as so many runs or branches take.
+const BRANCHING_TIME_MIN: Duration = Duration::from_secs(2);
 const BRANCHING_TRIALS_MIN: u32 = 2;
 
 /// The runs of all cells of one world.
@@ -398,7 +399,8 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
 fn branching_time(goals: &Goals, cell: &Cell, spent: Duration, trial_cost: Duration) -> Option<Duration> {
     let budget = goals.budget.filter(|_| cell.is_of_search)?;
     let share = goals.policy.shares.branches_of_run;
-    Some(spent.mul_f64(share).max(BRANCHING_TRIALS_MIN * trial_cost).min(budget.mul_f64(share)))
+    let least = BRANCHING_TIME_MIN.max(BRANCHING_TRIALS_MIN * trial_cost);
+    Some(spent.mul_f64(share).max(least).min(budget.mul_f64(share)))
 }
 
 /// `outcome` without the runs that the end of the budget has interrupted. If its trunk is one, a failing branch takes its place.
@@ -444,7 +446,8 @@ mod tests {
             let [spent, trial_cost] = [spent_s, trial_cost_s].map(Duration::from_secs);
             branching_time(&goals, &goals.cells[0], spent, trial_cost).map(|time| time.as_secs())
         };
-        assert_eq!(seconds("search = true", 4, 1), Some(2));
+        assert_eq!(seconds("search = true", 0, 0), Some(2));
+        assert_eq!(seconds("search = true", 4, 3), Some(6));
         assert_eq!(seconds("search = true", 80, 1), Some(20));
         assert_eq!(seconds("search = true", 80, 20), Some(30));
         assert_eq!(seconds("workload = 'append'", 4, 1), None);
