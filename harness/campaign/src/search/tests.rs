@@ -610,7 +610,12 @@ fn a_failure_that_needs_another_number_of_nodes_says_so() {
 fn every_feature_meets_every_fault_before_similar_workloads_are_repeated() {
     let plan =
         plan("actions.compact = 'c'", "world = 'sim'\nworkload = 'append,register,set,counter,queue,watch'");
-    let summary = search(&plan, 90, |_| None);
+    // The second turns of `queue` and `watch` tie with a turn of `append`. These runs suffice whichever comes first.
+    let summary = search(&plan, 96, |_| None);
+    let runs_per_turn = 6;
+    for similar in ["set", "counter"] {
+        assert!(runs_with(&summary, |cell| cell.workload == similar) <= runs_per_turn, "{similar}");
+    }
     for workload in ["queue", "watch"] {
         for nemesis in BTreeSet::from_iter(plan.goals.cells.iter().flat_map(|cell| cell.faults.members())) {
             let runs = runs_with(&summary, |cell| cell.workload == workload && cell.faults.contains(nemesis));
