@@ -49,6 +49,9 @@ struct Model {
     connected_steps: u32,
     /// Whether a node that no partition separated from some peer was down for a whole step.
     had_connected_node_down: bool,
+    /// For how long a change of the members has been waiting for the end of a partition, and the longest such time.
+    change_blocked: Duration,
+    change_blocked_max: Duration,
 }
 
 impl Model {
@@ -92,6 +95,8 @@ impl Model {
             counts_from: Duration::ZERO,
             connected_steps: 0,
             had_connected_node_down: false,
+            change_blocked: Duration::ZERO,
+            change_blocked_max: Duration::ZERO,
         }
     }
 
@@ -106,13 +111,16 @@ impl Model {
                 while let Some(command) = reactive.step(Snapshot {
                     now,
                     cluster_state: self.cluster_state(),
+                    pending: self.blocked_changes(),
                     ..Snapshot::default()
                 }) {
                     self.obey(command, now, &mut reactive);
                 }
             }
-            let is_connected = !self.active.values().any(|it| matches!(it, Action::Cut(_)));
-            self.connected_steps += u32::from(is_connected && self.counts_from <= now);
+            self.connected_steps += u32::from(self.is_connected() && self.counts_from <= now);
+            self.change_blocked =
+                if self.blocked_changes().is_empty() { Duration::ZERO } else { self.change_blocked + STEP };
+            self.change_blocked_max = self.change_blocked_max.max(self.change_blocked);
             self.had_connected_node_down |= self.is_connected_node_down();
             now += STEP;
         }
@@ -166,6 +174,16 @@ impl Model {
                 tell(reactive, Event::NewPrimary, winner);
             }
         }
+    }
+
+    fn is_connected(&self) -> bool {
+        !self.active.values().any(|action| matches!(action, Action::Cut(_)))
+    }
+
+    /// No change of the members completes during a partition.
+    fn blocked_changes(&self) -> BTreeSet<FaultId> {
+        let changes = self.active.iter().filter(|(_, action)| matches!(action, Action::Change(_)));
+        if self.is_connected() { BTreeSet::new() } else { changes.map(|(id, _)| *id).collect() }
     }
 
     fn is_connected_node_down(&self) -> bool {
@@ -435,6 +453,18 @@ fn no_fault_ends_with_a_restart_of_the_only_copy_in_memory() {
     };
     assert!(["read-only", "memory"].iter().all(|name| faults(true).contains(*name)));
     assert_eq!(Vec::from_iter(faults(false)), ["cpu", "descriptors", "slow-sync", "stalled-sync"]);
+}
+
+#[test]
+fn a_partition_that_blocks_a_change_of_the_members_ends_long_before_the_recovery_time() {
+    let mut longest = Duration::ZERO;
+    for seed in 1..=10 {
+        let mut model = Model::new("partition,membership", 3, seed);
+        model.config.roster.reserve.push(NodeId::replica(4));
+        model.run();
+        longest = longest.max(model.change_blocked_max);
+    }
+    assert!((SECOND..10 * SECOND).contains(&longest), "{longest:?}");
 }
 
 #[test]
