@@ -9,7 +9,7 @@
 //! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. Such
 //!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
 //!   start, the search warns and goes on without it.
-//! * The first workload also gets the [`special`] cells. `register` may get those with `churn` too.
+//! * The first workload also gets the [`special`] cells. If the client is a program, `register` gets those with `churn` too.
 //! * A set with `power` also runs without it. Each fault that the user has named also runs by itself.
 //! * For a built-in system, each seed draws the faults, the nodes and the load instead.
 
@@ -232,8 +232,8 @@ impl Request<'_> {
     ///
     /// A kill or a power loss by itself rarely finds a bug, unless it comes at the right moment. So `kill`
     /// always branches if a larger set, such as `kill,pause`, has the runs without branches. So do crashes beside
-    /// actions, because a random moment rarely falls within an action. A branch replaces the scenario, so sets whose
-    /// scenarios need many attempts have none.
+    /// actions, because a random moment rarely falls within an action. A branch abandons the scenario in progress, so
+    /// sets whose scenarios succeed only once in many runs never branch.
     fn branching(&self, cell: &Cell, cells: &[Cell]) -> Option<Branching> {
         let needs_many_attempts =
             weights::stalls_before_crashes(&cell.faults) || weights::elects_during_changes(&cell.faults);

@@ -195,7 +195,7 @@ table!(Shares of f64, read by "share" {
     /// The share of `churn` in the first 90 CPU seconds, and afterwards.
     early_churn = 0.7,
     late_churn = 0.15,
-    /// A run begins branches for this share of the time that the search has spent.
+    /// A run begins branches for this share of the time that the search has spent, and at most for this share of its budget.
     branches_of_run = 0.25,
 });
 

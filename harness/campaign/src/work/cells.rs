@@ -34,7 +34,7 @@ const COST_S: f64 = 0.01;
 /// The least that a run counts for. The CPU time of a short run may be measured as zero.
 const COST_S_MIN: f64 = 0.001;
 
-/// Even the first runs of a search may branch for this time, and for as long as so many runs or branches take.
+/// However early a run of a search begins, it may branch for the longer of this time and the mean cost of this many runs or branches.
 const BRANCHING_TIME_MIN: Duration = Duration::from_secs(2);
 const BRANCHING_TRIALS_MIN: u32 = 2;
 
@@ -397,7 +397,10 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
 /// The branches of one run can take minutes, while most faults have not been tried at all. So the limit grows with the search, and later
 /// runs branch at the moments that are left.
 fn branching_time(goals: &Goals, cell: &Cell, spent: Duration, trial_cost: Duration) -> Option<Duration> {
-    let budget = goals.budget.filter(|_| cell.is_of_search)?;
+    if !cell.is_of_search {
+        return None;
+    }
+    let budget = goals.budget?;
     let share = goals.policy.shares.branches_of_run;
     let least = BRANCHING_TIME_MIN.max(BRANCHING_TRIALS_MIN * trial_cost);
     Some(spent.mul_f64(share).max(least).min(budget.mul_f64(share)))
