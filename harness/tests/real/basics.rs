@@ -9,6 +9,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::short("a_real_cluster_of_vr_serves_its_clients", || builtin("vr")),
     Test::short("a_real_cluster_of_paxos_serves_its_clients", || builtin("paxos")),
     Test::short("a_real_cluster_of_rsm_serves_its_clients", || builtin("rsm")),
+    Test::short("a_preemption_before_the_load_does_not_shift_the_times_of_the_history", preempted),
     Test::short("a_search_begins_whatever_this_machine_lacks", || {
         list_server::built(&[])
             .call("search --system kv.toml --budget 1ms --jobs 1")
@@ -28,6 +29,17 @@ fn builtin(system: &str) {
     workdir.run(&format!("--system {system} --nemesis none {LOAD}")).finds_nothing();
     let results = workdir.json("store/latest/results.json");
     assert!(Some(0) < results["ops"]["ok"].as_u64(), "{results:#}");
+}
+
+/// If the history were early against the nodes' logs, clients would seem to be answered too soon.
+fn preempted() {
+    let mut workdir = Workdir::new();
+    workdir.write("preempted.c", include_str!("preempted.c"));
+    let arguments = ["-shared", "-fPIC", "preempted.c", "-o", "preempted.so"];
+    workdir.spawn(workdir.command("cc").args(arguments)).end().exits(0);
+    let library = workdir.path("preempted.so").display().to_string();
+    workdir.variables.push(("LD_PRELOAD", library));
+    workdir.run(&format!("--system paxos --nemesis none {LOAD}")).finds_nothing();
 }
 
 fn manifest(world: &str, chances: &str) {

@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use clap::Args;
-use contract::World;
 use engine::commands::TestCommands;
 use engine::runner::{Aborted, execute_with_commands};
 use histories::journal::Journal;
@@ -69,7 +68,7 @@ impl Engine {
         let mut world = RealWorld::open(test.system.processes()?, &config(case, directory))?;
         let commands = TestCommands::set_up(test, &mut world)?;
         let setup = since(Duration::from_nanos(self.started_ns));
-        let began_ns = nanos(machine_time().saturating_sub(world.now()));
+        let began_ns = nanos(world.began());
         let recorder = &mut Journal::create(journal, &test.header(began_ns))?;
         let mut progress = ProgressLine::new(self.options.progress, test.time_limit);
         let mut watch = AnomalyWatch::start(test, directory, began_ns)?;

@@ -70,7 +70,7 @@ pub enum Clocks {
 /// A cluster of real processes, and its clients.
 #[derive(Debug)]
 pub struct RealWorld {
-    start: Instant,
+    began: Duration,
     // Dropped before the cluster, because the clients are connected through its network.
     clients: ClientThread,
     cluster: RealCluster,
@@ -96,8 +96,7 @@ impl RealWorld {
         // How the nodes are installed is not under test.
         world.cluster.lab.sync_disks();
         let processors = StarvationMonitor::start(&world.cluster);
-        let start = Instant::now();
-        Ok(Self { start, processors, ..world })
+        Ok(Self { began: machine_time(), processors, ..world })
     }
 
     /// The same, but the clients have not tried their operations.
@@ -113,9 +112,17 @@ impl RealWorld {
         let clients = ClientThread::start(clients)?;
         cluster.start_administrator(system)?;
         let processors = StarvationMonitor::start(&cluster);
-        let start = Instant::now();
+        let began = machine_time();
         let notes = cluster.replaced().into_iter().chain(std::mem::take(&mut cluster.notes)).collect();
-        Ok(Self { start, clients, cluster, processors, notes, interrupted })
+        Ok(Self { began, clients, cluster, processors, notes, interrupted })
+    }
+
+    /// What the machine's clock showed when [`World::now`] was zero.
+    ///
+    /// Oracles compare the times of the history with those of the nodes' logs, so this must be exact. The
+    /// difference of two readings would be off by as long as the thread was preempted between them.
+    pub const fn began(&self) -> Duration {
+        self.began
     }
 
     /// Checks that the user has not interrupted the run, and that all started nodes are running. Only before the load.
@@ -139,9 +146,9 @@ impl RealWorld {
 
     /// Ends the clients, the nodes and the network. Returns what went over the network.
     pub fn close(self) -> NetworkLog {
-        let Self { start, clients, cluster, .. } = self;
+        let Self { began, clients, cluster, .. } = self;
         drop(clients);
-        NetworkLog { capture: cluster.close(), began: start }
+        NetworkLog::new(cluster.close(), began)
     }
 
     /// Addresses of all nodes.
@@ -152,7 +159,7 @@ impl RealWorld {
 
 impl World for RealWorld {
     fn now(&self) -> Duration {
-        self.start.elapsed()
+        machine_time().saturating_sub(self.began)
     }
 
     fn invoke(&mut self, invocation: &Invocation) {
@@ -164,7 +171,7 @@ impl World for RealWorld {
 
     fn wait(&mut self, until: Duration) -> Vec<Completion> {
         self.cluster.pass_reported_files();
-        self.processors.look(self.start.elapsed(), &self.cluster);
+        self.processors.look(self.now(), &self.cluster);
         self.cluster.limit_logs();
         loop {
             let left = until.saturating_sub(self.now());
@@ -213,7 +220,7 @@ impl World for RealWorld {
     fn begin_load(&mut self) -> io::Result<()> {
         self.cluster.lab.sync_disks();
         self.processors = StarvationMonitor::start(&self.cluster);
-        self.start = Instant::now();
+        self.began = machine_time();
         Ok(())
     }
 

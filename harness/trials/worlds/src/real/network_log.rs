@@ -7,15 +7,25 @@ use nemesis::lab::{self, PROBE_PORT};
 use record::Moment;
 use traffic::{Capture, Packet};
 
+use super::machine_time;
+
+/// The number of times that two clocks are compared.
+const CLOCK_COMPARISONS: usize = 3;
+
 /// The traffic of a cluster that has ended.
 #[derive(Debug)]
 pub struct NetworkLog {
-    pub(super) capture: lab::Capture,
+    capture: lab::Capture,
     /// When the load began.
-    pub(super) began: Instant,
+    began: Instant,
 }
 
 impl NetworkLog {
+    /// The load `began` at that time of the machine's clock.
+    pub(super) fn new(capture: lab::Capture, began: Duration) -> Self {
+        Self { capture, began: instant_at(began) }
+    }
+
     /// Without the lab's own tests of its links.
     pub fn capture(&self) -> Capture<'_> {
         let mut capture = self.all_packets();
@@ -48,4 +58,14 @@ impl NetworkLog {
             at.checked_duration_since(self.began).map_or_else(|| -nanoseconds(self.began - at), nanoseconds),
         )
     }
+}
+
+/// The instant at which the machine's clock showed a past `time`. A preemption between the readings of the
+/// two clocks makes an estimate late, so the earliest one counts.
+fn instant_at(time: Duration) -> Instant {
+    let estimates = (0..CLOCK_COMPARISONS).map(|_| {
+        let elapsed = machine_time().saturating_sub(time);
+        Instant::now() - elapsed
+    });
+    estimates.min().expect("the clocks are compared at least once")
 }
