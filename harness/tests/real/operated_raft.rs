@@ -29,6 +29,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     }),
     Test::long("a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator", under_nemesis),
     Test::long("the_leader_is_removed_again_and_again_while_the_members_change", change_in_elections),
+    Test::long("no_majority_is_left_shortly_after_a_node_has_begun_to_join", reelection),
 ];
 
 /// Makes `n1` the first leader: it has the longest log, and `n3` starts late.
@@ -74,6 +75,28 @@ fn change_in_elections() {
         }
     }
     panic!("no change of the members had three partitions");
+}
+
+/// The primary and a backup are cut off at once, and the primary returns first.
+fn reelection() {
+    let workdir = Workdir::new();
+    let program = std::env::current_exe().expect("this binary has a path");
+    workdir.write("raft.toml", buggy_raft::operated_manifest(&program, None));
+    let options = "--world sim -w append -r 10 --nemesis membership,partition,packet --time-limit 10s";
+    for seed in 1..=SCENARIO_SEEDS_MAX {
+        workdir.run(&format!("-s raft.toml {options} --seed {seed}")).exits(0);
+        let results = workdir.json("store/latest/results.json");
+        let faults = results["faults"].as_array().expect("it has faults");
+        if let [_, change, latency, primary, backup, ..] = &faults[..]
+            && primary["begin_ns"] == backup["begin_ns"]
+            && primary["end_ns"].as_u64() < backup["end_ns"].as_u64()
+        {
+            assert_eq!(latency["fault"], "packet.latency");
+            assert_eq!(partitions_during(change, faults), 2);
+            return;
+        }
+    }
+    panic!("no run had two partitions at once in its second change of the members");
 }
 
 fn partitions_during(change: &Value, faults: &[Value]) -> usize {

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | restart after actions | Once, early: every action without `undo`, then a total crash. | `action`, and `kill` or `power` |
 //! | overlap | Another fault hits a node or the primary during an action, a join, a leave or the restart of an upgrade. | `action`, `membership` or `upgrade`, and another name |
-//! | change in elections | Three or four primaries are removed in a row while a node joins or leaves. | `membership`, and `partition`, `pause`, `kill` or `power` |
+//! | change in elections | While a node joins or leaves, the primary loses its role and wins it again, or three or four primaries are removed in a row. | `membership`, and `partition`, `pause`, `kill` or `power` |
 //! | repeated action | After a crash has interrupted an action, in an overlap or a branch: the other actions, that action again on the same node, and a total crash. | `action`, and `kill` or `power` |
 //!
 //! With `action`, half of all scenarios begin with one. An `upgrade` comes first, and is paced to reach all
@@ -19,9 +19,13 @@ use super::observed::Observed;
 use super::script::{Injected, Script};
 use super::single::{Attacks, await_completion, await_reaction};
 use super::{restarts, succession};
-use crate::fault::{Fault, FaultFamily, Rollout, Shape};
+use crate::fault::{Fault, FaultFamily, Reconfiguration, Rollout, Shape};
+use crate::runbook::Task;
 use crate::target::Target;
 use crate::trigger::{Event, Trigger};
+
+/// With [`Script::add_latency`].
+const ROUND_TRIP: Duration = Duration::from_millis(60);
 
 /// One fault of the operator, without another one. Those that can be undone last for `length_min`.
 pub(super) async fn alone(operator: &Attacks, script: &Script, length_min: Duration) -> Option<()> {
@@ -81,15 +85,35 @@ pub(super) async fn overlapped(operator: &Attacks, other: &Attacks, script: &Scr
     Some(())
 }
 
-/// One primary after another is removed while the members change. Each may have begun the change, and none has seen its end.
+/// Primaries lose their role while the members change. Each may have begun the change, and none has seen its end.
 pub(super) async fn change_in_elections(membership: &Attacks, script: &Script) -> Option<()> {
-    script.add_latency().await;
     let (change, operation) = membership.inject(script, None).await?;
-    await_task(script, change).await?;
-    script.sleep(script.failovers(0.0..=0.4)).await;
-    succession::remove_primaries(script).await;
+    if script.allows(FaultFamily::Partition) && !script.one_in(3) {
+        await_first_round_trips(script, change).await?;
+        succession::reelect(script).await;
+    } else {
+        await_task(script, change).await?;
+        script.add_latency().await;
+        script.sleep(script.failovers(0.0..=0.4)).await;
+        succession::remove_primaries(script).await;
+    }
     script.end_all().await;
     await_completion(script, &operation).await;
+    Some(())
+}
+
+/// Waits until a node has talked to the others for a few round trips: the node that joins in this `change`, or else one that leaves.
+async fn await_first_round_trips(script: &Script, change: Fault) -> Option<()> {
+    let has_join = change != Fault::Membership(Reconfiguration::Shrink);
+    let task = if has_join { Task::Join } else { Task::Leave };
+    let timeout = script.failover_time().timeout();
+    script.event(Trigger { detail: task.to_string(), ..Trigger::next(Event::Task) }, timeout).await?;
+    // Latency affects only members, and a new node is one from the beginning of its task.
+    script.add_latency().await;
+    if has_join {
+        script.event(Trigger::next(Event::FirstMessage), timeout).await?;
+    }
+    script.sleep(script.scaled(ROUND_TRIP, 1.0..=5.0)).await;
     Some(())
 }
 

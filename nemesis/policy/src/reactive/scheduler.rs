@@ -215,14 +215,42 @@ impl Scheduler {
         }
         round.shuffle(&mut *self.script.rng());
         // A run that does not get to its upgrade has not tested the new version at all.
-        let is_upgrade = |index: usize| self.attacks[index].family == FaultFamily::Upgrade;
-        round.sort_by_key(|scenario| !matches!(*scenario, Scenario::Single(index, _) if is_upgrade(index)));
+        round.sort_by_key(|scenario| !self.is_single_of(FaultFamily::Upgrade, *scenario));
+        if let Some(opening) = self.opening() {
+            round.insert(0, opening);
+            // If the first change of the members fails, the manifest gets the blame. So no other fault disturbs it.
+            round.sort_by_key(|scenario| !self.is_single_of(FaultFamily::Membership, *scenario));
+        }
         if self.script.focus() == Some(Focus::BareQuorum) {
             round.push(Scenario::BareQuorum);
         }
         let others = [Scenario::StallsUnderLoad, Scenario::RestartAfterActions];
         round.extend(others.into_iter().filter(|scenario| self.is_possible(*scenario)));
         round
+    }
+
+    /// The scenario for which a run with these few nemeses is made. It takes most of a short run, so it precedes the single faults.
+    fn opening(&self) -> Option<Scenario> {
+        use FaultFamily::{Membership, Packet, Partition, Power};
+        let scenario = if self.has_exactly(&[Membership, Partition, Packet]) {
+            Scenario::ChangeInElections
+        } else if self.has_exactly(&[Power]) && self.script.focus() == Some(Focus::Any) {
+            // Its writes are moments for branches.
+            Scenario::InterruptedReaction
+        } else {
+            return None;
+        };
+        let has_share = self.shares.iter().any(|share| share.scenario == scenario);
+        (has_share && self.is_possible(scenario)).then_some(scenario)
+    }
+
+    fn is_single_of(&self, family: FaultFamily, scenario: Scenario) -> bool {
+        matches!(scenario, Scenario::Single(index, _) if self.attacks[index].family == family)
+    }
+
+    fn has_exactly(&self, families: &[FaultFamily]) -> bool {
+        self.script.config().nemeses.nemeses().len() == families.len()
+            && families.iter().all(|family| self.script.allows(*family))
     }
 
     /// The next step of an upgrade that is behind. A run should have every mixed cluster, and end with the new version.

@@ -1,6 +1,8 @@
 //! The scenario *succession*: three or four primaries are removed in a row, each before or just after its first commit. It needs
 //! `partition`, `pause`, `kill` or `power`, and returns `None` if the system does not take a step that the rest depends on.
 //!
+//! In a [re-election](reelect), the same primary wins again instead.
+//!
 //! The comments speak of terms, votes and logs as in Raft. Views and ballots behave alike.
 //!
 //! Bugs that need late messages or two candidates in one term are left to [`churn`](super::churn), which finds them sooner.
@@ -8,6 +10,7 @@
 use replication_core::NodeId;
 
 use super::script::{Injected, Script};
+use crate::target::minority;
 
 /// Deposes several primaries in a row, each before or just after its first commit. The nodes that were removed before return at the same
 /// moment. So every election is between logs that end in different terms, and every majority shares few nodes with the last one.
@@ -52,4 +55,19 @@ pub(super) async fn remove_primaries(script: &Script) -> Option<()> {
     }
     script.let_clients_work().await;
     Some(())
+}
+
+/// The primary loses its role and wins it again, with whatever it has kept from its earlier term.
+///
+/// No majority is left while it is cut off. It then returns to a bare majority, in which its log is the longest.
+pub(super) async fn reelect(script: &Script) -> Option<()> {
+    let primary = script.primary()?;
+    let cut = script.cut_off(&[primary]).await?;
+    if 0 < minority(script.replicas().len()) {
+        let backup = script.pick(&script.replicas_except(&[primary]))?;
+        script.cut_off(&script.minority_with(backup, &[primary])).await;
+    }
+    script.sleep(script.failovers(1.0..=2.0)).await;
+    script.end([cut]).await;
+    script.new_primary(&[], script.failovers(3.0..=3.0)).await.map(drop)
 }
