@@ -6,7 +6,8 @@
 //!   from starting. The `log` workloads are left out: they are `append` at fixed rates.
 //! * The main workloads also get runs that are three times as long, to fit several elections, and runs at eight
 //!   times the rate on one key, to provoke races. Those get most of the time of `stall`. `lease` gets long runs, so that a fault can outlast a lease.
-//! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. Such
+//! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. One
+//!   node gets `kill`, alone and with other faults of its process, and five get the faults of the network. Such
 //!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
 //!   start, the search warns and goes on without it.
 //! * The first workload also gets the [`special`] cells. If the client is a program, `register` gets those with `churn` too.
@@ -286,7 +287,7 @@ impl Request<'_> {
         let survives_any_crash = self.usual_roster().layout.crash_promises.is_empty();
         if may_vary && rules.one_node && survives_any_crash {
             let mut single = self.size(Some(Count::new(1)), weights.one_node, &sets, given);
-            single.fault_sets.retain(combines_faults_of_one_node);
+            single.fault_sets.retain(suits_one_node);
             sizes.push(single);
         }
         if may_vary && rules.five_nodes {
@@ -467,8 +468,10 @@ fn has_stock_cluster(roster: &Roster) -> bool {
     groups.into_iter().any(|nodes| nodes.len() > 1 && roster.layout.stock.contains(&nodes[0]))
 }
 
-fn combines_faults_of_one_node(set: &WeightedSet) -> bool {
-    set.faults.members().len() > 1 && set.faults.members().all(|member| weights::scope(member) == Scope::Node)
+/// One node is the cheapest cluster in which crashes test the recovery from disk.
+fn suits_one_node(set: &WeightedSet) -> bool {
+    set.faults.contains(FaultFamily::Kill)
+        && set.faults.members().all(|member| weights::scope(member) == Scope::Node)
 }
 
 fn needs_network(set: &WeightedSet) -> bool {

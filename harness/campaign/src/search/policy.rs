@@ -119,8 +119,8 @@ table!(WorkloadWeights of f64, read by "weight" {
 
 table!(FaultSetWeights of f64, read by "weight" {
     partition = 1.5,
-    power = 3.0,
-    kill = 2.0,
+    power = 4.0,
+    kill = 4.0,
     /// `partition,pause,kill,packet,power`.
     elections = 3.0,
     upgrade_kill = 3.0,
@@ -318,10 +318,10 @@ mod tests {
     #[test]
     fn the_warning_names_only_what_differs_from_the_default() {
         assert_eq!(Policy::parse("rules.mix = true").unwrap().warning(), None);
-        let policy = Policy::parse("runs-per-start = 1\nrules.mix = false\nfault-sets.kill = 4").unwrap();
+        let policy = Policy::parse("runs-per-start = 1\nrules.mix = false\nfault-sets.kill = 7").unwrap();
         let warning = policy.warning().unwrap();
         assert!(
-            warning.ends_with(": runs-per-start = 1, rules.mix = false, fault-sets.kill = 4.0"),
+            warning.ends_with(": runs-per-start = 1, rules.mix = false, fault-sets.kill = 7.0"),
             "{warning}"
         );
     }

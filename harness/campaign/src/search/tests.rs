@@ -334,6 +334,14 @@ fn a_workload_gets_less_time_if_an_earlier_one_uses_its_feature() {
 }
 
 #[test]
+fn a_group_of_three_runs_as_one_node_only_with_kills() {
+    let plan = plan("", "world = 'sim'\nworkload = 'append'");
+    let single = plan.goals.cells.iter().filter(|cell| cell.settings.nodes.is_some_and(|it| it.get() == 1));
+    let sets = crate::table::distinct(single.map(|cell| cell.faults.to_string()));
+    assert_eq!(sets, ["kill", "kill,pause,power", "kill,pause"]);
+}
+
+#[test]
 fn a_single_node_gets_no_more_than_its_share_of_a_slow_system() {
     let mut plan = plan("", "workload = 'append'");
     plan.goals.budget = Some(Duration::from_mins(10));

@@ -26,7 +26,7 @@ pub(super) struct WeightedSet {
 /// What the faults of a family need in order to show anything.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
-    /// One node is enough, and then no peer hides what that node has lost.
+    /// One node is enough, and then no peer hides what that node has lost. Stalls before crashes have shown nothing more there.
     Node,
     /// The faults decide which quorums form, so a larger group shows more.
     Network,
@@ -140,9 +140,9 @@ fn is_with_crashes(family: FaultFamily, faults: &FaultSet) -> bool {
 pub(super) fn scope(member: Member) -> Scope {
     match member.family {
         _ if member == lag() => Scope::Group,
-        Kill | Pause | Power | Action | Stall => Scope::Node,
+        Kill | Pause | Power | Action => Scope::Node,
         Partition | Packet => Scope::Network,
-        Membership | Disk | Clock | Resource | Upgrade | Connection => Scope::Group,
+        Membership | Disk | Clock | Resource | Upgrade | Connection | Stall => Scope::Group,
     }
 }
 
