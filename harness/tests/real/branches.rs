@@ -7,11 +7,13 @@ use serde_json::Value;
 
 use super::program::Workdir;
 use super::runner::Test;
+use super::search::LISTS;
 use super::wait::{LIMIT, await_that};
 
 pub(crate) const TESTS: &[Test] = &[
     Test::long("a_branch_finds_a_window_that_its_trunk_misses_and_replays_from_the_start", narrow_window),
     Test::long("a_branch_stalls_one_thread_while_the_others_go_on", stalled_thread),
+    Test::long("a_branch_tears_a_file_that_a_node_rewrites_when_a_peer_is_gone", torn_peer_list),
     Test::long("a_series_reports_a_failure_while_it_goes_on", early_report),
     Test::long("an_interrupted_series_reports_the_crash_of_an_unfinished_run", interrupted_series),
     Test::long("a_branch_follows_an_assertion_that_is_reached_for_the_first_time", new_state),
@@ -61,6 +63,17 @@ fn narrow_window() {
     workdir.call(&format!("replay {run}")).exits(1).says(&["exact       1 of 1"]);
     let left: Vec<_> = fs::read_dir(workdir.path("store")).expect("there is a store").flatten().collect();
     assert_eq!(left.len(), 3, "only the runs, a link to the latest and .gitignore are left: {left:?}");
+}
+
+/// No other write of this server is unsynced, so the power losses of the runs themselves drop all of that file.
+fn torn_peer_list() {
+    let workdir = Workdir::new();
+    workdir.write("server.py", include_str!("peer_list.py"));
+    let manifest = LISTS.replace("nodes = 1", "spares = 0\ndetects-within = '300ms'");
+    workdir.write("kv.toml", manifest.replace("server.py", "server.py {name} n1 n2 n3"));
+    let options = "--nemesis power --branching any-moment --time-limit 4s --seed 1 --runs 16 --fail-fast";
+    let series = workdir.call(&format!("run kv.toml --world sim -w append -r 10 {options}"));
+    series.exits(1).says(&["in a branch of seed", "JSONDecodeError"]);
 }
 
 fn stalled_thread() {

@@ -36,7 +36,7 @@ pub(crate) const TESTS: &[Test] = &[
 const RESULTS: &str = "store/campaigns/latest";
 
 /// The manifest of `compacting_late.py` and `repairing.py`.
-const LISTS: &str = "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
+pub(crate) const LISTS: &str = "nodes = 1\nrun = 'exec python3 -S server.py'\nready = { tcp = '{ip}:8000' }\n\
     client = { protocol = 'http', port = 8000, operations.read.path = '/{key}', \
     operations.append = { method = 'POST', path = '/{key}/{value|text}' } }";
 

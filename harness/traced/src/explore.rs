@@ -35,6 +35,9 @@ use crate::world::TracedWorld;
 /// No branch begins after so much real time, so that a system which is slow to restart still gets further seeds.
 const BRANCHING_TIME_MAX: Duration = Duration::from_mins(5);
 
+/// In a search, no branch begins after so many have failed in a new way. The moment after one at which a node crashes may show another bug.
+const NEW_FAILURES_MAX: usize = 2;
+
 /// What ends the search of a seed.
 #[derive(Clone)]
 struct Goal {
@@ -86,9 +89,8 @@ impl Goal {
     fn wants_branches_after(&self, ended: &[Trial]) -> bool {
         let Some(SearchMemory { failures: known, .. }) = &self.search else { return true };
         let invalid = ended.iter().filter(|branch| branch.results.verdict == VerdictKind::Invalid);
-        invalid
-            .filter_map(|branch| Signature::of(&branch.results))
-            .all(|signature| known.contains(&signature))
+        let signatures = invalid.filter_map(|branch| Signature::of(&branch.results));
+        signatures.filter(|signature| !known.contains(signature)).count() < NEW_FAILURES_MAX
     }
 }
 

@@ -28,6 +28,7 @@ use crate::schedule::{DrawError, Interruption, Schedule};
 use crate::trigger::{Occurrence, Trigger};
 use crate::{CHURN, OUTAGE, ResolvedChoices, RunChoices};
 
+mod branch_class;
 mod callers;
 mod churn;
 mod failover;
@@ -47,6 +48,7 @@ mod steps;
 mod succession;
 mod windows;
 
+pub use self::branch_class::BranchClass;
 pub(crate) use self::files::pattern;
 pub use self::windows::Focus;
 
@@ -161,7 +163,7 @@ impl Reactive {
     }
 
     pub fn note_dropped_data(&mut self) {
-        self.script.note_dropped_data();
+        self.script.allow_tears();
     }
 
     /// Looks at the events of `now`, before they are noted. Returns how a branch should interrupt a node, if this is a moment to try, and

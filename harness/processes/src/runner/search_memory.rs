@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use nemesis::reactive::BranchClass;
 use record::aggregate::signature::Signature;
 use serde::{Deserialize, Serialize};
 
@@ -19,10 +20,16 @@ const TIME_PER_REPETITION: Duration = Duration::from_secs(8);
 /// of the first runs, in which nearly everything is rare.
 const RUNS_PER_SECOND_BRANCH: u64 = 8;
 
+/// A search makes one minor branch for so many runs. A slow system then gets to each step of its recovery, and a fast one tries all.
+const RUNS_PER_MINOR_BRANCH: u64 = 8;
+
+/// A tear is repeated so many times as often as another kind.
+const TEARS_PER_REPETITION: u64 = 8;
+
 /// What a search knows before a seed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SearchMemory {
-    /// No branch begins after one that has failed in another way. Most of them would show the same, and the search wants to shrink it.
+    /// No branch begins after two that have failed in another way. Most of them would show the same, and the search wants to shrink it.
     pub failures: BTreeSet<Signature>,
     /// The number of branches of each kind.
     pub branches: BTreeMap<String, u64>,
@@ -38,11 +45,18 @@ pub struct SearchMemory {
 impl SearchMemory {
     /// Whether a run with this `time_limit` branches at a moment of this `kind`, after it has `taken` those kinds.
     pub fn wants_branch(&self, kind: &str, taken: &[String], time_limit: Duration) -> bool {
+        let class = BranchClass::of_kind(kind);
+        if class == BranchClass::Minor && self.runs / RUNS_PER_MINOR_BRANCH <= self.minor_branches(taken) {
+            return false;
+        }
         let repeated = taken.iter().filter(|kind| self.branches.contains_key(*kind)).count() as u32;
         let new = taken.len() as u32 - repeated;
         match (self.branches.get(kind), self.is_for_branches) {
             (None, true) => true,
             (None, false) => TIME_PER_NEW_KIND * new < time_limit,
+            (Some(count), true) if class == BranchClass::Tear => {
+                *count < TEARS_PER_REPETITION * self.repetitions()
+            }
             (Some(count), true) => *count < self.repetitions(),
             (Some(count), false) => {
                 let total: u64 = self.branches.values().sum();
@@ -59,6 +73,12 @@ impl SearchMemory {
         let has_room = (taken.len() as u64) < self.runs / RUNS_PER_SECOND_BRANCH;
         let is_due = self.branches.get(kind).is_none_or(|count| *count < self.repetitions() / 2);
         has_room && is_due && !taken.iter().any(|other| other == kind)
+    }
+
+    /// The number of minor branches so far, with those that a run has `taken`.
+    fn minor_branches(&self, taken: &[String]) -> u64 {
+        let all = self.branches.iter().chain(taken.iter().map(|kind| (kind, &1)));
+        all.filter(|(kind, _)| BranchClass::of_kind(kind) == BranchClass::Minor).map(|(_, count)| count).sum()
     }
 
     /// How often a kind may have been taken by now.
@@ -99,6 +119,25 @@ mod tests {
             branches_of(50, SearchMemory { branches, ..SearchMemory::default() })[20..].concat(),
             "abcde"
         );
+    }
+
+    #[test]
+    fn a_search_makes_one_minor_branch_for_eight_runs() {
+        let wants = |runs, taken: &[String]| {
+            let branches = [("minor a".to_owned(), 1), ("ordinary b".to_owned(), 9)].into();
+            let memory = SearchMemory { branches, runs, is_for_branches: true, ..SearchMemory::default() };
+            memory.wants_branch("minor c", taken, Duration::from_secs(6))
+        };
+        let taken = ["minor d".to_owned()];
+        assert_eq!([wants(15, &[]), wants(16, &[]), wants(16, &taken)], [false, true, false]);
+    }
+
+    #[test]
+    fn a_tear_is_repeated_more_often_than_another_branch() {
+        let branches = [("tear a".to_owned(), 10), ("ordinary b".to_owned(), 10)].into();
+        let memory = SearchMemory { branches, runs: 16, is_for_branches: true, ..SearchMemory::default() };
+        let wants = |kind| memory.wants_branch(kind, &[], Duration::from_secs(6));
+        assert_eq!([wants("tear a"), wants("ordinary b")], [true, false]);
     }
 
     #[test]

@@ -1,8 +1,10 @@
 //! What a branch does to a node in the middle of a [window](super::windows), and the faults that expose the damage.
 //!
 //! Three in five moments get a crash, and the seed decides which. A power loss at a sync of a restart always
-//! tears the unsynced data. If only a thread is held, the node crashes 200 ms later; before the first fault,
+//! tears the unsynced data, and so does one at an unusual write, which it lets happen first. If only a thread is held, the node crashes 200 ms later; before the first fault,
 //! already at the next acknowledged write.
+
+use std::time::Duration;
 
 use replication_core::NodeId;
 
@@ -14,6 +16,9 @@ use crate::fault::{Fault, FaultFamily};
 use crate::schedule::Interruption;
 use crate::target::sample;
 use crate::trigger::Trigger;
+
+/// A program has rewritten a small file within this time.
+const WRITE_TIME: Duration = Duration::from_millis(5);
 
 /// The way in which the node of `moment` is interrupted. The `turn` chooses among those that the user has asked for.
 pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Interruption> {
@@ -27,6 +32,9 @@ pub(super) fn choose(script: &Script, moment: &Moment, turn: u64) -> Option<Inte
         (crash.is_some() && script.allows(FaultFamily::Pause)).then_some(Interruption::StallThread);
     if moment.activity == Activity::Undisturbed {
         return thread_stall.or(crash);
+    }
+    if moment.is_unusual_write() {
+        return crash;
     }
     match turn % 5 {
         3 => thread_stall.or(crash).or(stall),
@@ -75,7 +83,10 @@ async fn crash(script: &Script, moment: &Moment, fault: Fault) -> Option<()> {
     let informed = best_informed(script, node);
     let crash = if fault == Fault::Power && moment.is_sync_of_recovery() {
         // If all unsynced data were lost, the disk would be as in the branch at the write before.
-        begin_torn_loss(script, script.target(&[node])).await?
+        tear(script, node).await?
+    } else if fault == Fault::Power && moment.is_unusual_write() {
+        script.sleep(WRITE_TIME).await;
+        tear(script, node).await?
     } else {
         script.inject(fault, &[node]).await?
     };
@@ -90,6 +101,13 @@ async fn crash(script: &Script, moment: &Moment, fault: Fault) -> Option<()> {
     script.writes_within(1, timeout).await;
     script.let_clients_work().await;
     Some(())
+}
+
+/// A branch need not drop all unsynced data first, as its run does. In a system that syncs its log, that first loss would often be the
+/// only one that finds unsynced data.
+async fn tear(script: &Script, node: NodeId) -> Option<Injected> {
+    script.allow_tears();
+    begin_torn_loss(script, script.target(&[node])).await
 }
 
 /// The world has stalled one thread of the node. Its other threads get ahead, and may confirm what that one has not stored yet.

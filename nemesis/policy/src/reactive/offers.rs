@@ -1,7 +1,8 @@
 //! Chooses the [moments](super::windows) at which a run offers a branch, and those at which that branch offers a second one.
 //!
 //! A run uses each kind of moment once. It makes at most one branch per 1.5 s of its time limit, and as many
-//! again for values, assertions and tasks. The renames of a task are offered beyond that limit. Some seeds skip moments, to reach the end of a long recovery.
+//! again for values, assertions, tasks and unusual writes. The renames of a task are offered beyond that limit. Some seeds skip
+//! [minor](BranchClass::Minor) moments, to reach the end of a long recovery.
 //!
 //! A second branch crashes a node at a rare moment: before a file operation of a kind that the run had not
 //! shown before the first branch, although a node had restarted, or before any file operation once a value has
@@ -10,6 +11,7 @@
 
 use std::time::Duration;
 
+use super::branch_class::BranchClass;
 use super::script::Script;
 use super::windows::{Activity, Focus, Moment, Seen};
 use super::{ReactiveConfig, interruptions};
@@ -89,11 +91,13 @@ impl TrunkOffers {
                 let part = (turn % u64::from(FIRST_HALF_PARTS)) as u32;
                 // The first task of each kind comes early, and only once.
                 matches!(moment.activity, Activity::Undisturbed | Activity::InTask(_))
+                    || moment.is_unusual_write()
                     || time_limit / 2 * part / FIRST_HALF_PARTS <= now
             }
         };
         let offers_max = time_limit.as_millis() / TIME_PER_BRANCH.as_millis();
-        let is_new_state = matches!(moment.activity, Activity::InNewState(_) | Activity::InTask(_));
+        let is_new_state = moment.is_unusual_write()
+            || matches!(moment.activity, Activity::InNewState(_) | Activity::InTask(_));
         let offers = if is_new_state { &mut self.in_new_states } else { &mut self.ordinary };
         let has_room = u128::from(*offers) < offers_max || moment.is_rename_of_task();
         if !is_in_focus || !has_room {
@@ -107,10 +111,11 @@ impl TrunkOffers {
         // Otherwise no run would get beyond the first moments of a long recovery.
         let stride = STRIDES[(turn % STRIDES.len() as u64) as usize];
         let is_left_to_others = !(script.windows().offered_count() + turn).is_multiple_of(stride);
-        if moment.activity == Activity::Restarting && is_left_to_others {
+        let class = BranchClass::at(moment, interruption, &script.windows());
+        if class == BranchClass::Minor && moment.activity == Activity::Restarting && is_left_to_others {
             return None;
         }
-        if !is_wanted(&format!("{interruption} {:?}", moment.likeness(others_down))) {
+        if !is_wanted(&format!("{class} {interruption} {:?}", moment.likeness(others_down))) {
             return None;
         }
         *offers += 1;

@@ -389,8 +389,16 @@ impl Script {
             triggers.extend(FileMoments::EVENTS.map(Trigger::next));
         }
         if self.focus().is_some() && !self.is_over() {
-            let events: &[Event] =
-                if self.windows().is_any_open(self.now()) { &Windows::EVENTS } else { &[Event::FileRename] };
+            let events: &[Event] = if self.windows().is_any_open(self.now()) {
+                &Windows::EVENTS
+            } else if self.focus() == Some(Focus::Any)
+                && self.allows_any(&[FaultFamily::Kill, FaultFamily::Power])
+                && !self.active_faults().is_empty()
+            {
+                &[Event::FileRename, Event::FileWrite]
+            } else {
+                &[Event::FileRename]
+            };
             triggers.extend(events.iter().copied().map(Trigger::next));
             triggers.push(Trigger::next(Event::Change));
         }
@@ -433,7 +441,7 @@ impl Script {
         self.0.drops_all_unsynced.set(true);
     }
 
-    pub(super) fn note_dropped_data(&self) {
+    pub(super) fn allow_tears(&self) {
         self.0.drops_all_unsynced.set(false);
     }
 

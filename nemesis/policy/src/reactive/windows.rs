@@ -10,7 +10,7 @@
 //! |---|---|
 //! | from a restart, candidacy or election until one failover time after the node is ready, and for that long after the operator's first task of each kind | just before its first three writes, syncs and renames of each kind of file, and just after its first three sends to other nodes |
 //! | for 200 ms after one of its `values` first changes, or an assertion first passes | the same, without the sends |
-//! | at other times | each kind of rename, and each kind of sync that the nemesis notices |
+//! | at other times | each kind of rename, each kind of sync that the nemesis notices, and during a fault the first write to each kind of file that nodes rarely wrote before the first fault |
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -23,6 +23,9 @@ use crate::trigger::{Event, Occurrence, Spot, Trigger};
 
 /// A window is searched up to this repetition of an operation on one kind of file. The first often writes only a header.
 const REPETITIONS_MAX: u32 = 3;
+
+/// A kind of file is usual if a node has written it so often before the first fault.
+const USUAL_WRITES_MIN: u32 = 3;
 
 /// Further kinds of operations in one window are not counted.
 const KINDS_MAX: usize = 64;
@@ -51,6 +54,8 @@ pub(super) struct Windows {
     offered: BTreeSet<Likeness>,
     /// The names of the values that have changed, and of the assertions that were reached.
     changed: BTreeSet<String>,
+    /// The patterns of the files that nodes write all the time, such as their logs.
+    usual_files: BTreeSet<String>,
     seen: Seen,
 }
 
@@ -114,6 +119,22 @@ impl Moment {
     /// Whether a task is about to put its result in place. An interruption there leaves the most behind.
     pub(super) fn is_rename_of_task(&self) -> bool {
         self.trigger.event == Event::FileRename && matches!(self.activity, Activity::InTask(_))
+    }
+
+    /// Whether a node is about to write a file that it leaves alone while it only serves, such as its list of peers. Such a write is
+    /// often in place, and not synced.
+    pub(super) fn is_unusual_write(&self) -> bool {
+        self.trigger.event == Event::FileWrite && self.activity == Activity::Serving
+    }
+
+    pub(super) const fn event(&self) -> Event {
+        self.trigger.event
+    }
+
+    /// Whether its window has had the same event before. The first write to a file is often only a header, so the second is no repetition.
+    pub(super) fn is_repetition(&self) -> bool {
+        let distinct = if self.trigger.event == Event::FileWrite { 2 } else { 1 };
+        distinct < self.trigger.count
     }
 
     pub(super) fn likeness(&self, others_down: usize) -> Likeness {
@@ -210,7 +231,10 @@ impl Windows {
             Event::FileWrite | Event::FileSync | Event::FileRename | Event::AfterSend => {}
             _ => return None,
         }
-        let file = pattern(detail);
+        self.note_operation(node, event, pattern(detail), now)
+    }
+
+    fn note_operation(&mut self, node: NodeId, event: Event, file: String, now: Duration) -> Option<Moment> {
         if self.seen.file_operations.len() < FILE_OPERATIONS_MAX {
             self.seen.file_operations.insert((event.into(), file.clone()));
         }
@@ -218,10 +242,16 @@ impl Windows {
             self.of_new_states.get_mut(&node).and_then(|window| window.note(node, event, &file));
         if let Some(window) = self.open.get_mut(&node) {
             let in_window = window.note(node, event, &file);
+            if window.activity == Activity::Undisturbed && USUAL_WRITES_MIN <= window.writes_to(&file) {
+                self.usual_files.insert(file);
+            }
             let is_in_task = in_new_state.as_ref().is_some_and(Moment::is_rename_of_task);
             return if is_in_task { in_new_state } else { in_window.or(in_new_state) };
         }
-        if in_new_state.is_none() && matches!(event, Event::FileSync | Event::FileRename) {
+        let is_unusual_write = event == Event::FileWrite && !self.usual_files.contains(&file);
+        if in_new_state.is_none()
+            && (is_unusual_write || matches!(event, Event::FileSync | Event::FileRename))
+        {
             let trigger = Trigger { count: 1, event, detail: file, spot: Spot::At(node) };
             return Some(Moment { node, activity: Activity::Serving, trigger, since: now });
         }
@@ -233,6 +263,13 @@ impl Windows {
         let is_first = self.changed.len() < KINDS_MAX && self.changed.insert(name.to_owned());
         self.seen.states = self.changed.len();
         is_first
+    }
+
+    /// Whether the `moment` falls into a task by chance: its file is one that nodes write while they only serve.
+    pub(super) fn is_beside_task(&self, moment: &Moment) -> bool {
+        matches!(moment.activity, Activity::InTask(_))
+            && !moment.is_rename_of_task()
+            && self.usual_files.contains(&moment.trigger.detail)
     }
 
     pub(super) const fn seen(&self) -> &Seen {
@@ -252,6 +289,10 @@ impl Windows {
 impl Window {
     const fn new(activity: Activity, opened: Duration, closes: Duration) -> Self {
         Self { activity, opened, closes, counts: BTreeMap::new() }
+    }
+
+    fn writes_to(&self, file: &str) -> u32 {
+        self.counts.get(&(Event::FileWrite.into(), file.to_owned())).copied().unwrap_or(0)
     }
 
     /// Counts an event of its `node`. `None` if it is beyond the limits.
@@ -324,9 +365,11 @@ mod tests {
 
     #[test]
     fn only_the_first_change_of_a_value_opens_a_window() {
-        let change = |second, name| [(second, Event::Change, name), (second, Event::FileWrite, "db")];
+        let write = |second| (second, Event::FileWrite, "db");
+        let change = |second, name| [(second, Event::Change, name), write(second), write(second)];
         let events = [change(20, "epoch"), change(21, "epoch"), change(22, "compactions")].concat();
-        assert_eq!(offered(&events), ["file-write db at n1"; 2]);
+        let in_windows = offered(&events).into_iter().filter(|trigger| trigger == "2 file-write db at n1");
+        assert_eq!(in_windows.count(), 2);
     }
 
     #[test]
@@ -373,11 +416,27 @@ mod tests {
     fn after_a_window_only_a_new_kind_of_sync_or_rename_is_offered() {
         let events = [
             (2, Event::Ready, ""),
-            (5, Event::FileWrite, "wal"),
             (5, Event::FileSync, "wal"),
             (6, Event::FileSync, "wal"),
             (7, Event::FileRename, "7.snap"),
         ];
         assert_eq!(offered(&events), ["file-sync wal at n1", "file-rename *.snap at n1"]);
+    }
+
+    #[test]
+    fn outside_a_window_only_a_write_to_an_unusual_file_is_a_moment() {
+        let node = NodeId::replica(1);
+        let mut windows = Windows::default();
+        windows.note_start_of_load(&[node], SECOND);
+        let mut write = |now, file: &str| {
+            let occurrence =
+                Occurrence { event: Event::FileWrite, detail: file.to_owned(), node: Some(node) };
+            windows.note(&occurrence, now, SECOND)
+        };
+        for file in ["log.1", "peers", "log.1", "log.1"] {
+            write(Duration::ZERO, file);
+        }
+        assert!(write(2 * SECOND, "log.2").is_none());
+        assert!(write(2 * SECOND, "peers").unwrap().is_unusual_write());
     }
 }
