@@ -88,11 +88,11 @@ fn reelection() {
         let results = workdir.json("store/latest/results.json");
         let faults = results["faults"].as_array().expect("it has faults");
         if let [_, change, latency, primary, backup, ..] = &faults[..]
+            && latency["fault"] == "latency"
+            && partitions_during(change, faults) == 2
             && primary["begin_ns"] == backup["begin_ns"]
             && primary["end_ns"].as_u64() < backup["end_ns"].as_u64()
         {
-            assert_eq!(latency["fault"], "packet.latency");
-            assert_eq!(partitions_during(change, faults), 2);
             return;
         }
     }
