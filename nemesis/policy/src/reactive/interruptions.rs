@@ -1,8 +1,8 @@
 //! What a branch does to a node in the middle of a [window](super::windows), and the faults that expose the damage.
 //!
 //! Three in five moments get a crash, and the seed decides which. A power loss at a sync of a restart always
-//! tears the unsynced data, and so does one at an unusual write, which it lets happen first. If only a thread is held, the node crashes 200 ms later; before the first fault,
-//! already at the next acknowledged write.
+//! tears the unsynced data, and so does one at an unusual write, which it lets happen first. If only a thread
+//! is held, the node crashes 200 ms later; before the first fault, already at the next acknowledged write.
 
 use std::time::Duration;
 
