@@ -13,6 +13,7 @@ use super::operations::repeat_action;
 use super::script::{Injected, Script};
 use super::windows::{Activity, Moment};
 use crate::fault::{Fault, FaultFamily};
+use crate::runbook::{Runbook, Task};
 use crate::schedule::Interruption;
 use crate::target::sample;
 use crate::trigger::Trigger;
@@ -64,9 +65,8 @@ pub(super) async fn interrupt(script: Script, moment: Moment, interruption: Inte
         Interruption::StallThread => crash_with_stalled_thread(&script, &moment).await,
     };
     script.end_all().await;
-    if matches!(moment.activity, Activity::InTask(_))
-        && interruption != Interruption::Stall
-        && let Some(action) = script.latest_action()
+    if interruption != Interruption::Stall
+        && let Some(action) = action_at(&moment, &script.config().roster.runbook)
     {
         script.begin_scenario();
         repeat_action(&script, action, node).await;
@@ -74,6 +74,12 @@ pub(super) async fn interrupt(script: Script, moment: Moment, interruption: Inte
     }
     script.until(script.config().recovery, |observed| observed.starting.is_empty()).await;
     script.let_clients_work().await;
+}
+
+/// The action that the node of `moment` performs. Other nodes may have begun other actions since.
+fn action_at(moment: &Moment, runbook: &Runbook) -> Option<Fault> {
+    let mut names = runbook.actions.iter().map(|action| action.name);
+    names.find(|name| moment.is_in(Task::Run(*name))).map(|name| Fault::Action(Some(name)))
 }
 
 /// The node crashes, and the nodes that know more than it leave. It then forms a quorum with those that were absent.
@@ -154,5 +160,41 @@ fn best_informed(script: &Script, node: NodeId) -> Vec<NodeId> {
     match first {
         Some(first) if 0 < script.config().roster.spares => script.minority_with(first, &excluded),
         Some(_) | None => Vec::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::reactive::windows::Windows;
+    use crate::runbook::{DescribedAction, Place};
+    use crate::trigger::{Event, Occurrence};
+
+    /// The action at a rename of the first node, after the nodes with these numbers have begun these tasks.
+    fn interrupted_action(tasks: &[(usize, &str)]) -> Option<Fault> {
+        let described = |name: &str| DescribedAction {
+            name: name.parse().unwrap(),
+            has_undo: false,
+            place: Place::AnyMember,
+        };
+        let runbook =
+            Runbook { actions: ["back-up", "defragment"].map(described).into(), ..Runbook::default() };
+        let mut windows = Windows::default();
+        let mut note = |number, event, detail: &str| {
+            let occurrence =
+                Occurrence { event, detail: detail.to_owned(), node: Some(NodeId::replica(number)) };
+            windows.note(&occurrence, Duration::ZERO, Duration::from_secs(1))
+        };
+        for (number, task) in tasks {
+            note(*number, Event::Task, task);
+        }
+        action_at(&note(1, Event::FileRename, "db").unwrap(), &runbook)
+    }
+
+    #[test]
+    fn the_action_of_the_interrupted_node_is_repeated_and_not_a_later_one_of_another_node() {
+        let defragment = Fault::Action(Some("defragment".parse().unwrap()));
+        assert_eq!(interrupted_action(&[(1, "defragment"), (2, "back-up")]), Some(defragment));
+        assert_eq!(interrupted_action(&[(2, "back-up"), (1, "join")]), None);
     }
 }

@@ -52,14 +52,6 @@ impl Recording {
         self.active.keys().copied().collect()
     }
 
-    pub(super) fn latest_action(&self) -> Option<Fault> {
-        self.episodes
-            .iter()
-            .rev()
-            .map(|episode| episode.fault)
-            .find(|fault| matches!(fault, Fault::Action(_)))
-    }
-
     pub(super) fn begin_scenario(&mut self, now: Mark) {
         self.scenario = now;
     }

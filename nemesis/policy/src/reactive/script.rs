@@ -134,10 +134,6 @@ impl Script {
         self.0.control.borrow().recording.active()
     }
 
-    pub(super) fn latest_action(&self) -> Option<Fault> {
-        self.0.control.borrow().recording.latest_action()
-    }
-
     /// The nodes that active faults keep from running.
     pub(super) fn down_nodes(&self) -> Vec<NodeId> {
         self.0.control.borrow().down.values().flatten().copied().collect()

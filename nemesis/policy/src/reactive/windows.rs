@@ -19,6 +19,7 @@ use replication_core::NodeId;
 
 use super::files::pattern;
 use super::recording::StartCondition;
+use crate::runbook::Task;
 use crate::trigger::{Event, Occurrence, Spot, Trigger};
 
 /// A window is searched up to this repetition of an operation on one kind of file. The first often writes only a header.
@@ -114,6 +115,10 @@ pub(super) struct Likeness {
 impl Moment {
     pub(super) fn is_sync_of_recovery(&self) -> bool {
         self.trigger.event == Event::FileSync && self.activity == Activity::Restarting
+    }
+
+    pub(super) fn is_in(&self, task: Task) -> bool {
+        self.activity == Activity::InTask(checksum(&task.to_string()))
     }
 
     /// Whether a task is about to put its result in place. An interruption there leaves the most behind.
