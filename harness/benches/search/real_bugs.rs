@@ -293,7 +293,8 @@ pub(crate) const ALL: &[RealBug] = &[
             "etcd-11613",
             System::Shipped("etcd"),
             "--nodes 3 --workload lock --nemesis action,kill --rate 20 --time-limit 15s",
-            &["fencing token", "acquire"],
+            // In a mix, a deleted key that returns to one replica also shows in the queue and in the revisions.
+            &["fencing token", "acquire", "was enqueued once", "inconsistent-offsets"],
         )
     },
     RealBug {

@@ -62,10 +62,31 @@ pub struct LoggedCalls {
 pub(crate) enum Purpose<'a> {
     /// It is kept, with the data of its nodes unless it is valid.
     Record(&'a Replay<'a>),
+    /// The same for the repetition of this earlier run. Clues that need a further simulation are left out.
+    Confirmation(&'a RunDirectory),
     /// It is kept too, but the caller decides whether it is made a second time.
     Search,
     /// Only its results and its logs matter. If it is wanted after all, it is made again.
     Trial,
+}
+
+/// The clues that the repetition of a failing run collects.
+#[derive(Clone, Copy)]
+pub(crate) enum WantedClues {
+    All,
+    /// Some handlers of messages are missing. Which arrivals matter is known only afterwards, so those take a further simulation.
+    OfOneSimulation,
+}
+
+impl<'a> Purpose<'a> {
+    /// The run that is repeated.
+    const fn earlier(self) -> Option<&'a RunDirectory> {
+        match self {
+            Self::Record(replay) => replay.of,
+            Self::Confirmation(earlier) => Some(earlier),
+            Self::Search | Self::Trial => None,
+        }
+    }
 }
 
 /// Runs `case`, judges it, and writes the run to a new directory in `store`.
@@ -77,25 +98,28 @@ pub(crate) fn run(
     case: &Case,
     store: &Store,
     progress: ProgressMode,
-    replay: &Replay<'_>,
+    purpose: Purpose<'_>,
 ) -> io::Result<StoredRun> {
     case.test.system.check_installed().map_err(io::Error::other)?;
     let directory = case.create_in(store)?;
-    let results = run_in(&cases.load(&directory)?, &directory, progress, replay)?;
+    let results = run_in(&cases.load(&directory)?, &directory, progress, purpose)?;
     judge::limit_disk_use(store, &directory);
     Ok(StoredRun { folder: directory, results })
 }
 
 /// Runs the case of an `earlier` run from its start, and compares the two.
-pub(crate) fn run_again(cases: &StoredCases, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
+pub(crate) fn run_again(
+    cases: &StoredCases,
+    earlier: &RunDirectory,
+    store: &Store,
+    clues: WantedClues,
+) -> io::Result<StoredRun> {
     let _span = stopwatch::enter(Activity::Repetitions);
-    run(
-        cases,
-        &cases.load_exact(earlier)?,
-        store,
-        ProgressMode::None,
-        &Replay { of: Some(earlier), ..Replay::default() },
-    )
+    let purpose = match clues {
+        WantedClues::All => Purpose::Record(&Replay { of: Some(earlier), ..Replay::default() }),
+        WantedClues::OfOneSimulation => Purpose::Confirmation(earlier),
+    };
+    run(cases, &cases.load_exact(earlier)?, store, ProgressMode::None, purpose)
 }
 
 /// Runs `case`, which is in `directory` already.
@@ -103,9 +127,9 @@ pub(crate) fn run_in(
     case: &Case,
     directory: &RunDirectory,
     progress: ProgressMode,
-    replay: &Replay<'_>,
+    purpose: Purpose<'_>,
 ) -> io::Result<Results> {
-    keep(case, directory, attempt(case, directory, progress, replay))
+    keep(case, directory, attempt(case, directory, progress, purpose))
 }
 
 /// Writes the results of a run, which may be that the harness has failed.
@@ -127,19 +151,19 @@ fn attempt(
     case: &Case,
     directory: &RunDirectory,
     progress: ProgressMode,
-    replay: &Replay<'_>,
+    purpose: Purpose<'_>,
 ) -> io::Result<AnalyzedRun> {
     let line = SimulationProgress::new(progress, "simulated", case.test.time_limit);
     let mut simulator = Simulator::new(case, line)?;
     simulator.outputs.move_to(directory)?;
     simulator.world.simulation().capture_packets();
-    if let Some(earlier) = replay.of {
+    if let Some(earlier) = purpose.earlier() {
         simulator.compare_with(earlier)?;
         simulator.world.observing = focus_of(earlier).map_or(Observing::Nothing, Observing::Focus);
     } else if directory.features().exists() {
         simulator.world.observing = Observing::Features;
     }
-    if let Some(LoggedCalls { began, period }) = &replay.log_calls {
+    if let Purpose::Record(Replay { log_calls: Some(LoggedCalls { began, period }), .. }) = purpose {
         let origin = began.saturating_sub(MONOTONIC_AT_START);
         let start = if period.start.is_zero() { Duration::ZERO } else { origin + period.start };
         let out = Box::new(BufWriter::new(File::create(directory.call_log())?));
@@ -150,7 +174,7 @@ fn attempt(
     if progress != ProgressMode::None {
         show_costs(&case.test, &mut simulator.world, machine_time().saturating_sub(began))?;
     }
-    conclude(case, directory, simulator.world, simulated, Purpose::Record(replay), progress)
+    conclude(case, directory, simulator.world, simulated, purpose, progress)
 }
 
 /// `None` unless the run in `directory` is invalid.
@@ -200,10 +224,9 @@ pub(crate) fn conclude(
         let began = UNIX_TIME_AT_START + world.began().saturating_sub(MONOTONIC_AT_START);
         files::write_with(&directory.packets(), |out| capture.write_pcap(began, out))?;
     }
-    let (earlier, is_worth_repeating) = match purpose {
-        // A case that is being shrunk is repeated at the end.
-        Purpose::Record(replay) => (replay.of, !case.test.shrunk),
-        Purpose::Search => (None, false),
+    let may_simulate_again = match purpose {
+        Purpose::Record(_) => true,
+        Purpose::Confirmation(_) | Purpose::Search => false,
         Purpose::Trial => return Ok(analyzed),
     };
     if analyzed.results.verdict != VerdictKind::Valid
@@ -217,7 +240,9 @@ pub(crate) fn conclude(
     let capture = if clues::needs_packets(&analyzed) { world.capture() } else { None };
     let mut observed = world.observed();
     drop(world);
-    let repetition = match earlier {
+    // A case that is being shrunk is repeated at the end.
+    let is_worth_repeating = may_simulate_again && !case.test.shrunk;
+    let repetition = match purpose.earlier() {
         _ if simulated.was_interrupted() => None,
         Some(earlier) => Some(recording::compare(earlier, &simulated.trace, &simulated.journal)?),
         None if analyzed.results.verdict == VerdictKind::Invalid && is_worth_repeating => {
@@ -230,7 +255,9 @@ pub(crate) fn conclude(
         None => None,
     };
     if let Some(capture) = capture {
-        let observe_again = |focus| repeat(case, directory, focus, progress)?.observed;
+        let observe_again = |focus| {
+            if may_simulate_again { repeat(case, directory, focus, progress)?.observed } else { None }
+        };
         clues::add(
             &mut analyzed,
             &capture,

@@ -15,7 +15,7 @@ use record::store::{RunDirectory, Store, files, layout};
 use report::progress_bar::ProgressMode;
 
 use crate::futures::FromSnapshots;
-use crate::run::{self, Replay, run_again};
+use crate::run::{self, Purpose, Replay, WantedClues, run_again};
 use crate::snapshots::Snapshots;
 use crate::stored_cases::{StoredCases, with_exact_schedule};
 use crate::{explore, world};
@@ -52,7 +52,7 @@ impl Tracer {
             case,
             store,
             self.progress,
-            &Replay { writes_pcap: self.writes_pcap, ..replay.clone() },
+            Purpose::Record(&Replay { writes_pcap: self.writes_pcap, ..replay.clone() }),
         )
     }
 }
@@ -71,7 +71,7 @@ impl Executor for Tracer {
             case,
             directory,
             self.progress,
-            &Replay { writes_pcap: self.writes_pcap, ..Replay::default() },
+            Purpose::Record(&Replay { writes_pcap: self.writes_pcap, ..Replay::default() }),
         )
     }
 
@@ -79,7 +79,7 @@ impl Executor for Tracer {
     /// run is kept, because its history did happen.
     fn adopt(&self, earlier: &RunDirectory, store: &Store) -> io::Result<StoredRun> {
         let results = Results::read(&earlier.results())?;
-        let again = run_again(&self.cases, earlier, store)?;
+        let again = run_again(&self.cases, earlier, store, WantedClues::All)?;
         if again.results.verdict == results.verdict {
             return Ok(again);
         }

@@ -184,7 +184,8 @@ impl<'a, 'b> Cells<'a, 'b> {
         let Work { plan, shard, .. } = &*self.work;
         let cell = &plan.goals.cells[run.cell];
         let explore = ExploreOptions {
-            known: shard.failures_before(run),
+            // A search reports the run that failed first, and another campaign the one that comes first in its plan.
+            known: if cell.is_of_search { shard.failures_shown() } else { shard.failures_before(run) },
             search: cell.is_of_search.then(|| self.memory_for(run.cell)),
             early_stop: early_stop(&plan.goals, shard, cell),
             branching_time: branching_time(&plan.goals, cell, self.work.spent(), self.trial_cost()),

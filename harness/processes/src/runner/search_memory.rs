@@ -23,8 +23,8 @@ const RUNS_PER_SECOND_BRANCH: u64 = 8;
 /// A search makes one minor branch for so many runs. A slow system then gets to each step of its recovery, and a fast one tries all.
 const RUNS_PER_MINOR_BRANCH: u64 = 8;
 
-/// A tear is repeated so many times as often as another kind.
-const TEARS_PER_REPETITION: u64 = 8;
+/// Tears and interrupted tasks leave other data behind each time, so they are repeated so many times as often as other kinds.
+const VARYING_KINDS_FACTOR: u64 = 8;
 
 /// What a search knows before a seed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,8 +54,8 @@ impl SearchMemory {
         match (self.branches.get(kind), self.is_for_branches) {
             (None, true) => true,
             (None, false) => TIME_PER_NEW_KIND * new < time_limit,
-            (Some(count), true) if class == BranchClass::Tear => {
-                *count < TEARS_PER_REPETITION * self.repetitions()
+            (Some(count), true) if matches!(class, BranchClass::Tear | BranchClass::Task) => {
+                *count < VARYING_KINDS_FACTOR * self.repetitions()
             }
             (Some(count), true) => *count < self.repetitions(),
             (Some(count), false) => {
@@ -133,11 +133,12 @@ mod tests {
     }
 
     #[test]
-    fn a_tear_is_repeated_more_often_than_another_branch() {
-        let branches = [("tear a".to_owned(), 10), ("ordinary b".to_owned(), 10)].into();
+    fn tears_and_tasks_are_repeated_more_often_than_other_branches() {
+        let kinds = ["tear a", "task b", "ordinary c"];
+        let branches = kinds.map(|kind| (kind.to_owned(), 10)).into();
         let memory = SearchMemory { branches, runs: 16, is_for_branches: true, ..SearchMemory::default() };
         let wants = |kind| memory.wants_branch(kind, &[], Duration::from_secs(6));
-        assert_eq!([wants("tear a"), wants("ordinary b")], [true, false]);
+        assert_eq!(kinds.map(wants), [true, true, false]);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use strum::{Display, EnumString};
 
-use super::windows::{Moment, Windows};
+use super::windows::{Activity, Moment, Windows};
 use crate::schedule::Interruption;
 use crate::trigger::Event;
 
@@ -15,6 +15,8 @@ pub enum BranchClass {
     /// a write to the log during a task, or it is a kill between a write and its sync.
     Minor,
     Ordinary,
+    /// It interrupts a task of the operator at one of the task's own files.
+    Task,
     /// It tears a write that is rare and not synced. Each repetition leaves another state, and few of those do harm.
     Tear,
 }
@@ -35,6 +37,8 @@ impl BranchClass {
             || is_kill_at_sync
         {
             Self::Minor
+        } else if matches!(moment.activity, Activity::InTask(_)) {
+            Self::Task
         } else {
             Self::Ordinary
         }
@@ -50,7 +54,7 @@ mod tests {
     use super::*;
     use crate::trigger::Occurrence;
 
-    use BranchClass::{Minor, Ordinary, Tear};
+    use BranchClass::{Minor, Ordinary, Task, Tear};
     use Event::{AfterSend, FileRename, FileSync, FileWrite};
     use Interruption::{Kill, Power};
 
@@ -85,7 +89,7 @@ mod tests {
     #[test]
     fn the_files_of_a_task_come_before_the_log() {
         let task = [(Event::Task, "compact"), (FileWrite, "log"), (FileWrite, "draft"), (FileRename, "log")];
-        assert_eq!(classes(Kill, &task), [Minor, Ordinary, Ordinary]);
+        assert_eq!(classes(Kill, &task), [Minor, Task, Task]);
     }
 
     #[test]

@@ -204,6 +204,13 @@ impl Shard {
         IdentitySet { identities: earlier.filter_map(own).collect(), ..IdentitySet::default() }
     }
 
+    /// All failures that its invalid runs have shown, also beside others.
+    pub fn failures_shown(&self) -> IdentitySet {
+        let invalid = self.failures.values().filter(|group| group.is_invalid());
+        let identities = invalid.flat_map(Group::symptom_sets).flat_map(|symptoms| symptoms.identities());
+        IdentitySet { identities: identities.collect(), ..IdentitySet::default() }
+    }
+
     /// Number of runs of all cells.
     pub fn runs(&self) -> u64 {
         self.cells.iter().map(|counts| counts.runs).sum()
@@ -513,6 +520,20 @@ mod tests {
         shard.add(1, kept);
         let count = |cell, seed| shard.failures_before(FailingRun { cell, seed }).identities.len();
         assert_eq!([count(1, 8), count(1, 6), count(0, 8)], [1, 0, 0]);
+    }
+
+    #[test]
+    fn a_failure_counts_as_shown_although_another_one_was_nearer_to_the_cause() {
+        let symptom =
+            |kind| serde_json::json!({"kind": kind, "signature": format!("pb/{kind}"), "sentence": ""});
+        let mut run = outcome(7, "pb/lost-append");
+        let symptoms = ["lost-append", "stale-read"].map(symptom);
+        run.failure.as_mut().unwrap().symptoms = serde_json::from_value(serde_json::json!(symptoms)).unwrap();
+        let mut shard = Shard::new(1);
+        shard.add(0, run);
+        shard.add(0, Outcome { verdict: VerdictKind::Unknown, ..outcome(8, "pb/unavailable") });
+        let shown = Vec::from_iter(shard.failures_shown().identities.iter().map(Identity::failure));
+        assert_eq!(shown, ["lost-append", "stale-read"]);
     }
 
     #[test]
