@@ -146,12 +146,12 @@ mod tests {
     use crate::branches::Began;
 
     /// The goal of a run for branches, in a search that has seen only violations.
-    fn goal_of_search(is_for_tasks: bool) -> Goal {
+    fn goal_of_search() -> Goal {
         let failures = Signature::of(&branch(Some(Cause::Violation)).results).into_iter().collect();
         Goal {
             early_stop: EarlyStop::Never,
             search: Some(SearchMemory { failures, is_for_branches: true, ..SearchMemory::default() }),
-            is_for_tasks,
+            is_for_tasks: false,
             ends_at_any_failure: false,
             branching_time: Duration::ZERO,
         }
@@ -172,7 +172,7 @@ mod tests {
     fn a_new_failure_gets_one_more_branch_when_the_time_is_up() {
         let has_time_after = |causes: &[Option<Cause>]| {
             let ended = Vec::from_iter(causes.iter().copied().map(branch));
-            goal_of_search(false).has_time_after(&ended, Duration::ZERO)
+            goal_of_search().has_time_after(&ended, Duration::ZERO)
         };
         assert!(has_time_after(&[None, Some(Cause::Unavailable)]));
         assert!(!has_time_after(&[Some(Cause::Unavailable), None]));
@@ -182,7 +182,7 @@ mod tests {
     #[test]
     fn a_search_leaves_a_seed_after_two_new_failures() {
         let wants_more = |causes: [Cause; 2]| {
-            goal_of_search(false).wants_branches_after(&causes.map(|cause| branch(Some(cause))))
+            goal_of_search().wants_branches_after(&causes.map(|cause| branch(Some(cause))))
         };
         assert!(wants_more([Cause::Violation, Cause::Unavailable]));
         assert!(!wants_more([Cause::Unavailable, Cause::Unavailable]));
@@ -191,7 +191,8 @@ mod tests {
     #[test]
     fn a_run_that_is_made_for_its_actions_branches_only_within_them() {
         let wanted = |is_for_tasks| {
-            let offers = Offers::new(goal_of_search(is_for_tasks), Duration::MAX, Duration::from_secs(6));
+            let offers =
+                Offers::new(Goal { is_for_tasks, ..goal_of_search() }, Duration::MAX, Duration::from_secs(6));
             ["task a", "ordinary b"].map(|kind| offers.wants(kind, &[]))
         };
         assert_eq!([wanted(true), wanted(false)], [[true, false], [true, true]]);
