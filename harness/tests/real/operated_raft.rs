@@ -28,6 +28,7 @@ pub(crate) const SIMULATED: &[Test] = &[
         check(Bug::DroppedField, script, &partition("2s", "5s", "'n1'"));
     }),
     Test::long("a_correct_raft_group_survives_what_the_nemesis_does_as_its_operator", under_nemesis),
+    Test::long("a_raft_node_finds_a_member_that_has_moved_since_it_started", moved_member),
     Test::long("the_leader_is_removed_again_and_again_while_the_members_change", change_in_elections),
     Test::long("no_majority_is_left_shortly_after_a_node_has_begun_to_join", reelection),
 ];
@@ -57,6 +58,22 @@ fn under_nemesis() {
             "{family}"
         );
     }
+}
+
+/// `n2` restarts while `n1` has another address, and later needs `n1` for a majority.
+fn moved_member() {
+    let workdir = Workdir::new();
+    let program = std::env::current_exe().expect("this binary has a path");
+    workdir.write("raft.toml", buggy_raft::operated_manifest(&program, None));
+    let faults = [
+        "{ from = '1s', until = '6s', fault = 'move', target = ['n1'] }",
+        "{ from = '4s', until = '4.1s', fault = 'kill', target = ['n2'] }",
+        "{ from = '10s', until = '35s', fault = 'kill', target = ['n3'] }",
+    ];
+    workdir.write("faults.toml", format!("fault = [{}]", faults.join(",")));
+    workdir
+        .run("-s raft.toml --world sim -w append -r 5 --schedule faults.toml --time-limit 36s --seed 1")
+        .exits(0);
 }
 
 fn change_in_elections() {

@@ -25,6 +25,6 @@ pub(crate) fn list(names: &[&str]) -> io::Result<()> {
 
 fn ask(f: &str, value: Value, names: &[&str]) -> io::Result<Value> {
     let request = Request { object: MEMBERS.to_owned(), f: f.to_owned(), key: String::new(), value };
-    let answer = Client::new(names)?.perform(0, &request);
+    let answer = Client::new(names).perform(0, &request);
     answer.get("ok").cloned().ok_or_else(|| io::Error::other(answer.to_string()))
 }

@@ -1,7 +1,7 @@
 //! The client: it asks the node that tribunal names, and follows redirects for a second.
 
 use std::io::{self, BufRead, BufReader, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::net::TcpStream;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::identity;
 use crate::message::{CLIENT_PORT, Reply, Request};
-use crate::network::{address, addresses, connect, line};
+use crate::network::{connect_by_name, line};
 
 const TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY_PAUSE: Duration = Duration::from_millis(20);
@@ -25,15 +25,14 @@ struct Question {
 /// Knows a node by its index in these lists.
 pub(crate) struct Client {
     names: Vec<String>,
-    addresses: Vec<SocketAddr>,
     connections: Vec<Option<BufReader<TcpStream>>>,
 }
 
 pub(crate) fn run(names: &[&str]) -> io::Result<()> {
-    let mut client = Client::new(names)?;
+    let mut client = Client::new(names);
     for question in io::stdin().lines() {
         let Question { node, request } = serde_json::from_str(&question?)?;
-        let first = client.learn(node).unwrap_or(0);
+        let first = client.learn(node);
         let answer = match request.object.as_str() {
             "register" | "list" => client.perform(first, &request),
             _ => json!({"fail": "not-offered"}),
@@ -44,10 +43,9 @@ pub(crate) fn run(names: &[&str]) -> io::Result<()> {
 }
 
 impl Client {
-    pub(crate) fn new(names: &[&str]) -> io::Result<Self> {
+    pub(crate) fn new(names: &[&str]) -> Self {
         let connections = names.iter().map(|_| None).collect();
-        let addresses = addresses(names, CLIENT_PORT)?;
-        Ok(Self { names: names.iter().map(|name| (*name).to_owned()).collect(), addresses, connections })
+        Self { names: names.iter().map(|name| (*name).to_owned()).collect(), connections }
     }
 
     pub(crate) fn perform(&mut self, mut node: usize, request: &Request) -> Value {
@@ -59,7 +57,7 @@ impl Client {
                     answer["node"] = json!(self.names[node]);
                     return answer;
                 }
-                Ok(Reply::NotLeader(leader)) => leader.and_then(|id| self.learn(identity::name(id))),
+                Ok(Reply::NotLeader(leader)) => leader.map(|id| self.learn(identity::name(id))),
                 Err(error) if request.f != "read" => return json!({"info": error.to_string()}),
                 Err(_) => None,
             };
@@ -72,21 +70,21 @@ impl Client {
     }
 
     /// The index of a node, which may have joined since the client started.
-    fn learn(&mut self, name: String) -> Option<usize> {
+    fn learn(&mut self, name: String) -> usize {
         if let Some(known) = self.names.iter().position(|other| *other == name) {
-            return Some(known);
+            return known;
         }
-        self.addresses.push(address(&name, CLIENT_PORT).ok()?);
         self.connections.push(None);
         self.names.push(name);
-        Some(self.names.len() - 1)
+        self.names.len() - 1
     }
 
     /// An error means that the request may have arrived.
     fn ask(&mut self, node: usize, request: &Request, timeout: Duration) -> io::Result<Reply> {
         let open = self.connections[node].take().filter(|connection| is_open(connection.get_ref()));
-        let Some(mut connection) = open.or_else(|| connect(self.addresses[node]).ok().map(BufReader::new))
-        else {
+        let connection =
+            open.or_else(|| connect_by_name(&self.names[node], CLIENT_PORT).ok().map(BufReader::new));
+        let Some(mut connection) = connection else {
             return Ok(Reply::NotLeader(None));
         };
         connection.get_ref().set_read_timeout(Some(timeout))?;

@@ -1,7 +1,6 @@
 //! Carries messages between nodes, over TCP or UDP, and requests from clients.
 
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 use std::io::{self, BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream, ToSocketAddrs, UdpSocket};
 use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
@@ -40,8 +39,7 @@ impl Network {
     pub(crate) fn tcp(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
         listen(PEER_PORT, inputs.clone(), read_messages)?;
         let hosts = names.iter().map(|name| identity::of_founder(name)).collect::<io::Result<Vec<_>>>()?;
-        let queues = addresses(names, PEER_PORT)?.into_iter().map(open_queue);
-        Ok(Self::Tcp(hosts.into_iter().zip(queues).collect()))
+        Ok(Self::Tcp(hosts.into_iter().map(|host| (host, open_queue(host))).collect()))
     }
 
     pub(crate) fn dialling(names: &[&str], inputs: &Sender<Input>) -> io::Result<Self> {
@@ -70,13 +68,7 @@ impl Network {
     pub(crate) fn send(&mut self, to: usize, message: &Message) {
         match self {
             Self::Tcp(queues) => {
-                let queue = match queues.entry(identity::host(to)) {
-                    Entry::Occupied(known) => known.into_mut(),
-                    Entry::Vacant(new) => {
-                        let Ok(address) = address(&identity::name(to), PEER_PORT) else { return };
-                        new.insert(open_queue(address))
-                    }
-                };
+                let queue = queues.entry(identity::host(to)).or_insert_with_key(|host| open_queue(*host));
                 drop(queue.try_send(line(message)));
             }
             Self::Udp(socket, addresses) => drop(socket.send_to(&line(message), addresses[to])),
@@ -93,15 +85,20 @@ pub(crate) fn listen_for_clients(inputs: &Sender<Input>) -> io::Result<()> {
     listen(CLIENT_PORT, inputs.clone(), answer_requests)
 }
 
-pub(crate) fn addresses(names: &[&str], port: u16) -> io::Result<Vec<SocketAddr>> {
+fn addresses(names: &[&str], port: u16) -> io::Result<Vec<SocketAddr>> {
     names.iter().map(|name| address(name, port)).collect()
 }
 
-pub(crate) fn address(name: &str, port: u16) -> io::Result<SocketAddr> {
+fn address(name: &str, port: u16) -> io::Result<SocketAddr> {
     (name, port).to_socket_addrs()?.next().ok_or_else(|| io::Error::other(format!("{name} has no address")))
 }
 
-pub(crate) fn connect(address: SocketAddr) -> io::Result<TcpStream> {
+/// Resolves `name` each time, because a member may have moved to another address.
+pub(crate) fn connect_by_name(name: &str, port: u16) -> io::Result<TcpStream> {
+    connect(address(name, port)?)
+}
+
+fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     let stream = TcpStream::connect_timeout(&address, CONNECT_TIMEOUT)?;
     stream.set_nodelay(true)?;
     Ok(stream)
@@ -146,17 +143,17 @@ fn answer_requests(mut stream: &TcpStream, inputs: &Sender<Input>) -> Option<()>
     Some(())
 }
 
-fn open_queue(address: SocketAddr) -> SyncSender<Vec<u8>> {
+fn open_queue(host: usize) -> SyncSender<Vec<u8>> {
     let (queue, lines) = sync_channel(QUEUE_MAX);
-    thread::spawn(move || write_lines(address, &lines));
+    thread::spawn(move || write_lines(&identity::name(host), &lines));
     queue
 }
 
 /// A line is lost if its connection has broken or cannot be made.
-fn write_lines(address: SocketAddr, lines: &Receiver<Vec<u8>>) {
+fn write_lines(name: &str, lines: &Receiver<Vec<u8>>) {
     let mut connection = None;
     for line in lines {
-        connection = connection.or_else(|| connect(address).ok());
+        connection = connection.or_else(|| connect_by_name(name, PEER_PORT).ok());
         if connection.as_ref().is_none_or(|mut stream| stream.write_all(&line).is_err()) {
             connection = None;
             lines.try_iter().for_each(drop);
