@@ -166,9 +166,13 @@ impl AroundFailovers {
     }
 
     pub(super) fn note_completion(&mut self, completion: &Completion) {
-        if let Some(turn) = &mut self.turn {
-            turn.open.remove(&completion.process);
-            turn.is_stalled &= !matches!(completion.outcome, Outcome::Ok(_));
+        let Some(turn) = &mut self.turn else { return };
+        let placed = turn.open.remove(&completion.process);
+        if matches!(completion.outcome, Outcome::Ok(_)) {
+            turn.is_stalled = false;
+        } else if let Some(placed) = placed {
+            // Until there is a new primary, nodes may refuse every operation at once, and the refusals would cost more than the election.
+            turn.due = turn.due.max(placed.began + self.gap);
         }
     }
 
@@ -334,6 +338,17 @@ mod tests {
         assert_eq!(load.next_placement(PLAIN_TURN + PATIENCE), Placement::Probe);
         succeed(&mut load);
         assert_eq!(load.next_placement(PLAIN_TURN + PATIENCE), Placement::AtConnected);
+    }
+
+    #[test]
+    fn a_turn_with_several_writes_at_a_time_keeps_to_the_rate_while_they_are_refused() {
+        let began = PLAIN_TURN + ms(3);
+        let mut load = after_cut(began);
+        place_write(&mut load, began);
+        assert_eq!(load.next_placement(began), Placement::Later(began + GAP / 4));
+        let outcome = Outcome::Fail { error: "no-primary".to_owned(), saw: None };
+        load.note_completion(&Completion { process: Process(0), outcome, node: None });
+        assert_eq!(load.next_placement(began + GAP / 4), Placement::Later(began + GAP));
     }
 
     #[test]

@@ -89,7 +89,7 @@ struct Churn {
     connected: Vec<NodeId>,
     /// Whether the connected nodes have to elect a primary.
     is_failing_over: bool,
-    /// The first of them to have stood for election in this turn, as far as the ending has shown that.
+    /// The one of them that has stood for election in this turn, as far as the ending has shown that.
     candidate: Option<NodeId>,
     /// The fault that holds some connections of one node.
     hold: Option<Injected>,

@@ -43,6 +43,10 @@ struct Model {
     tolerates_delays: bool,
     /// Whether the nemesis is told who is primary, or only who acknowledges writes.
     reports_primary: bool,
+    /// The syncs of each election, by the time for which there has been no primary.
+    election_syncs: Vec<(Duration, Voter)>,
+    /// How often the winner of an election was cut off at its first sync as the primary.
+    winners_cut_at_once: u32,
     /// No step before this time counts as connected.
     counts_from: Duration,
     /// The steps in which no node was cut off.
@@ -52,6 +56,12 @@ struct Model {
     /// For how long a change of the members has been waiting for the end of a partition, and the longest such time.
     change_blocked: Duration,
     change_blocked_max: Duration,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Voter {
+    Winner,
+    Loser,
 }
 
 impl Model {
@@ -92,6 +102,8 @@ impl Model {
             hangs_at: Duration::MAX,
             tolerates_delays: true,
             reports_primary: true,
+            election_syncs: Vec::new(),
+            winners_cut_at_once: 0,
             counts_from: Duration::ZERO,
             connected_steps: 0,
             had_connected_node_down: false,
@@ -132,7 +144,9 @@ impl Model {
         match command {
             Command::Begin { episode, that_node } => {
                 let plan = resolve(&episode, &self.config.roster, &self.cluster_state(), that_node);
-                self.active.insert(episode.id, plan.expect("no fault is skipped").action);
+                let plan = plan.expect("no fault is skipped");
+                self.note_cut_of_winner(&episode, &plan.nodes);
+                self.active.insert(episode.id, plan.action);
                 self.begun.push(now);
                 if !self.is_durable && self.running().is_empty() {
                     self.lost_data_at.get_or_insert(now);
@@ -164,8 +178,10 @@ impl Model {
         }
         reactive.note_failure();
         self.without_primary += STEP;
-        let winner = self.config.roster.replicas.iter().copied().find(|node| self.has_majority(*node));
-        if let Some(winner) = winner
+        if let Some(node) = self.syncing_voter().and_then(|voter| self.node_of(voter)) {
+            tell(reactive, Event::FileSync, node);
+        }
+        if let Some(winner) = self.node_of(Voter::Winner)
             && self.failover.is_some_and(|time| time <= self.without_primary)
         {
             (self.primary, self.elections) = (winner, self.elections + 1);
@@ -173,6 +189,28 @@ impl Model {
             if self.reports_primary {
                 tell(reactive, Event::NewPrimary, winner);
             }
+        }
+    }
+
+    fn syncing_voter(&self) -> Option<Voter> {
+        self.election_syncs.iter().find(|(time, _)| *time == self.without_primary).map(|(_, voter)| *voter)
+    }
+
+    fn node_of(&self, voter: Voter) -> Option<NodeId> {
+        let mut majority =
+            self.config.roster.replicas.iter().copied().filter(|node| self.has_majority(*node));
+        match voter {
+            Voter::Winner => majority.next(),
+            Voter::Loser => majority.nth(1),
+        }
+    }
+
+    /// Notes whether the fault that is about to begin cuts the winner off at the last sync of its election.
+    fn note_cut_of_winner(&mut self, episode: &Episode, nodes: &BTreeSet<NodeId>) {
+        let is_last_sync = self.election_syncs.last().is_some_and(|(time, _)| *time == self.without_primary);
+        let has_winner = self.node_of(Voter::Winner).is_some_and(|winner| nodes.contains(&winner));
+        if is_last_sync && has_winner && matches!(episode.fault, Fault::Partition(_)) {
+            self.winners_cut_at_once += 1;
         }
     }
 
@@ -497,6 +535,22 @@ fn churn_keeps_a_voter_down_while_an_old_primary_restarts() {
     model.run();
     // Any other node that crashes is cut off, or restarts at once.
     assert!(model.had_connected_node_down);
+}
+
+#[test]
+fn churn_removes_the_winner_of_an_election_after_a_failed_candidacy_and_many_syncs() {
+    use Voter::{Loser, Winner};
+    let failed_candidacy = [(200, Loser), (210, Loser)];
+    let election = [(600, Winner), (610, Winner), (620, Winner), (650, Loser), (660, Loser), (690, Winner)];
+    let syncs = failed_candidacy.into_iter().chain(election);
+    let mut model = Model {
+        reports_primary: false,
+        failover: Some(Duration::from_millis(750)),
+        election_syncs: syncs.map(|(ms, voter)| (Duration::from_millis(ms), voter)).collect(),
+        ..Model::new("churn,kill", 3, 1)
+    };
+    model.run();
+    assert!(3 <= model.winners_cut_at_once, "{}", model.winners_cut_at_once);
 }
 
 #[test]

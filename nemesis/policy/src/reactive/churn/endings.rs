@@ -1,6 +1,7 @@
-//! When a turn ends: at one of the first writes, at one of the first syncs, which are the steps of an election, or at a candidacy or a new
-//! primary if the manifest reports those.
+//! When a turn ends: at one of the first writes, at a step of the election as the syncs show it, or at a candidacy or a new primary if the
+//! manifest reports those.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use replication_core::NodeId;
@@ -8,8 +9,8 @@ use replication_core::NodeId;
 use super::Churn;
 use crate::trigger::{Event, Trigger};
 
-/// A turn that waits for a sync goes on with the next write if its nodes sync no more for this long.
-const NEXT_SYNC_TIMEOUT: Duration = Duration::from_millis(250);
+/// Syncs that are so far apart do not belong to one election.
+const ELECTION_PAUSE: Duration = Duration::from_millis(250);
 
 /// A turn goes on for up to this long after its event, which is a few rounds of messages.
 pub(super) const LINGERING_MAX: Duration = Duration::from_millis(128);
@@ -22,8 +23,33 @@ pub(super) enum Ending {
     Writes(u32),
     Candidacy,
     NewPrimary,
-    /// At this sync of the connected nodes. In Raft, the candidate syncs first, then a voter, the winner and a follower.
-    Syncs(u32),
+    /// At the first sync of this step of the [`Election`].
+    Step(u32),
+}
+
+/// The steps of an election, as the syncs of the connected nodes show them. In Raft, the candidate syncs first, then each voter, the winner
+/// and each follower. A step can have many syncs: a server may store its term and its vote separately, and sync twice for each.
+#[derive(Debug)]
+struct Election {
+    candidate: NodeId,
+    /// The other nodes that have synced since the candidate's latest step.
+    responders: BTreeSet<NodeId>,
+    steps: u32,
+}
+
+impl Election {
+    const fn new(candidate: NodeId) -> Self {
+        Self { candidate, responders: BTreeSet::new(), steps: 1 }
+    }
+
+    fn note_sync(&mut self, node: NodeId) {
+        if node != self.candidate {
+            self.steps += u32::from(self.responders.insert(node));
+        } else if !self.responders.is_empty() {
+            self.responders.clear();
+            self.steps += 1;
+        }
+    }
 }
 
 impl Churn {
@@ -36,7 +62,7 @@ impl Churn {
         if self.script.primary().is_some() {
             Ending::NewPrimary
         } else if 0 < self.script.observed().counts.syncs {
-            Ending::Syncs(self.connected.len() as u32 + 1)
+            Ending::Step(self.connected.len() as u32 + 1)
         } else {
             Ending::Writes(1)
         }
@@ -60,8 +86,8 @@ impl Churn {
         if 0 < script.observed().counts.syncs {
             let voters = self.connected.len() as u32;
             // The last vote is then sent after the removal, and arrives in a later turn.
-            endings.push(Ending::Syncs(voters));
-            endings.push(Ending::Syncs(script.number(voters + 1..=2 * voters + 1)));
+            endings.push(Ending::Step(voters));
+            endings.push(Ending::Step(script.number(voters + 1..=2 * voters + 1)));
         }
         script.pick(&endings).unwrap_or(writes)
     }
@@ -83,10 +109,7 @@ impl Churn {
                 }
                 winner.is_some()
             }
-            Ending::Syncs(count) => {
-                self.candidate = self.await_connected(Event::FileSync, self.timeout).await;
-                self.candidate.is_some() && (self.await_syncs(count - 1).await || self.await_writes(1).await)
-            }
+            Ending::Step(step) => self.await_step(step).await,
         }
     }
 
@@ -99,15 +122,33 @@ impl Churn {
         self.script.event(Trigger { count, ..write }, self.timeout).await.is_some()
     }
 
-    /// Waits until the connected nodes are about to make so many further syncs. Returns false if they pause before.
-    async fn await_syncs(&self, count: u32) -> bool {
-        for _ in 0..count {
-            let node = self.await_connected(Event::FileSync, NEXT_SYNC_TIMEOUT).await;
-            if node.is_none() {
-                return false;
+    /// Waits until a connected node is about to make the first sync of this `step`. If the syncs stop before that step, the candidacy has
+    /// failed, and the next one is counted from its start. Returns false after the timeout.
+    async fn await_step(&mut self, step: u32) -> bool {
+        let deadline = self.script.now() + self.timeout;
+        let writes = self.script.observed().counts.writes;
+        while self.script.now() < deadline {
+            if let Some(candidate) = self.await_connected(Event::FileSync, ELECTION_PAUSE).await {
+                self.candidate = Some(candidate);
+                if self.follow(Election::new(candidate), step, deadline).await {
+                    return true;
+                }
+            }
+            // The election is over, and had fewer steps.
+            if writes < self.script.observed().counts.writes {
+                return self.await_writes(1).await;
             }
         }
-        true
+        false
+    }
+
+    /// Returns false if the syncs of the `election` stop before this `step`.
+    async fn follow(&self, mut election: Election, step: u32, deadline: Duration) -> bool {
+        while election.steps < step && self.script.now() < deadline {
+            let Some(node) = self.await_connected(Event::FileSync, ELECTION_PAUSE).await else { break };
+            election.note_sync(node);
+        }
+        election.steps == step
     }
 
     /// Waits for `event` at a connected node, and returns that node.
@@ -120,5 +161,32 @@ impl Churn {
                 return Some(node);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The step of each sync, which is given as the number of its node.
+    fn steps(syncs: &[usize]) -> Vec<u32> {
+        let mut election = Election::new(NodeId::replica(syncs[0]));
+        let mut steps = Vec::new();
+        for node in syncs {
+            election.note_sync(NodeId::replica(*node));
+            steps.push(election.steps);
+        }
+        steps
+    }
+
+    #[test]
+    fn a_step_of_an_election_has_any_number_of_syncs() {
+        assert_eq!(steps(&[2, 3, 2, 3]), [1, 2, 3, 4]);
+        assert_eq!(steps(&[2, 2, 2, 3, 3, 3, 2, 2, 3]), [1, 1, 1, 2, 2, 2, 3, 3, 4]);
+    }
+
+    #[test]
+    fn voters_that_sync_at_the_same_time_make_one_step_each() {
+        assert_eq!(steps(&[1, 1, 4, 5, 4, 5, 1, 1, 5, 4, 5]), [1, 1, 2, 3, 3, 3, 4, 4, 5, 6, 6]);
     }
 }
