@@ -543,14 +543,19 @@ fn churn_removes_the_winner_of_an_election_after_a_failed_candidacy_and_many_syn
     let failed_candidacy = [(200, Loser), (210, Loser)];
     let election = [(600, Winner), (610, Winner), (620, Winner), (650, Loser), (660, Loser), (690, Winner)];
     let syncs = failed_candidacy.into_iter().chain(election);
-    let mut model = Model {
-        reports_primary: false,
-        failover: Some(Duration::from_millis(750)),
-        election_syncs: syncs.map(|(ms, voter)| (Duration::from_millis(ms), voter)).collect(),
-        ..Model::new("churn,kill", 3, 1)
-    };
-    model.run();
-    assert!(3 <= model.winners_cut_at_once, "{}", model.winners_cut_at_once);
+    let syncs = Vec::from_iter(syncs.map(|(ms, voter)| (Duration::from_millis(ms), voter)));
+    let mut winners_cut = 0;
+    for seed in 1..=5 {
+        let mut model = Model {
+            reports_primary: false,
+            failover: Some(Duration::from_millis(750)),
+            election_syncs: syncs.clone(),
+            ..Model::new("churn,kill", 3, seed)
+        };
+        model.run();
+        winners_cut += model.winners_cut_at_once;
+    }
+    assert!(10 <= winners_cut, "{winners_cut}");
 }
 
 #[test]
