@@ -4,6 +4,8 @@
 //! entries that no case is close. So the connected nodes get one write at a time, and the turn ends after a few. Operations that could
 //! not begin while the primary was being replaced are never made up for.
 //!
+//! After a refusal, the next operation goes to another connected node. So a new primary is found at once, also if nothing reports it.
+//!
 //! Only these operations go to the removed primary:
 //!
 //! * After some partitions, a few clients each send it one operation at once. The writes among those stay in a log that no majority has.
@@ -13,6 +15,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contract::client::node_of;
+use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Outcome, Process};
 use nemesis_policy::Pacing;
 use record::fault::FaultRecord;
@@ -76,6 +79,8 @@ struct Turn {
     open: BTreeMap<Process, Placed>,
     /// Whether one of them has taken too long, and none has succeeded since. The group is then probably electing a primary.
     is_stalled: bool,
+    /// The connected nodes that have refused an operation since one was served, the latest last.
+    refusers: Vec<NodeId>,
     /// No operation is placed before this time.
     due: Duration,
 }
@@ -83,6 +88,7 @@ struct Turn {
 #[derive(Debug, Clone, Copy)]
 struct Placed {
     began: Duration,
+    node: NodeId,
     is_read: bool,
 }
 
@@ -159,18 +165,33 @@ impl AroundFailovers {
         }
     }
 
-    fn note_placed(&mut self, process: Process, f: Function, now: Duration) {
+    /// The connected node for the next operation: the first of the `candidates` that has not refused one, or else has done so longest ago.
+    fn choose_node(&self, candidates: impl Iterator<Item = NodeId>) -> Option<NodeId> {
+        let refusers = &self.turn.as_ref()?.refusers;
+        let connected = candidates.filter(|node| !self.removed.contains(node));
+        connected.min_by_key(|node| refusers.iter().position(|refuser| refuser == node))
+    }
+
+    fn note_placed(&mut self, process: Process, node: NodeId, f: Function, now: Duration) {
         let Some(turn) = &mut self.turn else { return };
-        turn.open.insert(process, Placed { began: now, is_read: is_read(f) });
+        turn.open.insert(process, Placed { began: now, node, is_read: is_read(f) });
         turn.due = now + self.gap / turn.open_writes_max as u32;
     }
 
     pub(super) fn note_completion(&mut self, completion: &Completion) {
         let Some(turn) = &mut self.turn else { return };
         let placed = turn.open.remove(&completion.process);
-        if matches!(completion.outcome, Outcome::Ok(_)) {
+        let is_served = match &completion.outcome {
+            Outcome::Ok(_) => true,
+            Outcome::Fail { error, .. } => error == PRECONDITION_FAILED,
+            Outcome::Info { .. } => false,
+        };
+        if is_served {
             turn.is_stalled = false;
+            turn.refusers.clear();
         } else if let Some(placed) = placed {
+            turn.refusers.retain(|node| *node != placed.node);
+            turn.refusers.push(placed.node);
             // Until there is a new primary, nodes may refuse every operation at once, and the refusals would cost more than the election.
             turn.due = turn.due.max(placed.began + self.gap);
         }
@@ -199,6 +220,7 @@ impl AroundFailovers {
             pause_end: Duration::ZERO,
             open: BTreeMap::new(),
             is_stalled: false,
+            refusers: Vec::new(),
             due: began,
         });
     }
@@ -238,10 +260,11 @@ impl Interpreter<'_> {
             Placement::AtConnected => None,
         };
         let process = self.connected_process(process);
+        let node = self.node_of(process);
         load.hurry(now);
         let next = probe.map_or_else(|| load.next(now, process), Next::Op);
         if let (Some(turns), Next::Op(op)) = (&mut self.around_failovers, &next) {
-            turns.note_placed(process, op.f, now);
+            turns.note_placed(process, node, op.f, now);
         }
         (process, next)
     }
@@ -254,20 +277,16 @@ impl Interpreter<'_> {
         self.move_to(process, node).unwrap_or(process)
     }
 
-    /// The same for a connected node, which is the primary if that is known.
+    /// The same for a connected node. A client that has to move goes to the primary, if that is known.
     fn connected_process(&mut self, process: Process) -> Process {
         let primary = self.faults.primary().and_then(|primary| primary.latest());
-        let Some(AroundFailovers { removed, last_server, .. }) = &self.around_failovers else {
-            return process;
-        };
-        if !removed.contains(&self.node_of(process)) {
-            return process;
-        }
-        let successors = self.processes.successors(process).take(removed.len());
-        let next_nodes = successors.map(|successor| self.node_of(successor));
-        let connected =
-            primary.or(*last_server).into_iter().chain(next_nodes).find(|node| !removed.contains(node));
-        connected.map_or(process, |node| self.process_at(process, node))
+        let Some(turns) = &self.around_failovers else { return process };
+        let replicas = self.test.roster().replicas;
+        let successors = self.processes.successors(process).take(replicas.len());
+        let next_nodes = successors.map(|successor| node_of(&replicas, self.processes.size(), successor));
+        let preferred = [self.node_of(process)].into_iter().chain(primary.or(turns.last_server));
+        let chosen = turns.choose_node(preferred.chain(next_nodes));
+        chosen.map_or(process, |node| self.process_at(process, node))
     }
 
     /// The read of a [`Placement::Probe`]. `None` if the clients of this workload do not read.
@@ -313,11 +332,33 @@ mod tests {
 
     fn place_write(load: &mut AroundFailovers, now: Duration) {
         assert_eq!(load.next_placement(now), Placement::AtConnected);
-        load.note_placed(Process(0), Function::Write, now);
+        load.note_placed(Process(0), NodeId::replica(2), Function::Write, now);
     }
 
     fn succeed(load: &mut AroundFailovers) {
         load.note_completion(&Completion { process: Process(0), outcome: Outcome::Ok(1.into()), node: None });
+    }
+
+    fn refuse(load: &mut AroundFailovers) {
+        let outcome = Outcome::Fail { error: "no-primary".to_owned(), saw: None };
+        load.note_completion(&Completion { process: Process(0), outcome, node: None });
+    }
+
+    #[test]
+    fn the_connected_nodes_are_asked_in_turn_until_one_serves() {
+        let mut load = after_cut(PLAIN_TURN);
+        // Every client prefers n3, which has been the primary earlier.
+        let candidates = [3, 1, 2, 3, 4].map(NodeId::replica);
+        let mut asked = Vec::new();
+        for _ in 0..5 {
+            let node = load.choose_node(candidates.into_iter()).unwrap();
+            load.note_placed(Process(0), node, Function::Write, PLAIN_TURN);
+            refuse(&mut load);
+            asked.push(node);
+        }
+        assert_eq!(asked, [3, 2, 4, 3, 2].map(NodeId::replica));
+        succeed(&mut load);
+        assert_eq!(load.choose_node(candidates.into_iter()), Some(NodeId::replica(3)));
     }
 
     #[test]
@@ -346,8 +387,7 @@ mod tests {
         let mut load = after_cut(began);
         place_write(&mut load, began);
         assert_eq!(load.next_placement(began), Placement::Later(began + GAP / 4));
-        let outcome = Outcome::Fail { error: "no-primary".to_owned(), saw: None };
-        load.note_completion(&Completion { process: Process(0), outcome, node: None });
+        refuse(&mut load);
         assert_eq!(load.next_placement(began + GAP / 4), Placement::Later(began + GAP));
     }
 
