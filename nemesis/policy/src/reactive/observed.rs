@@ -55,6 +55,11 @@ impl Observed {
     pub(super) fn advance(&mut self, snapshot: Snapshot) {
         self.starting.retain(|node| !snapshot.cluster_state.operator.absent.contains(node));
         self.snapshot = snapshot;
+    }
+
+    /// Notes a primary that was elected before the load began. This holds only before the first fault: if the manifest does not say how
+    /// to find the primary, every running node counts as one, and a crash of the others would leave a single one.
+    pub(super) fn note_first_primary(&mut self) {
         if let (Some(only), 1) = (self.primaries().first(), self.primaries().len()) {
             self.primary.get_or_insert(*only);
         }

@@ -450,7 +450,11 @@ impl Script {
     }
 
     pub(super) fn advance(&self, snapshot: Snapshot) {
-        self.0.observed.borrow_mut().advance(snapshot);
+        let mut observed = self.0.observed.borrow_mut();
+        observed.advance(snapshot);
+        if self.fault_count() == 0 {
+            observed.note_first_primary();
+        }
     }
 
     pub(super) fn wakes_at(&self) -> Duration {

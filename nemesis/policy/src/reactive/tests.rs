@@ -41,7 +41,7 @@ struct Model {
     hangs_at: Duration,
     /// Whether it serves while its messages are delayed.
     tolerates_delays: bool,
-    /// Whether the nemesis is told who is primary, or only who acknowledges writes.
+    /// Whether the nemesis is told who is primary, or only who acknowledges writes. Every running node then counts as a primary.
     reports_primary: bool,
     /// The syncs of each election, by the time for which there has been no primary.
     election_syncs: Vec<(Duration, Voter)>,
@@ -265,10 +265,10 @@ impl Model {
 
     fn cluster_state(&self) -> ClusterState {
         let running = self.running();
-        let is_shown = self.reports_primary && running.contains(&self.primary);
-        let primary = is_shown.then(|| (self.primary, "primary".to_owned()));
+        let primaries = running.iter().filter(|node| !self.reports_primary || **node == self.primary);
+        let primaries = primaries.map(|node| (*node, "primary".to_owned())).collect();
         let copies = if self.is_durable { BTreeSet::new() } else { running };
-        ClusterState { primaries: primary.into_iter().collect(), copies, ..ClusterState::default() }
+        ClusterState { primaries, copies, ..ClusterState::default() }
     }
 
     fn success_rate(&self) -> f64 {
@@ -535,6 +535,17 @@ fn churn_keeps_a_voter_down_while_an_old_primary_restarts() {
     model.run();
     // Any other node that crashes is cut off, or restarts at once.
     assert!(model.had_connected_node_down);
+}
+
+#[test]
+fn churn_does_not_take_the_last_running_node_for_the_primary() {
+    for seed in 1..=5 {
+        let mut model = Model { reports_primary: false, ..Model::new("churn,kill", 3, seed) };
+        let schedule = model.run();
+        let names_primary = |episode: &Episode| matches!(episode.target, Target::Relative { .. });
+        assert!(!schedule.episodes().iter().any(names_primary), "seed {seed}: {schedule}");
+        assert!(60 <= model.elections, "{} elections with seed {seed}", model.elections);
+    }
 }
 
 #[test]
