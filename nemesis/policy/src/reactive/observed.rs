@@ -8,13 +8,17 @@ use super::Snapshot;
 use crate::trigger::{COMMIT, Event, Occurrence, Trigger, WRITE};
 use crate::{Crashes, Roster};
 
+/// A system has stopped serving once so many operations in a row have failed.
+const FAILURES_IN_A_ROW_MAX: u64 = 10;
+
 /// The last snapshot, and what follows from all events until then.
 #[derive(Debug, Default)]
 pub(super) struct Observed {
     pub(super) snapshot: Snapshot,
     pub(super) counts: Counts,
     /// Operations that were refused or not answered.
-    pub(super) failures: u64,
+    failures: u64,
+    failures_in_a_row: u64,
     /// The last node that became primary. It may be down by now.
     pub(super) primary: Option<NodeId>,
     /// Nodes that were restarted and are not ready yet.
@@ -74,6 +78,7 @@ impl Observed {
             (Event::ViewChange, Some(_)) => self.counts.view_changes += 1,
             (Event::Acknowledgement, _) => {
                 self.counts.acknowledgements += 1;
+                self.failures_in_a_row = 0;
                 self.counts.writes += u64::from(detail == WRITE);
             }
             (Event::Stalled, _) => self.stalls += 1,
@@ -81,6 +86,16 @@ impl Observed {
             (Event::Ready, Some(node)) => drop(self.starting.remove(node)),
             _ => {}
         }
+    }
+
+    pub(super) const fn note_failure(&mut self) {
+        self.failures += 1;
+        self.failures_in_a_row += 1;
+    }
+
+    /// Whether the system has served clients, and now fails all their operations.
+    pub(super) const fn has_stopped_serving(&self) -> bool {
+        0 < self.counts.acknowledgements && FAILURES_IN_A_ROW_MAX <= self.failures_in_a_row
     }
 
     /// The running nodes that consider themselves primary.

@@ -8,7 +8,7 @@
 //! | repeated action | After a crash has interrupted an action, in an overlap or a branch: the other actions, that action again on the same node, and a total crash. | `action`, and `kill` or `power` |
 //!
 //! With `action`, half of all scenarios begin with one. An `upgrade` comes first, and is paced to reach all
-//! members in the first 70 % of the run.
+//! members in the first 70 % of the run. It is `all-at-once` only from its first step, so most runs have mixed versions for long.
 
 use std::time::Duration;
 
@@ -182,6 +182,7 @@ async fn continue_upgrade(script: &Script, first: Injected) -> Option<()> {
     while script.one_in(2) {
         script.until(script.config().recovery, Observed::is_operator_idle).await;
         script.let_clients_work().await;
+        script.await_service().await;
         let next = script.begin(Fault::Upgrade(Rollout::Rolling), Target::One).await?;
         await_completion(script, &next).await;
         script.end([next]).await;

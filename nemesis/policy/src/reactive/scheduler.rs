@@ -4,7 +4,7 @@
 //! failovers gets few scenarios that wait for one, and as many of the others as a fast system.
 //!
 //! A scenario begins when restarted nodes are ready and a write has succeeded. It waits longer while the success rate is below
-//! [`SUCCESS_RATE_MIN`] of what it was before the first fault.
+//! [`SUCCESS_RATE_MIN`] of what it was before the first fault, and while all operations fail.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -266,6 +266,13 @@ impl Scheduler {
             .then_some(Scenario::Single(index, Length::Brief))
     }
 
+    /// An upgrade that cannot be undone has no share of the time, and takes only its overdue steps. Each step is quick, so with a share
+    /// the versions would be mixed only for a moment.
+    fn is_paced(&self, attacks: &Attacks) -> bool {
+        let upgrade = self.script.config().roster.runbook.upgrade;
+        attacks.family == FaultFamily::Upgrade && upgrade.is_some_and(|claims| !claims.can_downgrade)
+    }
+
     /// Half of all scenarios begin with an action, and do not wait for it. Most actions take so little time that they need no share.
     async fn begin_action(&self) {
         let actions = self.attacks.iter().find(|attacks| attacks.family == FaultFamily::Action);
@@ -306,7 +313,8 @@ impl Scheduler {
             Scenario::StallInRestart => can_stall() && script.allows_any(CRASHING),
             Scenario::StallInElection => can_stall() && can_depose,
             Scenario::StallInTask => can_stall() && self.attacks.iter().any(|it| it.needs_operator(script)),
-            Scenario::Single(..) | Scenario::LastCopy => true,
+            Scenario::Single(index, _) => !self.is_paced(&self.attacks[index]),
+            Scenario::LastCopy => true,
             Scenario::Pair => 2 <= self.attacks.len(),
             Scenario::Succession | Scenario::ChangeInElections => can_depose,
             Scenario::InterruptedChanges => is_durable,
@@ -337,6 +345,7 @@ impl Scheduler {
     /// Runs a scenario, heals its faults, and waits until the next one may begin.
     async fn play(&mut self, scenario: Scenario) {
         let script = self.script.clone();
+        script.await_service().await;
         let begin = script.now();
         script.begin_scenario();
         self.stall_scenarios += u32::from(scenario == Scenario::StallsUnderLoad);

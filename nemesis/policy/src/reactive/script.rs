@@ -446,7 +446,7 @@ impl Script {
     }
 
     pub(super) fn note_failure(&self) {
-        self.0.observed.borrow_mut().failures += 1;
+        self.0.observed.borrow_mut().note_failure();
     }
 
     pub(super) fn advance(&self, snapshot: Snapshot) {

@@ -13,7 +13,7 @@ use replication_core::NodeId;
 use super::callers;
 use super::operations;
 use super::script::{Injected, Script};
-use crate::fault::{Answers, DataLoss, Fault, FaultFamily, Shape};
+use crate::fault::{Answers, DataLoss, Fault, FaultFamily, Rollout, Shape};
 use crate::profile::{LAG, Nemesis};
 use crate::schedule::DrawError;
 use crate::shuffle_bag::ShuffleBag;
@@ -150,6 +150,9 @@ impl Attacks {
         let cards = self.bag.borrow().len();
         for _ in 0..2 * cards {
             let (fault, targets) = self.bag.borrow_mut().deal(&mut script.rng());
+            if self.cuts_upgrade_short(script, fault) {
+                continue;
+            }
             let target = match script.pick(&targets)? {
                 target if self.needs_operator(script) => target,
                 Target::One if that_node.is_some() && fault.takes(&Target::ThatNode) => Target::ThatNode,
@@ -162,6 +165,12 @@ impl Attacks {
             }
         }
         None
+    }
+
+    /// Whether `fault` would upgrade all remaining nodes at once, although the user has not asked for that fault by its name.
+    fn cuts_upgrade_short(&self, script: &Script, fault: Fault) -> bool {
+        let has_begun = !script.observed().snapshot.cluster_state.operator.upgraded.is_empty();
+        fault == Fault::Upgrade(Rollout::AllAtOnce) && has_begun && self.name == self.family.name()
     }
 
     /// Waits for an acknowledgement, or until a program is about to change a file. Returns the node of the event.

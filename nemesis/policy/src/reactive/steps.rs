@@ -286,6 +286,12 @@ impl Script {
         }
     }
 
+    /// Waits for a system that has stopped serving, for as long as it may take to recover. The next fault could restart the node that
+    /// hangs, and the downtime would then be too short to count.
+    pub(super) async fn await_service(&self) {
+        self.until(self.config().recovery, |observed| !observed.has_stopped_serving()).await;
+    }
+
     /// Lets the new primary acknowledge some writes, and clients read them.
     pub(super) async fn let_clients_work(&self) {
         self.writes(self.number(2..=8)).await;

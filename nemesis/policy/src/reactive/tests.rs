@@ -1,5 +1,7 @@
 //! The nemesis against a model of a cluster, in virtual time.
 
+mod upgrades;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -12,6 +14,7 @@ use crate::episode::{Episode, FaultId};
 use crate::fault::{Fault, FaultFamily};
 use crate::resolution::resolve;
 use crate::roster::Roster;
+use crate::runbook::OperatorState;
 use crate::schedule::Schedule;
 use crate::target::Target;
 use crate::trigger::{Event, Occurrence, WRITE};
@@ -56,6 +59,11 @@ struct Model {
     /// For how long a change of the members has been waiting for the end of a partition, and the longest such time.
     change_blocked: Duration,
     change_blocked_max: Duration,
+    upgraded: BTreeSet<NodeId>,
+    /// For how long some nodes, but not all, had the new version.
+    mixed_time: Duration,
+    /// It serves nothing while exactly so many nodes have the new version.
+    hangs_with_upgraded: Option<usize>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,6 +117,9 @@ impl Model {
             had_connected_node_down: false,
             change_blocked: Duration::ZERO,
             change_blocked_max: Duration::ZERO,
+            upgraded: BTreeSet::new(),
+            mixed_time: Duration::ZERO,
+            hangs_with_upgraded: None,
         }
     }
 
@@ -116,7 +127,9 @@ impl Model {
         let mut reactive = Reactive::new(self.config.clone()).unwrap();
         let mut now = Duration::ZERO;
         while now < self.config.time_limit {
-            if now < self.hangs_at && (self.tolerates_delays || !self.is_delayed()) {
+            if self.hangs_with_upgraded == Some(self.upgraded.len()) {
+                reactive.note_failure();
+            } else if now < self.hangs_at && (self.tolerates_delays || !self.is_delayed()) {
                 self.work(&mut reactive);
             }
             if reactive.next_due().is_some_and(|due| due <= now) {
@@ -134,6 +147,9 @@ impl Model {
                 if self.blocked_changes().is_empty() { Duration::ZERO } else { self.change_blocked + STEP };
             self.change_blocked_max = self.change_blocked_max.max(self.change_blocked);
             self.had_connected_node_down |= self.is_connected_node_down();
+            if (1..self.config.roster.replicas.len()).contains(&self.upgraded.len()) {
+                self.mixed_time += STEP;
+            }
             now += STEP;
         }
         assert_eq!(self.active, BTreeMap::new(), "all faults have ended");
@@ -155,7 +171,13 @@ impl Model {
             Command::End(id) => {
                 self.first_end.get_or_insert(now);
                 let before = self.running();
-                self.active.remove(&id).expect("only active faults end");
+                let action = self.active.remove(&id).expect("only active faults end");
+                if let Action::Install { nodes, .. } = action {
+                    for node in nodes {
+                        self.upgraded.insert(node);
+                        tell(reactive, Event::Ready, node);
+                    }
+                }
                 for node in self.running().difference(&before) {
                     [Event::FirstMessage, Event::Ready]
                         .into_iter()
@@ -268,7 +290,8 @@ impl Model {
         let primaries = running.iter().filter(|node| !self.reports_primary || **node == self.primary);
         let primaries = primaries.map(|node| (*node, "primary".to_owned())).collect();
         let copies = if self.is_durable { BTreeSet::new() } else { running };
-        ClusterState { primaries, copies, ..ClusterState::default() }
+        let operator = OperatorState { upgraded: self.upgraded.clone(), ..OperatorState::default() };
+        ClusterState { primaries, copies, operator, ..ClusterState::default() }
     }
 
     fn success_rate(&self) -> f64 {
@@ -523,6 +546,17 @@ fn churn_replaces_one_primary_after_another_and_never_connects_all_nodes() {
 }
 
 #[test]
+fn churn_does_not_take_the_last_running_node_for_the_primary() {
+    for seed in 1..=5 {
+        let mut model = Model { reports_primary: false, ..Model::new("churn,kill", 3, seed) };
+        let schedule = model.run();
+        let names_primary = |episode: &Episode| matches!(episode.target, Target::Relative { .. });
+        assert!(!schedule.episodes().iter().any(names_primary), "seed {seed}: {schedule}");
+        assert!(60 <= model.elections, "{} elections with seed {seed}", model.elections);
+    }
+}
+
+#[test]
 fn churn_restarts_nodes_only_with_the_crashes_that_were_named() {
     let schedule = Model::new("churn,kill", 3, 1).run();
     let has = |fault| schedule.episodes().iter().any(|episode| episode.fault == fault);
@@ -535,17 +569,6 @@ fn churn_keeps_a_voter_down_while_an_old_primary_restarts() {
     model.run();
     // Any other node that crashes is cut off, or restarts at once.
     assert!(model.had_connected_node_down);
-}
-
-#[test]
-fn churn_does_not_take_the_last_running_node_for_the_primary() {
-    for seed in 1..=5 {
-        let mut model = Model { reports_primary: false, ..Model::new("churn,kill", 3, seed) };
-        let schedule = model.run();
-        let names_primary = |episode: &Episode| matches!(episode.target, Target::Relative { .. });
-        assert!(!schedule.episodes().iter().any(names_primary), "seed {seed}: {schedule}");
-        assert!(60 <= model.elections, "{} elections with seed {seed}", model.elections);
-    }
 }
 
 #[test]
