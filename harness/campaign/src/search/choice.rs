@@ -15,7 +15,6 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nemesis_policy::FaultFamily::{Action, Kill, Power};
 use record::aggregate::shard::Shard;
 use record::finding::Need;
 
@@ -125,7 +124,8 @@ pub(crate) fn next_cell(
         return Some(cell);
     }
     let standings = Standings::new(search, &usages, progress)?;
-    let candidates = usages.iter().filter(|usage| eligible(usage.index) && !standings.must_wait(usage.cell));
+    let candidates =
+        usages.iter().filter(|usage| eligible(usage.index) && !standings.awaits_first_start(usage.cell));
     let ranked = candidates.map(|usage| (standings.rank(usage, &overdue), usage.index));
     let best = ranked.min_by(|left, right| left.0.partial_cmp(&right.0).expect("weights are positive"));
     best.map(|(_, index)| index)
@@ -178,24 +178,11 @@ impl<'a> Standings<'a> {
         })
     }
 
-    fn must_wait(&self, cell: &Cell) -> bool {
-        self.awaits_first_start(cell) || (cell.faults.is_only(Action) && self.actions_need_crashes())
-    }
-
     /// A system may never start with five nodes, for example. Only one worker waits to find that out.
     fn awaits_first_start(&self, cell: &'a Cell) -> bool {
         let precondition = Precondition::of(cell, self.first_cell);
         let usage = self.by_precondition[&precondition];
         matches!(precondition, Precondition::Nodes(_)) && usage.begun > 0 && usage.finished == 0
-    }
-
-    /// Often only a restart reads what an action has written. So `action` runs alone only after a set such as
-    /// `action,kill` has failed, because a bug of recovery may then hide a bug of the action.
-    fn actions_need_crashes(&self) -> bool {
-        let with_both = sum_of_sets(&self.by_faults, |set| {
-            set.contains(Action) && (set.contains(Kill) || set.contains(Power))
-        });
-        self.policy.rules.actions_need_crashes && with_both.is_some_and(|usage| usage.invalid == 0)
     }
 
     fn rank(&self, usage: &Usage<'a>, overdue: &BTreeSet<Subject<'a>>) -> Rank {

@@ -67,8 +67,6 @@ table!(Rules of bool, read by "bool::deserialize" {
     features_begin_with_best_sets = true,
     /// The first run restarts no node. In a slow system, all untried faults without restarts come first.
     cheap_runs_first = true,
-    /// Actions run without crashes only after a run with both has failed.
-    actions_need_crashes = true,
     /// A set of faults gets less time as its runs fail.
     failing_sets_get_less = true,
     /// The seed of the search lets some sets of low weight run early.
@@ -134,13 +132,15 @@ table!(FaultSetWeights of f64, read by "weight" {
     upgrade_partition = 1.5,
     stall_kill = 6.0,
     lag_kill_power = 1.0,
-    all_power = 1.0,
     disk = 0.5,
     connection = 1.0,
     /// `reset,partial-reply`, for a system of several services.
     broken_replies = 1.0,
     stalled_sync = 0.5,
-    action = 1.0,
+    /// These three get the time of the larger sets, if those fail because of their other faults.
+    action = 0.5,
+    membership = 0.5,
+    upgrade = 3.0,
     /// Only for a system of several services.
     kill_callers = 6.0,
     /// Only for a system of several services that find each other by name.

@@ -1,3 +1,4 @@
+mod masking;
 mod special;
 
 use std::time::Duration;
@@ -175,21 +176,6 @@ fn a_slow_system_begins_without_restarts_and_is_told_which_budget_would_do() {
     let summary = Model { cost_s: &|_| 40.0, ..Model::PLAIN }.search(&plan, 3);
     assert_eq!(runs_with(&summary, |cell| cell.faults.members().any(weights::restarts_nodes)), 0);
     assert!(summary.unfulfilled[0].result.contains("raise `budget` to about "), "{:?}", summary.unfulfilled);
-}
-
-#[test]
-fn an_action_runs_without_crashes_only_after_a_run_with_both_has_failed() {
-    let is_alone = |cell: &Cell| cell.faults.is_only(FaultFamily::Action);
-    let has_crash = |cell: &Cell| nemeses(cell).any(|name| name == "kill" || name == "power");
-    for nemesis in ["action,kill", "action,power", "all"] {
-        let plan = plan(
-            "actions.compact = 'true'",
-            &format!("workload = 'append'\nnodes = 1\nnemesis = '{nemesis}'"),
-        );
-        assert_eq!(runs_with(&search(&plan, 40, |_| None), is_alone), 0, "{nemesis}");
-        let failing = search(&plan, 40, |cell| has_crash(cell).then_some(Cause::Violation));
-        assert_ne!(runs_with(&failing, is_alone), 0, "{nemesis}");
-    }
 }
 
 #[test]
@@ -425,17 +411,6 @@ fn real_runs_replace_a_simulation_that_cannot_run_the_system() {
     assert_eq!(search(&plan("", "world = 'sim'"), 60, unsupported).exit_code, UNKNOWN);
 }
 
-#[test]
-#[ignore = "long"]
-fn the_other_faults_of_a_set_are_tried_without_a_power_loss_that_always_fails() {
-    let plan = plan("actions.compact = 'c'", "");
-    let has = |cell: &Cell, name| nemeses(cell).any(|own| own == name);
-    let summary = search(&plan, 12, |cell| has(cell, "power").then_some(Cause::Violation));
-    assert_eq!(runs_with(&summary, |cell| has(cell, "power")), 1);
-    assert!(0 < runs_with(&summary, |cell| has(cell, "action")));
-    assert!(0 < runs_with(&summary, |cell| has(cell, "packet")));
-}
-
 /// A shard in which the same failure has shown once with each of these `sets` of faults. Each run is named
 /// after its set.
 fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
@@ -652,42 +627,6 @@ fn an_idle_nemesis_does_not_remove_the_only_set_that_combines_two_others() {
     let sets = BTreeSet::from_iter(search.useful_cells(&plan).map(|cell| &plan.goals.cells[cell].faults));
     assert!(!sets.iter().any(|set| set.is_only(FaultFamily::Stall)));
     assert!(sets.iter().any(|set| set.contains(FaultFamily::Clock) && set.contains(FaultFamily::Pause)));
-}
-
-#[test]
-fn a_fault_that_has_run_only_beside_an_excused_failure_is_not_tested() {
-    let options = "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'action,power'\n\
-                   [[known]]\nsignature = 'kv/violation'\nuntil = '2999-01-01'";
-    let plan = plan("actions.compact = 'c'", options);
-    let with_power = |cell: &Cell| cell.faults.contains(FaultFamily::Power).then_some(Cause::Violation);
-    let short = search(&plan, 2, with_power);
-    assert_eq!(short.exit_code, UNKNOWN, "{:?}", short.reasons);
-    assert!(short.unfulfilled[0].result.contains("has failed: action;"), "{:?}", short.unfulfilled);
-    assert_eq!(search(&plan, 3, with_power).exit_code, VALID);
-
-    let has_only_action = |cell: &Cell| cell.faults.is_only(FaultFamily::Action);
-    let has_run = std::cell::Cell::new(false);
-    let first_is_unknown = |cell: &Cell| {
-        let is_first = has_only_action(cell) && !has_run.replace(true);
-        with_power(cell).or(is_first.then_some(Cause::Vacuous))
-    };
-    let hidden_after = |count| {
-        has_run.set(false);
-        let total = search(&plan, count, first_is_unknown).total;
-        Search::all(&plan, &total)[0].hidden_nemeses(&plan, &total)
-    };
-    assert_eq!(hidden_after(3), [FaultFamily::Action.into()]);
-    assert_eq!(hidden_after(4), []);
-}
-
-#[test]
-fn a_new_fault_runs_beside_as_few_failing_ones_as_possible() {
-    let plan = plan(
-        "actions.compact = 'c'",
-        "world = 'sim'\nworkload = 'append'\nnodes = 3\nnemesis = 'action,kill,power'",
-    );
-    let summary = search(&plan, 3, |_| Some(Cause::Violation));
-    assert_eq!(runs_with(&summary, |cell| cell.settings.nemesis == "action,kill"), 1);
 }
 
 #[test]

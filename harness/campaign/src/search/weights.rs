@@ -67,11 +67,9 @@ pub(super) fn has_leases(workload: &WorkloadChoice) -> bool {
 /// The sets for a system of processes that can get these `families`. The first set with each nemesis is
 /// tried at once.
 ///
-/// Most sets are small: a run with few families has many faults of each, and gets to the scenarios that
-/// combine them.
+/// The sets are small: a run with few families has many faults of each, and gets to the scenarios that
+/// combine them. Each fault of the operator also runs alone, because many systems fail in kills or partitions by design.
 pub(super) fn fault_sets(families: &[FaultFamily], weights: &FaultSetWeights) -> Vec<WeightedSet> {
-    let in_all =
-        FaultFamily::ALL.iter().copied().filter(|family| family.is_in_all() && families.contains(family));
     let mut sets = vec![
         WeightedSet::new([Partition], weights.partition),
         WeightedSet::new([Power], weights.power),
@@ -88,11 +86,12 @@ pub(super) fn fault_sets(families: &[FaultFamily], weights: &FaultSetWeights) ->
         WeightedSet::new([Upgrade, Partition], weights.upgrade_partition),
         WeightedSet::new([Stall, Kill], weights.stall_kill),
         WeightedSet::new([lag(), Kill.into(), Power.into()], weights.lag_kill_power),
-        WeightedSet::new(in_all.chain([Power]), weights.all_power),
         WeightedSet::new([Disk], weights.disk),
         WeightedSet::new([Connection], weights.connection),
         WeightedSet::new([stalled_sync()], weights.stalled_sync),
         WeightedSet::new([Action], weights.action),
+        WeightedSet::new([Membership], weights.membership),
+        WeightedSet::new([Upgrade], weights.upgrade),
     ];
     sets.retain(|set| set.faults.members().all(|member| families.contains(&member.family)));
     for &family in families {
