@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use engine::Case;
 use engine::config::fail_fast::FailFast;
+use histories::Anomaly;
 use nemesis::FaultFamily;
 use nemesis::reactive::BranchClass;
 use nemesis::schedule::Branch;
@@ -77,7 +78,9 @@ impl Goal {
 
     /// Whether further branches are wanted after those that have `ended`.
     pub(super) fn wants_branches_after(&self, ended: &[Trial]) -> bool {
-        ended.iter().filter(|branch| self.is_new_to_search(branch)).count() < NEW_FAILURES_MAX
+        let new_failures = ended.iter().filter(|branch| self.is_new_to_search(branch)).count();
+        let would_only_repeat = self.search.is_some() && have_inherited_failure(ended);
+        new_failures < NEW_FAILURES_MAX && !would_only_repeat
     }
 
     /// Whether a further branch may begin after those that have `ended`. The moment after a new failure is tried even if it is late.
@@ -136,10 +139,27 @@ impl Plan for Offers {
     }
 }
 
+/// Whether two of the `branches` have the very same anomaly. It then lies in the history that they share, and later branches of that
+/// history would have it too.
+fn have_inherited_failure(branches: &[Trial]) -> bool {
+    branches.iter().enumerate().any(|(index, branch)| {
+        let mut earlier = branches[..index].iter().flat_map(|earlier| &earlier.results.anomalies);
+        earlier.any(|anomaly| branch.results.anomalies.iter().any(|own| is_same_occurrence(own, anomaly)))
+    })
+}
+
+fn is_same_occurrence(left: &Anomaly, right: &Anomaly) -> bool {
+    let is_located = !left.ops.is_empty() || left.at_ns.is_some();
+    is_located
+        && (left.kind, &left.key, &left.ops, left.at_ns) == (right.kind, &right.key, &right.ops, right.at_ns)
+}
+
 #[cfg(test)]
 mod tests {
     use std::path::PathBuf;
 
+    use histories::AnomalyKind;
+    use histories::journal::Index;
     use record::results::Results;
 
     use super::*;
@@ -186,6 +206,31 @@ mod tests {
         };
         assert!(wants_more([Cause::Violation, Cause::Unavailable]));
         assert!(!wants_more([Cause::Unavailable, Cause::Unavailable]));
+    }
+
+    /// A branch with a stale read that these operations prove.
+    fn branch_with_proof(ops: &[u64]) -> Trial {
+        let ops = ops.iter().copied().map(Index).collect();
+        let anomaly =
+            Anomaly { kind: AnomalyKind::StaleRead, key: None, ops, sentence: String::new(), at_ns: None };
+        let mut trial = branch(Some(Cause::Violation));
+        trial.results.anomalies.push(anomaly);
+        trial
+    }
+
+    #[test]
+    fn a_search_leaves_a_seed_whose_branches_inherit_a_known_failure() {
+        let wants_more = |proofs: [&[u64]; 2]| {
+            let ended = proofs.map(branch_with_proof);
+            let failures = Signature::of(&ended[0].results).into_iter().collect();
+            let search = Some(SearchMemory { failures, ..SearchMemory::default() });
+            Goal { search, ..goal_of_search() }.wants_branches_after(&ended)
+        };
+        assert!(!wants_more([&[4, 9], &[4, 9]]));
+        assert!(wants_more([&[4, 9], &[4, 31]]));
+        assert!(wants_more([&[], &[]]));
+        let series = Goal { search: None, ..goal_of_search() };
+        assert!(series.wants_branches_after(&[&[4, 9], &[4, 9]].map(|ops| branch_with_proof(ops))));
     }
 
     #[test]
