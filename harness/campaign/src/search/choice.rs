@@ -300,7 +300,7 @@ fn nodes(cell: &Cell) -> f64 {
 /// The factor by which the weight of each set of faults has fallen.
 ///
 /// A set is taken to fail as often as its worst subset: if `power` always fails, `kill,pause,power` gets
-/// little time before it has run. If a shrunk failure needs only `kill`, all sets with `kill` count together
+/// less time before it has run. If a shrunk failure needs only `kill`, all sets with `kill` count together
 /// as one more subset.
 fn weights_left<'a>(
     by_faults: &BTreeMap<&'a FaultSet, Usage<'a>>,

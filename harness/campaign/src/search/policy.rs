@@ -121,7 +121,7 @@ table!(FaultSetWeights of f64, read by "weight" {
     kill = 4.0,
     /// `partition,pause,kill,packet,power`.
     elections = 3.0,
-    upgrade_kill = 3.0,
+    upgrade_kill = 4.5,
     action_kill_power = 4.0,
     stall = 2.0,
     membership_kill_power = 1.5,
@@ -140,7 +140,7 @@ table!(FaultSetWeights of f64, read by "weight" {
     /// These three get the time of the larger sets, if those fail because of their other faults.
     action = 0.5,
     membership = 0.5,
-    upgrade = 3.0,
+    upgrade = 2.0,
     /// Only for a system of several services.
     kill_callers = 6.0,
     /// Only for a system of several services that find each other by name.

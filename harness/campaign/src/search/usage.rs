@@ -8,6 +8,9 @@ use crate::plan::Cell;
 /// Its multiples are spread evenly between whole numbers.
 const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
 
+/// The least weight that the failures of a subset leave to a larger set. That set may still fail in another way.
+const SUPERSET_WEIGHT_LEFT_MIN: f64 = 0.25;
+
 /// The sums over a group of cells.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Usage<'a> {
@@ -113,6 +116,6 @@ impl<'a> Usage<'a> {
     /// The same for a larger set of faults. Only invalid trials count: a subset that tests too little says
     /// nothing about the whole.
     pub(super) fn weight_left_of_superset(self) -> f64 {
-        Self { failed: self.invalid, ..self }.weight_left()
+        Self { failed: self.invalid, ..self }.weight_left().max(SUPERSET_WEIGHT_LEFT_MIN)
     }
 }

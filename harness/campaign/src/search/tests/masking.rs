@@ -26,6 +26,15 @@ fn the_faults_of_the_operator_soon_run_alone_if_crashes_and_partitions_always_fa
 }
 
 #[test]
+fn upgraded_nodes_are_killed_although_every_other_kill_fails() {
+    let plan = plan("upgrade.run = 'c'", ONE_START);
+    let has_both = |cell: &Cell| cell.faults.contains(Upgrade) && cell.faults.contains(Kill);
+    let summary =
+        search(&plan, 100, |cell| (has_any(cell, &[Kill]) && !has_both(cell)).then_some(Cause::Violation));
+    assert!(5 <= runs_with(&summary, has_both), "{}", runs_with(&summary, has_both));
+}
+
+#[test]
 fn the_first_run_of_an_operator_fault_has_crashes_if_those_pass() {
     let summary = search(&plan(OPERATED, ONE_START), 8, |_| None);
     for family in [Action, Membership, Upgrade] {
