@@ -192,8 +192,9 @@ impl<'a> Standings<'a> {
         let is_untried = self.policy.rules.untried_faults_first && self.tried.lacks_any_of(cell);
         let faults_due =
             if is_untried { self.due_of_untried_set(set_at_start) } else { self.due_of_set(set_at_start) };
-        // An untried nemesis gets the first load of the plan, which is the cheapest.
-        let load_due = if is_untried { 0.0 } else { self.due(*usage, self.by_load[&Load::of(cell)]) };
+        // A set begins with the first load of the plan, which is the cheapest.
+        let is_first_run = is_untried || set_at_start.begun == 0;
+        let load_due = if is_first_run { 0.0 } else { self.due(*usage, self.by_load[&Load::of(cell)]) };
         let is_cheap_and_new = is_untried && !cell.faults.members().any(weights::restarts_nodes);
         Rank {
             urgency: Reverse(self.urgency(cell, overdue)),

@@ -101,10 +101,14 @@ impl<'a> Usage<'a> {
         self.cpu_s + self.begun.saturating_sub(self.finished) as f64 * cost_s
     }
 
-    /// The factor by which failures have lowered the weight: the square of the share of valid trials, with
-    /// one valid trial added. One failure in one trial leaves a quarter.
+    /// The factor by which failures have lowered the weight: the square of the share of valid runs, with
+    /// one valid run added. One failure in one run leaves a quarter.
+    ///
+    /// The branches of a run often fail together, so all its trials count as one run, of which a part has failed.
     pub(super) fn weight_left(self) -> f64 {
-        let valid_share = (self.trials - self.failed + 1) as f64 / (self.trials + 1) as f64;
+        let runs = self.finished as f64;
+        let failed_runs = runs * self.failed as f64 / self.trials.max(1) as f64;
+        let valid_share = (runs - failed_runs + 1.0) / (runs + 1.0);
         valid_share * valid_share
     }
 
@@ -117,5 +121,37 @@ impl<'a> Usage<'a> {
     /// nothing about the whole.
     pub(super) fn weight_left_of_superset(self) -> f64 {
         Self { failed: self.invalid, ..self }.weight_left().max(SUPERSET_WEIGHT_LEFT_MIN)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trials::Settings;
+
+    use super::*;
+
+    #[test]
+    fn a_run_counts_once_however_many_of_its_branches_fail() {
+        let cell = Cell::new(String::new(), String::new(), 1.0, None, Settings::default());
+        let weight_left = |finished, trials, failed| {
+            let begun = finished;
+            Usage {
+                cell: &cell,
+                index: 0,
+                weight: 1.0,
+                begun,
+                finished,
+                cpu_s: 1.0,
+                trials,
+                failed,
+                invalid: failed,
+            }
+            .weight_left()
+        };
+        assert_eq!(weight_left(0, 0, 0), 1.0);
+        assert_eq!(weight_left(1, 1, 1), 0.25);
+        assert_eq!(weight_left(1, 10, 10), 0.25);
+        assert_eq!(weight_left(1, 10, 5), 0.5625);
+        assert_eq!(weight_left(3, 3, 3), 0.0625);
     }
 }

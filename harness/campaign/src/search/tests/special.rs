@@ -95,6 +95,18 @@ fn the_command_of_a_cell_with_bursts_asks_for_them() {
 }
 
 #[test]
+fn every_set_begins_with_the_short_load() {
+    let plan = plan("", "workload = 'append'\nworld = 'sim'\nnodes = 3");
+    let summary = search(&plan, 30, |_| None);
+    let cells = &plan.goals.cells;
+    for set in BTreeSet::from_iter(cells.iter().map(|cell| &cell.faults)) {
+        let first = cells.iter().position(|cell| cell.faults == *set).expect("a cell has it");
+        let has_run = 0 < runs_with(&summary, |cell| cell.faults == *set);
+        assert_eq!(0 < summary.total.cells[first].runs, has_run, "{set}");
+    }
+}
+
+#[test]
 fn most_runs_with_only_stalls_have_several_clients_on_one_key() {
     let plan = plan("nodes = 1", "workload = 'append'\nworld = 'sim'");
     let stalls = plan.goals.cells.iter().filter(|cell| cell.faults.is_only(FaultFamily::Stall));
