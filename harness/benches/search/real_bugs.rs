@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::table::Section;
 
 /// A rule of the nemesis or of the search was written for each of these.
-const TUNED: [&str; 10] = [
+const TUNED: [&str; 12] = [
     "etcd-11613",
     "etcd-13766",
     "etcd-14370",
@@ -14,6 +14,8 @@ const TUNED: [&str; 10] = [
     "nats-4196",
     "ovsdb-join",
     "redis-10924",
+    "redis-12685",
+    "redis-12761",
     "zookeeper-2332",
     "zookeeper-4643",
 ];
