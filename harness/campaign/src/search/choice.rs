@@ -1,8 +1,9 @@
 //! Chooses the cell of a search that runs next: first a start, then a set of faults, and then a load.
 //!
-//! Each of these gets CPU time by its weight. A weight falls as runs fail, because their failures have been
-//! found, and may hide others. [`Rank`] lists the criteria in their order.
+//! Each of these gets CPU time by its weight. [`Rank`] lists the criteria in their order.
 //!
+//! * The weight of a start falls as its runs fail. That of a set does not, because the faults that show one bug
+//!   are often needed for another.
 //! * The first run restarts no node, because restarts can take the whole budget of a slow system.
 //! * Each feature meets every fault before it repeats any. A workload gets less time if an earlier one uses its feature.
 //! * The seed changes the order of the sets. Otherwise short searches in CI would all leave out the same ones.
@@ -16,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use record::aggregate::shard::Shard;
-use record::finding::Need;
 
 use super::cells::USUAL_NODES;
 use super::fault_set::FaultSet;
@@ -91,8 +91,6 @@ struct Standings<'a> {
     by_precondition: BTreeMap<Precondition<'a>, Usage<'a>>,
     /// The search's first cell, which has the usual number of nodes.
     first_cell: &'a Cell,
-    /// The factor by which the weight of each set has fallen.
-    weights_left: BTreeMap<&'a FaultSet, f64>,
     tried: TriedPairs<'a>,
     begun_subjects: BTreeSet<Subject<'a>>,
 }
@@ -159,7 +157,6 @@ impl<'a> Standings<'a> {
     fn new(search: &Search, usages: &[Usage<'a>], progress: &'a Progress<'a>) -> Option<Self> {
         let policy = &progress.plan.goals.policy;
         let first_cell = &progress.plan.goals.cells[*search.cells.first()?];
-        let by_faults = Usage::grouped(usages, |cell| &cell.faults);
         let tried = TriedPairs::after(usages, progress.shard);
         let begun = usages.iter().filter(|usage| usage.begun > 0);
         Some(Self {
@@ -171,8 +168,7 @@ impl<'a> Standings<'a> {
             by_load: Usage::grouped(usages, Load::of),
             by_precondition: Usage::grouped(usages, |cell| Precondition::of(cell, first_cell)),
             first_cell,
-            weights_left: weights_left(&by_faults, progress.shard, policy),
-            by_faults,
+            by_faults: Usage::grouped(usages, |cell| &cell.faults),
             tried,
             begun_subjects: begun.flat_map(|usage| Subject::all_of(usage.cell)).collect(),
         })
@@ -241,12 +237,11 @@ impl<'a> Standings<'a> {
         let weight = if goes_by_weight { set_at_start.weight } else { 1.0 };
         let failing_subsets =
             self.by_faults.iter().filter(|(set, usage)| usage.invalid > 0 && set.is_subset(&cell.faults));
-        -self.weights_left[&cell.faults] * weight / (1 + failing_subsets.count()) as f64
+        -weight / (1 + failing_subsets.count()) as f64
     }
 
     fn due_of_set(&self, set_at_start: Usage<'a>) -> f64 {
-        let faults = &set_at_start.cell.faults;
-        self.due(set_at_start, self.by_faults[faults]) / self.weights_left[faults]
+        self.due(set_at_start, self.by_faults[&set_at_start.cell.faults])
     }
 
     /// [`Usage::due`] of a `group` whose runs cost as much as those of the `similar` cells.
@@ -296,53 +291,4 @@ fn operations(cell: &Cell) -> f64 {
 
 fn nodes(cell: &Cell) -> f64 {
     cell.settings.nodes.map_or(USUAL_NODES as f64, |nodes| nodes.get() as f64)
-}
-
-/// The factor by which the weight of each set of faults has fallen.
-///
-/// A set is taken to fail as often as its worst subset: if `power` always fails, `kill,pause,power` gets
-/// less time before it has run. If a shrunk failure needs only `kill`, all sets with `kill` count together
-/// as one more subset.
-fn weights_left<'a>(
-    by_faults: &BTreeMap<&'a FaultSet, Usage<'a>>,
-    shard: &Shard,
-    policy: &Policy,
-) -> BTreeMap<&'a FaultSet, f64> {
-    let mut subsets = Vec::from_iter(by_faults.iter().map(|(set, usage)| ((*set).clone(), *usage)));
-    let shrunk_failures =
-        shard.failures.values().flat_map(|group| group.shrunk.iter().chain(group.shrunk_details.values()));
-    for needed in shrunk_failures.filter_map(|shrunk| shrunk.nemeses.as_ref()).map(FaultSet::of_names) {
-        if let Some(usage) = sum_of_sets(by_faults, |set| needed.is_subset(set)) {
-            subsets.push((needed, usage));
-        }
-    }
-    let mut factors = BTreeMap::new();
-    for (&set, usage) in by_faults {
-        let mut factor = 1.0;
-        if policy.rules.failing_sets_get_less {
-            let of_set = subsets.iter().filter(|(subset, _)| subset.is_subset(set));
-            factor =
-                of_set.map(|(_, usage)| usage.weight_left_of_superset()).fold(usage.weight_left(), f64::min);
-        }
-        if can_show_open_finding(set, shard) {
-            factor = factor.min(policy.weights.open_finding);
-        }
-        factors.insert(set, factor);
-    }
-    factors
-}
-
-/// Whether `set` has all the faults that a finding of an earlier search needs, and that finding still fails.
-fn can_show_open_finding(set: &FaultSet, shard: &Shard) -> bool {
-    let findings = shard.buckets.iter().filter_map(|bucket| Some(&bucket.diagnosis.as_ref()?.finding));
-    findings
-        .filter(|finding| shard.retested_findings.contains_key(&finding.name))
-        .any(|finding| finding.needs.iter().filter_map(Need::family).all(|family| set.contains(family)))
-}
-
-fn sum_of_sets<'a>(
-    by_faults: &BTreeMap<&FaultSet, Usage<'a>>,
-    is_included: impl Fn(&FaultSet) -> bool,
-) -> Option<Usage<'a>> {
-    by_faults.iter().filter(|(set, _)| is_included(set)).map(|(_, usage)| *usage).reduce(Usage::plus)
 }

@@ -24,11 +24,6 @@ impl FaultSet {
         Self::from(&Vec::from_iter(named).join(",").parse().unwrap_or_default())
     }
 
-    /// The set of the nemeses with these `names`. It ignores names that are not in the catalogue.
-    pub(crate) fn of_names(names: &BTreeSet<String>) -> Self {
-        names.iter().filter_map(|name| Member::named(name)).collect()
-    }
-
     pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = Member> + Clone {
         self.0.iter().copied()
     }

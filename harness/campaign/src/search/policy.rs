@@ -67,8 +67,6 @@ table!(Rules of bool, read by "bool::deserialize" {
     features_begin_with_best_sets = true,
     /// The first run restarts no node. In a slow system, all untried faults without restarts come first.
     cheap_runs_first = true,
-    /// A set of faults gets less time as its runs fail.
-    failing_sets_get_less = true,
     /// The seed of the search lets some sets of low weight run early.
     seed_varies_order = true,
     /// A set with `power` also runs without `power`.
@@ -137,7 +135,7 @@ table!(FaultSetWeights of f64, read by "weight" {
     /// `reset,partial-reply`, for a system of several services.
     broken_replies = 1.0,
     stalled_sync = 0.5,
-    /// These three get the time of the larger sets, if those fail because of their other faults.
+    /// These three show their bugs also in a system that fails in every crash or partition.
     action = 0.5,
     membership = 0.5,
     upgrade = 2.0,
@@ -176,8 +174,6 @@ table!(Weights of f64, read by "weight" {
     /// The factor for the weight and the rate of each workload in a mix. The workloads share the starts,
     /// the faults and the recoveries, which are about half the cost of a run.
     mix = 0.5,
-    /// The factor for a set that has all the faults that a finding of an earlier search needs.
-    open_finding = 0.25,
 });
 
 table!(Shares of f64, read by "share" {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use nemesis_policy::FaultFamily;
 use nemesis_policy::reactive::Focus;
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::Shrunk;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
 use record::fault::FaultRecord;
 use record::results::Cause;
@@ -361,17 +360,6 @@ fn the_first_run_of_each_fault_is_short_even_late_in_the_budget() {
 
 #[test]
 #[ignore = "long"]
-fn faults_that_keep_failing_give_their_time_to_others() {
-    let plan = plan("", "");
-    let has_power = |cell: &Cell| cell.settings.nemesis.contains("power");
-    let usual = runs_with(&search(&plan, 200, |_| None), has_power);
-    let failing = search(&plan, 200, |cell| has_power(cell).then_some(Cause::Violation));
-    assert_eq!(failing.exit_code, INVALID);
-    assert!(3 * runs_with(&failing, has_power) < usual, "{} of {usual}", runs_with(&failing, has_power));
-}
-
-#[test]
-#[ignore = "long"]
 fn what_does_not_start_is_given_up_and_counts_unless_it_is_a_number_of_nodes() {
     let plan = plan("", "");
     let summary = search(&plan, 100, |cell| (cell.workload == "set").then_some(Cause::BrokenProgram));
@@ -409,63 +397,6 @@ fn real_runs_replace_a_simulation_that_cannot_run_the_system() {
     let summary = search(&plan("", "workload = 'append'"), 60, unsupported);
     assert_eq!((summary.exit_code, runs_with(&summary, is_simulated)), (VALID, 1));
     assert_eq!(search(&plan("", "world = 'sim'"), 60, unsupported).exit_code, UNKNOWN);
-}
-
-/// A shard in which the same failure has shown once with each of these `sets` of faults. Each run is named
-/// after its set.
-fn failed_with(plan: &Plan, sets: &[&str]) -> Shard {
-    let mut shard = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
-    for set in sets {
-        let cell = plan
-            .goals
-            .cells
-            .iter()
-            .position(|cell| cell.settings.nemesis == *set)
-            .expect("a search has this set");
-        let results = Results {
-            system: "kv".to_owned(),
-            verdict: VerdictKind::Invalid,
-            cause: Some(Cause::Violation),
-            ..Results::default()
-        };
-        let mut outcome = Outcome { cpu_s: 1.0, ..Outcome::of(&results, None) };
-        let failure = outcome.failure.as_mut().expect("it is invalid");
-        failure.record = Some(set.into());
-        failure.nemeses = plan.goals.cells[cell].faults.names();
-        shard.add(cell, outcome);
-    }
-    shard
-}
-
-fn shrink(shard: &mut Shard, needed: &str) {
-    let nemeses = Some([needed.to_owned()].into());
-    let shrunk = Shrunk {
-        record: "small".into(),
-        size: String::new(),
-        needs: None,
-        nemeses,
-        decided: None,
-        same_faults_as: None,
-    };
-    shard.failures.values_mut().next().expect("a run has failed").shrunk = Some(shrunk);
-}
-
-#[test]
-#[ignore = "long"]
-fn a_search_avoids_what_a_shrunk_failure_needs() {
-    let plan = plan("", "");
-    let first_with = |shard: &Shard, name| {
-        let search = Search::all(&plan, shard).remove(0);
-        let begun = &|cell: usize| shard.cells[cell].runs;
-        let progress = at_start(&plan, shard, begun);
-        let has_name = |cell: usize| nemeses(&plan.goals.cells[cell]).any(|own| own == name);
-        let cell = choice::next_cell(&search, &progress, has_name).expect("a cell has that nemesis");
-        plan.goals.cells[cell].settings.nemesis.clone()
-    };
-    let mut shard = failed_with(&plan, &["stall,kill"]);
-    assert!(first_with(&shard, "packet").contains("kill"));
-    shrink(&mut shard, "kill");
-    assert_eq!(first_with(&shard, "packet"), "pause,partition,packet");
 }
 
 const ONE_CELL: &str = "workload = 'append'\nnemesis = 'pause'\nnodes = 3";

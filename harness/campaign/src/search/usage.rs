@@ -8,9 +8,6 @@ use crate::plan::Cell;
 /// Its multiples are spread evenly between whole numbers.
 const GOLDEN_RATIO: f64 = 1.618_033_988_749_895;
 
-/// The least weight that the failures of a subset leave to a larger set. That set may still fail in another way.
-const SUPERSET_WEIGHT_LEFT_MIN: f64 = 0.25;
-
 /// The sums over a group of cells.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Usage<'a> {
@@ -115,12 +112,6 @@ impl<'a> Usage<'a> {
     /// Whether there were trials, and none of them had a verdict.
     pub(super) const fn is_all_unknown(self) -> bool {
         0 < self.trials && self.failed == self.trials && self.invalid == 0
-    }
-
-    /// The same for a larger set of faults. Only invalid trials count: a subset that tests too little says
-    /// nothing about the whole.
-    pub(super) fn weight_left_of_superset(self) -> f64 {
-        Self { failed: self.invalid, ..self }.weight_left().max(SUPERSET_WEIGHT_LEFT_MIN)
     }
 }
 

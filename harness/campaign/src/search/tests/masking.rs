@@ -35,6 +35,16 @@ fn upgraded_nodes_are_killed_although_every_other_kill_fails() {
 }
 
 #[test]
+fn a_set_keeps_its_time_although_one_of_its_faults_always_causes_another_failure() {
+    let plan = plan(OPERATED, ONE_START);
+    let is_set = |cell: &Cell| cell.settings.nemesis == "membership,partition,packet";
+    let usual = runs_with(&search(&plan, 100, |_| None), is_set);
+    let failing = search(&plan, 100, |cell| has_any(cell, &[Partition]).then_some(Cause::Violation));
+    assert!(4 <= usual, "{usual}");
+    assert!(usual <= runs_with(&failing, is_set) + 1, "{} of {usual}", runs_with(&failing, is_set));
+}
+
+#[test]
 fn the_first_run_of_an_operator_fault_has_crashes_if_those_pass() {
     let summary = search(&plan(OPERATED, ONE_START), 8, |_| None);
     for family in [Action, Membership, Upgrade] {
