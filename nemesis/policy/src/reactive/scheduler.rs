@@ -199,9 +199,9 @@ impl Scheduler {
         let Range { start: begin, end } = self.script.window();
         let names = u32::try_from(self.attacks.len()).unwrap_or(u32::MAX);
         let has_time = self.script.config().detector * 4 * names <= end - begin;
+        let has_only_crashes = stalls::has_only_crashes_beside(&self.script);
         // Stalls need the time more.
-        let is_noticed =
-            (names == 1 || (has_time && names <= 3)) && !stalls::has_only_crashes_beside(&self.script);
+        let is_noticed = (names == 1 || (has_time && names <= 3)) && !has_only_crashes;
         let length = if is_noticed { Length::Noticed } else { Length::Brief };
         let mut round: Vec<Scenario> =
             (0..self.attacks.len()).map(|index| Scenario::Single(index, length)).collect();
@@ -212,6 +212,10 @@ impl Scheduler {
             // No peer can notice that the node is gone, so a long power loss would only waste time.
             let power = self.attacks.iter().position(|attacks| attacks.family == FaultFamily::Power);
             round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
+        }
+        if names == 1 && has_only_crashes && self.is_possible(Scenario::StallsUnderLoad) {
+            // Most stalls end in this crash. One without a stall would take a fifth of a short run.
+            round.clear();
         }
         round.shuffle(&mut *self.script.rng());
         // A run that does not get to its upgrade has not tested the new version at all.

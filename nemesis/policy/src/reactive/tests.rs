@@ -1,5 +1,6 @@
 //! The nemesis against a model of a cluster, in virtual time.
 
+mod stalls;
 mod upgrades;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -64,6 +65,8 @@ struct Model {
     mixed_time: Duration,
     /// It serves nothing while exactly so many nodes have the new version.
     hangs_with_upgraded: Option<usize>,
+    /// The nodes with code in which stalls may be asked for. No thread ever reaches one.
+    nodes_to_stall: Vec<NodeId>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -120,6 +123,7 @@ impl Model {
             upgraded: BTreeSet::new(),
             mixed_time: Duration::ZERO,
             hangs_with_upgraded: None,
+            nodes_to_stall: Vec::new(),
         }
     }
 
@@ -137,6 +141,7 @@ impl Model {
                     now,
                     cluster_state: self.cluster_state(),
                     pending: self.blocked_changes(),
+                    nodes_to_stall: self.nodes_to_stall.clone(),
                     ..Snapshot::default()
                 }) {
                     self.obey(command, now, &mut reactive);
