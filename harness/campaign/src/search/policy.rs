@@ -135,7 +135,7 @@ table!(FaultSetWeights of f64, read by "weight" {
     /// `reset,partial-reply`, for a system of several services.
     broken_replies = 1.0,
     stalled_sync = 0.5,
-    /// These three show their bugs also in a system that fails in every crash or partition.
+    /// Each fault of the operator also runs alone, because a system may fail in every crash or partition.
     action = 0.5,
     membership = 0.5,
     upgrade = 2.0,

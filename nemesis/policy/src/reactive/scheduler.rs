@@ -194,7 +194,7 @@ impl Scheduler {
         }
     }
 
-    /// One fault of each name, so that even a short run has all of them.
+    /// The scenarios that give even a short run a fault of each name.
     fn first_round(&self) -> Vec<Scenario> {
         let Range { start: begin, end } = self.script.window();
         let names = u32::try_from(self.attacks.len()).unwrap_or(u32::MAX);
@@ -214,7 +214,7 @@ impl Scheduler {
             round[power.expect("the nemesis is allowed")] = Scenario::InterruptedChanges;
         }
         if names == 1 && has_only_crashes && self.is_possible(Scenario::StallsUnderLoad) {
-            // Most stalls end in this crash. One without a stall would take a fifth of a short run.
+            // Most stalls end in the kill or the power loss. A crash without a stall would take a fifth of a short run.
             round.clear();
         }
         round.shuffle(&mut *self.script.rng());

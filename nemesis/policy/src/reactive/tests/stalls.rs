@@ -27,7 +27,7 @@ fn stalls_with_one_kind_of_crash_begin_with_a_stall_and_still_crash_if_no_thread
 fn stalls_with_both_kinds_of_crash_begin_with_one_of_each() {
     for seed in 1..=10 {
         let families = families("stall,kill,power", seed);
-        let first_stall = families.iter().position(|family| *family == Stall).unwrap();
+        let first_stall = families.iter().position(|family| *family == Stall).expect("the run has a stall");
         let before = &families[..first_stall];
         assert!(before.contains(&Kill) && before.contains(&Power), "seed {seed}: {families:?}");
     }
