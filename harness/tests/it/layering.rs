@@ -10,35 +10,35 @@ use crate::files::ending_in;
 const PURE: &[(&str, &str)] = &[
     ("histories", "histories"),
     ("isolation", "histories/isolation"),
-    ("replication_core", "systems/replication/core"),
+    ("replication_core", "systems/replication"),
     ("nemesis_policy", "nemesis/policy"),
-    ("record", "harness/engine/record"),
-    ("report", "harness/engine/report"),
-    ("contract", "harness/engine/contract"),
-    ("simulator", "harness/engine/simulator"),
+    ("record", "harness/record"),
+    ("report", "harness/report"),
+    ("contract", "harness/contract"),
+    ("simulator", "harness/worlds/simulator"),
     ("engine", "harness/engine"),
-    ("build_info", "harness/engine/build-info"),
+    ("build_info", "harness/build-info"),
 ];
 
 /// The other crates, their directories, and what they may import beside the pure ones.
 const OTHERS: &[(&str, &str, &str)] = &[
     ("buggy_raft", "harness/support/buggy-raft", ""),
-    ("binaries", "harness/traced/binaries", ""),
+    ("binaries", "harness/decoders/binaries", ""),
     ("calls", "nemesis/calls", ""),
     ("clocks", "nemesis/clocks", "calls"),
     ("disks", "nemesis/disks", "calls"),
-    ("procsim", "harness/traced/procsim", "binaries calls clocks disks"),
+    ("procsim", "harness/worlds/procsim", "binaries calls clocks disks"),
     ("nemesis", "nemesis", "calls clocks disks"),
-    ("replication", "systems/replication", ""),
+    ("replication", "systems/server", ""),
     ("systems", "systems", "replication"),
-    ("oracles", "systems/testing/oracles", "systems"),
-    ("explorer", "systems/testing/explorer", "systems oracles"),
-    ("traffic", "harness/processes/traffic", ""),
-    ("processes", "harness/processes", "nemesis traffic"),
-    ("traced", "harness/traced", "procsim nemesis processes traffic"),
-    ("worlds", "harness/trials/worlds", "replication nemesis processes traced traffic"),
+    ("oracles", "harness/builtin/oracles", "systems"),
+    ("explorer", "harness/builtin/explorer", "systems oracles"),
+    ("traffic", "harness/decoders/traffic", ""),
+    ("processes", "harness/worlds/processes", "nemesis traffic"),
+    ("traced", "harness/worlds/traced", "procsim nemesis processes traffic"),
+    ("worlds", "harness/worlds/real", "replication nemesis processes traced traffic"),
     ("foreign", "harness/foreign", "binaries replication nemesis traffic"),
-    ("adapters", "systems/testing/adapters", "systems nemesis oracles worlds foreign"),
+    ("adapters", "harness/builtin/adapters", "systems nemesis oracles worlds foreign"),
     ("trials", "harness/trials", "replication nemesis processes traced worlds foreign adapters"),
     ("crash_test", "harness/crash-test", "calls disks nemesis"),
     ("campaign", "harness/campaign", "binaries processes trials"),
@@ -154,9 +154,9 @@ fn the_nemesis_knows_only_the_names_and_majorities_of_nodes() {
 /// Files that use a part of a system of ours without being its adapter or its oracle.
 const GUESTS: [(&str, &str); 3] = [
     // The search of all interleavings has small adapters of its own.
-    ("pb", "systems/testing/explorer/src/explored.rs"),
+    ("pb", "harness/builtin/explorer/src/explored.rs"),
     // The members of `rsm` agree on views with the ballots of `paxos`.
-    ("paxos", "systems/testing/oracles/src/rsm.rs"),
+    ("paxos", "harness/builtin/oracles/src/rsm.rs"),
     // The Paxos log without clients has a command of its own.
     ("paxos", "harness/src/cli/instances.rs"),
 ];
@@ -170,7 +170,7 @@ fn only_its_adapter_and_its_oracle_know_a_system_of_ours() {
             for (path, text) in texts(directory) {
                 let path = path.strip_prefix(root()).expect("it is in the project").display().to_string();
                 let is_its_own = ["adapters", "oracles"].iter().any(|part| {
-                    let file = path.strip_prefix(&format!("systems/testing/{part}/src/{system}"));
+                    let file = path.strip_prefix(&format!("harness/builtin/{part}/src/{system}"));
                     file.is_some_and(|rest| rest.starts_with(['.', '/']))
                 });
                 let (code, _) = text.split_once("#[cfg(test)]").unwrap_or((&text, ""));

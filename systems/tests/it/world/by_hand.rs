@@ -1,5 +1,5 @@
 //! A world that stands still: a scenario delivers each packet and lets each timer run out. Every node and client has its own clock, which
-//! advances only when one of its timers runs out. `systems/testing/explorer` searches such worlds.
+//! advances only when one of its timers runs out. `harness/builtin/explorer` searches such worlds.
 
 use std::collections::BTreeMap;
 

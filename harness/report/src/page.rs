@@ -1,5 +1,5 @@
 //! `report.html`: one file that opens from disk and loads nothing. It contains the story as text; the rest is drawn by the scripts in
-//! `harness/engine/report/page` from [`data::Data`].
+//! `harness/report/page` from [`data::Data`].
 
 mod causality;
 mod clues;

@@ -6,11 +6,11 @@
 //! `mutants [WORD..]` applies mutations to a copy of the checker and checks that its tests find each.
 #![expect(clippy::disallowed_methods, reason = "it waits for other processes with a time limit")]
 
-#[path = "../../../duel/src/bounded.rs"]
+#[path = "../../duel/src/bounded.rs"]
 mod bounded;
 mod load;
 mod mutants;
-#[path = "../../../tests/it/mutations.rs"]
+#[path = "../../tests/it/mutations.rs"]
 mod mutations;
 
 use std::error::Error;
