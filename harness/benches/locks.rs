@@ -10,14 +10,14 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use contract::Object;
+use engine::workload::lock;
 use histories::Outcome;
-use systems::group::{LeaderFinder, LockCall, LockClient, LockReturn};
+use replica_server::Client as Connection;
+use replication::group::{LeaderFinder, LockCall, LockClient, LockReturn};
+use replication::service::kv::KeyValue;
+use replication::session::{ClientTimeouts, RetryPolicy};
+use replication::{ClientId, Conclusion};
 use systems::rsm::Node;
-use systems::server::Client as Connection;
-use systems::service::kv::KeyValue;
-use systems::session::{ClientTimeouts, RetryPolicy};
-use systems::{ClientId, Conclusion};
-use trials::workload::lock;
 
 mod group;
 

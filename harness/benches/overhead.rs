@@ -12,19 +12,19 @@ use std::time::{Duration, Instant};
 use contract::observations::UnexpectedExit;
 use contract::rng::{Purpose, stream};
 use contract::{Client, Clients, World};
+use engine::Case;
+use engine::config::test::{Test, WorldKind};
+use engine::generator::Until;
+use engine::interpreter::Interpreter;
+use engine::interpreter::faults::{FaultContext, Faults};
+use engine::runner::progress::{Phase, Progress};
+use engine::workload::Workload;
 use histories::journal::{Header, Journal};
 use histories::{Completion, Invocation, Outcome, Process};
-use nemesis::{Cluster, Roster, Schedule};
+use nemesis_policy::{Cluster, Roster, Schedule};
+use real_world::world::clients::ClientThread;
 use record::results::OpCounts;
 use record::text::quantity::Count;
-use trials::Case;
-use trials::config::test::{Test, WorldKind};
-use trials::generator::Until;
-use trials::interpreter::Interpreter;
-use trials::interpreter::faults::{FaultContext, Faults};
-use trials::runner::progress::{Phase, Progress};
-use trials::workload::Workload;
-use worlds::real::clients::ClientThread;
 
 const LOAD: Duration = Duration::from_secs(3);
 const CONCURRENCY: u64 = 10;
@@ -56,19 +56,23 @@ impl Cluster for EmptyWorld {
         &self.roster
     }
 
-    fn cluster_state(&mut self) -> nemesis::ClusterState {
-        nemesis::ClusterState::default()
+    fn cluster_state(&mut self) -> nemesis_policy::ClusterState {
+        nemesis_policy::ClusterState::default()
     }
 
-    fn inject(&mut self, _: nemesis::FaultId, _: &nemesis::Action) -> std::io::Result<()> {
+    fn inject(&mut self, _: nemesis_policy::FaultId, _: &nemesis_policy::Action) -> std::io::Result<()> {
         Ok(())
     }
 
-    fn verify(&mut self, _: nemesis::FaultId, _: &nemesis::Action) -> nemesis::Verification {
-        nemesis::Verification::Holds
+    fn verify(
+        &mut self,
+        _: nemesis_policy::FaultId,
+        _: &nemesis_policy::Action,
+    ) -> nemesis_policy::Verification {
+        nemesis_policy::Verification::Holds
     }
 
-    fn heal(&mut self, _: nemesis::FaultId, _: &nemesis::Action) -> std::io::Result<()> {
+    fn heal(&mut self, _: nemesis_policy::FaultId, _: &nemesis_policy::Action) -> std::io::Result<()> {
         Ok(())
     }
 }
@@ -120,7 +124,11 @@ fn main() {
 fn record(workload: Workload) -> std::io::Result<f64> {
     let file = tempfile::tempfile()?;
     let recorder = &mut Journal::create(BufWriter::new(file), &Header::default())?;
-    let test = Test::new("pb".parse().expect("it is one of ours"), workload, WorldKind::Sim);
+    let test = Test::new(
+        trials::Registry::builtin().look_up(&"pb".into()).expect("it is one of ours"),
+        workload,
+        WorldKind::Sim,
+    );
     let test = Test { concurrency: Count::new(CONCURRENCY), recovery: Duration::ZERO, ..test };
     let mut world = EmptyWorld {
         start: Instant::now(),

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use systems::codec::{self, FRAME_PAYLOAD_MAX, Parsed, Position};
+use replication::codec::{self, FRAME_PAYLOAD_MAX, Parsed, Position};
 
 const RANKS: usize = 5;
 const SECONDS: u64 = 5;

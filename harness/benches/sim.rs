@@ -7,15 +7,15 @@
 use std::time::{Duration, Instant};
 
 use contract::Recording;
-use nemesis::Selection;
+use engine::Test;
+use engine::config::swarm::Randomized;
+use engine::config::template::CaseTemplate;
+use engine::config::test::WorldKind;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::SimRunOptions;
+use engine::workload::Workload;
+use nemesis_policy::Selection;
 use record::text::quantity::{Count, Rate};
-use trials::Test;
-use trials::config::swarm::Randomized;
-use trials::config::template::CaseTemplate;
-use trials::config::test::WorldKind;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::SimRunOptions;
-use trials::workload::Workload;
 
 const RUN_FOR: Duration = Duration::from_secs(5);
 const TIME_LIMIT: Duration = Duration::from_secs(10);
@@ -30,9 +30,13 @@ fn main() {
 }
 
 fn measure(workload: Workload, rate: f64, randomized: Option<Randomized>) {
-    let test = Test::new("pb".parse().expect("pb is a system"), workload, WorldKind::Sim);
+    let test = Test::new(
+        trials::Registry::builtin().look_up(&"pb".into()).expect("pb is a system"),
+        workload,
+        WorldKind::Sim,
+    );
     let test = Test { concurrency: Count::new(5), rate: Rate::new(rate), time_limit: TIME_LIMIT, ..test };
-    let families = trials::config::test::families(&*test.system);
+    let families = engine::config::test::families(&*test.system);
     let nemeses = Selection::within("all", &families).expect("all is a selection");
     let template = CaseTemplate { test, nemeses, free: randomized, schedule: None };
     let options = SimRunOptions::recording(Recording::Nothing);

@@ -24,9 +24,9 @@ pub mod stored;
 mod upgrade;
 mod warning;
 
+use build_info::VERSION_AND_COMMIT;
 use clap::{Parser, Subcommand};
 use trials::Registry;
-use trials::config::test::VERSION_AND_COMMIT;
 use trials::runner::node_command::NodeCommand;
 
 #[cfg(not(target_os = "linux"))]
@@ -36,9 +36,6 @@ use self::{crash::CrashArgs, setup::doctor::DoctorArgs, setup::try_system::TryAr
 
 pub use error::CliError;
 use record::text::duration;
-
-#[doc(hidden)]
-pub use crate::compat::in_cli::*;
 
 /// Tests replicated systems with real processes and real faults, and gives a verdict with evidence.
 #[derive(Debug, Parser)]
@@ -169,7 +166,7 @@ impl Cli {
             Command::Node(Node::OfSystem(node)) => Ok(trials::runner::entry::node(node, registry)),
             #[cfg(feature = "builtin")]
             Command::Node(Node::Instances(args)) => args.run(),
-            Command::Worker => ::campaign::jobs::serve(registry).map(|()| 0).map_err(CliError::from),
+            Command::Worker => ::campaign::worker_main::serve(registry).map(|()| 0).map_err(CliError::from),
         };
         done.unwrap_or_else(|error| error.report())
     }

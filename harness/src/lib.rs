@@ -1,7 +1,6 @@
 //! The command line of `tribunal`: its commands parse their arguments, call the libraries, and print.
 
 pub mod cli;
-mod compat;
 pub mod page;
 pub mod summary;
 
@@ -12,9 +11,6 @@ use cli::manual::overview;
 use cli::{Cli, CliError};
 use record::exit_code::BAD_ARGUMENTS;
 use trials::Registry;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;
 
 /// The whole program with the built-in systems. Call it before there is a second thread.
 pub fn main() -> ExitCode {

@@ -2,14 +2,14 @@
 
 use std::io;
 
-use nemesis::{Pacing, RunChoices};
+use engine::Test;
+use engine::config::test::Execution;
+use engine::generator::Load;
+use nemesis_policy::{Pacing, RunChoices};
 use record::results::Results;
 use record::store::RunDirectory;
 use report::summary::{self, Clock, FlawHint, Pace, TestFacts};
 use report::terminal::print;
-use trials::Test;
-use trials::config::test::Execution;
-use trials::generator::Load;
 
 /// Prints the verdict on a run of `test` and its evidence. `directory` has its files, if they could be written; `next` is the proposed
 /// command.

@@ -4,7 +4,6 @@ mod decision;
 mod effects;
 mod example;
 mod explanation;
-mod file;
 mod guess;
 pub(crate) mod interned;
 mod nondeterministic;
@@ -25,9 +24,6 @@ pub use explanation::{Evidence, Explanation, explain, explain_within};
 pub use nondeterministic::{NondeterministicModel, PowerSet};
 pub use recorder::{CallRecorder, PendingCall};
 pub use sequential::{explain_sequential, explain_sequential_within};
-
-#[expect(deprecated, reason = "programs for earlier versions find them here")]
-pub use file::{Judged, check_file};
 
 /// The behaviour of an object that is called by one client at a time.
 pub trait Model {

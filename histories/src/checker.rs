@@ -128,15 +128,6 @@ impl Default for Limits<'static> {
     }
 }
 
-impl Limits<'static> {
-    /// The default limits.
-    #[deprecated(note = "call `Limits::default`")]
-    #[must_use]
-    pub fn patient() -> Self {
-        Self::default()
-    }
-}
-
 impl fmt::Debug for Limits<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Limits").field("memory_bytes_max", &self.memory_bytes_max).finish_non_exhaustive()

@@ -14,7 +14,6 @@ pub mod jepsen_run;
 pub mod log;
 mod options;
 mod parallel;
-pub mod porcupine;
 mod selection;
 pub(crate) mod sessions;
 mod sniff;

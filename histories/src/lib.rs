@@ -4,7 +4,6 @@ pub mod assumption;
 pub mod bank;
 pub mod check;
 pub mod checker;
-mod compat;
 mod cursor;
 pub mod etcd;
 pub mod format;

@@ -5,7 +5,6 @@ pub(crate) mod bag;
 pub(crate) mod counter;
 pub(crate) mod from_history;
 pub(crate) mod kv;
-pub(crate) mod legacy;
 pub(crate) mod lock;
 pub(crate) mod member;
 pub(crate) mod multi_register;
@@ -24,9 +23,6 @@ use crate::journal::Index;
 use crate::op::Function;
 use crate::values::{Datum, one_line};
 use searchable::Reading as JepsenEvent;
-
-#[expect(deprecated, reason = "programs for earlier versions find them here")]
-pub use legacy::{Gives, Model, Nature, Reading};
 
 /// The models.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -6,5 +6,4 @@
 pub mod scene;
 pub mod text;
 
-pub use crate::compat::report::*;
 pub use scene::{Band, Scene, describe};

@@ -10,16 +10,14 @@ use std::collections::BTreeSet;
 use crate::checker::certificate::Certificate;
 use crate::history::{History, OperationId};
 use crate::model::ModelName;
-use crate::model::legacy::LegacyModel;
 use crate::model::multi_register::MultiRegister;
 use crate::model::permits::Permits;
 use crate::model::stack::Stack;
 use crate::model::unknown_value::UnknownValueModel;
 use crate::op::Key;
-use object::{Applied, Modelled, Object, Stepped};
+use object::{Applied, Modelled, Object};
 use replayer::Replayer;
 
-pub use crate::compat::verify::*;
 pub use error::VerifyError;
 
 /// Verifies that `certificates` explain each object of `history` as `model`.
@@ -55,20 +53,6 @@ pub fn verify(history: &History, model: ModelName, certificates: &[Certificate])
             replay(history, |_| Modelled::new(registers.clone()), certificates)
         }
     }
-}
-
-/// Verifies that `certificates` explain each object of `history` as `model`.
-///
-/// # Errors
-/// The first problem found.
-#[deprecated(note = "implement `histories::Model`, and call `histories::check`")]
-#[expect(deprecated, reason = "its models are deprecated, too")]
-pub fn verify_model<M: crate::model::Model>(
-    history: &History,
-    model: impl Fn() -> M,
-    certificates: &[Certificate],
-) -> Result<(), VerifyError> {
-    replay(history, |_| Stepped::new(LegacyModel(model())), certificates)
 }
 
 /// All certificates are followed through this many operations at a time. The operations of one object are far apart in a long history, so

@@ -10,10 +10,11 @@ use std::net::{Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream};
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
-use nemesis::lab::{self, EngineCommand, Files, Lab, LabConfig, LabError, NodeCommand};
+use nemesis::lab::{self, EngineCommand, Lab, LabConfig, LabError, NodeCommand};
+use nemesis_policy::node_files::Files;
 use nix::sched::{CpuSet, sched_setaffinity};
 use nix::unistd::Pid;
-use replication_core::NodeId;
+use replication::NodeId;
 
 const PINGS: usize = 20_000;
 const BULK_BYTES: usize = 1 << 30;

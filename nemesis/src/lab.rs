@@ -9,7 +9,7 @@
 //! ```no_run
 //! use std::process::ExitCode;
 //! use nemesis::lab::{self, EngineCommand, Lab, LabConfig};
-//! use replication_core::NodeId;
+//! use replication::NodeId;
 //!
 //! fn main() -> ExitCode {
 //!     // First of all, run the role of a process that the lab started.
@@ -44,13 +44,15 @@ use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::{Duration, Instant};
 
-use ::disks::{Failure, Loss, PowerCut, Volume};
 use clocks::Clock;
-use nemesis_policy::DiskModel;
-use nemesis_policy::Layout;
+use disks::{PowerCut, Volume};
+use nemesis_policy::disk::{Failure, Loss};
+use nemesis_policy::limit::{Limit, Limits};
+use nemesis_policy::link::Link;
+use nemesis_policy::{DiskModel, Layout, NodeState};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 
 mod doctor;
 mod error;
@@ -58,18 +60,13 @@ mod network;
 mod node;
 mod sandbox;
 
-pub use ::disks::Evidence;
+pub use disks::Evidence;
 pub use doctor::feature::{Feature, FeatureUse};
 pub use doctor::missing::MissingFeature;
 pub use doctor::{
     Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, probe_all,
 };
 pub use error::LabError;
-pub use nemesis_policy::NodeState;
-pub use nemesis_policy::limit::{Limit, Limits};
-pub use nemesis_policy::link::Link;
-pub use nemesis_policy::node_files::{Access, Directory, Files};
-pub use nemesis_policy::safe_open;
 use nemesis_policy::trigger::Trigger;
 pub use network::address::HOSTS_MAX;
 pub use network::capture::{Capture, Packet};
@@ -93,7 +90,8 @@ pub use sandbox::entry::entry;
 pub use sandbox::environment::{is_installed, program_directories};
 pub use sandbox::{EngineCommand, confine, termination_requested};
 
-pub use clocks::{Ahead, Drift, MACHINE_CLOCK, Shift};
+pub use clocks::MACHINE_CLOCK;
+pub use nemesis_policy::clock::{Ahead, Drift, Shift};
 
 use self::node::clock;
 use network::Network;
@@ -103,9 +101,6 @@ use network::tun::Offload;
 use node::disk::NodeDisk;
 use node::logs::Logs;
 use node::{KILL_TIMEOUT, Node, NodeResources};
-
-#[doc(hidden)]
-pub use crate::compat::in_lab::*;
 
 /// How often the syncs of a killed node are aborted. One that was on its way to the disk can begin to stall after the first time.
 const RELEASE_INTERVAL: Duration = Duration::from_millis(100);

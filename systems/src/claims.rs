@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use replication::claims::Unavailability::{ForEver, UntilHealed};
-pub use replication::claims::{Claims, DiskNeed, FaultKind, Promise, Spares, Survival, Unavailability};
+use replication::claims::{Claims, DiskNeed, FaultKind, Promise, Spares, Survival};
 
-pub use crate::compat::claims::*;
 use crate::{paxos, vr};
 
 /// The disk faults that a system survives when every node needs its disk. Nobody can notice from the inside that a disk lies or forgets.

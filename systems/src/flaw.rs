@@ -4,8 +4,6 @@
 
 use std::fmt;
 
-pub use replication::flaw::Description;
-
 /// The system has no flaw of this name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownFlaw(pub(crate) String);
@@ -33,9 +31,9 @@ macro_rules! flaws {
             /// All flaws, in the order of the table.
             pub const ALL: [Self; [$($name),*].len()] = [$(Self::$flaw),*];
 
-            pub const fn description(self) -> &'static $crate::flaw::Description {
+            pub const fn description(self) -> &'static replication::flaw::Description {
                 match self {
-                    $(Self::$flaw => &$crate::flaw::Description {
+                    $(Self::$flaw => &replication::flaw::Description {
                         name: $name,
                         summary: $summary,
                         source: $source,

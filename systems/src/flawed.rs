@@ -1,7 +1,7 @@
 //! Flaws that need no change of the protocol code: they only change what a restarted node finds on its disk, what it receives, or what
 //! it does. They are applied between the protocol code and the program that runs it, so that the protocol does not mention them.
 
-use crate::replica::{Effect, Input, Outbox, Replica};
+use replication::replica::{Effect, Input, Outbox, Replica};
 
 /// A node that may have such a bug. Without a bug, everything passes unchanged.
 pub(crate) trait Flawed: Replica {

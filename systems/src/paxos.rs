@@ -21,7 +21,7 @@
 
 use std::time::Duration;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
 
 pub mod acceptor;
 pub mod ballot;
@@ -38,8 +38,6 @@ pub mod reads;
 mod rotation;
 mod rules;
 
-pub use crate::compat::paxos::*;
-pub use crate::compat::protocol::*;
 pub use acceptor::{Acceptor, Entry, Proposable};
 pub use ballot::{Ballot, Round};
 pub use event::{Cause, CommandId, Event, Reason, Role};

@@ -22,12 +22,13 @@
 
 use std::time::Duration;
 
+use replication::node_id::NodeId;
+use replication::replica::{Boot, Input, Outbox, Replica};
+use replication::service::kv::KeyValue;
+use replication::service::{self, Machine};
+use replication::time::Time;
+
 use crate::flawed::Flawed;
-use crate::node_id::NodeId;
-use crate::replica::{Boot, Input, Outbox, Replica};
-use crate::service::kv::KeyValue;
-use crate::service::{self, Machine};
-use crate::time::Time;
 
 mod awake_clock;
 pub mod event;
@@ -42,7 +43,6 @@ mod succession;
 pub mod view;
 pub mod view_service;
 
-pub use crate::compat::protocol::*;
 pub use event::{Acknowledgement, Event};
 pub use flaw::Flaw;
 pub use message::{Command, Message, Record, Refusal, Request, Response, Stamp, SyncPiece, Timer};

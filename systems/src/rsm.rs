@@ -16,7 +16,8 @@
 
 use std::time::Duration;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+
 use crate::state_transfer::{Fetching, Pace};
 
 mod agreement;
@@ -31,8 +32,6 @@ mod rules;
 mod state;
 pub mod view;
 
-pub use crate::compat::protocol::*;
-pub use crate::compat::rsm::*;
 pub use client::Client;
 pub use event::{Event, Reason, Role};
 pub use flaw::Flaw;

@@ -12,9 +12,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use replication::service::digest::Digest;
 use serde::{Deserialize, Serialize};
-
-use crate::service::digest::Digest;
 
 mod fetching;
 mod outgoing;

@@ -7,7 +7,7 @@
 //!
 //! `systems/docs/vr.md` describes the whole protocol. The modules: [`view`] (which replica is primary), [`log`],
 //! [`Node`] (a replica; `node/` has one file for each phase of the protocol), [`message`] (messages and records), [`event`] and
-//! [`Observer`] (what is visible from outside), [`Reads`], [`Flaw`], [`Reconfiguration`] (changes the members). [`crate::group`] has the
+//! [`Observer`] (what is visible from outside), [`Reads`], [`Flaw`], [`Reconfiguration`] (changes the members). [`replication::group`] has the
 //! messages of clients.
 //!
 //! The parts of a replica, each with its own data: `store` (everything durable), `primary`, `backup`, `suspicion` (votes for the next view),
@@ -42,9 +42,8 @@
 
 use std::time::Duration;
 
+use replication::node_id::NodeId;
 use strum::EnumString;
-
-use crate::node_id::NodeId;
 
 mod backup;
 pub mod beginning;
@@ -70,8 +69,6 @@ mod store;
 mod suspicion;
 pub mod view;
 
-pub use crate::compat::protocol::*;
-pub use crate::compat::vr::*;
 pub use beginning::Beginning;
 pub use event::Event;
 pub use flaw::Flaw;

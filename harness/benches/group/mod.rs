@@ -9,9 +9,10 @@ use std::process::ExitCode;
 use contract::client::ObjectSet;
 use contract::{Addresses, Client, ClientsConfig, Locks, NodeConfig, NodeOptions, Object, System};
 use histories::Process;
-use nemesis::Roster;
-use nemesis::lab::{self, EngineCommand, Files, Lab, LabConfig, NodeCommand};
-use systems::NodeId;
+use nemesis::lab::{self, EngineCommand, Lab, LabConfig, NodeCommand};
+use nemesis_policy::Roster;
+use nemesis_policy::node_files::Files;
+use replication::NodeId;
 use tempfile::TempDir;
 use tokio::runtime::Builder;
 use tokio::task::{JoinSet, LocalSet};
@@ -20,7 +21,7 @@ const PORT: u16 = 7000;
 
 /// It is gone when it is dropped.
 pub(crate) struct Group {
-    system: Box<dyn System>,
+    system: engine::config::test::SystemUnderTest,
     pub(crate) roster: Roster,
     pub(crate) addresses: Addresses,
     home: TempDir,
@@ -49,7 +50,7 @@ pub(crate) fn confined(measure: fn(&[&str])) -> ExitCode {
 impl Group {
     /// Starts `replicas` nodes of `system`.
     pub(crate) fn open(system: &str, replicas: usize, batching: Option<&str>) -> Self {
-        let system = adapters::system(system).unwrap();
+        let system = tribunal::registry().look_up(&system.into()).unwrap();
         let roster = system.roster(replicas);
         let config = LabConfig {
             nodes: roster.members(),

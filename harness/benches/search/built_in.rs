@@ -81,8 +81,8 @@ pub(crate) fn entry() -> Option<ExitCode> {
     Some(ended.inspect_err(|error| eprintln!("{error}")).map_or(ExitCode::FAILURE, |()| ExitCode::SUCCESS))
 }
 
-fn built_in(name: &str) -> Box<dyn System> {
-    adapters::system(name).expect("it is built in")
+fn built_in(name: &str) -> engine::config::test::SystemUnderTest {
+    tribunal::registry().look_up(&name.into()).expect("it is built in")
 }
 
 async fn answer_questions(system: &dyn System) -> io::Result<()> {

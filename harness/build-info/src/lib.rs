@@ -1,9 +1,6 @@
 //! The commit from which this program was built.
 //!
-//! Cargo rebuilds this crate and its dependents after each commit, so only crates at the top depend on it. `engine` gets the commit at
-//! link time.
-
-use engine::config::commit::Commit;
+//! Cargo rebuilds this crate and its dependents after each commit, so only crates at the top depend on it.
 
 /// The commit this program was built from; `unknown` outside a checkout.
 pub const COMMIT: &str = env!("TRIBUNAL_COMMIT");
@@ -11,15 +8,3 @@ pub const COMMIT: &str = env!("TRIBUNAL_COMMIT");
 /// The version and the commit, as `tribunal --version` prints them.
 pub const VERSION_AND_COMMIT: &str =
     concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("TRIBUNAL_COMMIT"), ")");
-
-inventory::submit!(Commit(COMMIT));
-
-#[cfg(test)]
-mod tests {
-    use super::{COMMIT, Commit};
-
-    #[test]
-    fn the_engine_knows_the_commit() {
-        assert_eq!(Commit::of_program(), COMMIT);
-    }
-}

@@ -6,17 +6,18 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use contract::user_file::is_manifest;
+use engine::SystemName;
+use engine::config::test::SystemUnderTest;
+use engine::workload::custom::CustomWorkload;
 use fs_err::File;
 use jiff::Timestamp;
 use record::aggregate::shard::Shard;
 use record::finding::Ledger;
-use record::store::RunDirectory;
-use record::store::files;
+use record::store::{RunDirectory, files};
 use rustix::io::Errno;
-use trials::config::test::SystemUnderTest;
 use trials::finding::Subject;
-use trials::workload::custom::CustomWorkload;
-use trials::{Registry, Settings, SystemName, is_manifest};
+use trials::{Registry, Settings};
 
 use crate::lease::Lease;
 use crate::plan::{Cell, Plan};

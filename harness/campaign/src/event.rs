@@ -3,11 +3,11 @@
 use std::io;
 use std::path::Path;
 
+use engine::Test;
 use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::Shard;
 use record::results::{Results, VerdictKind};
 use record::store::RunDirectory;
-use trials::Test;
 
 use crate::Plan;
 use crate::totals::Totals;

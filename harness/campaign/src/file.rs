@@ -11,6 +11,11 @@ use std::time::Duration;
 
 use contract::FlawNote;
 use contract::user_file::describes_system;
+use engine::config::test::{SystemUnderTest, WorldKind};
+use engine::workload::Workload;
+use engine::workload::custom::{CustomWorkload, WorkloadChoice};
+use engine::{Case, SystemName};
+use nemesis_policy::toml_error::{self, TomlError};
 use nemesis_policy::{FileSystem, RunChoices};
 use record::text::duration;
 use record::text::quantity::weight;
@@ -18,11 +23,7 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use toml::Table;
 use trials::config::settings::SettingsError;
-use trials::config::test::{SystemUnderTest, WorldKind};
-use trials::toml_error::{self, TomlError};
-use trials::workload::Workload;
-use trials::workload::custom::{CustomWorkload, WorkloadChoice};
-use trials::{Case, Registry, Settings, SystemName};
+use trials::{Registry, Settings};
 
 use self::source::Source;
 use crate::canary::Canary;
@@ -33,9 +34,6 @@ use crate::search::machine::Faults;
 use crate::search::policy::Policy;
 
 pub use error::{FileError, Location};
-
-#[doc(hidden)]
-pub use crate::compat::in_file::*;
 
 /// Version of the format.
 const FORMAT: u32 = 1;

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 
+use engine::config::consistency::Consistency;
+use engine::workload::mix;
 use nemesis_policy::FaultFamily;
 use nemesis_policy::profile::Selection;
 use record::aggregate::identity::Identity;
@@ -12,9 +14,7 @@ use record::aggregate::shard::Shard;
 use record::aggregate::signature::Signature;
 use record::finding::{Catalog, Entry, Finding, Ledger, Observation, Relation, RetestVerdict};
 use serde::{Deserialize, Serialize};
-use trials::config::consistency::Consistency;
 use trials::finding::localize;
-use trials::workload::mix;
 
 use crate::excuse::unexcused;
 use crate::plan::{Cell, Goals, Plan};

@@ -4,8 +4,9 @@ mod junit;
 pub(crate) mod page;
 pub(crate) mod terminal;
 
+use histories::plain;
 use record::store::layout::UNREACHED;
-use record::text::quoting::{annotation, code, code_block, markdown, plain};
+use record::text::quoting::{annotation, code, code_block, markdown};
 
 use self::terminal::{TerminalSummary, rows};
 use crate::summary::{Failure, Summary};

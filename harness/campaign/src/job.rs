@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use engine::config::test_file::TestFile;
 use nemesis_policy::RunChoices;
+use processes::runner::ExploreOptions;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shrunk};
@@ -13,8 +15,6 @@ use record::finding::{self, Diagnosis, Retested};
 use record::store::RunDirectory;
 use serde::{Deserialize, Serialize};
 use trials::Settings;
-use trials::config::test_file::TestFile;
-use trials::search::ExploreOptions;
 
 use crate::canary::Canary;
 use crate::findings::OpenFinding;
@@ -175,9 +175,9 @@ fn recorded_load(directory: &Path) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use trials::config::test::WorldKind;
-    use trials::workload::Workload;
-    use trials::{Case, Test};
+    use engine::config::test::WorldKind;
+    use engine::workload::Workload;
+    use engine::{Case, Test};
 
     use super::*;
 
@@ -194,7 +194,11 @@ mod tests {
         let run = Job::Run { cell: 0, seed: 1, options: SeedOptions::default() };
         assert_eq!(run.planned(&setup), Duration::from_mins(120));
         let directory = tempfile::tempdir().expect("there is room for temporary files");
-        let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, WorldKind::Real);
+        let test = Test::new(
+            trials::Registry::builtin().look_up(&"pb".into()).expect("it is one of ours"),
+            Workload::Append,
+            WorldKind::Real,
+        );
         let test = Test { time_limit: Duration::from_mins(40), ..test };
         let schedule = test.parse_schedule("none", "").expect("it has no faults");
         Case { test, schedule }.write(&RunDirectory::open(directory.path())).expect("it can be written");

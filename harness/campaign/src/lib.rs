@@ -11,7 +11,6 @@ pub mod base;
 mod buckets;
 pub mod canary;
 mod cause;
-mod compat;
 pub mod directory;
 pub mod event;
 mod excuse;
@@ -42,6 +41,3 @@ pub use directory::CampaignDirectory;
 pub use plan::Plan;
 pub use search::policy::Policy;
 pub use summary::Summary;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

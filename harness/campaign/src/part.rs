@@ -1,8 +1,8 @@
 //! The parts of a plan that get time and a verdict each: a cell, or all cells of the search of a system.
 
+use engine::config::test::WorldKind;
 use record::aggregate::shard::{Counts, Shard};
 use record::aggregate::tally::Thresholds;
-use trials::config::test::WorldKind;
 
 use crate::plan::{Cell, Plan};
 use crate::search::Search;

@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
+use build_info::COMMIT;
+use engine::config::test::WorldKind;
 use jiff::Timestamp;
 use nemesis_policy::{FileSystem, Pacing, RunChoices};
 use record::aggregate::identity::IdentitySet;
@@ -12,7 +14,6 @@ use record::aggregate::shard::Origin;
 use record::text::quantity::optional_seconds;
 use record::text::quoting::shell;
 use serde::{Deserialize, Serialize, de};
-use trials::config::test::{COMMIT, WorldKind};
 use trials::{Registry, Settings};
 
 use crate::canary::Canary;

@@ -33,11 +33,11 @@ mod weights;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use engine::config::test::WorldKind;
 use nemesis_policy::FaultFamily;
 use record::aggregate::shard::{Counts, Injections, Shard};
 use record::counted;
 use report::wording::CoverageGap;
-use trials::config::test::WorldKind;
 
 use self::fallback::Fallback;
 use self::fault_set::{FaultSet, Member};

@@ -3,13 +3,13 @@
 use std::io;
 use std::path::PathBuf;
 
+use engine::Case;
+use engine::config::template::CaseTemplate;
 use nemesis_policy::RunChoices;
+use processes::runner::{Explored, ExploredRun};
 use record::aggregate::outcome::Outcome;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
-use trials::Case;
-use trials::config::template::CaseTemplate;
-use trials::search::{Explored, ExploredRun};
 
 use crate::pool::remove_records;
 

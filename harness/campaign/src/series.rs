@@ -8,16 +8,17 @@ mod sweep;
 use std::io;
 
 use contract::Recording;
+use engine::Case;
+use engine::config::template::CaseTemplate;
+use engine::runner::sim::SimRunOptions;
 use nemesis_policy::RunChoices;
+use processes::interrupt;
+use processes::progress::ProgressLine;
+use processes::runner::ExploredRun;
 use record::aggregate::outcome::Outcome;
 use record::results::Cause;
 use record::store::Store;
-use trials::config::template::CaseTemplate;
-use trials::runner::interrupt;
-use trials::runner::progress::ProgressLine;
-use trials::runner::sim::SimRunOptions;
-use trials::search::ExploredRun;
-use trials::{Case, RunOptions, Settings};
+use trials::{RunOptions, Settings};
 
 use crate::event::{Event, Reporter};
 use crate::pool::processors;

@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::once;
 
+use engine::config::test::WorldKind;
+use histories::plain;
 use record::aggregate::shard::{Counts, Shard};
 use record::aggregate::time_use::TimeUse;
-use record::text::quoting::{html, markdown, plain};
-use trials::config::test::WorldKind;
+use record::text::quoting::{html, markdown};
 
 use crate::flaw_stats::{FlawStats, Runs};
 use crate::plan::{Cell, Plan};

@@ -9,6 +9,7 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use engine::config::fail_fast::FailFast;
 use histories::plain;
 use record::aggregate::outcome::{FailureInfo, Outcome};
 use record::aggregate::shard::Counts;
@@ -19,7 +20,6 @@ use record::store::RunDirectory;
 use record::store::layout::UNREACHED;
 use record::text::quoting::path;
 use serde_json::{Value, json};
-use trials::config::fail_fast::FailFast;
 
 use crate::format::terminal::{TerminalSummary, rows};
 use crate::summary::headline;

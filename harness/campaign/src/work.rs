@@ -15,12 +15,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use engine::config::test::WorldKind::{self, Real, Sim};
 use processes::host::machine_time;
+use processes::interrupt;
 use record::aggregate::shard::{Group, Shard};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
-use trials::config::test::WorldKind::{self, Real, Sim};
-use trials::runner::interrupt;
 
 use self::cells::Cells;
 use self::checks::Checks;

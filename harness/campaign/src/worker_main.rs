@@ -7,9 +7,14 @@ use std::io;
 use std::time::Duration;
 
 use contract::Recording;
+use engine::Case;
+use engine::config::template::CaseTemplate;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::SimRunOptions;
 use nix::sys::resource::{UsageWho, getrusage};
 use nix::sys::time::TimeValLike;
 use processes::pool::send;
+use processes::runner::ExploreOptions;
 use processes::stopwatch;
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{Outcome, digest_of};
@@ -19,16 +24,11 @@ use record::store::Store;
 use record::store::tidy::remove_run;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::time::{ClockId, clock_gettime};
-use trials::config::template::CaseTemplate;
+use trials::Registry;
 use trials::flaw_search::{FlawSearch, templates};
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::SimRunOptions;
-use trials::search::{ExploreOptions, RunnerCache};
-
-use trials::{Case, Registry};
+use trials::search::RunnerCache;
 
 use self::cells::Cells;
-
 use crate::canary::Canary;
 use crate::excuse;
 use crate::job::{Answer, Job, Reply, SeedOptions, Setup};

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use histories::{Function, Invocation, Outcome, Process};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr, VariantArray};
 
@@ -236,12 +236,6 @@ pub trait Clients: Send {
     /// Warms up the clients before the load begins, by trying their operations. The error is one sentence for the user.
     fn warm_up(&self) -> Pin<Box<dyn Future<Output = Result<(), String>> + '_>> {
         Box::pin(std::future::ready(Ok(())))
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `warm_up`")]
-    fn rehearse(&self) -> Pin<Box<dyn Future<Output = Result<(), String>> + '_>> {
-        self.warm_up()
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
-use replication_core::group::Routing;
+use replication::group::Routing;
 use serde::{Deserialize, Serialize};
 
 /// Time within which a node can fetch the whole state, chunk by chunk.

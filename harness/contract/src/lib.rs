@@ -7,7 +7,6 @@
 
 mod broken_program;
 pub mod client;
-mod compat;
 pub mod conditions;
 pub mod delivery;
 pub mod event_log;
@@ -39,17 +38,13 @@ pub use client::{Client, Clients, ClientsConfig, Lifetime, Locks, MALFORMED_REPL
 pub use conditions::Conditions;
 pub use delivery::Delivery;
 pub use flaw_settings::FlawSettings;
-pub use membership::{Administration, Administrator, Group};
-pub use message::{Framed, Message, MessageTotals};
+pub use membership::{Administration, Administrator};
+pub use message::{Framed, MessageTotals};
 pub use node_config::{NodeConfig, NodeOptions};
 pub use not_simulated::NotSimulated;
-pub use observer::{ClusterObserver, EventObserver, Health, LogObserver};
+pub use observer::{EventObserver, LogObserver};
 pub use process_system::{ManifestCommand, ProcessSystem};
-pub use record::crash::{error_line, last_words};
 pub use replica_states::ReplicaStates;
 pub use simulation::{Recording, SimConfig, SimulatedSystem, Simulation};
 pub use system::{Addresses, BuiltinNode, ClusterConfig, FlawNote, NodeProgram, System};
 pub use world::World;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

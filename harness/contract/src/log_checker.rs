@@ -7,12 +7,9 @@ use std::time::Duration;
 
 use histories::checker::progress::Window;
 use histories::{Anomaly, History};
-pub use record::Moment;
-pub use record::fault::FaultRecord;
-pub use record::results::{AnomalyDetail, InvolvedNodes, NodeExit, Property, PropertyKind, PropertyStatus};
-pub use record::story::FINDINGS_PER_KIND_MAX;
-pub use record::text::wording;
-use replication_core::NodeId;
+use record::fault::FaultRecord;
+use record::results::{AnomalyDetail, InvolvedNodes, Property};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Lifetime;
@@ -55,12 +52,6 @@ pub trait LogChecker: Debug {
 
     /// Returns everything that contradicts the protocol.
     fn check_logs(&mut self, run_facts: &RunFacts<'_>) -> LogReport;
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `check_logs`")]
-    fn examine(&mut self, run_facts: &RunFacts<'_>) -> LogReport {
-        self.check_logs(run_facts)
-    }
 }
 
 /// A time in which a fault denied a node its disk, memory or file descriptors. A correct program may abort then.

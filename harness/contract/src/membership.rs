@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::future::Future;
 use std::pin::Pin;
 
-pub use nemesis_policy::observer::Group;
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// Opens an administrator on the thread that will use it.
 pub struct Administration(pub Box<dyn FnOnce() -> Box<dyn Administrator> + Send>);

@@ -2,9 +2,6 @@
 
 use std::borrow::Cow;
 
-pub use record::Message;
-pub use record::message::{HELLO, REQUEST, RESPONSE, Route};
-
 /// The message that some bytes of a connection begin with.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Framed {

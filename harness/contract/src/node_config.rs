@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::Addresses;
 

@@ -9,7 +9,7 @@ use nemesis_policy::runbook::UnfinishedTask;
 use record::fault::{FaultRecord, with_actions};
 use record::services::Traffic;
 use record::text::duration::{nanoseconds, optional_nanoseconds};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::ReplicaStates;

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
-pub use nemesis_policy::observer::{ClusterObserver, Health};
-use replication_core::EventLine;
-use replication_core::NodeId;
+use nemesis_policy::observer::ClusterObserver;
+use replication::{EventLine, NodeId};
 use serde::de::DeserializeOwned;
 
 use crate::test_commands::CommandEvent;

@@ -14,12 +14,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 
 use histories::{Anomaly, AnomalyKind, Operation, Process};
-use replication_core::group::CommandId;
-use replication_core::service::RequestNumber;
-use replication_core::{ClientId, EventLine, NodeId, Replica};
+use record::results::InvolvedNodes;
+use record::story::FINDINGS_PER_KIND_MAX;
+use replication::group::CommandId;
+use replication::service::RequestNumber;
+use replication::{ClientId, EventLine, NodeId, Replica};
 
 use crate::Lifetime;
-use crate::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, LogChecker, LogReport, RunFacts};
+use crate::log_checker::{LogChecker, LogReport, RunFacts};
 
 /// Checks the events of a system's nodes against the rules of its protocol.
 pub trait Oracle<R: Replica>: Debug {

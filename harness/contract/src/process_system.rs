@@ -9,12 +9,12 @@ use std::time::Duration;
 
 use nemesis_policy::Roster;
 use nemesis_policy::node_files::{Files, Root};
-pub use record::services::{Part, ServiceNodes};
-use replication_core::NodeId;
+use record::message::Route;
+use record::services::ServiceNodes;
+use replication::NodeId;
 use serde_json::Value;
 
 use crate::log_checker::LogChecker;
-use crate::message::Route;
 use crate::test_commands::CommandSettings;
 use crate::{
     Addresses, Administration, Clients, ClientsConfig, Framed, LogObserver, MessageTotals, NodeConfig, System,
@@ -153,18 +153,6 @@ pub trait ProcessSystem: System {
     /// The shell commands of its manifest.
     fn commands(&self) -> Vec<ManifestCommand<'_>> {
         Vec::new()
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `observer`")]
-    fn witness(&self, roster: &Roster) -> Box<dyn LogObserver> {
-        self.observer(roster)
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `log_checker`")]
-    fn examiner(&self, roster: &Roster) -> Option<Box<dyn LogChecker>> {
-        self.log_checker(roster)
     }
 }
 

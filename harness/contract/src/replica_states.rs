@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::{Key, plain};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -4,8 +4,6 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command};
 
-pub use record::text::quoting::shell as quoted;
-
 use crate::os::kill_group;
 
 /// A shell that runs `command` in `directory`.

@@ -7,10 +7,11 @@ use std::sync::atomic::AtomicBool;
 
 use histories::History;
 use histories::checker::progress::Window;
-use replication_core::NodeId;
+use record::Message;
+use replication::NodeId;
 
 use crate::log_checker::LogReport;
-use crate::{ClusterConfig, Conditions, Message, System, World};
+use crate::{ClusterConfig, Conditions, System, World};
 
 /// A system whose nodes can be values in one thread.
 pub trait SimulatedSystem: System {
@@ -31,12 +32,6 @@ pub trait Simulation: World {
 
     /// What went wrong inside the system, given what the clients saw and the time in which no fault was active.
     fn check_logs(&self, history: &History, quiet: Option<Window>) -> LogReport;
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `check_logs`")]
-    fn examine(&self, history: &History, quiet: Option<Window>) -> LogReport {
-        self.check_logs(history, quiet)
-    }
 }
 
 /// How to simulate a cluster.

@@ -10,13 +10,11 @@ use histories::Function;
 use histories::promise::Consistency;
 use nemesis_policy::runbook::Member;
 use nemesis_policy::{Layout, Roster};
-use replication_core::NodeId;
-use replication_core::claims::{Claims, FaultKind};
+use replication::NodeId;
+use replication::claims::{Claims, FaultKind};
 use serde::Serialize;
 
 use crate::{ClientsConfig, Delivery, FlawSettings, NodeConfig, NodeOptions, ProcessSystem, SimulatedSystem};
-
-pub use record::store::layout::is_own_output;
 
 pub use crate::process_system::NodeProgram;
 

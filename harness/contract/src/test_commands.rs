@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use record::Moment;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use strum::VariantArray;
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use histories::{Completion, Invocation, Key, Process};
 use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Cluster, Verification};
-pub use record::services::Traffic;
-use replication_core::NodeId;
+use record::services::Traffic;
+use replication::NodeId;
 
 use crate::log_checker::Shortage;
 use crate::observations::{Starvation, UnexpectedExit};
@@ -107,10 +107,4 @@ pub trait World {
 
     /// Why the system's own claims allow it to stop answering forever. `None` while it must answer.
     fn excuse(&mut self) -> Option<String>;
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `unexpected_exits`")]
-    fn departures(&mut self) -> Vec<UnexpectedExit> {
-        self.unexpected_exits()
-    }
 }

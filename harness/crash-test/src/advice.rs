@@ -1,6 +1,7 @@
 //! What usually fixes a failure, judging by what was lost.
 
-use disks::{CallKind, NameChange, OperationKind, PowerLoss, RecordedCall};
+use disks::{CallKind, OperationKind, RecordedCall};
+use nemesis_policy::disk::{NameChange, PowerLoss};
 use record::crash_test::FailureKind;
 
 use crate::point::PowerCut;

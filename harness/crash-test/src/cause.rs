@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use disks::{NameChange, Operation, OperationKind};
+use disks::{Operation, OperationKind};
+use nemesis_policy::disk::NameChange;
 use record::crash_test::FailureKind;
 use record::text::without_numbers;
 

@@ -164,7 +164,8 @@ mod tests {
     use std::ffi::OsStr;
     use std::time::SystemTime;
 
-    use disks::{Attributes, DirEntry, NewFile, Owner, PAGE_BYTES, ROOT, Volume};
+    use disks::{Attributes, DirEntry, NewFile, Owner, ROOT, Volume};
+    use nemesis_policy::disk::PAGE_BYTES;
 
     use super::*;
 

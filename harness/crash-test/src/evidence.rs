@@ -5,10 +5,12 @@ mod script;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use disks::{Call, CallKind, FileLoss, FileOp, ROOT, RecordedCall};
+use disks::{CallKind, ROOT, RecordedCall};
+use histories::plain;
+use nemesis_policy::disk::{Call, FileLoss, FileOp};
 use record::crash_test::{Crash, Ext4Search, Failure};
 use record::store::files;
-use record::text::quoting::{plain, shell};
+use record::text::quoting::shell;
 
 use crate::acknowledgements::NextCommit;
 use crate::advice::advice;

@@ -6,7 +6,7 @@
 use std::time::{Duration, Instant};
 
 use disks::Choice;
-use disks::FileSystem;
+use nemesis_policy::disk::FileSystem;
 use record::crash_test::FailureKind;
 
 use crate::cause::Cause;

@@ -6,7 +6,7 @@
 use std::sync::Mutex;
 use std::time::Instant;
 
-use disks::FileSystem;
+use nemesis_policy::disk::FileSystem;
 use record::crash_test::FailureKind;
 
 use crate::checker::{Checker, Outcome, Timeout, lock};

@@ -2,9 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use disks::{
-    Choice, Fate, FileSystem, Operation, OperationKind, RecordedCall, Recording, Snapshot, Unsynced, Volume,
-};
+use disks::{Choice, Fate, Operation, OperationKind, RecordedCall, Recording, Snapshot, Unsynced, Volume};
+use nemesis_policy::disk::FileSystem;
 
 /// A moment between two file operations of the workload, or of a recovery.
 #[derive(Debug)]

@@ -6,7 +6,7 @@
 use std::time::Instant;
 
 use disks::Fate;
-use record::crash_test::FileSystem;
+use nemesis_policy::FileSystem;
 
 use crate::error::Abort;
 use crate::point::PowerCut;

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use record::crash_test::{FileSystem, LineModel, Promise};
+use nemesis_policy::FileSystem;
+use record::crash_test::{LineModel, Promise};
 use record::text::quoting::path;
 use serde::{Deserialize, Serialize};
 

@@ -5,8 +5,8 @@ use std::fmt::Write;
 use std::ops::Range;
 
 use disks::{CallKind, Fate, OperationKind, RecordedCall};
+use histories::plain;
 use record::crash_test::{Mark, TraceEntry};
-use record::text::quoting::plain;
 
 use crate::point::PowerCut;
 use crate::printed::{Printed, lines};

@@ -3,8 +3,8 @@
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
-use replication_core::ClientId;
-use replication_core::service::RequestNumber;
+use replication::ClientId;
+use replication::service::RequestNumber;
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Request;

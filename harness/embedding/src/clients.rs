@@ -4,9 +4,9 @@ use std::fmt::{self, Debug};
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use replication_core::group::{self, Configuration, Epoch, Members, RequestKind, Response};
-use replication_core::service::RequestNumber;
-use replication_core::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
+use replication::group::{self, Configuration, Epoch, Members, RequestKind, Response};
+use replication::service::RequestNumber;
+use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
 use serde::{Deserialize, Serialize};
 
 use crate::hosted::Hosted;

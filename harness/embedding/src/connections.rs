@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// The time between two calls of [`Connections::tick`].

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use contract::log_checker::{InvolvedNodes, RunFacts};
+use contract::log_checker::RunFacts;
 use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
-use replication_core::EventLine;
-use replication_core::group::Response;
-use replication_core::{ClientId, NodeId};
+use record::results::InvolvedNodes;
+use replication::group::Response;
+use replication::{ClientId, EventLine, NodeId};
 
 use crate::event::Event;
 use crate::hosted::Hosted;

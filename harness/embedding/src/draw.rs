@@ -5,7 +5,7 @@ use std::ops::Range;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
-use replication_core::ClientId;
+use replication::ClientId;
 
 use crate::operation::Operation;
 

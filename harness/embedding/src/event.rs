@@ -1,6 +1,6 @@
 //! The event log of a node that runs a user's protocol.
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// Reports know these names from the logs of external systems.

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use replication_core::group::{self, Response, Routing};
-use replication_core::replica::Boot;
-use replication_core::{Input, NodeId, Outbox, Replica, Time};
+use replication::group::{self, Response, Routing};
+use replication::replica::Boot;
+use replication::{Input, NodeId, Outbox, Replica, Time};
 
 use crate::clients::WantedMembers;
 use crate::connections::{Connections, Delivery, Segment, TICK};

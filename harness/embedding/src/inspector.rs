@@ -4,8 +4,8 @@ use std::fmt::Debug;
 
 use contract::oracle::Findings;
 use histories::AnomalyKind;
-use replication_core::group::{Refusal, Response};
-use replication_core::{Effect, NodeId};
+use replication::group::{Refusal, Response};
+use replication::{Effect, NodeId};
 use simulator::builtin::{Activity, Inspector};
 
 use crate::connections::Segment;

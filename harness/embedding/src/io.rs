@@ -4,9 +4,9 @@ use std::fmt::{self, Debug, Display};
 use std::time::Duration;
 
 use rand::RngExt;
-use replication_core::group::{Refusal, Response};
-use replication_core::service::kv::Op;
-use replication_core::{NodeId, Outbox, Time};
+use replication::group::{Refusal, Response};
+use replication::service::kv::Op;
+use replication::{NodeId, Outbox, Time};
 
 use crate::event::Event;
 use crate::hosted::{Context, Hosted, Timer, emitter};

@@ -127,13 +127,9 @@ mod setup;
 mod store;
 mod system;
 mod transcript;
-mod trial;
 mod variants;
 mod wire;
 mod workload;
-
-// Linking this crate lets each run name its commit.
-use build_info as _;
 
 pub use client_table::ClientTable;
 pub use contract::BuiltinNode;
@@ -150,10 +146,9 @@ pub use plan::{Faults, TestPlan};
 pub use program::{run, run_service, system};
 pub use protocol::{Links, Nodes, Protocol, Request};
 pub use record::results::{Results, VerdictKind};
-pub use replication_core::service::RequestNumber;
-pub use replication_core::service::kv::{Access, Answer, Op, Rule};
-pub use replication_core::service::lock;
-pub use replication_core::{ClientId, NodeId, Time};
+pub use replication::service::RequestNumber;
+pub use replication::service::kv::{Access, Answer, Op, Rule};
+pub use replication::service::lock;
+pub use replication::{ClientId, NodeId, Time};
 pub use store::Store;
-pub use trial::Trial;
 pub use workload::Workload;

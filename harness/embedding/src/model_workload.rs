@@ -16,7 +16,7 @@ use histories::{
     Process, Verdict, explain_sequential_within, explain_within,
 };
 use rand_chacha::ChaCha12Rng;
-use replication_core::ClientId;
+use replication::ClientId;
 use serde::Deserialize;
 
 use crate::draw::Draw;

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use contract::{ClusterObserver, EventObserver, Group, Health};
+use contract::EventObserver;
+use nemesis_policy::observer::{ClusterObserver, Group, Health};
 use nemesis_policy::{ClusterState, Roster};
-use replication_core::NodeId;
-use replication_core::claims::Spares;
+use replication::NodeId;
+use replication::claims::Spares;
 
 use crate::event::Event;
 

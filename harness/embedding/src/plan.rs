@@ -3,7 +3,6 @@
 use std::time::Duration;
 use std::{env, thread};
 
-use contract::message::RESPONSE;
 use engine::Test;
 use engine::config::consistency::Consistency;
 use engine::config::swarm::{Choice, Randomized};
@@ -12,8 +11,9 @@ use engine::config::test::{SystemUnderTest, WorldKind, families};
 use nemesis_policy::trigger::RANDOM;
 use nemesis_policy::{Event, Family, Schedule, Selection};
 use record::aggregate::tally::{Conclusion, Thresholds};
+use record::message::RESPONSE;
 use record::text::quantity::Count;
-use replication_core::service::kv::Op;
+use replication::service::kv::Op;
 use simulator::builtin::Simulated;
 
 use crate::explanation::explain;
@@ -158,6 +158,7 @@ impl<O: Operation> TestPlan<O> {
             own: self.workload.choice.own().cloned(),
             consistency: self.consistency,
             time_limit: self.time_limit,
+            commit: build_info::COMMIT.to_owned(),
             ..Test::new(system, self.workload.choice.kind(), WorldKind::Sim)
         }
     }

@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use contract::BuiltinNode;
-use replication_core::service::kv::Op;
-use worlds::builtin::Builtin;
+use real_world::builtin::Builtin;
+use replication::service::kv::Op;
 
 use crate::operation::Operation;
 use crate::protocol::Protocol;

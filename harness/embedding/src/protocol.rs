@@ -3,9 +3,9 @@
 use std::fmt::{self, Debug};
 use std::time::Duration;
 
-use replication_core::service::RequestNumber;
-use replication_core::service::kv::Op;
-use replication_core::{ClientId, NodeId};
+use replication::service::RequestNumber;
+use replication::service::kv::Op;
+use replication::{ClientId, NodeId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 

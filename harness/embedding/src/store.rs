@@ -1,7 +1,7 @@
 //! The state that the nodes replicate.
 
-use replication_core::service::kv::{Answer, KeyValue};
-use replication_core::service::{Applied, Machine};
+use replication::service::kv::{Answer, KeyValue};
+use replication::service::{Applied, Machine};
 use serde::{Deserialize, Serialize};
 
 use crate::protocol::Request;

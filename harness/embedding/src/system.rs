@@ -6,11 +6,11 @@ use std::time::Duration;
 use contract::{ClientsConfig, FlawSettings, NodeOptions, SimConfig};
 use histories::Process;
 use nemesis_policy::Roster;
-use replication_core::claims::{Claims, FaultKind, Promise, Spares, Survival};
-use replication_core::flaw::Description;
-use replication_core::group::{LeaderFinder, Routing};
-use replication_core::session::{ClientTimeouts, Retry};
-use replication_core::{NodeId, Replica};
+use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
+use replication::flaw::Description;
+use replication::group::{LeaderFinder, Routing};
+use replication::session::{ClientTimeouts, Retry};
+use replication::{NodeId, Replica};
 use simulator::builtin::{BuiltinSystem, Inspector, replicas_in_turn};
 
 use crate::clients::{Administrator, Operations};

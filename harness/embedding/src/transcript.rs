@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt::{self, Write};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// Longer texts are cut.
 const TEXT_BYTES_MAX: usize = 1_000;

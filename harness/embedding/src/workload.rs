@@ -7,7 +7,7 @@ use std::path::Path;
 use engine::workload::Workload as BuiltinWorkload;
 use engine::workload::custom::{CustomGenerator, CustomWorkload, WorkloadChoice};
 use histories::Model;
-use replication_core::service::kv::Op;
+use replication::service::kv::Op;
 
 use crate::draw::Draw;
 use crate::model_workload::ModelWorkload;

@@ -17,7 +17,7 @@ use contract::{BrokenProgram, World};
 use nemesis_policy::UnknownName;
 use record::Moment;
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::scheduler::{LoadSource, Placed, Scheduler, Situation};
 use crate::Test;

@@ -1,7 +1,6 @@
 //! What to run: a test and its schedule, and how each seed derives them from a template.
 
 pub mod case;
-pub mod commit;
 pub mod consistency;
 pub mod fail_fast;
 pub mod field_names;

@@ -7,16 +7,17 @@ use std::time::Duration;
 use contract::System;
 use contract::observations::Starvation;
 use contract::user_file::ManifestError;
+use foreign::{ExternalSystem, Package};
 use histories::history::Time;
 use histories::{Function, History, Outcome};
 use nemesis_policy::UnknownName;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 
 use crate::config::test::{SystemError, SystemUnderTest, Test, WorldKind};
 use crate::judge::run_log::SystemFacts;
 use crate::workload::Workload;
-use crate::{DefaultSystems, SystemLookup, SystemName};
+use crate::{SystemLookup, SystemName};
 
 /// A millisecond in the unit of histories.
 pub(crate) const MS: u64 = 1_000_000;
@@ -32,28 +33,28 @@ impl SystemLookup for BuiltinSystems {
         if let Some(path) = name.manifest() {
             return Ok(of_manifest(path)?);
         }
-        let system = adapters::system(name.as_str());
-        Ok(Arc::<dyn System>::from(system.ok_or_else(|| UnknownName::new("system", name.as_str(), [""; 0]))?)
-            .into())
+        let system = adapters::builtin_systems().into_iter().find(|system| system.name() == name.as_str());
+        let system: Box<dyn System> =
+            system.ok_or_else(|| UnknownName::new("system", name.as_str(), [""; 0]))?;
+        Ok(Arc::<dyn System>::from(system).into())
+    }
+
+    fn commit(&self) -> &str {
+        "this"
     }
 }
 
-fn of_manifest(path: &Path) -> Result<SystemUnderTest, ManifestError> {
-    Ok(Arc::<dyn System>::from(adapters::described(path)?).into())
+pub(crate) fn of_manifest(path: &Path) -> Result<SystemUnderTest, ManifestError> {
+    Ok(SystemUnderTest::of(ExternalSystem::new(Package::load(path)?)))
 }
 
-inventory::submit!(DefaultSystems {
-    builtin: || adapters::systems()
-        .into_iter()
-        .map(|system| Arc::<dyn System>::from(system).into())
-        .collect(),
-    look_up: |name| BuiltinSystems.look_up(name),
-    of_manifest,
-});
+pub(crate) fn builtin(name: &str) -> SystemUnderTest {
+    BuiltinSystems.look_up(&name.into()).expect("it is built in")
+}
 
 /// A real run of `system` with the workload append.
 pub(crate) fn test(system: &str) -> Test {
-    Test::new(system.parse().expect("it is one of ours"), Workload::Append, WorldKind::Real)
+    Test::new(builtin(system), Workload::Append, WorldKind::Real)
 }
 
 /// A real run of an external system of three nodes, with two actions and changing members. It needs no installed program.

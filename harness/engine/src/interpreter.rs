@@ -37,7 +37,7 @@ use histories::journal::STOPPED_EARLY;
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
 use record::results::OpCounts;
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 
 use self::around_failovers::AroundFailovers;

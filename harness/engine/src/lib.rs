@@ -9,7 +9,6 @@
 mod backoff;
 pub mod bisection;
 pub mod commands;
-mod compat;
 pub mod config;
 mod executor;
 #[cfg(test)]
@@ -27,6 +26,3 @@ pub use config::system_name::{SystemLookup, SystemName};
 pub use config::test::Test;
 pub use executor::{Executor, StoredRun};
 pub use judge::analyzed_run::AnalyzedRun;
-
-#[doc(hidden)]
-pub use crate::compat::DefaultSystems;

@@ -19,6 +19,7 @@ use std::time::Duration;
 use nemesis_policy::{Episode, Schedule};
 use record::aggregate::failure::Failure;
 use record::results::Results;
+use record::shrink::End;
 
 use self::evidence::Evidence;
 use self::of_processes::Proposals;
@@ -27,7 +28,6 @@ use crate::config::case::Case;
 use crate::config::fail_fast::FailFast;
 
 pub use of_processes::crash::file_operation;
-pub use record::shrink::End;
 pub use reduction::{with_each_fault, with_faults, with_test};
 pub use single_attempt::SingleAttempt;
 

@@ -27,7 +27,7 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::client::node_of;
+use contract::client::{is_node_failure, node_of};
 use contract::{Client, Clients, ClientsConfig, Object, Pause};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome, Process};
@@ -39,16 +39,10 @@ use self::answer::Reply;
 use self::program::Program;
 use self::warm_up::Warming;
 
-pub use contract::client::{NOT_OFFERED, REFUSED, is_node_failure};
-
-pub use self::answer::is_conditional;
 pub(crate) use self::builtin::{BuiltinClients, Servers};
 pub(crate) use self::entry_nodes::EntryNodes;
 pub(crate) use self::pool::Pool;
 pub use self::warm_up::{is_client_bug, reason};
-
-#[doc(hidden)]
-pub use crate::compat::in_client::*;
 
 /// The directory beside the manifest in which each client program has its log.
 pub(crate) const CLIENT_LOGS: &str = "clients";

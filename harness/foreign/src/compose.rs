@@ -27,14 +27,14 @@ mod yaml;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use contract::shell::quoted;
-pub use contract::user_file::is_compose_file;
+use contract::user_file::ManifestError;
+use record::text::quoting::shell as quoted;
 
 use self::draft::{Draft, Origin};
 use self::extension::{Extension, Named};
 use self::project::Project;
+use crate::Manifest;
 use crate::image::Builds;
-use crate::{Manifest, ManifestError};
 
 /// The manifest of a Compose file.
 #[derive(Debug)]

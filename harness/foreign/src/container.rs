@@ -5,7 +5,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use nemesis::runbook::Version;
+use nemesis_policy::runbook::Version;
 use serde::{Deserialize, Serialize};
 
 use crate::image::{Account, Config, Image, ImageError};

@@ -11,11 +11,11 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use contract::test_commands::{CommandEnd, CommandId, TestCommand};
-use nemesis::runbook::TaskReport;
-use nemesis::safe_open;
-use replication::NodeId;
+use nemesis_policy::runbook::TaskReport;
+use nemesis_policy::safe_open;
+use replica_server::machine_time;
 use replication::replica::Incarnation;
-use replication::server::{EventLine, machine_time};
+use replication::{EventLine, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::antithesis::Evaluation;
@@ -23,7 +23,7 @@ use crate::report::{Report, VALUE_CHARS_MAX};
 
 // The server asks for the clock that the lab offers. Neither crate knows the other.
 #[cfg(target_os = "linux")]
-const _: () = assert!(nemesis::lab::MACHINE_CLOCK == replication::server::MACHINE_CLOCK);
+const _: () = assert!(nemesis::lab::MACHINE_CLOCK == replica_server::MACHINE_CLOCK);
 
 /// The most reports of one incarnation.
 pub(crate) const REPORTS_MAX: usize = 200_000;

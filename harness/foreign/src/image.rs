@@ -179,7 +179,7 @@ impl Images {
     }
 
     fn saved_pins(&self) -> io::Result<BTreeMap<String, Pin>> {
-        match nemesis::safe_open::read_begin(&self.directory.join(PINS), archive::DOCUMENT_BYTES_MAX) {
+        match nemesis_policy::safe_open::read_begin(&self.directory.join(PINS), archive::DOCUMENT_BYTES_MAX) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(BTreeMap::new()),
             bytes => Ok(serde_json::from_slice(&bytes?)?),
         }

@@ -19,7 +19,6 @@
 
 pub mod antithesis;
 pub mod client;
-mod compat;
 pub mod compose;
 mod container;
 pub mod event;
@@ -43,13 +42,9 @@ mod template;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub use contract::{json, line_protocol};
-pub use manifest::{Manifest, ManifestError};
-pub use package::{Package, is_manifest};
+pub use manifest::Manifest;
+pub use package::Package;
 pub use system::ExternalSystem;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;
 
 /// Whether this process runs inside a simulation.
 fn is_simulated() -> bool {

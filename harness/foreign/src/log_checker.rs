@@ -12,13 +12,14 @@ mod setup;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use contract::log_checker::{
-    AnomalyDetail, FaultRecord, LogChecker, LogReport, Moment, Property, RunFacts, Shortage, wording,
-};
+use contract::log_checker::{LogChecker, LogReport, RunFacts, Shortage};
 use histories::{Anomaly, AnomalyKind, plain};
-use replication::NodeId;
+use record::Moment;
+use record::fault::FaultRecord;
+use record::results::{AnomalyDetail, Property};
+use record::text::wording;
 use replication::replica::Incarnation;
-use replication::server::EventLine;
+use replication::{EventLine, NodeId};
 
 use self::assertions::Assertions;
 use self::data_loss::DataLosses;

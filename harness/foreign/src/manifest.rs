@@ -27,16 +27,14 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use contract::Delivery;
+use contract::user_file::ManifestError;
 use histories::Function;
-use nemesis::runbook::ActionName;
-use nemesis::span::Span;
+use nemesis_policy::runbook::ActionName;
+use nemesis_policy::span::Span;
 use regex_lite::Regex;
 use replication::NodeId;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
-
-pub use contract::system::NODES_MAX;
-pub use contract::user_file::ManifestError;
 
 pub use self::client::{Builtin, Client, EtcdSettings, HttpSettings, PostgresSettings, RedisSettings};
 pub(crate) use self::client::{Encoding, HttpOperation, LOCAL_READ, Matcher, SentinelSettings};
@@ -61,9 +59,6 @@ pub use self::test_entry::TestEntry;
 pub use self::value_source::{ValueProbe, ValueSource};
 use crate::maelstrom::{Settings, check_names};
 use crate::template;
-
-#[doc(hidden)]
-pub use crate::compat::in_manifest::*;
 
 /// Describes the keys to editors, as a JSON schema.
 pub const SCHEMA: &str = include_str!("../manifest.schema.json");

@@ -35,7 +35,7 @@ use std::time::{Duration, Instant};
 use contract::NodeConfig;
 use contract::system::SUPERVISOR_ERROR;
 use nemesis::lab::private_mount;
-use nemesis::runbook::{Member, ORDERS, Version};
+use nemesis_policy::runbook::{Member, ORDERS, Version};
 use nix::unistd::User;
 use replication::NodeId;
 use signal_hook::consts::SIGTERM;

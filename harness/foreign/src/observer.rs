@@ -4,12 +4,13 @@ mod test_commands;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use contract::EventObserver;
 use contract::observer::CommandObserver;
-use contract::{ClusterObserver, EventObserver, Health};
 use histories::plain;
-use nemesis::layout::Role;
-use nemesis::runbook::{Task, TaskEvent, TaskReport};
-use nemesis::{ClusterState, Roster};
+use nemesis_policy::layout::Role;
+use nemesis_policy::observer::{ClusterObserver, Health};
+use nemesis_policy::runbook::{Task, TaskEvent, TaskReport};
+use nemesis_policy::{ClusterState, Roster};
 use replication::NodeId;
 use replication::claims::Spares;
 
@@ -154,7 +155,7 @@ impl EventObserver for ExternalObserver {
         self.tests.as_mut().map(|tests| tests as _)
     }
 
-    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis_policy::Event> {
         self.tests.iter_mut().for_each(|tests| tests.observe(node, event));
         // Faults wait for the elections of the replicas, not for those of other roles.
         let is_replica = self.replicas.contains(&node);
@@ -163,7 +164,7 @@ impl EventObserver for ExternalObserver {
                 self.note_death(node);
                 self.running.insert(node);
             }
-            Event::StoodForElection => return is_replica.then_some(nemesis::Event::ViewChange),
+            Event::StoodForElection => return is_replica.then_some(nemesis_policy::Event::ViewChange),
             Event::Reported(report) => self.note_values(node, report),
             Event::Task(report) => self.note_task(node, report),
             Event::Ready => drop(self.ready.insert(node)),
@@ -198,9 +199,9 @@ impl EventObserver for ExternalObserver {
             | Event::Decided { .. } => {}
         }
         if *event == Event::Ready {
-            return Some(nemesis::Event::Ready);
+            return Some(nemesis_policy::Event::Ready);
         }
-        (is_replica && *event == Event::BecamePrimary).then_some(nemesis::Event::NewPrimary)
+        (is_replica && *event == Event::BecamePrimary).then_some(nemesis_policy::Event::NewPrimary)
     }
 }
 
@@ -330,7 +331,7 @@ mod tests {
         }
         assert!(!observer.formed());
         let takeover = observer.note(NodeId::replica(2), &line(NodeId::replica(2), "\"became-primary\""));
-        assert_eq!(takeover, Some(nemesis::Event::NewPrimary), "faults can wait for it");
+        assert_eq!(takeover, Some(nemesis_policy::Event::NewPrimary), "faults can wait for it");
         assert!(observer.formed() && observer.missing().is_none());
         observer.note_death(NodeId::replica(2));
         assert!(!observer.formed());
@@ -343,7 +344,7 @@ mod tests {
         observer.note(node, &line(node, "\"started\""));
         assert_eq!(
             observer.note(node, &line(node, "\"stood-for-election\"")),
-            Some(nemesis::Event::ViewChange)
+            Some(nemesis_policy::Event::ViewChange)
         );
         let changes = |observer: &mut ExternalObserver, source, term: &str| {
             let values = BTreeMap::from([("term".to_owned(), term.to_owned())]);

@@ -4,29 +4,27 @@ mod mounted;
 mod versions;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::io;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::SystemTime;
+use std::{fs, io};
 
-use contract::program_files::{SEPARATORS, copy_file, create_parent, inside};
+use contract::program_files::{SEPARATORS, copy_file, create_parent, inside, needed_files};
 use contract::system::ONLY_NEW_VERSION;
+use contract::user_file::ManifestError;
 use nemesis::programs::program_directories;
-use nemesis::toml_error;
+use nemesis_policy::toml_error;
 use traffic::Schema;
 
 use self::mounted::Mounted;
+use crate::Manifest;
 use crate::compose::{self, Converted};
 use crate::image::{Builds, Images};
 use crate::manifest::{CommandLine, Service};
-use crate::{Manifest, ManifestError};
 
 pub use self::versions::OtherVersions;
-pub use contract::program_files::{copy, needed_files};
-pub use contract::user_file::is_manifest;
 
 /// A manifest with the files that it names.
 #[derive(Debug, Clone)]
@@ -91,7 +89,7 @@ impl Package {
     pub(crate) fn load_without_mounts(path: &Path) -> Result<Self, ManifestError> {
         let file = path.display().to_string();
         let refuse = |message: String| ManifestError { file: file.clone(), line: None, message };
-        let Converted { text, mut manifest, notes, builds } = if compose::is_compose_file(path) {
+        let Converted { text, mut manifest, notes, builds } = if contract::user_file::is_compose_file(path) {
             compose::Files::of_compose_file(path).convert()?
         } else {
             let text = toml_error::read(path).map_err(|error| refuse(format!("cannot be read: {error}")))?;

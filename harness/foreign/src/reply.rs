@@ -28,7 +28,7 @@ pub(crate) fn integer(value: Value) -> Value {
     if let Ok(number) = text.parse::<i64>() {
         return json!(number);
     }
-    match crate::json::parse(text.as_bytes()) {
+    match contract::json::parse(text.as_bytes()) {
         Ok(number) if number.is_i64() => number,
         _ => value,
     }

@@ -1,7 +1,7 @@
 //! The files that `tribunal init` writes: a manifest, and a client in the user's language. They work immediately, with an example server if
 //! the user names none.
 
-use nemesis::Crashes;
+use nemesis_policy::Crashes;
 
 /// File names with contents.
 pub type Files = Vec<(String, String)>;

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -18,8 +18,8 @@ use std::time::Duration;
 use contract::{Delivery, FlawNote, System};
 use histories::Function;
 use histories::promise::Consistency;
-use nemesis::Roster;
 use nemesis::programs::is_installed;
+use nemesis_policy::Roster;
 use replication::claims::{Claims, FaultKind, Promise, Spares, Survival};
 
 use crate::Package;
@@ -28,9 +28,6 @@ use crate::image::ImageError;
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::Router;
 use crate::manifest::{Protocol, Service};
-
-#[doc(hidden)]
-pub use crate::compat::in_system::*;
 
 /// Faults that every replicated system is expected to survive. A user who expects less leaves them out of `--nemesis`.
 const SURVIVES: &[Survival] = &[

@@ -8,12 +8,13 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use contract::Addresses;
-use nemesis::runbook::Member;
+use contract::system::NODES_MAX;
+use nemesis_policy::runbook::Member;
 use regex_lite::{Captures, Regex};
 use replication::NodeId;
 
 use crate::Manifest;
-use crate::manifest::{NODES_MAX, Service};
+use crate::manifest::Service;
 
 /// The names that always have a value. `n1.ip` and similar names also do.
 pub(crate) const NAMES: [&str; 7] = ["name", "names", "ip", "number", "nodes", "data", "log"];

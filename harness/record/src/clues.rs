@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use histories::journal::Index;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;

@@ -2,8 +2,7 @@
 
 use std::path::PathBuf;
 
-use nemesis_policy::{Ext4, PowerLoss};
-pub use nemesis_policy::{FileSystem, LinuxFileSystem};
+use nemesis_policy::{Ext4, FileSystem, PowerLoss};
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, VariantNames};
 

@@ -6,17 +6,12 @@ mod text;
 
 use std::sync::LazyLock;
 
-use nemesis_policy::fault::ACTION_PREFIX;
-use nemesis_policy::fault::FunctionName;
-use nemesis_policy::{Action, Fault, FaultFamily, Impact, NodeLoss};
-use replication_core::NodeId;
+use nemesis_policy::fault::{ACTION_PREFIX, Answers, DataLoss, Effects, FunctionName};
+use nemesis_policy::{Action, Family, Fault, FaultFamily, Impact, NodeLoss};
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
-
-pub use nemesis_policy::Family;
-pub use nemesis_policy::fault::{Answers, DataLoss, Effects, ProcessEffect};
-pub use nemesis_policy::runbook::{Task, UnfinishedTask};
 
 /// The name of the clients in faults.
 pub const CLIENTS: &str = "clients";
@@ -241,6 +236,8 @@ pub mod with_actions {
 
 #[cfg(test)]
 mod tests {
+    use nemesis_policy::fault::ProcessEffect;
+
     use super::*;
 
     fn effects(family: FaultFamily, name: &str) -> Effects {

@@ -7,7 +7,6 @@ pub mod aggregate;
 pub mod backtrace;
 pub mod causality;
 pub mod clues;
-mod compat;
 pub mod crash;
 pub mod crash_test;
 pub mod exit_code;
@@ -25,11 +24,7 @@ pub mod text;
 
 pub use message::Message;
 pub use moment::Moment;
-pub use replication_core::NodeId;
 pub use results::naming::OperationNaming;
 pub use store::node_output::NodeOutput;
 pub use story::Story;
 pub use text::counted::counted;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// The kind of clients' requests, if they name none.

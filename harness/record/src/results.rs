@@ -24,7 +24,7 @@ use histories::checker::certificate::Certificate;
 use histories::journal::Index;
 use histories::kafka::Finding;
 use histories::{Anomaly, AnomalyKind, Verdict};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::Story;
@@ -44,9 +44,6 @@ pub use gap::Gap;
 pub use involved_nodes::InvolvedNodes;
 pub use property::{Property, PropertyKind, PropertyStatus};
 pub use repetition::Repetition;
-
-#[doc(hidden)]
-pub use crate::compat::in_results::*;
 
 /// Version of the format.
 pub const FORMAT: u32 = 1;

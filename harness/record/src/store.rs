@@ -16,14 +16,11 @@ use std::path::{Path, PathBuf};
 use fs_err::File;
 use histories::format::archive_of;
 use jiff::Timestamp;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::finding::Ledger;
 use crate::results::Results;
 use crate::store::files::point;
-
-#[doc(hidden)]
-pub use crate::compat::in_store::*;
 
 /// In the directory of a run that was shrunk: a link to the run of the smallest case.
 pub const SHRUNK: &str = "shrunk";

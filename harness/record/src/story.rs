@@ -12,9 +12,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 
-#[doc(hidden)]
-pub use crate::compat::in_story::*;
-
 /// A judge may stop after this many findings of one kind. From there on, their number is a lower bound.
 pub const FINDINGS_PER_KIND_MAX: usize = 1_000;
 

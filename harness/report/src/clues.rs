@@ -1,13 +1,14 @@
 //! The clues of a run in words. The terminal and the page show the same sections.
 
 use histories::plain;
+use record::Moment;
 use record::clues::{
     CallRole, Clues, Comparison, DecisiveCall, Difference, FeatureKind, Frame, HandledMessage, Removal, Step,
     StepEvent, Traced, ValuePath,
 };
 use record::fault::CLIENTS;
 use record::message::is_unnamed;
-use record::{Moment, NodeId};
+use replication::NodeId;
 
 /// A message that takes longer is said to be late.
 pub(crate) const USUAL_DELAY_NS_MAX: i64 = 50_000_000;

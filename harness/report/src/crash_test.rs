@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
+use histories::plain;
+use nemesis_policy::LinuxFileSystem;
 use record::counted;
-use record::crash_test::{
-    Coverage, Crash, CrashTest, Ext4Search, Failure, LinuxFileSystem, Mark, Promise, TraceEntry,
-};
+use record::crash_test::{Coverage, Crash, CrashTest, Ext4Search, Failure, Mark, Promise, TraceEntry};
 use record::results::{Durations, Results, VerdictKind};
-use record::text::quoting::{path, plain};
+use record::text::quoting::path;
 
 use crate::terminal::{banner, with_bold_headings};
 

@@ -13,8 +13,6 @@ pub mod campaign_history;
 pub mod causality;
 pub mod clues;
 #[cfg(feature = "terminal")]
-mod compat;
-#[cfg(feature = "terminal")]
 pub mod crash_test;
 #[cfg(feature = "terminal")]
 mod directory;
@@ -50,7 +48,3 @@ pub use page::page;
 pub use run::Run;
 #[cfg(feature = "terminal")]
 pub use timeline::{Selection, Timeline};
-
-#[doc(hidden)]
-#[cfg(feature = "terminal")]
-pub use crate::compat::in_root::*;

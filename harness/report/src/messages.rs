@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use record::Message;
 use record::fault::CLIENTS;
-use record::{Message, NodeId};
+use replication::NodeId;
 use serde::Serialize;
 
 use crate::clues::USUAL_DELAY_NS_MAX;

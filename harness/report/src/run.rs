@@ -10,13 +10,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use histories::history::{Operation, OperationId};
 use histories::journal::{Header, Index};
 use histories::{History, Verdict};
+use record::Moment;
 use record::clues::Clues;
 use record::message::Message;
 use record::results::Results;
 use record::store::RunDirectory;
 use record::store::files::optional;
 use record::store::node_output::NodeOutput;
-use record::{Moment, NodeId};
+use replication::NodeId;
 
 use crate::legacy_clock;
 use crate::node_log::NodeLog;

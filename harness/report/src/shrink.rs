@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use nemesis_policy::Family;
 use record::counted;
-use record::fault::{Family, FaultRecord};
+use record::fault::FaultRecord;
 use record::results::{Repetition, Results};
 use record::shrink::End;
 use record::store::RunDirectory;

@@ -7,7 +7,7 @@ mod note;
 mod violation;
 
 use histories::history::Time;
-use record::NodeId;
+use replication::NodeId;
 
 pub use divergence::ReplicaValue;
 pub use gap::CoverageGap;

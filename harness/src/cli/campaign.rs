@@ -17,13 +17,14 @@ use campaign::plan::Program;
 use campaign::pool::processors;
 use campaign::{CampaignDirectory, Plan, work};
 use clap::{Args, Subcommand};
+use engine::SystemName;
 use record::exit_code::{UNKNOWN, VALID};
 use record::finding::Ledger;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 use report::terminal;
-use trials::{Registry, SystemName};
+use trials::Registry;
 
 pub(super) use self::local::LocalCampaign;
 use self::request::Machines;

@@ -4,18 +4,19 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use build_info::COMMIT;
 use clap::Args;
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use crash_test::{Finished, Settings};
 use jiff::Timestamp;
-use record::crash_test::{FileSystem, LineModel, Promise};
+use nemesis_policy::FileSystem;
+use record::crash_test::{LineModel, Promise};
 use record::exit_code::{VALID, worse};
 use record::store::{Store, files};
 use record::text::quantity::Count;
 use report::progress_bar::ProgressMode;
 use report::terminal::{print, print_json};
 use strum::VariantNames;
-use trials::config::test::COMMIT;
 
 use super::CliError;
 use super::duration::parse;

@@ -1,8 +1,9 @@
 //! `tribunal detect`: the earlier name of `tribunal campaign` with a flaw.
 
 use clap::Args;
+use engine::SystemName;
 use record::text::quantity::Count;
-use trials::{Registry, SystemName};
+use trials::Registry;
 
 use super::CliError;
 use super::campaign::{CampaignArgs, STARTS_MAX};

@@ -5,11 +5,11 @@ use std::fmt::Display;
 use std::io;
 
 use clap::error::{ContextKind, ErrorKind};
-use nemesis::UnknownName;
+use engine::config::template::TemplateError;
+use engine::config::test::TestError;
+use nemesis_policy::UnknownName;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE, UNKNOWN};
 use trials::config::settings::SettingsError;
-use trials::config::template::TemplateError;
-use trials::config::test::TestError;
 
 /// The reason why a command was refused or failed.
 #[derive(Debug, thiserror::Error)]

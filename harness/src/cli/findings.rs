@@ -9,12 +9,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use campaign::pool::processors;
+use engine::Test;
 use jiff::Timestamp;
+use processes::interrupt;
 use record::finding::{Catalog, Entry, Observation};
 use record::store::Store;
-use trials::Test;
 use trials::finding::Resources;
-use trials::runner::interrupt;
 
 /// All CPUs for this `time`.
 pub(super) fn resources(store: &Path, time: Duration) -> io::Result<Resources> {

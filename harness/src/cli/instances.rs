@@ -8,10 +8,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use systems::NodeId;
+use replica_server::{BootArgs, EventFormat, Listen, ServeOptions, serve_with_options};
+use replication::NodeId;
 use systems::paxos::instances::{INSTANCE_BYTES, InstanceConfig, InstanceEvent, InstanceLine, InstanceNode};
 use systems::paxos::{Config, Turn};
-use systems::server::{BootArgs, EventFormat, Listen, ServeOptions, serve_with_options};
 
 use crate::cli::CliError;
 
@@ -69,7 +69,7 @@ enum Pressure {
 impl InstanceArgs {
     /// Runs the node until its time is over.
     pub(super) fn run(&self) -> Result<u8, CliError> {
-        trials::runner::node_command::log_to_stderr();
+        real_world::node_args::log_to_stderr();
         let rank = self.rank;
         let peers = self.peers()?;
         let log = self.directory.join(format!("instancelog{rank}.log"));

@@ -7,19 +7,18 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use engine::config::consistency::Consistency;
+use engine::config::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX, WorldKind};
+use engine::generator::Load;
+use engine::workload::custom::SHIPPED;
 use foreign::maelstrom::check_names;
-use nemesis::Selection;
-use nemesis::profile::SPLITS;
+use nemesis_policy::Selection;
+use nemesis_policy::profile::SPLITS;
 use record::exit_code::{VALID, worse};
 use record::text::quantity::{Count, DURATION_MAX, Rate};
 use report::progress_bar::ProgressMode;
 use toml::{Table, toml};
-use trials::config::consistency::Consistency;
 use trials::config::settings::{Concurrency, SettingsError};
-use trials::config::test::WorldKind;
-use trials::config::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX};
-use trials::generator::Load;
-use trials::workload::custom::SHIPPED;
 use trials::{Registry, Settings};
 
 use super::CliError;
@@ -360,7 +359,7 @@ impl TestArgs {
         if let Some(path) = &self.nodes_file {
             let refuse =
                 |reason: String| CliError::arguments(format!("--nodes-file {}: {reason}", path.display()));
-            let text = nemesis::toml_error::read(path).map_err(|error| refuse(error.to_string()))?;
+            let text = nemesis_policy::toml_error::read(path).map_err(|error| refuse(error.to_string()))?;
             names.extend(text.trim_start_matches('\u{feff}').split_whitespace().map(str::to_owned));
             if names.is_empty() {
                 return Err(refuse("it names no node".to_owned()));

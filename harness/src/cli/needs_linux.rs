@@ -3,8 +3,8 @@
 use std::ffi::OsString;
 
 use clap::Args;
+use processes::host::Unsupported;
 use trials::Registry;
-use worlds::host::Unsupported;
 
 use super::CliError;
 

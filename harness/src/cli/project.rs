@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use campaign::file::{CampaignFile, Names};
 use contract::user_file::{describes_system, is_compose_file};
-use trials::{SystemName, toml_error};
+use engine::SystemName;
+use nemesis_policy::toml_error;
 
 use super::CliError;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use nemesis::FileSystem;
+use nemesis_policy::FileSystem;
 
 use super::duration;
 use super::upgrade::UpgradeArgs;

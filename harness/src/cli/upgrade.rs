@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use clap::Args;
+use engine::SystemName;
 use foreign::Package;
 use foreign::package::OtherVersions;
-use nemesis::{FaultFamily, Selection};
+use nemesis_policy::{FaultFamily, Selection};
 use record::finding::checkout::UPGRADES;
 use record::store::files;
 use tempfile::TempDir;
-use trials::{Registry, SystemName};
+use trials::Registry;
 
 use crate::cli::CliError;
 

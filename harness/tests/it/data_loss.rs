@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use contract::Recording;
+use engine::generator::GeneratorVersion;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::workload::Workload;
+use engine::{Case, Test};
 use histories::Function;
-use nemesis::Schedule;
+use nemesis_policy::Schedule;
 use record::results::Results;
 use serde_json::Value;
-use trials::generator::GeneratorVersion;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::workload::Workload;
-use trials::{Case, Test};
 
 use crate::sim::{system, template, test};
 

@@ -10,7 +10,7 @@ use crate::files::ending_in;
 const PURE: &[(&str, &str)] = &[
     ("histories", "histories"),
     ("isolation", "histories/isolation"),
-    ("replication_core", "systems/replication"),
+    ("replication", "systems/replication"),
     ("nemesis_policy", "nemesis/policy"),
     ("record", "harness/record"),
     ("report", "harness/report"),
@@ -48,16 +48,16 @@ const OTHERS: &[(&str, &str, &str)] = &[
 
 /// Crates that know less than their place would allow, and the only pure crates that they import.
 const RESTRICTED: &[(&str, &str)] = &[
-    ("replication_core", ""),
-    ("nemesis_policy", "replication_core"),
+    ("replication", ""),
+    ("nemesis_policy", "replication"),
     ("buggy_raft", ""),
     ("binaries", ""),
     ("calls", ""),
     ("clocks", "nemesis_policy"),
     ("disks", "nemesis_policy"),
     ("procsim", "nemesis_policy"),
-    ("nemesis", "nemesis_policy replication_core"),
-    ("replication", "replication_core"),
+    ("nemesis", "nemesis_policy replication"),
+    ("replication", "replication"),
     ("systems", ""),
 ];
 
@@ -143,9 +143,9 @@ fn no_code_depends_on_a_feature_for_processes() {
 
 #[test]
 fn the_nemesis_knows_only_the_names_and_majorities_of_nodes() {
-    let allowed = ["use replication_core::NodeId;", "use replication_core::{NodeId, quorum};"];
+    let allowed = ["use replication::NodeId;", "use replication::{NodeId, quorum};"];
     for (path, text) in texts("nemesis").into_iter().chain(texts("nemesis/policy")) {
-        for line in imports(&text, "replication_core") {
+        for line in imports(&text, "replication") {
             assert!(allowed.contains(&line.as_str()), "{} has `{line}`", path.display());
         }
     }

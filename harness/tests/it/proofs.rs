@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use contract::Recording;
+use engine::AnalyzedRun;
+use engine::workload::Workload;
 use histories::history::{Ending, History, Operation, Time};
 use histories::journal::Index;
 use histories::report::scene::Part;
 use histories::values::Datum;
 use histories::{AnomalyKind, Checker, Function, Limits, Linearizable, Outcome, Verdict};
 use record::story::{EvidenceSource, Story};
-use trials::AnalyzedRun;
-use trials::workload::Workload;
 
 use crate::sim::{drawn_of, hold, system};
 

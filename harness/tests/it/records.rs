@@ -2,9 +2,8 @@
 
 use std::process::Command;
 
+use engine::workload::Workload;
 use serde_json::{Value, json};
-use trials::config::test::SystemUnderTest;
-use trials::workload::Workload;
 
 use crate::home::{Ended, Home, items};
 
@@ -45,7 +44,7 @@ fn pack(home: &Home, name: &str) {
 #[ignore = "long"]
 fn a_record_has_the_verdict_of_its_run_in_every_format() {
     let home = Home::new();
-    let systems = SystemUnderTest::all();
+    let systems = tribunal::registry().systems();
     // By default the systems take turns with the workloads.
     let step = skipped::by_size(systems.len(), 1);
     for (index, system) in systems.into_iter().enumerate() {

@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use contract::Recording;
+use engine::Test;
+use engine::config::test::WorldKind;
+use engine::interpreter::faults::Faults;
+use engine::runner::progress::{Phase, Progress};
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::workload::Workload;
 use record::results::{Cause, OpCounts};
 use serde_json::Value;
-use trials::Test;
-use trials::config::test::WorldKind;
-use trials::interpreter::faults::Faults;
-use trials::runner::progress::{Phase, Progress};
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::workload::Workload;
 
 use crate::home::{Ended, Home, contains, items, text};
 use crate::sim::{system, template};

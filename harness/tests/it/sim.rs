@@ -6,26 +6,26 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use contract::{FlawNote, Locks, Recording};
+use engine::config::swarm::Randomized;
+use engine::config::template::CaseTemplate;
+use engine::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
+use engine::generator::GeneratorVersion;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::workload::Workload;
+use engine::{Case, Test};
 use histories::Anomaly;
-use nemesis::{Schedule, Selection};
+use nemesis_policy::{Schedule, Selection};
 use record::Moment;
 use record::results::{Cause, Results, VerdictKind};
 use record::text::quantity::{Count, Rate};
-use trials::config::swarm::Randomized;
-use trials::config::template::CaseTemplate;
-use trials::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
-use trials::generator::GeneratorVersion;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::workload::Workload;
-use trials::{Case, Test};
 
 use crate::files::files_in;
 use crate::home::{Ended, Home};
 use crate::load::under_load;
 
 pub(crate) fn system(name: &str) -> SystemUnderTest {
-    name.parse().expect("it is one of ours")
+    tribunal::registry().look_up(&name.into()).expect("it is one of ours")
 }
 
 pub(crate) fn test(system: &SystemUnderTest, workload: Workload, seed: u64) -> Test {
@@ -183,7 +183,7 @@ fn different_seeds_give_different_runs() {
 #[test]
 #[ignore = "long"]
 fn every_drawn_cluster_can_lose_a_server() {
-    for system in SystemUnderTest::all() {
+    for system in tribunal::registry().systems() {
         let drawn = |seed| drawn_of(&system, Workload::Append, seed).test.nodes.size();
         let fewest = (0..100).map(drawn).min();
         assert!(fewest.is_some_and(|nodes| 0 < system.claims().spares.of(nodes)), "{}", system.name());
@@ -194,7 +194,7 @@ fn every_drawn_cluster_can_lose_a_server() {
 #[ignore = "long"]
 fn correct_systems_are_never_invalid() {
     let seeds = skipped::by_size(100..101, 100..130);
-    for system in SystemUnderTest::all() {
+    for system in tribunal::registry().systems() {
         for workload in Workload::WITH_READS.into_iter().chain([Workload::Lock]) {
             let mut valid = 0;
             for seed in seeds.clone() {
@@ -268,7 +268,7 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
         let run = hold(&changing("membership", nodes, seed), Recording::Events);
         let results = &run.judgement.results;
         assert_eq!(results.verdict, VerdictKind::Valid, "seed {seed}: {:?}", results.reason);
-        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis::Family::Membership));
+        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis_policy::Family::Membership));
         let (seen, others): (Vec<_>, Vec<_>) = changes.partition(|fault| fault.verified);
         assert!(!seen.is_empty(), "nothing changed: {others:?}");
         assert!(others.iter().all(|fault| fault.skipped.is_some()), "{others:?}");
@@ -364,7 +364,7 @@ fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipp
     {
         let results = judged(&changing(nemeses, nodes, seed));
         assert_eq!(results.verdict, VerdictKind::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
-        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis::Family::Membership));
+        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis_policy::Family::Membership));
         seen += changes.filter(|fault| fault.verified).count();
     }
     assert!(seen > skipped::by_size(1, 20), "{seen}");
@@ -534,7 +534,7 @@ fn a_failing_run_is_shrunk_to_at_most_three_faults_and_fails_in_the_same_way() {
 #[test]
 #[ignore = "long"]
 fn correct_systems_survive_what_seeds_draw_of_power_disks_clocks_and_resources() {
-    for system in SystemUnderTest::all() {
+    for system in tribunal::registry().systems() {
         let template = template(test(&system, Workload::Append, 0), "power,disk,clock,resource");
         let template = CaseTemplate { free: Some(Randomized::ALL), ..template };
         for seed in skipped::by_size(0..2, 0..25) {

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use contract::{Conditions, Recording};
+use engine::config::test::WorldKind;
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::workload::Workload;
+use engine::{Case, Test};
 use record::results::{Cause, VerdictKind};
 use record::text::quantity::{Count, Rate};
 use serde_json::Value;
-use trials::config::test::WorldKind;
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::workload::Workload;
-use trials::{Case, Test};
 
 use crate::sim::system;
 

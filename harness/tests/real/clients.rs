@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use adapters::pb::Pb;
 use contract::Addresses;
+use replica_server::Client as Connection;
+use replication::service::RequestNumber;
+use replication::service::kv::{Answer, Op};
+use replication::session::{ClientTimeouts, Retry, RetryPolicy};
+use replication::{ClientId, Conclusion, NodeId, Session, SessionInput, SessionOutbox, Time};
 use systems::pb::{Node, PrimaryFinder, Refusal, Request, Response};
-use systems::server::Client as Connection;
-use systems::service::RequestNumber;
-use systems::service::kv::{Answer, Op};
-use systems::session::{ClientTimeouts, Retry, RetryPolicy};
-use systems::{ClientId, Conclusion, NodeId, Session, SessionInput, SessionOutbox, Time};
 use tokio::runtime::{Builder, Runtime};
 
 /// A client repeats its request after this time without an answer.

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use systems::{Conclusion, NodeId};
+use replication::{Conclusion, NodeId};
 
 use super::clients::get;
 use super::trial::{ClusterConfig, Pair, Trial};

@@ -3,12 +3,13 @@
 use std::process::ExitCode;
 use std::time::Duration;
 
-use nemesis::Schedule;
+use engine::config::test::WorldKind;
+use engine::workload::Workload;
+use engine::{Case, Test};
+use nemesis_policy::Schedule;
 use record::results::{Cause, VerdictKind};
 use record::store::Store;
-use trials::config::test::WorldKind;
-use trials::workload::Workload;
-use trials::{Case, RunOptions, Test};
+use trials::RunOptions;
 
 use super::runner::{self, this_binary};
 
@@ -23,7 +24,11 @@ pub(crate) const TESTS: &[runner::Test] =
 pub(crate) fn main() -> ExitCode {
     let store = tempfile::tempdir().expect("there is room for temporary files");
     for world in [WorldKind::Sim, WorldKind::Real] {
-        let test = Test::new("pb".parse().expect("it is one of ours"), Workload::Append, world);
+        let test = Test::new(
+            trials::Registry::builtin().look_up(&"pb".into()).expect("it is one of ours"),
+            Workload::Append,
+            world,
+        );
         let test = Test { time_limit: Duration::from_secs(1), ..test };
         let case = Case { test, schedule: Schedule::default() };
         let run = trials::run(&case, &Store::at(store.path()), RunOptions::SILENT).expect("it is kept");

@@ -3,10 +3,10 @@
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use nemesis::Release;
 use nemesis::lab::Impairment;
-use systems::NodeId;
-use systems::service::kv::Answer;
+use nemesis_policy::Release;
+use replication::NodeId;
+use replication::service::kv::Answer;
 
 use super::clients::{Client, DirectSession, Reply};
 use super::trial::{ClusterConfig, Pair, Trial};

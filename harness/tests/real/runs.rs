@@ -5,9 +5,9 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use engine::Case;
 use record::store::RunDirectory;
 use serde_json::Value;
-use trials::Case;
 
 use super::needs;
 use super::program::{Ended, SCHEDULES, Workdir};

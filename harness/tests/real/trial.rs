@@ -6,15 +6,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use adapters::Builtin;
 use adapters::pb::Pb;
+use contract::event_log::EventLog;
 use contract::{Addresses, NodeConfig, NodeOptions, ProcessSystem, System};
-use nemesis::Link;
-use nemesis::lab::{Files, Impairment, Lab, LabConfig, NodeCommand, NodeState};
+use nemesis::lab::{Impairment, Lab, LabConfig, NodeCommand};
+use nemesis_policy::node_files::Files;
+use nemesis_policy::{Link, NodeState};
+use real_world::builtin::Builtin;
+use replication::{ClientId, EventLine, NodeId};
 use systems::pb::{Event, Observer};
-use systems::server::EventLine;
-use systems::{ClientId, NodeId};
-use worlds::real::event_log::EventLog;
 
 use super::clients::{Client, DirectSession};
 use super::scenario::scratch;

@@ -6,7 +6,9 @@ use std::io;
 use std::time::Duration;
 
 use engine::bisection::{Bisection, Ending};
-use processes::runner::{FuturePlan, Past, Round};
+use engine::judge::analyzed_run::{add_comparison, rewrite_page};
+use engine::{Case, StoredRun};
+use processes::runner::{CausalityError, FuturePlan, Past, Round};
 use record::Moment;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
@@ -18,11 +20,8 @@ use record::results::Cause;
 use record::store::{RunDirectory, Store, files};
 use record::text::duration::nanos;
 
-use crate::judge::analyzed_run::{add_comparison, rewrite_page};
+use crate::RunOptions;
 use crate::runner::executors::runner;
-use crate::{Case, RunOptions, StoredRun};
-
-pub use processes::runner::CausalityError;
 
 /// The load of a future goes on for this long after the time at which the run showed its failure.
 const AFTER_SHOWN: Duration = Duration::from_secs(2);

@@ -3,18 +3,17 @@
 use std::time::Duration;
 
 use contract::Recording;
+use engine::config::case::Case;
+use engine::config::swarm::Randomized;
+use engine::config::template::{CaseTemplate, TemplateError};
+use engine::config::test::{SystemUnderTest, Test, WorldKind, families};
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::workload::Workload;
 use histories::{Anomaly, AnomalyKind};
-use nemesis::Selection;
+use nemesis_policy::Selection;
 use record::aggregate::shard::Finding;
 use record::results::{ORACLES, Results, VerdictKind};
-
-use crate::config::case::Case;
-use crate::config::swarm::Randomized;
-use crate::config::template::{CaseTemplate, TemplateError};
-use crate::config::test::{SystemUnderTest, Test, WorldKind, families};
-use crate::runner::progress::NoProgress;
-use crate::runner::sim::{SimRun, SimRunOptions};
-use crate::workload::Workload;
 
 /// What the cases of searches for `flaw` in `system` are made from: one template for each workload whose clients notice it soon. They send
 /// operations for `time_limit`.
@@ -22,7 +21,11 @@ pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> 
     let flaws = system.flaws();
     let flaw = flaws.iter().find(|known| known.name == flaw);
     let template = |workload| CaseTemplate {
-        test: Test { time_limit, ..Test::new(system.clone(), workload, WorldKind::Sim) },
+        test: Test {
+            time_limit,
+            commit: build_info::COMMIT.to_owned(),
+            ..Test::new(system.clone(), workload, WorldKind::Sim)
+        },
         nemeses: Selection::within(Selection::ALL, &families(&**system))
             .expect("all is a selection in every world"),
         free: Some(Randomized::ALL),

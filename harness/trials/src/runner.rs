@@ -12,6 +12,3 @@ pub mod node_command;
 pub mod real;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod traced;
-
-pub use engine::runner::sim;
-pub use processes::{interrupt, progress};

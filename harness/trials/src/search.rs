@@ -4,18 +4,13 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use processes::runner::Runner;
+use engine::Case;
+use engine::config::test::Execution;
+use processes::runner::{ExploreOptions, Explored, Runner};
 use record::store::Store;
 
-use crate::config::test::Execution;
+use crate::RunOptions;
 use crate::runner::executors::runner;
-use crate::{Case, RunOptions};
-
-pub use processes::runner::{EarlyStop, ExploreOptions, Explored, ExploredRun, SearchMemory};
-
-#[doc(hidden)]
-#[deprecated(note = "use `trials::search::RunnerCache`")]
-pub use RunnerCache as Search;
 
 /// Keeps a runner, and with it a snapshot, from one case to the next. Its process must have only one thread.
 #[derive(Debug, Default)]

@@ -1,13 +1,10 @@
 //! Judges recorded transactions. This crate keeps the names of earlier versions; the code is in [`histories`], whose [`histories::read`] and
 //! [`histories::judge()`] also report what was assumed, and decide histories in which values repeat.
 
-mod compat;
-
 use std::fmt;
 use std::io::{BufReader, Read};
 use std::sync::Arc;
 
-pub use compat::*;
 use histories::bank::{self, Invariant};
 pub use histories::bank::{Accounts, Negative};
 use histories::etcd::Reports;

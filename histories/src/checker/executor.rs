@@ -13,22 +13,6 @@ pub trait Executor: Sync {
 #[derive(Debug, Clone, Copy)]
 pub struct SingleThread;
 
-/// The thread of the caller.
-#[deprecated(note = "it is called `SingleThread` now")]
-#[derive(Debug, Clone, Copy)]
-pub struct Alone;
-
-#[expect(deprecated, reason = "it still works")]
-impl Executor for Alone {
-    fn workers(&self) -> usize {
-        SingleThread.workers()
-    }
-
-    fn run(&self, work: &(dyn Fn() + Sync)) {
-        SingleThread.run(work);
-    }
-}
-
 impl Executor for SingleThread {
     fn workers(&self) -> usize {
         1

@@ -20,7 +20,6 @@ use super::solver::Solver;
 use super::{Checker, Limits, Report, verdict_of};
 use crate::checker::special::registers::ClusterTable;
 use crate::history::{Ending, History, Objects, OperationId, PRECONDITION_FAILED};
-use crate::model::legacy::LegacyModel;
 use crate::model::unknown_value::UnknownValueModel;
 use crate::model::{Mismatch, ModelName};
 use crate::op::Key;
@@ -139,26 +138,6 @@ impl Linearizable {
         let judge = ObjectChecker { model: self.model, objects: &objects, registers: registers.as_ref() };
         all(&objects, case, self.extent, &|case, number, table| judge.decide(case, number, starts, table))
     }
-}
-
-/// Checks a `history` whose objects behave like `model`, with the search.
-///
-/// # Errors
-/// When the model does not support one of the operations.
-#[deprecated(note = "implement `histories::Model`, and call `histories::check`")]
-#[expect(deprecated, reason = "its models are deprecated, too")]
-pub fn judge_model<M: crate::model::Model>(
-    history: &History,
-    model: impl Fn() -> M + Sync,
-    limits: &Limits<'_>,
-) -> Result<Report, Mismatch> {
-    let solver = Solver { limits, method: Method::Fitting, memory_bytes_max: limits.memory_bytes_max };
-    let case = Case { history, solver };
-    let objects = history.objects();
-    let judged = all(&objects, case, Extent::Everything, &|case, number, _| {
-        object::searched(case, LegacyModel(model()), objects.ids(number))
-    });
-    judged.map(|(report, _)| report)
 }
 
 /// Decides the objects of a history.

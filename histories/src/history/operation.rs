@@ -81,13 +81,6 @@ impl<'a> Operations<'a> {
     pub fn called_until(self, time: Time) -> usize {
         self.history.rows.partition_point(|row| row.call <= time)
     }
-
-    /// The number of operations called at `time` or before.
-    #[deprecated(note = "it is called `called_until` now")]
-    #[must_use]
-    pub fn asked_until(self, time: Time) -> usize {
-        self.called_until(time)
-    }
 }
 
 impl<'a> Operation<'a> {

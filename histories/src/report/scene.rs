@@ -14,8 +14,6 @@ use crate::shared_sort::SharedSort;
 use crate::values::{Datum, Symbol};
 use crate::verdict::Anomaly;
 
-pub use crate::compat::report::*;
-
 /// A fault or another condition that lasted for a time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Band {

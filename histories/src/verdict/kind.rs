@@ -205,11 +205,6 @@ kinds! {
 }
 
 impl AnomalyKind {
-    /// A lock had two holders.
-    #[expect(non_upper_case_globals, reason = "it was a variant")]
-    #[deprecated(note = "it is called `MutualExclusion` now")]
-    pub const TwoHolders: Self = Self::MutualExclusion;
-
     /// Its row of the table.
     #[must_use]
     pub const fn meaning(self) -> Meaning {

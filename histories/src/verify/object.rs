@@ -289,29 +289,6 @@ impl Object for Queue {
     }
 }
 
-/// An object that behaves like a model for the search.
-pub(super) struct Stepped<M: ReadsHistory> {
-    model: M,
-    state: M::State,
-}
-
-impl<M: ReadsHistory> Stepped<M> {
-    pub(super) fn new(model: M) -> Self {
-        Self { state: model.init(), model }
-    }
-}
-
-impl<M: ReadsHistory> Object for Stepped<M> {
-    fn apply(&mut self, operation: &Operation<'_>, values: &Values) -> Result<Applied, Mismatch> {
-        let (Reading::Must(op) | Reading::May(op)) = self.model.read(operation, values)? else {
-            return Ok(Applied::NoEffect);
-        };
-        let next = self.model.step(self.state, op);
-        self.state = next.unwrap_or(self.state);
-        Ok(Applied::from(next.is_some()))
-    }
-}
-
 /// An object without its own implementation: it behaves like the model.
 pub(super) struct Modelled<M: Model> {
     model: M,

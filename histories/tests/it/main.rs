@@ -17,7 +17,6 @@ mod journal;
 mod judge;
 mod kafka;
 mod late_values;
-mod legacy;
 mod limits;
 mod locks;
 mod log;

@@ -7,7 +7,8 @@ use std::os::fd::AsFd;
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant, SystemTime};
 
-use clocks::{Ahead, Clock, Drift, Shift};
+use clocks::Clock;
+use nemesis_policy::clock::{Ahead, Drift, Shift};
 use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::wait::{WaitStatus, waitpid};
 

@@ -9,7 +9,6 @@
 #![cfg_attr(not(target_arch = "x86_64"), expect(dead_code, reason = "no program is traced"))]
 
 mod clock;
-mod compat;
 mod exit;
 mod machine;
 mod setting;
@@ -20,8 +19,4 @@ mod x86_64;
 pub use clock::Clock;
 pub use exit::exit_like;
 pub use machine::{MACHINE_CLOCK, machine_nanos};
-pub use nemesis_policy::clock::{AHEAD_MAX, Ahead, Drift, Shift};
 pub use spawn::{spawn, spawn_with};
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

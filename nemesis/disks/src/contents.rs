@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::page::{PAGE, PAGE_BYTES, Page, Piece, bytes_of, pieces, within_page};
+use nemesis_policy::disk::PAGE_BYTES;
+
+use crate::page::{PAGE, Page, Piece, bytes_of, pieces, within_page};
 use crate::ranges::Ranges;
 use crate::shared_map::{SharedMap, hash_of};
 

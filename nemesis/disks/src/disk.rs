@@ -4,28 +4,25 @@
 
 use std::ffi::OsString;
 use std::fs::{self, File};
-use std::io;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, SystemTime};
+use std::{io, thread};
 
+use nemesis_policy::disk::{DiskModel, Failure, Loss, PAGE_BYTES, PowerLoss};
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-use crate::Failure;
 use crate::attributes::{Attributes, Owner};
 use crate::file_event::{FileEvent, Filter};
 use crate::fuse::FuseAdapter;
 use crate::import_export::{load, save};
 use crate::mount::{bind, detach, serve};
-use crate::page::PAGE_BYTES;
 use crate::state::{FileClock, Shared};
 use crate::volume::{DirEntry, FileId, FlippedByte, NewFile, ROOT, Volume};
-use crate::{DiskModel, Loss, PowerLoss};
 
 /// A hidden file that is used to verify faults.
 const TEST_FILE: &str = "test";

@@ -5,12 +5,11 @@
 )]
 
 use std::ffi::OsStr;
-use std::io;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
-use std::thread;
 use std::time::{Duration, SystemTime};
+use std::{io, thread};
 
 use fuser::{
     BsdFileFlags, Errno as Refusal, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
@@ -18,13 +17,12 @@ use fuser::{
     ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyIoctl, ReplyOpen, ReplyStatfs, ReplyWrite,
     ReplyXattr, Request, TimeOrNow, WriteFlags,
 };
+use nemesis_policy::disk::{FileOp, PAGE_BYTES, SECTOR_BYTES};
 use nix::errno::Errno;
 
-use crate::FileOp;
 use crate::attributes::{Attributes, Owner};
 use crate::forwarder::{COLLAPSE_RANGE, SYNC_DISK};
 use crate::fsync_cause::FsyncCause;
-use crate::page::{PAGE_BYTES, SECTOR_BYTES};
 use crate::recording::{CallKind, Subject};
 use crate::state::{CallId, Privileges, Shared, State, permissions};
 use crate::volume::{Body, DirEntry, FileId, NewFile, RenameMode, Sync, SyncScope, Volume};

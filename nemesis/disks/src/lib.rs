@@ -8,7 +8,6 @@
 #![cfg(target_os = "linux")]
 
 mod attributes;
-mod compat;
 mod contents;
 mod disk;
 mod file_event;
@@ -33,10 +32,6 @@ pub use file_event::{FileEvent, Filter};
 pub use file_id::FileId;
 pub use forwarder::CallForwarder;
 pub use mounted::Mounted;
-pub use nemesis_policy::disk::{
-    Call, DiskModel, Ext4, Failure, FileLoss, FileOp, FileSystem, LinuxFileSystem, Loss, NameChange,
-    NameLoss, PAGE_BYTES, PowerLoss, SECTOR_BYTES, Truncation,
-};
 pub use operation::{Fate, Operation, OperationKind};
 pub use recording::{
     CallKind, Output, RECORDED_BYTES_MAX, RECORDED_CALLS_MAX, RecordedCall, Recording, Snapshot,
@@ -45,6 +40,3 @@ pub use volume::{
     Choice, Difference, DifferenceKind, DirEntry, FlippedByte, NewFile, ROOT, RenameMode, Sync, SyncScope,
     Unsynced, Volume,
 };
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

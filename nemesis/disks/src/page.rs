@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
-pub(crate) use nemesis_policy::disk::{PAGE_BYTES, SECTOR_BYTES};
+use nemesis_policy::disk::{PAGE_BYTES, SECTOR_BYTES};
 
 use crate::shared_map::{ContentHash, hash_of};
 

@@ -8,11 +8,9 @@ use std::ops::Range;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
+use nemesis_policy::disk::{Call, Failure, FileOp};
 use nix::errno::Errno;
 
-use crate::Call;
-use crate::Failure;
-use crate::FileOp;
 use crate::attributes::{Attributes, Owner};
 use crate::file_event::FileEvents;
 use crate::mount::Cache;

@@ -11,19 +11,18 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use nemesis_policy::disk::{NameChange, PowerLoss};
 use nix::errno::Errno;
 use rand_chacha::ChaCha8Rng;
 
 use self::journals::Journals;
-use crate::NameChange;
-use crate::PowerLoss;
 use crate::attributes::{Attributes, Times};
 use crate::contents::{Contents, DurablePages};
 pub(crate) use crate::file_id::FileId;
+use nemesis_policy::disk::{DiskModel, FileSystem, PAGE_BYTES};
+
 use crate::operation::{Fate, OperationKind};
-use crate::page::PAGE_BYTES;
 use crate::shared_map::SharedMap;
-use crate::{DiskModel, FileSystem};
 
 mod bit_rot;
 mod compare;

@@ -78,7 +78,7 @@ impl Agenda {
 mod tests {
     use std::time::Duration;
 
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::Agenda;
     use crate::episode::{Episode, FaultId, Triggers};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::roster::Roster;
@@ -56,7 +56,7 @@ impl Change {
 mod tests {
     use std::collections::BTreeSet;
 
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::Change;
     use crate::roster::Roster;

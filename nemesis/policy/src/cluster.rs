@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::DiskModel;
 use crate::action::Action;
@@ -130,10 +130,4 @@ pub trait Cluster {
 
     /// Undoes fault `id`.
     fn heal(&mut self, id: FaultId, action: &Action) -> io::Result<()>;
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `cluster_state`")]
-    fn standing(&mut self) -> ClusterState {
-        self.cluster_state()
-    }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::CrashState;
 use crate::runbook::OperatorState;

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use rand::seq::SliceRandom;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::clock::Shift;

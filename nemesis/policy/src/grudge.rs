@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::link::Link;
 use crate::target::{list, majority};
@@ -122,7 +122,7 @@ impl fmt::Display for Grudge {
 mod tests {
     use std::collections::BTreeSet;
 
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::{Grudge, sides};
     use crate::link::Link;

@@ -9,7 +9,6 @@ pub mod change;
 pub mod clock;
 pub mod cluster;
 pub mod cluster_state;
-mod compat;
 pub mod crashes;
 pub mod damage;
 pub mod disk;
@@ -78,6 +77,3 @@ pub use target::Target;
 pub use toml_error::TomlError;
 pub use trigger::{Event, Occurrence, Trigger, Visibility};
 pub use unknown_name::UnknownName;
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

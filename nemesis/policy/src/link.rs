@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 /// One direction between two nodes.

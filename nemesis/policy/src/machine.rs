@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::member_changes::MemberChanges;
 use self::operator::Operator;

@@ -104,11 +104,3 @@ impl Files {
         }
     }
 }
-
-impl Access {
-    /// The former name of `SupervisorOnly`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `SupervisorOnly`")]
-    #[expect(non_upper_case_globals, reason = "it was a variant")]
-    pub const Entrusted: Self = Self::SupervisorOnly;
-}

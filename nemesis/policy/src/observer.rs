@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::ClusterState;
 use crate::runbook::TaskReport;
@@ -59,12 +59,6 @@ pub trait ClusterObserver: std::fmt::Debug {
 
     /// The reason why the system's own claims allow it to stop answering forever, given the `running` nodes. `None` while it must answer.
     fn excuse(&self, running: &BTreeSet<NodeId>) -> Option<String>;
-
-    #[doc(hidden)]
-    #[deprecated(note = "use `cluster_state`")]
-    fn standing(&self, health: &Health) -> ClusterState {
-        self.cluster_state(health)
-    }
 }
 
 /// The state of the nodes, as far as the active faults determine it.

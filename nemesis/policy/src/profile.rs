@@ -19,9 +19,6 @@ pub use catalogue::{
 };
 pub use selection::{Selection, SelectionError};
 
-#[doc(hidden)]
-pub use crate::compat::in_profile::*;
-
 /// The settings from which random schedules are drawn. All times are within their bounds.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Profile {
@@ -30,8 +27,6 @@ pub struct Profile {
     time_limit: Duration,
     detector: Duration,
     visibility: Visibility,
-    /// Only for the deprecated accessors in `compat`.
-    pub(crate) overlap: Overlap,
 }
 
 /// Why the settings of a profile are refused.
@@ -68,7 +63,7 @@ impl Profile {
             within("the failure detector's limit", detector, Self::DETECTOR_MIN)?;
             check_count(&nemeses, interval, time_limit)?;
         }
-        Ok(Self { nemeses, interval, time_limit, detector, visibility, overlap: Overlap::Usual })
+        Ok(Self { nemeses, interval, time_limit, detector, visibility })
     }
 
     pub fn nemeses(&self) -> &Selection {

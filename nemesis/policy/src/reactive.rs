@@ -15,7 +15,7 @@ use std::pin::Pin;
 use std::task::{Context, Waker};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::offers::{Offers, TrunkOffers};
 use self::script::Script;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::target::Target;
 use crate::trigger::{Spot, Trigger};

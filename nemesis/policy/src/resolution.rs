@@ -2,7 +2,7 @@
 
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::action::Plan;
 use crate::cluster_state::ClusterState;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::{Layout, Link, Runbook};

@@ -7,7 +7,7 @@ mod orders;
 
 use std::collections::BTreeSet;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 pub use self::action_name::{ActionName, InvalidActionName};

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
 
 use crate::roster::Roster;

@@ -6,15 +6,12 @@
 use std::fmt;
 use std::str::FromStr;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use strum::{EnumIter, EnumString, IntoEnumIterator, IntoStaticStr};
 
 use crate::disk::FileOp;
 use crate::reactive::pattern;
 use crate::unknown_name::UnknownName;
-
-#[doc(hidden)]
-pub use crate::compat::in_trigger::*;
 
 /// A kind of event. In the simulated world, time stops at the event until the fault has begun or ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, EnumString, IntoStaticStr)]
@@ -378,25 +375,9 @@ fn location(detail: &str) -> Result<(&str, Spot), TriggerError> {
     }
 }
 
-impl Visibility {
-    /// The former name of `WhiteBox`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `WhiteBox`")]
-    #[expect(non_upper_case_globals, reason = "it was a variant")]
-    pub const Inside: Self = Self::WhiteBox;
-}
-
-impl Visibility {
-    /// The former name of `BlackBox`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `BlackBox`")]
-    #[expect(non_upper_case_globals, reason = "it was a variant")]
-    pub const Outside: Self = Self::BlackBox;
-}
-
 #[cfg(test)]
 mod tests {
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::{Event, Trigger, matches};
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nemesis_policy::NodeState;
 use nemesis_policy::limit::Limit;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::doctor::missing::MissingFeature;
 

@@ -23,7 +23,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use nix::mount::{MsFlags, mount};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::address::{AddressTable, HostIndex};
 use self::capture::Recorder;

@@ -37,7 +37,7 @@ use nemesis_policy::layout::StopScope;
 use nemesis_policy::limit::{Limit, Limits};
 use nemesis_policy::node_files::Files;
 use nix::sched::{CloneFlags, setns, unshare};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::cpu_waits::CpuWaits;
 use self::messages::{Report, Request, UNLIMITED};
@@ -421,8 +421,9 @@ fn spawn_in(network: Option<&File>, mut command: Command) -> io::Result<Child> {
 mod tests {
     use std::time::Duration;
 
+    use nemesis_policy::NodeState::{self, Down, Paused, Running};
+
     use super::state_within;
-    use crate::lab::NodeState::{self, Down, Paused, Running};
 
     /// Checks what is returned for a node that goes through `states` and stays in the last.
     fn check(states: &[NodeState], wanted: NodeState, limit: Duration, expected: NodeState) {

@@ -3,8 +3,9 @@
 use std::os::unix::process::ExitStatusExt;
 use std::time::Duration;
 
-use nemesis::lab::{Ahead, Drift, Lab, LabError, NodeState, Shift};
-use replication_core::NodeId;
+use nemesis::lab::{Ahead, Drift, Lab, LabError, Shift};
+use nemesis_policy::NodeState;
+use replication::NodeId;
 
 use super::engine::{lab_of, server};
 use super::marks::LIMIT;

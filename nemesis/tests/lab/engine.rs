@@ -5,10 +5,12 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use nemesis::lab::{Files, Lab, LabConfig, Link, NodeCommand};
+use nemesis::lab::{Lab, LabConfig, NodeCommand};
+use nemesis_policy::link::Link;
+use nemesis_policy::node_files::Files;
 use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
 use nix::unistd::pause;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::marks::{LIMIT, await_some};
 use super::runner::SCRATCH;

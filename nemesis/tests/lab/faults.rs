@@ -5,8 +5,8 @@ use std::net::{Shutdown, SocketAddr, TcpStream, UdpSocket};
 use std::time::{Duration, Instant};
 
 use nemesis::lab::{Counters, Impairment, Lab, ProbeResult};
-use nemesis::{Breakage, ConnectionFault, Release};
-use replication_core::NodeId;
+use nemesis_policy::{Breakage, ConnectionFault, Release};
+use replication::NodeId;
 
 use super::engine::{clients, connect, lab_of, link, ping, server};
 use super::marks::{LIMIT, await_that};

@@ -4,8 +4,10 @@ use std::fs;
 use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
-use nemesis::lab::{Lab, Limit, Limits, NodeState};
-use replication_core::NodeId;
+use nemesis::lab::Lab;
+use nemesis_policy::NodeState;
+use nemesis_policy::limit::{Limit, Limits};
+use replication::NodeId;
 
 use super::engine::{connect, lab_of, ping, server};
 use super::marks::{LIMIT, await_that};

@@ -5,12 +5,14 @@ use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::time::{Duration, Instant};
 
-use nemesis::Loss;
-use nemesis::lab::{Access, Directory, Files, Lab, LabError, Link, NodeCommand, NodeState};
-use nemesis::trigger::{Event, Trigger};
+use nemesis::lab::{Lab, LabError, NodeCommand};
+use nemesis_policy::link::Link;
+use nemesis_policy::node_files::{Access, Directory, Files};
+use nemesis_policy::trigger::{Event, Trigger};
+use nemesis_policy::{Loss, NodeState};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::engine::{clients, connect, lab_of, ping, scratch, server};
 use super::marks::{LIMIT, await_some, await_that};

@@ -5,12 +5,10 @@
 use libfuzzer_sys::fuzz_target;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use systems::codec::{
-    FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, HELLO_PAYLOAD_MAX, Hello, Parsed, Position, decode, encode,
-    frame, parse,
-};
-use systems::service::kv::{Answer, Op};
-use systems::{group, paxos, pb, vr};
+use replication::codec::{FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, HELLO_PAYLOAD_MAX, Hello, Parsed, Position, decode, encode, frame, parse};
+use replication::service::kv::{Answer, Op};
+use replication::group;
+use systems::{paxos, pb, vr};
 
 fuzz_target!(|bytes: &[u8]| {
     is_framed(bytes);

@@ -2,13 +2,12 @@
 //!
 //! Every protocol is a [`Replica`]: all input goes into [`Replica::step`], which returns an ordered list of effects ([`Outbox`]). The
 //! client's part is a [`Session`] of the same form. Time and random seeds are parameters, so the same code runs as a real process
-//! (`replication::server`) and in a simulation.
+//! (`replica_server`) and in a simulation.
 //!
 //! This crate does not know faults, histories or checkers. It uses no sockets, clocks or threads.
 
 pub mod claims;
 pub mod codec;
-mod compat;
 mod event_line;
 pub mod flaw;
 pub mod group;

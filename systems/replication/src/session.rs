@@ -10,7 +10,6 @@ use crate::time::Time;
 mod retry;
 mod timeouts;
 
-pub use crate::compat::session::*;
 pub use retry::{Call, Finder, Retry, RetryTimer};
 pub use timeouts::{ClientTimeouts, RetryPolicy};
 

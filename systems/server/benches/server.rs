@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use replica_server::{BootArgs, Client, Listen, Server};
 use replication::codec::{Hello, Initiator, Position, encode};
-use replication::server::{BootArgs, Client, Listen, Server};
 use replication::{
     Boot, ClientId, Conclusion, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox, Time,
 };

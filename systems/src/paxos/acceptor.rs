@@ -153,8 +153,9 @@ impl<V: Proposable> Acceptor<V> {
 
 #[cfg(test)]
 mod tests {
+    use replication::node_id::NodeId;
+
     use super::{Acceptor, Entry, Proposable};
-    use crate::node_id::NodeId;
     use crate::paxos::ballot::{Ballot, Round};
     use crate::slot::Slot;
 

@@ -2,9 +2,8 @@
 
 use std::fmt;
 
+use replication::node_id::NodeId;
 use serde::{Deserialize, Serialize};
-
-use crate::node_id::NodeId;
 
 /// One turn in the rotation of leaders, counted from 1. Every node counts by itself and adopts larger numbers of others.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
@@ -57,8 +56,9 @@ impl fmt::Display for Ballot {
 
 #[cfg(test)]
 mod tests {
+    use replication::node_id::NodeId;
+
     use super::{Ballot, Round};
-    use crate::node_id::NodeId;
 
     #[test]
     fn every_member_leads_in_turn() {

@@ -1,14 +1,15 @@
 //! How a node gets the decided values that it lacks: value by value or, if they are no longer kept, as a snapshot in pieces. The node that
 //! lacks them asks.
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::time::Time;
+
 use crate::paxos::log::Log;
 use crate::paxos::message::Message;
 use crate::paxos::{Config, FIRST_PAGE_BYTES, FIRST_PIECE_BYTES, Node};
-use crate::replica::Outbox;
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Fetching, Outgoing, Pace, Piece, Wanted, Whole};
-use crate::time::Time;
 
 /// Both sides of catching up: fetching from other nodes and answering them.
 #[derive(Debug, Clone)]

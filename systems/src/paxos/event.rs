@@ -7,16 +7,16 @@
 //! restarts. Of the leader's events, only [`Event::Proposed`] counts (only one incarnation of one node writes it for each ballot); the
 //! others are the leader's own view.
 
+use replication::node_id::NodeId;
+use replication::replica::Incarnation;
+use replication::service::Outcome;
+use replication::service::digest::Digest;
 use serde::{Deserialize, Serialize};
 
-use crate::node_id::NodeId;
 use crate::paxos::ballot::{Ballot, Round};
-use crate::replica::Incarnation;
-use crate::service::Outcome;
-use crate::service::digest::Digest;
 use crate::slot::Slot;
 
-pub use crate::group::CommandId;
+pub use replication::group::CommandId;
 
 /// An event at a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

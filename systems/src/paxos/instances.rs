@@ -9,18 +9,18 @@
 use std::fmt;
 use std::time::Duration;
 
+use replication::group::{Epoch, Member, Request};
+use replication::replica::{Boot, ClientId, Effect, Input, Outbox, Replica};
+use replication::service::client_table::RequestNumber;
+use replication::service::kv::{KeyValue, Op};
+use replication::time::Time;
 use serde::{Deserialize, Serialize};
 
-use crate::group::{Epoch, Member, Request};
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::Event;
 use crate::paxos::message::{Record, Timer, Value};
 use crate::paxos::{Config, Message, Node};
-use crate::replica::{Boot, ClientId, Effect, Input, Outbox, Replica};
-use crate::service::client_table::RequestNumber;
-use crate::service::kv::{KeyValue, Op};
 use crate::slot::Slot;
-use crate::time::Time;
 
 /// The size of an instance's data in the logs of `node instances`, in bytes.
 pub const INSTANCE_BYTES: usize = 1000;

@@ -11,18 +11,19 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::group::{Command, Refusal, Response};
-use crate::node_id::NodeId;
+use replication::group::{Command, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::kv::{KeyValue, Op};
+use replication::service::{Footprint, Service};
+use replication::time::Time;
+
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::Event;
 use crate::paxos::log::{Executed, Log};
 use crate::paxos::message::{Beat, Heartbeat, Message, Phase, Promise, Question, Timer};
 use crate::paxos::{Config, Node, Reads, rules};
-use crate::replica::Outbox;
-use crate::service::kv::{KeyValue, Op};
-use crate::service::{Footprint, Service};
 use crate::slot::Slot;
-use crate::time::Time;
 
 mod confirming;
 mod preparing;

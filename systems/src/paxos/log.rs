@@ -7,16 +7,17 @@
 
 use std::collections::BTreeMap;
 
-use crate::group::Command;
-use crate::node_id::NodeId;
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Applied, CLIENTS_MAX, Machine};
+
 use crate::paxos::acceptor::{Acceptor, Entry, Proposable};
 use crate::paxos::ballot::{Ballot, Round};
 use crate::paxos::event::{Event, Reason, Role};
 use crate::paxos::message::{Placed, Promise, Record, Value};
 use crate::paxos::{AHEAD_BYTES_MAX, AHEAD_SLOTS_MAX, Config, Node, rules};
-use crate::replica::Outbox;
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Applied, CLIENTS_MAX, Machine};
 use crate::slot::Slot;
 
 mod disk;

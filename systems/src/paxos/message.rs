@@ -1,14 +1,14 @@
 //! The messages between nodes, the values in the log, and the records on disk.
 
+use replication::codec;
+use replication::group::Command;
+use replication::service::digest::Digest;
+use replication::service::kv::Op;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
-use crate::codec;
-use crate::group::Command;
 use crate::paxos::acceptor::{Entry, Proposable};
 use crate::paxos::ballot::{Ballot, Round};
-use crate::service::digest::Digest;
-use crate::service::kv::Op;
 use crate::slot::Slot;
 use crate::state_transfer::Piece;
 pub use crate::state_transfer::Wanted;

@@ -4,8 +4,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::group::{Epoch, Member, Refusal, Request, Response};
-use crate::node_id::NodeId;
+use replication::group::{Epoch, Member, Refusal, Request, Response};
+use replication::node_id::NodeId;
+use replication::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Machine, Service};
+use replication::time::Time;
+
 use crate::paxos::acceptor::Entry;
 use crate::paxos::ballot::{Ballot, Round};
 use crate::paxos::catch_up::CatchUp;
@@ -15,12 +20,8 @@ use crate::paxos::log::Log;
 use crate::paxos::message::{Message, Record, Timer, Value};
 use crate::paxos::rotation::{Rotation, Wait};
 use crate::paxos::{Config, rules};
-use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Machine, Service};
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Piece};
-use crate::time::Time;
 
 mod flawed;
 mod following;

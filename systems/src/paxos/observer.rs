@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::Event;
 use crate::slot::Slot;

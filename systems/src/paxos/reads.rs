@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use crate::reads::{self, ReadPath, UnknownReads};
+use replication::reads::{self, ReadPath, UnknownReads};
 
 /// How reads are answered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

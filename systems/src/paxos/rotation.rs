@@ -79,8 +79,9 @@ const TURNS_COUNTED_MAX: u32 = 10;
 
 #[cfg(test)]
 mod tests {
+    use replication::node_id::NodeId;
+
     use super::{Rotation, Wait};
-    use crate::node_id::NodeId;
     use crate::paxos::{Config, Round};
 
     #[test]

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::group::Command;
-use crate::node_id::NodeId;
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Applied, Machine};
+
 use crate::paxos::{Ballot, Config, Entry, Flaw, Value};
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Applied, Machine};
 use crate::slot::Slot;
 
 /// A leader sends its next proposal without waiting for the answers to the last one.
@@ -34,7 +35,7 @@ impl Sending {
 /// More than half of the nodes decide.
 pub(super) fn quorum(config: &Config) -> usize {
     let nodes = config.members.len();
-    if config.has(Flaw::QuorumTwoOfFive) { (nodes / 2).max(1) } else { crate::quorum::majority(nodes) }
+    if config.has(Flaw::QuorumTwoOfFive) { (nodes / 2).max(1) } else { replication::quorum::majority(nodes) }
 }
 
 /// A node stays in its round until a quorum misses the leader.

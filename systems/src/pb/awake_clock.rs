@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::time::Time;
+use replication::time::Time;
 
 /// A gap of more than this many intervals between two readings is a pause.
 const STANDSTILL_INTERVALS: u32 = 2;
@@ -44,8 +44,9 @@ impl AwakeClock {
 mod tests {
     use std::time::Duration;
 
+    use replication::time::Time;
+
     use super::AwakeClock;
-    use crate::time::Time;
 
     #[test]
     fn a_gap_is_not_counted() {

@@ -1,14 +1,14 @@
 //! The events in a node's event log. They are enough to check which server was primary at what time, and that every copy executed the same
 //! operations.
 
+use replication::node_id::NodeId;
+use replication::replica::{ClientId, Incarnation};
+use replication::service::Outcome;
+use replication::service::client_table::RequestNumber;
+use replication::service::digest::Digest;
 use serde::{Deserialize, Serialize};
 
-use crate::node_id::NodeId;
 use crate::pb::view::{Role, View, ViewNumber};
-use crate::replica::{ClientId, Incarnation};
-use crate::service::Outcome;
-use crate::service::client_table::RequestNumber;
-use crate::service::digest::Digest;
 use crate::slot::Slot;
 
 /// An event at a node.

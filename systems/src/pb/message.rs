@@ -1,16 +1,16 @@
 //! Messages between view service, servers and clients, and the records of the view service.
 
+use replication::replica::Incarnation;
+use replication::service::client_table::RequestNumber;
+use replication::service::kv::{Answer, Op};
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
 use crate::pb::view::{View, ViewNumber};
-use crate::replica::Incarnation;
-use crate::service::client_table::RequestNumber;
-use crate::service::kv::{Answer, Op};
 use crate::slot::Slot;
 use crate::state_transfer::{Piece, Received};
 
-pub use crate::group::{Command, Refusal};
+pub use replication::group::{Command, Refusal};
 
 /// A message between nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr, VariantNames)]

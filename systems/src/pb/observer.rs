@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::Incarnation;
+
 use crate::pb::event::{Acknowledgement, Event};
 use crate::pb::view::{Member, Role, View, ViewNumber};
-use crate::replica::Incarnation;
 
 /// The state of all nodes of one cluster.
 #[derive(Debug, Clone)]

@@ -5,14 +5,15 @@
 
 use std::time::Duration;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::service::Service;
+use replication::service::client_table::RequestNumber;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::session::{Call, Conclusion, Finder};
+use replication::time::Time;
+
 use crate::pb::message::{Refusal, Request, Response};
 use crate::pb::{Node, PING_INTERVAL};
-use crate::service::Service;
-use crate::service::client_table::RequestNumber;
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::session::{Call, Conclusion, Finder};
-use crate::time::Time;
 
 /// The shortest time between two requests of one client to the view service.
 const ASK_INTERVAL: Duration = Duration::from_millis(PING_INTERVAL.as_millis() as u64 / 2);

@@ -53,8 +53,9 @@ impl ResendTimer {
 
 #[cfg(test)]
 mod tests {
+    use replication::node_id::NodeId;
+
     use super::ResendTimer;
-    use crate::node_id::NodeId;
     use crate::pb::Config;
 
     #[test]

@@ -2,10 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::group::Command;
+use replication::group::Command;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Applied, Machine};
+
 use crate::pb::{Acknowledgement, Config, Flaw, Member, Role, View, ViewNumber, succession};
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Applied, Machine};
 use crate::slot::Slot;
 
 /// The next view is the one in the table of [`succession`].

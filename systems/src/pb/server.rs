@@ -5,14 +5,15 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::{Boot, ClientId, Incarnation, Input, Outbox};
+use replication::service::kv::{KeyValue, Op};
+use replication::service::{Machine, Service};
+
 use crate::pb::event::{Event, Reason};
 use crate::pb::message::{Command, Message, Refusal, Request, Response, Stamp, Timer};
 use crate::pb::view::{Member, Role, View, ViewNumber};
 use crate::pb::{Config, Node, rules};
-use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox};
-use crate::service::kv::{KeyValue, Op};
-use crate::service::{Machine, Service};
 use crate::state_transfer::Incoming;
 
 mod backup;

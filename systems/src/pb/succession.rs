@@ -62,10 +62,11 @@ pub(super) fn restarted(former: Member, alive: &BTreeSet<Member>) -> Option<Memb
 mod tests {
     use std::collections::BTreeSet;
 
+    use replication::node_id::NodeId;
+    use replication::replica::Incarnation;
+
     use super::{Acknowledgement, Member, View, successor};
-    use crate::node_id::NodeId;
     use crate::pb::view::ViewNumber;
-    use crate::replica::Incarnation;
 
     fn member(node: usize) -> Member {
         Member { node: NodeId::replica(node), incarnation: Incarnation(1) }

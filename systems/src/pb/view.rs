@@ -5,10 +5,9 @@
 
 use std::fmt;
 
+use replication::node_id::NodeId;
+use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
-
-use crate::node_id::NodeId;
-use crate::replica::Incarnation;
 
 /// The number of a view, from 1; [`ViewNumber::NONE`] stands for no view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]

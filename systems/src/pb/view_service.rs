@@ -15,15 +15,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::{Boot, ClientId, Incarnation, Input, Outbox};
+use replication::time::Time;
+
 use crate::pb::awake_clock::AwakeClock;
 use crate::pb::event::{Acknowledgement, Event, Reason};
 use crate::pb::message::{Message, Record, Refusal, Request, Response, Stamp, Timer};
 use crate::pb::server::ignore;
 use crate::pb::view::{Member, View, ViewNumber};
 use crate::pb::{Config, Node, rules};
-use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox};
-use crate::time::Time;
 
 /// Number of records at which they are compacted.
 const RECORDS_MAX: usize = 1024;

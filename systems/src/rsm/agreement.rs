@@ -8,11 +8,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::time::Time;
+
 use crate::paxos::{Acceptor, Ballot, Entry, Round};
 use crate::rsm::view::{View, ViewNumber};
 use crate::rsm::{Config, rules};
-use crate::time::Time;
 
 /// A node's part in the agreement.
 #[derive(Debug, Clone, Default)]
@@ -146,8 +147,9 @@ fn next_primary(view: &View, members: &[NodeId], promises: &BTreeMap<NodeId, Vie
 mod tests {
     use std::collections::BTreeMap;
 
+    use replication::node_id::NodeId;
+
     use super::next_primary;
-    use crate::node_id::NodeId;
     use crate::rsm::view::{View, ViewNumber};
 
     fn check(primary: usize, members: &[usize], promises: &[(usize, u64)], expected: Option<usize>) {

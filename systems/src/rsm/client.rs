@@ -3,14 +3,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::group::{LeaderFinder, Refusal, Response};
-use crate::node_id::NodeId;
-use crate::rsm::{Flaw, Node};
-use crate::service::Service;
-use crate::session::{
+use replication::group::{LeaderFinder, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::service::Service;
+use replication::session::{
     ClientTimeouts, Retry, RetryTimer, Session, SessionEffect, SessionInput, SessionOutbox,
 };
-use crate::time::Time;
+use replication::time::Time;
+
+use crate::rsm::{Flaw, Node};
 
 /// A client of the service `S`.
 #[derive(Debug, Clone)]

@@ -1,15 +1,15 @@
 //! The events in a node's event log. The logs alone show which views were decided, which node was primary, and whether all members executed
 //! the same.
 
+use replication::group::CommandId;
+use replication::node_id::NodeId;
+use replication::replica::Incarnation;
+use replication::service::{Digest, Outcome};
 use serde::{Deserialize, Serialize};
 
-use crate::group::CommandId;
-use crate::node_id::NodeId;
 use crate::paxos::Ballot;
-use crate::replica::Incarnation;
 use crate::rsm::state::StateId;
 use crate::rsm::view::{View, ViewNumber, Viewstamp};
-use crate::service::{Digest, Outcome};
 
 /// An event at a node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

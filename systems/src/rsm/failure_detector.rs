@@ -7,9 +7,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::time::Time;
+
 use crate::rsm::Config;
-use crate::time::Time;
 
 /// The members on which a node depends.
 #[derive(Debug, Clone, Default)]
@@ -64,10 +65,11 @@ impl FailureDetector {
 mod tests {
     use std::time::Duration;
 
+    use replication::node_id::NodeId;
+    use replication::time::Time;
+
     use super::FailureDetector;
-    use crate::node_id::NodeId;
     use crate::rsm::Config;
-    use crate::time::Time;
 
     #[test]
     fn a_member_is_gone_when_it_is_silent_and_when_it_does_nothing() {

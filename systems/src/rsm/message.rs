@@ -3,10 +3,10 @@
 //! Every message names the view of its sender. A node answers a message of an earlier view with its own view, and a message of a later view
 //! by asking for that view. So no node stays behind, and every handler deals with one view only.
 
+use replication::group::Command;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
-use crate::group::Command;
 use crate::paxos::{Ballot, Entry};
 use crate::rsm::state::StateId;
 use crate::rsm::view::{View, ViewNumber, Viewstamp};

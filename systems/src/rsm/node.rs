@@ -3,19 +3,19 @@
 use std::cmp::Ordering;
 
 use fastrand::Rng;
+use replication::group::{Command, Epoch, Member, Refusal, Request, Response};
+use replication::node_id::NodeId;
+use replication::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
+use replication::service::{Applied, Service};
+use replication::time::Time;
 
-use crate::group::{Command, Epoch, Member, Refusal, Request, Response};
-use crate::node_id::NodeId;
-use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
 use crate::rsm::agreement::Agreement;
 use crate::rsm::event::{Event, Reason, Role};
 use crate::rsm::message::{Message, Record, Timer};
 use crate::rsm::state::{State, StateId};
 use crate::rsm::view::{View, Viewstamp};
 use crate::rsm::{Config, KEPT_WHILE_SENDING, rules};
-use crate::service::{Applied, Service};
 use crate::state_transfer::Fetching;
-use crate::time::Time;
 
 mod backup;
 mod disk;

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+
 use crate::rsm::event::Event;
 use crate::rsm::view::{View, ViewNumber};
 

@@ -4,15 +4,16 @@ use std::any::Any;
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::group::Command;
-use crate::node_id::NodeId;
-use crate::replica::ClientId;
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::replica::ClientId;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Machine, Service, lock};
+
 use crate::rsm::message::Message;
 use crate::rsm::state::StateId;
 use crate::rsm::view::{View, ViewNumber};
 use crate::rsm::{Config, Flaw};
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Machine, Service, lock};
 
 /// A primary sends notices to any client, and waits for no answer.
 #[derive(Debug, Clone, Default)]

@@ -3,12 +3,12 @@
 //! Two nodes are in the same state if they have executed the same number of commands and have the same digest ([`StateId`]). The last
 //! commands are kept, so that a node whose state is an earlier one of this node gets the commands it lacks. Any other node gets a snapshot.
 
+use replication::codec;
+use replication::group::Command;
+use replication::service::{Applied, Digest, Machine, Service};
 use serde::{Deserialize, Serialize};
 
-use crate::codec;
-use crate::group::Command;
 use crate::rsm::{Config, rules};
-use crate::service::{Applied, Digest, Machine, Service};
 use crate::slot::Slot;
 use crate::state_transfer::{Base, Tail};
 
@@ -72,11 +72,12 @@ impl<S: Service> State<S> {
 
 #[cfg(test)]
 mod tests {
+    use replication::group::Command;
+    use replication::replica::ClientId;
+    use replication::service::RequestNumber;
+    use replication::service::kv::{KeyValue, Op};
+
     use super::{Config, Machine, Slot, State, StateId};
-    use crate::group::Command;
-    use crate::replica::ClientId;
-    use crate::service::RequestNumber;
-    use crate::service::kv::{KeyValue, Op};
 
     fn command(number: u64) -> Command<Op> {
         let op = Op::Append { key: "k".into(), value: "x".repeat(10) }.into();

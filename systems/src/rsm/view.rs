@@ -2,11 +2,11 @@
 
 use std::fmt;
 
+use replication::node_id::NodeId;
+use replication::quorum;
 use serde::{Deserialize, Serialize};
 
-use crate::node_id::NodeId;
 use crate::paxos::Proposable;
-use crate::quorum;
 use crate::slot::Slot;
 
 /// The number of a view, from 1. The nodes agree on one view after the other.

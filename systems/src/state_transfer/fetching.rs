@@ -6,10 +6,10 @@
 
 use std::time::Duration;
 
+use replication::time::Time;
 use serde::{Deserialize, Serialize};
 
 use crate::state_transfer::{Arrival, Incoming, Piece, Received};
-use crate::time::Time;
 
 /// How much more a node can take.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,8 +98,9 @@ impl Fetching {
 mod tests {
     use std::time::Duration;
 
+    use replication::time::Time;
+
     use super::{Fetching, Pace};
-    use crate::time::Time;
 
     #[test]
     fn requests_become_rarer_and_smaller_without_answers_and_larger_with_each_answer() {

@@ -3,8 +3,9 @@
 
 use std::time::Duration;
 
+use replication::time::Time;
+
 use crate::state_transfer::{Piece, Wanted, Whole};
-use crate::time::Time;
 
 /// Maximum number of states that are kept. A node that needs another one has to wait until one of them is sent.
 const STATES_MAX: usize = 2;
@@ -97,9 +98,10 @@ impl<P: Copy> Outgoing<P> {
 
 #[cfg(test)]
 mod tests {
+    use replication::time::Time;
+
     use super::{Outgoing, SILENCE_MAX};
     use crate::state_transfer::{Piece, Received, Wanted, Whole};
-    use crate::time::Time;
 
     fn state(seed: u8) -> (u8, Whole) {
         (seed, Whole::new(vec![seed; 100]))

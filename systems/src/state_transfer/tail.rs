@@ -4,9 +4,9 @@
 
 use std::collections::VecDeque;
 
+use replication::service::Digest;
 use serde::{Deserialize, Serialize};
 
-use crate::service::Digest;
 use crate::slot::Slot;
 use crate::state_transfer::fitting;
 

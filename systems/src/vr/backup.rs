@@ -1,7 +1,8 @@
 //! A replica as a backup: what it has confirmed to its primary.
 
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::slot::Slot;
 use crate::vr::event::Event;
 use crate::vr::message::Beat;

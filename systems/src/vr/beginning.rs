@@ -1,10 +1,10 @@
 //! The beginning of an epoch: its members, the former members, and the slot after which it begins.
 
+use replication::group::{Configuration, Epoch, Members};
+use replication::node_id::NodeId;
+use replication::service::digest::Digest;
 use serde::{Deserialize, Serialize};
 
-use crate::group::{Configuration, Epoch, Members};
-use crate::node_id::NodeId;
-use crate::service::digest::Digest;
 use crate::slot::Slot;
 use crate::vr::view::View;
 

@@ -1,11 +1,12 @@
 //! Both sides of a state transfer: what a replica fetches, and what others fetch from it.
 
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+use replication::time::Time;
+
 use crate::slot::Slot;
 use crate::state_transfer::{Outgoing, Pace, Wanted};
-use crate::time::Time;
 use crate::vr::fetch::{Fetch, Fetched};
 use crate::vr::message::Message;
 use crate::vr::store::Store;

@@ -7,10 +7,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::group::Members;
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::group::Members;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::slot::Slot;
 use crate::vr::event::Event;
 use crate::vr::message::Report;

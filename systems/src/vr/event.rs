@@ -4,13 +4,13 @@
 //! Events about durable changes are written after the change is durable. So a log may lack the last event of an incarnation, but never
 //! contains anything that a restart undoes. Everything through `op` of [`Event::Started`] was durable before that incarnation.
 
+use replication::node_id::NodeId;
+use replication::replica::{ClientId, Incarnation};
+use replication::service::Outcome;
+use replication::service::client_table::RequestNumber;
+use replication::service::digest::Digest;
 use serde::{Deserialize, Serialize};
 
-use crate::node_id::NodeId;
-use crate::replica::{ClientId, Incarnation};
-use crate::service::Outcome;
-use crate::service::client_table::RequestNumber;
-use crate::service::digest::Digest;
 use crate::slot::Slot;
 use crate::vr::log::Base;
 use crate::vr::message::{Nonce, Report, Role};

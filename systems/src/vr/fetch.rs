@@ -1,12 +1,13 @@
 //! State that is being fetched from another replica. It is stored separately until it is complete; until then, the replica's own state does
 //! not change.
 
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::{Machine, Service};
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::{Machine, Service};
+use replication::time::Time;
+
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Fetching, Pace, Piece, Whole};
-use crate::time::Time;
 use crate::vr::log::{Base, Entry};
 use crate::vr::message::Message;
 use crate::vr::node::Node;

@@ -6,8 +6,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::group::Members;
-use crate::node_id::NodeId;
+use replication::group::Members;
+use replication::node_id::NodeId;
+
 use crate::slot::Slot;
 use crate::vr::Beginning;
 

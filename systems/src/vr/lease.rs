@@ -12,7 +12,8 @@
 //!
 //! This relies on clocks that run at nearly the same rate. Reads through the log rely on no clock.
 
-use crate::time::Time;
+use replication::time::Time;
+
 use crate::vr::{Config, rules};
 
 /// A backup's promise to stay in its view.

@@ -6,10 +6,10 @@
 
 use std::ops::{Deref, DerefMut};
 
+use replication::codec;
+use replication::group::Command;
 use serde::{Deserialize, Serialize};
 
-use crate::codec;
-use crate::group::Command;
 use crate::state_transfer::Tail;
 use crate::vr::request::Operation;
 use crate::vr::view::View;
@@ -68,10 +68,11 @@ impl<O> DerefMut for Log<O> {
 
 #[cfg(test)]
 mod tests {
+    use replication::group::Command;
+    use replication::replica::ClientId;
+    use replication::service::RequestNumber;
+
     use super::{Base, Entry, Log};
-    use crate::group::Command;
-    use crate::replica::ClientId;
-    use crate::service::RequestNumber;
     use crate::slot::Slot;
     use crate::vr::request::Operation;
     use crate::vr::view::View;

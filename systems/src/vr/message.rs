@@ -3,10 +3,10 @@
 //! The names are those of the papers. A log is never sent as a whole: a replica fetches missing entries part by part. If a message has a
 //! field `commit`, everything through that slot is committed.
 
+use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantNames};
 
-use crate::replica::Incarnation;
 use crate::slot::Slot;
 use crate::state_transfer::{Piece, Wanted};
 use crate::vr::beginning::Beginning;

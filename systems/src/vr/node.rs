@@ -3,13 +3,14 @@
 //! Durable state is in its store. Data that belongs to a status is in that status and ends with it. A replica has one timer, its
 //! heartbeat, and measures the silence of others in its own heartbeats. So after a pause, it does not suspect the others.
 
+use replication::group::{self, Epoch, Member, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
+use replication::service::{Machine, Service};
+use replication::time::Time;
+
 use crate::flawed::Flawed;
-use crate::group::{self, Epoch, Member, Refusal, Response};
-use crate::node_id::NodeId;
-use crate::replica::{Boot, ClientId, Incarnation, Input, Outbox, Replica};
-use crate::service::{Machine, Service};
 use crate::slot::Slot;
-use crate::time::Time;
 use crate::vr::backup::Backup;
 use crate::vr::catch_up::CatchUp;
 use crate::vr::election::Election;

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::group::{Epoch, Members};
-use crate::node_id::NodeId;
+use replication::group::{Epoch, Members};
+use replication::node_id::NodeId;
+
 use crate::vr::event::Event;
 use crate::vr::message::Role;
 use crate::vr::view::View;

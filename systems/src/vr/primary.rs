@@ -6,14 +6,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::group::{Command, CommandId, Members, Refusal, Response};
-use crate::node_id::NodeId;
-use crate::quorum;
-use crate::replica::{ClientId, Outbox};
-use crate::service::client_table::Known;
-use crate::service::{Applied, Footprint, RequestNumber, Service};
+use replication::group::{Command, CommandId, Members, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::quorum;
+use replication::replica::{ClientId, Outbox};
+use replication::service::client_table::Known;
+use replication::service::{Applied, Footprint, RequestNumber, Service};
+use replication::time::Time;
+
 use crate::slot::Slot;
-use crate::time::Time;
 use crate::vr::event::{Event, Reason};
 use crate::vr::message::{Beat, Message};
 use crate::vr::store::Store;

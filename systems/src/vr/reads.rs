@@ -3,7 +3,8 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::reads::{self, ReadPath, UnknownReads};
+use replication::reads::{self, ReadPath, UnknownReads};
+
 use crate::vr::LEASE;
 
 /// How reads are answered.

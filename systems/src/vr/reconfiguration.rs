@@ -7,9 +7,10 @@
 
 use std::marker::PhantomData;
 
-use crate::group::{self, Configuration, Epoch, Members, Refusal, RequestKind, Response};
-use crate::service::{RequestNumber, Service};
-use crate::session::Conclusion;
+use replication::group::{self, Configuration, Epoch, Members, Refusal, RequestKind, Response};
+use replication::service::{RequestNumber, Service};
+use replication::session::Conclusion;
+
 use crate::vr::node::Node;
 use crate::vr::request::{Operation, Request};
 

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+
 use crate::vr::View;
 use crate::vr::message::{Nonce, Role};
 

@@ -1,8 +1,7 @@
 //! The requests of clients to a replica: an operation of the service, or a change of members.
 
+use replication::group::{self, Epoch, Members};
 use serde::{Deserialize, Serialize};
-
-use crate::group::{self, Epoch, Members};
 
 /// A client's request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use crate::group::{CommandId, Members};
-use crate::service::client_table::Known;
-use crate::service::{Applied, Machine, Service};
+use replication::group::{CommandId, Members};
+use replication::service::client_table::Known;
+use replication::service::{Applied, Machine, Service};
+
 use crate::slot::Slot;
 use crate::vr::fetch::Fetched;
 use crate::vr::message::{Report, Role};

@@ -4,10 +4,11 @@
 //! * Every change of epoch, view or log is persisted before a method returns, so before any other replica hears of it.
 //! * Only [`Store::install`] replaces entries, and only [`Store::execute_next`] executes them.
 
-use crate::group::{Command, CommandId, Members, Response};
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::{Applied, CLIENTS_MAX, Machine, Outcome, Service};
+use replication::group::{Command, CommandId, Members, Response};
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::{Applied, CLIENTS_MAX, Machine, Outcome, Service};
+
 use crate::slot::Slot;
 use crate::state_transfer::Whole;
 use crate::vr::checkpoint::Checkpoint;
@@ -308,11 +309,11 @@ impl<S: Service> Store<S> {
 
 #[cfg(test)]
 mod tests {
+    use replication::replica::{ClientId, Effect};
+    use replication::service::{Footprint, RequestNumber};
     use serde::{Deserialize, Serialize};
 
     use super::*;
-    use crate::replica::{ClientId, Effect};
-    use crate::service::{Footprint, RequestNumber};
 
     #[derive(Debug, Default, Serialize, Deserialize)]
     struct Huge;

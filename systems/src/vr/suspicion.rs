@@ -10,8 +10,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::node_id::NodeId;
-use crate::quorum;
+use replication::node_id::NodeId;
+use replication::quorum;
+
 use crate::slot::Slot;
 use crate::vr::TIMEOUT_DOUBLINGS_MAX;
 use crate::vr::view::View;
@@ -130,8 +131,9 @@ impl Suspicion {
 
 #[cfg(test)]
 mod tests {
+    use replication::node_id::NodeId;
+
     use super::Suspicion;
-    use crate::node_id::NodeId;
     use crate::slot::Slot;
     use crate::vr::view::View;
 

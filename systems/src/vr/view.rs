@@ -3,9 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
+use replication::group::{Epoch, NumberedView};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-
-use crate::group::{Epoch, NumberedView};
 
 /// A view, in which one member is primary. The members become primary in the order of their names. Views are numbered from 0 within each
 /// epoch, and every view of an epoch comes before all views of the next one.
@@ -115,8 +114,9 @@ impl<'de> Deserialize<'de> for View {
 
 #[cfg(test)]
 mod tests {
+    use replication::group::Epoch;
+
     use super::View;
-    use crate::group::Epoch;
 
     #[test]
     fn every_view_of_an_epoch_comes_before_all_views_of_the_next() {

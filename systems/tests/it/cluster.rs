@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use contract::Lifetime;
 use contract::log_checker::RunFacts;
+use contract::oracle::Oracle;
 use histories::history::{Builder, Clock};
-use oracles::Oracle;
-use systems::service::kv::{Answer, Op};
-use systems::session::ClientTimeouts;
-use systems::{ClientId, Session};
+use replication::service::kv::{Answer, Op};
+use replication::session::ClientTimeouts;
+use replication::{ClientId, Session};
 
 use crate::kv::{append, get, not_linearizable, token, tokens, value};
 use crate::timeouts::STUBBORN;

@@ -1,8 +1,8 @@
 //! Operations on the key-value store that several systems replicate, and a check of their answers.
 
-use systems::ClientId;
-use systems::service::kv::{Answer, Op};
-use systems::service::lock::{self, Token};
+use replication::ClientId;
+use replication::service::kv::{Answer, Op};
+use replication::service::lock::{self, Token};
 
 mod linearizable;
 pub(crate) mod script;

@@ -11,16 +11,15 @@ use std::time::Duration;
 
 use contract::Lifetime;
 use contract::log_checker::{RunFacts, Traffic};
+use contract::oracle::Oracle;
 use histories::checker::progress::Window;
 use histories::history::{Builder, Time};
 use histories::{Anomaly, AnomalyKind, Function, History, Outcome};
-use oracles::Oracle;
+use replication::group::Response;
+use replication::service::kv::Answer;
+use replication::service::{Digest, RequestNumber};
+use replication::{ClientId, EventLine, Incarnation, NodeId, Replica};
 use serde_json::json;
-use systems::group::Response;
-use systems::server::EventLine;
-use systems::service::kv::Answer;
-use systems::service::{Digest, RequestNumber};
-use systems::{ClientId, Incarnation, NodeId, Replica};
 
 /// Time between two steps of a script, in nanoseconds.
 const STEP_NS: u64 = 1_000_000;

@@ -1,9 +1,9 @@
 //! The Paxos log.
 
-use systems::NodeId;
-use systems::group::{LeaderFinder, Response};
+use replication::NodeId;
+use replication::group::{LeaderFinder, Response};
+use replication::session::Retry;
 use systems::paxos::{Config, Event, Message, Node, Observer};
-use systems::session::Retry;
 
 use crate::world::{System, kinds};
 

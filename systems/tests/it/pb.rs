@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use systems::NodeId;
+use replication::NodeId;
+use replication::session::Retry;
 use systems::pb::{Config, Event, Message, Node, Observer, PrimaryFinder, Refusal, Request, Response, View};
-use systems::session::Retry;
 
 use crate::world::{System, kinds};
 

@@ -2,8 +2,8 @@
 //!
 //! Model checkers search in this way, as do dslabs' random depth-first searches. A seed that fails is kept by its number.
 
-use systems::service::kv::Op;
-use systems::{ClientId, Conclusion, NodeId, Replica, Time};
+use replication::service::kv::Op;
+use replication::{ClientId, Conclusion, NodeId, Replica, Time};
 
 use crate::cluster::Cluster;
 use crate::kv::{append, cas, get, put};

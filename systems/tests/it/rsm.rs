@@ -2,9 +2,9 @@
 
 use std::marker::PhantomData;
 
+use replication::service::kv::KeyValue;
+use replication::{NodeId, Session};
 use systems::rsm::{Client, Config, Event, Message, Node, Observer};
-use systems::service::kv::KeyValue;
-use systems::{NodeId, Session};
 
 use crate::world::{System, kinds};
 

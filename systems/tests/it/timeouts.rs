@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use systems::session::{ClientTimeouts, RetryPolicy};
+use replication::session::{ClientTimeouts, RetryPolicy};
 
 /// Repeats a request until it is answered.
 pub(crate) const STUBBORN: ClientTimeouts = ClientTimeouts {

@@ -1,9 +1,9 @@
 //! Viewstamped replication.
 
-use systems::NodeId;
-use systems::group::{LeaderFinder, Response};
-use systems::service::kv::KeyValue;
-use systems::session::Retry;
+use replication::NodeId;
+use replication::group::{LeaderFinder, Response};
+use replication::service::kv::KeyValue;
+use replication::session::Retry;
 use systems::vr::{Config, Event, Message, Observer};
 
 use crate::world::{System, kinds};

@@ -6,8 +6,7 @@ use std::fmt;
 use std::time::Duration;
 
 use fastrand::Rng;
-use systems::server::EventLine;
-use systems::{ClientId, NodeId, Replica, Time};
+use replication::{ClientId, EventLine, NodeId, Replica, Time};
 
 mod by_hand;
 mod call;

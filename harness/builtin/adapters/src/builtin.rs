@@ -4,8 +4,6 @@ use std::fmt::Display;
 use std::io;
 use std::str::FromStr;
 
-pub use worlds::builtin::{Builtin, replicas_in_turn};
-
 /// A simulated node takes a snapshot when its log is this many times as large as one state transfer. It is small, so that short runs take
 /// snapshots, too.
 pub(super) const SIMULATED_KEPT_TRANSFERS: usize = 16;
@@ -17,17 +15,14 @@ pub(super) fn parse<T: FromStr<Err: Display>>(option: &Option<String>) -> io::Re
 
 #[cfg(test)]
 mod tests {
-    use systems::codec::{Hello, Initiator};
+    use contract::{Framed, ProcessSystem};
+    use record::message::HELLO;
+    use replication::NodeId;
+    use replication::codec::{self, Hello, Initiator, Position};
     use systems::pb::{Message, ViewNumber};
 
-    use contract::Framed;
-    use contract::ProcessSystem;
-    use contract::message::HELLO;
-    use systems::NodeId;
-    use systems::codec::{self, Position};
-
-    use super::Builtin;
     use crate::pb::Pb;
+    use real_world::builtin::Builtin;
 
     #[test]
     fn messages_on_a_connection_are_known_by_name() {

@@ -4,23 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Health, NodeOptions, SimConfig};
+use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, SimConfig};
 use histories::Process;
-use nemesis::{ClusterState, Roster};
+use nemesis_policy::observer::{ClusterObserver, Health};
+use nemesis_policy::{ClusterState, Roster};
 use oracles::paxos::PaxosOracle;
+use replication::NodeId;
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::group::LeaderFinder;
+use replication::session::{ClientTimeouts, Retry};
+use simulator::builtin::{BuiltinSystem, NoAdministrator, replicas_in_turn};
 use strum::VariantNames;
-use systems::claims::{self, Claims};
-use systems::flaw::Description;
-use systems::group::LeaderFinder;
 use systems::paxos::{Config, Event, Flaw, Message, Node, Observer, Reads};
-use systems::session::{ClientTimeouts, Retry};
-use systems::{NodeId, Slot};
-use worlds::builtin::{BuiltinSystem, NoAdministrator};
+use systems::{Slot, claims};
 
 use crate::builtin::{self, SIMULATED_KEPT_TRANSFERS};
-
-#[doc(hidden)]
-pub use crate::compat::in_paxos::*;
 
 /// Minimum size of a chunk of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 512;
@@ -95,7 +94,7 @@ impl BuiltinSystem for Paxos {
         timeout: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        Retry::new(LeaderFinder::new(builtin::replicas_in_turn(roster, process)), timeout)
+        Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), timeout)
     }
 
     fn observer(_: &Roster) -> PaxosObserver {
@@ -110,11 +109,11 @@ impl BuiltinSystem for Paxos {
 impl EventObserver for PaxosObserver {
     type Event = Event;
 
-    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis_policy::Event> {
         self.0.note(node, event);
         match event {
-            Event::TookOver { .. } => Some(nemesis::Event::NewPrimary),
-            Event::Preparing { .. } => Some(nemesis::Event::ViewChange),
+            Event::TookOver { .. } => Some(nemesis_policy::Event::NewPrimary),
+            Event::Preparing { .. } => Some(nemesis_policy::Event::ViewChange),
             _ => None,
         }
     }

@@ -4,22 +4,21 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Health, NodeOptions, SimConfig};
+use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, SimConfig};
 use histories::Process;
-use nemesis::{ClusterState, Roster};
+use nemesis_policy::observer::{ClusterObserver, Health};
+use nemesis_policy::{ClusterState, Roster};
 use oracles::pb::PbOracle;
+use replication::NodeId;
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::session::{ClientTimeouts, Retry};
+use simulator::builtin::{BuiltinSystem, NoAdministrator};
 use strum::VariantNames;
-use systems::NodeId;
-use systems::claims::{self, Claims};
-use systems::flaw::Description;
+use systems::claims;
 use systems::pb::{Config, Event, Flaw, Message, Node, Observer, PrimaryFinder, Role};
-use systems::session::{ClientTimeouts, Retry};
-use worlds::builtin::{BuiltinSystem, NoAdministrator};
 
 use crate::builtin;
-
-#[doc(hidden)]
-pub use crate::compat::in_pb::*;
 
 /// The primary/backup service with its view service.
 #[derive(Debug, Clone, Copy)]
@@ -104,11 +103,11 @@ impl BuiltinSystem for Pb {
 impl EventObserver for PbObserver {
     type Event = Event;
 
-    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis_policy::Event> {
         self.observer.note(node, event);
         match event {
-            Event::ViewInstalled { role: Role::Primary, .. } => Some(nemesis::Event::NewPrimary),
-            Event::ViewAnnounced { .. } => Some(nemesis::Event::ViewChange),
+            Event::ViewInstalled { role: Role::Primary, .. } => Some(nemesis_policy::Event::NewPrimary),
+            Event::ViewAnnounced { .. } => Some(nemesis_policy::Event::ViewChange),
             _ => None,
         }
     }

@@ -4,21 +4,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::{
-    ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Health, Locks, NodeOptions, SimConfig,
-};
+use contract::{ClientsConfig, EventObserver, FlawSettings, Locks, NodeOptions, SimConfig};
 use histories::Process;
-use nemesis::{ClusterState, Roster};
+use nemesis_policy::observer::{ClusterObserver, Health};
+use nemesis_policy::{ClusterState, Roster};
 use oracles::rsm::RsmOracle;
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::group::{LeaderFinder, LockClient};
+use replication::service::kv::{KeyValue, Op};
+use replication::session::ClientTimeouts;
+use replication::{ClientId, NodeId, quorum};
+use simulator::builtin::{BuiltinSystem, NoAdministrator, replicas_in_turn};
 use strum::VariantNames;
-use systems::claims::{self, Claims};
-use systems::flaw::Description;
-use systems::group::{LeaderFinder, LockClient};
+use systems::claims;
 use systems::rsm::{Client, Config, Event, Flaw, Message, Node, Observer, View};
-use systems::service::kv::{KeyValue, Op};
-use systems::session::ClientTimeouts;
-use systems::{ClientId, NodeId, quorum};
-use worlds::builtin::{BuiltinSystem, NoAdministrator};
 
 use crate::builtin::{self, SIMULATED_KEPT_TRANSFERS};
 
@@ -27,9 +27,6 @@ mod client;
 use client::LockCachingClient;
 
 pub use client::RsmClient;
-
-#[doc(hidden)]
-pub use crate::compat::in_rsm::*;
 
 /// Minimum size of a chunk of a state transfer in a simulation, in bytes. With smaller ones a node would never catch up.
 const SIMULATED_PIECE_BYTES_MIN: usize = 4 << 10;
@@ -102,7 +99,7 @@ impl BuiltinSystem for Rsm {
         config: ClientsConfig,
     ) -> RsmClient {
         let flaw = config.flaw.and_then(|flaw| flaw.parse().ok());
-        let nodes = builtin::replicas_in_turn(roster, process);
+        let nodes = replicas_in_turn(roster, process);
         match config.locks {
             Locks::Returned => RsmClient::Usual(Client::new(nodes, timeout, flaw)),
             Locks::Kept => {
@@ -126,7 +123,7 @@ impl BuiltinSystem for Rsm {
 impl EventObserver for RsmObserver {
     type Event = Event;
 
-    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis_policy::Event> {
         self.observer.note(node, event);
         if let Event::Accepted { next, .. } = event
             && !self.accepted.contains(next)
@@ -136,8 +133,8 @@ impl EventObserver for RsmObserver {
         let number = self.observer.view().map(|view| view.number);
         self.accepted.retain(|next| number < Some(next.number));
         match event {
-            Event::Serving { .. } => Some(nemesis::Event::NewPrimary),
-            Event::Proposed { .. } => Some(nemesis::Event::ViewChange),
+            Event::Serving { .. } => Some(nemesis_policy::Event::NewPrimary),
+            Event::Proposed { .. } => Some(nemesis_policy::Event::ViewChange),
             _ => None,
         }
     }

@@ -4,28 +4,25 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use contract::{
-    ClientsConfig, ClusterObserver, EventObserver, FlawSettings, Group, Health, NodeOptions, SimConfig,
-};
+use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, SimConfig};
 use histories::Process;
-use nemesis::{ClusterState, Roster};
+use nemesis_policy::observer::{ClusterObserver, Group, Health};
+use nemesis_policy::{ClusterState, Roster};
 use oracles::vr::VrOracle;
+use replication::NodeId;
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::group::LeaderFinder;
+use replication::service::kv::{KeyValue, Op};
+use replication::session::{ClientTimeouts, Retry};
+use simulator::builtin::{BuiltinSystem, replicas_in_turn};
 use strum::VariantNames;
-use systems::NodeId;
-use systems::claims::{self, Claims};
-use systems::flaw::Description;
-use systems::group::LeaderFinder;
-use systems::service::kv::{KeyValue, Op};
-use systems::session::{ClientTimeouts, Retry};
+use systems::claims;
 use systems::vr::{
     Batching, Config, Event, Flaw, LEASE, Message, Node, Observer, Reads, Reconfiguration, Role,
 };
-use worlds::builtin::BuiltinSystem;
 
 use crate::builtin;
-
-#[doc(hidden)]
-pub use crate::compat::in_vr::*;
 
 /// A simulated replica takes snapshots often if the size limit of its state transfers is below this, in bytes.
 const OFTEN_BELOW_BYTES: u32 = 100 << 10;
@@ -106,7 +103,7 @@ impl BuiltinSystem for Vr {
         timeout: ClientTimeouts,
         _: ClientsConfig,
     ) -> Self::Session {
-        Retry::new(LeaderFinder::new(builtin::replicas_in_turn(roster, process)), timeout)
+        Retry::new(LeaderFinder::new(replicas_in_turn(roster, process)), timeout)
     }
 
     fn admin(roster: &Roster, timeout: ClientTimeouts) -> Option<Self::Admin> {
@@ -134,11 +131,11 @@ const fn drawn_reads(seed: u64) -> Reads {
 impl EventObserver for VrObserver {
     type Event = Event;
 
-    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis::Event> {
+    fn observe(&mut self, node: NodeId, event: &Event) -> Option<nemesis_policy::Event> {
         self.0.note(node, event);
         match event {
-            Event::Normal { role: Role::Primary, .. } => Some(nemesis::Event::NewPrimary),
-            Event::ViewEntered { .. } => Some(nemesis::Event::ViewChange),
+            Event::Normal { role: Role::Primary, .. } => Some(nemesis_policy::Event::NewPrimary),
+            Event::ViewEntered { .. } => Some(nemesis_policy::Event::ViewChange),
             _ => None,
         }
     }

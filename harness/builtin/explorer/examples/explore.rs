@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use clap::{Parser, ValueEnum};
 use explorer::{Bounds, End, Explored, Found, Plan, SearchGoal, StartingPoint, detect};
-use systems::service::kv::KeyValue;
+use replication::service::kv::KeyValue;
 use systems::{paxos, pb, rsm, vr};
 
 /// Searches every interleaving of a small cluster.

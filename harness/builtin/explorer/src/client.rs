@@ -1,7 +1,7 @@
 //! A client with one operation.
 
-use systems::service::kv::Op;
-use systems::{ClientId, Session, SessionEffect, SessionInput, SessionOutbox, Time};
+use replication::service::kv::Op;
+use replication::{ClientId, Session, SessionEffect, SessionInput, SessionOutbox, Time};
 
 use crate::client_history::Edge;
 use crate::clock::Clock;

@@ -2,9 +2,9 @@
 
 use histories::history::{Builder, Clock, Ending, Time};
 use histories::{Function, History, Limits, Linearizable, ModelName, Outcome, Verdict};
+use replication::service::kv::{Answer, Op};
+use replication::{ClientId, Conclusion};
 use serde_json::{Value, json};
-use systems::service::kv::{Answer, Op};
-use systems::{ClientId, Conclusion};
 
 /// The call or the end of a client's operation.
 #[derive(Debug, Clone)]

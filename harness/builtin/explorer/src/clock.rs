@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use systems::Time;
+use replication::Time;
 
 /// Times from this length on are rounded.
 const GRAIN: Duration = Duration::from_millis(50);

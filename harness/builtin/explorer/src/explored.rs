@@ -4,17 +4,18 @@ use std::fmt::Display;
 use std::str::FromStr;
 use std::time::Duration;
 
-use oracles::Oracle;
+use contract::oracle::Oracle;
 use oracles::paxos::PaxosOracle;
 use oracles::pb::PbOracle;
 use oracles::rsm::RsmOracle;
 use oracles::vr::VrOracle;
+use replication::group::LeaderFinder;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::session::{ClientTimeouts, Retry};
+use replication::{NodeId, Replica, Session};
 use systems::flaw::UnknownFlaw;
-use systems::group::LeaderFinder;
-use systems::pb::PrimaryFinder;
-use systems::service::kv::{Answer, KeyValue, Op};
-use systems::session::{ClientTimeouts, Retry};
-use systems::{NodeId, Replica, Session, paxos, pb, rsm, vr};
+use systems::pb::{self, PrimaryFinder};
+use systems::{paxos, rsm, vr};
 
 /// The shortest waiting time in a search.
 const SHORT: Duration = Duration::from_millis(50);

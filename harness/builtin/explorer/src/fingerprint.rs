@@ -5,7 +5,7 @@
 
 use std::fmt::{self, Debug, Write};
 
-use systems::Time;
+use replication::Time;
 use twox_hash::XxHash64;
 
 use crate::clock::rounded;
@@ -74,7 +74,7 @@ impl Write for Filter {
 mod tests {
     use std::time::Duration;
 
-    use systems::Time;
+    use replication::Time;
 
     use super::fingerprint;
 

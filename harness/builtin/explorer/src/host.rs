@@ -1,7 +1,6 @@
 //! A node with its disk, its timers and its clock.
 
-use systems::server::EventLine;
-use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
+use replication::{Boot, Effect, EventLine, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
 use crate::clock::Clock;
 use crate::explored::Explored;

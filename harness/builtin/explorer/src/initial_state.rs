@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use systems::{Effect, Input, NodeId, Time};
+use replication::{Effect, Input, NodeId, Time};
 
 use crate::explored::Explored;
 use crate::host::{Host, input_of};

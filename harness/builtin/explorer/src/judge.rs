@@ -4,10 +4,10 @@
 
 use contract::Lifetime;
 use contract::log_checker::RunFacts;
+use contract::oracle::Oracle;
 use hashbrown::{HashMap, HashSet};
-use oracles::Oracle;
+use replication::Time;
 use rustc_hash::FxBuildHasher;
-use systems::Time;
 
 use crate::client_history::{ClientHistory, Edge};
 use crate::explored::Explored;

@@ -6,7 +6,6 @@ mod bounds;
 mod client;
 mod client_history;
 mod clock;
-mod compat;
 mod deepening;
 mod explored;
 mod fingerprint;
@@ -29,6 +28,3 @@ pub use explored::Explored;
 pub use initial_state::StartingPoint;
 pub use plan::{Plan, SearchGoal};
 pub use search::{End, Found};
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

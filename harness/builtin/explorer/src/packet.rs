@@ -1,6 +1,6 @@
 //! What nodes and clients send each other.
 
-use systems::{ClientId, NodeId};
+use replication::{ClientId, NodeId};
 
 use crate::explored::Explored;
 use crate::kind::kind;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use replication::service::kv::Op;
+use replication::session::{ClientTimeouts, RetryPolicy};
+use replication::{ClientId, NodeId};
 use systems::flaw::UnknownFlaw;
-use systems::service::kv::Op;
-use systems::session::{ClientTimeouts, RetryPolicy};
-use systems::{ClientId, NodeId};
 
 use crate::bounds::Bounds;
 use crate::client::Client;

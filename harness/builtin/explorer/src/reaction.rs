@@ -1,7 +1,6 @@
 //! What comes of an input, apart from the new state of the node or client.
 
-use systems::server::EventLine;
-use systems::{ClientId, NodeId};
+use replication::{ClientId, EventLine, NodeId};
 
 use crate::client_history::Edge;
 use crate::explored::Explored;

@@ -1,6 +1,6 @@
 //! A path as a protocol script, in the form of `systems/testdata`. There it is played with the same nodes, and checked.
 
-use systems::service::kv::Op;
+use replication::service::kv::Op;
 
 use crate::explored::Explored;
 use crate::packet::{Body, Endpoint, Packet};

@@ -8,9 +8,9 @@ use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use hashbrown::HashMap;
+use replication::Time;
+use replication::service::kv::Op;
 use rustc_hash::FxBuildHasher;
-use systems::Time;
-use systems::service::kv::Op;
 
 use crate::client::{Client, Progress};
 use crate::client_history::Edge;

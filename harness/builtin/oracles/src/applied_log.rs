@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::group::Members;
-use systems::service::Digest;
-use systems::{NodeId, Slot};
+use replication::NodeId;
+use replication::group::Members;
+use replication::service::Digest;
+use systems::Slot;
 
-use super::Findings;
 use super::catch_up::CatchUp;
 use super::instance::Instance;
 use super::votes::Votes;
@@ -194,9 +195,10 @@ impl<V: Copy + Ord + Display> AppliedLog<V> {
 
 #[cfg(test)]
 mod tests {
-    use systems::group::Members;
-    use systems::service::Digest;
-    use systems::{Incarnation, NodeId, Slot};
+    use replication::group::Members;
+    use replication::service::Digest;
+    use replication::{Incarnation, NodeId};
+    use systems::Slot;
 
     use super::{Applied, AppliedLog, Findings, Instance, SLOTS_MAX};
 

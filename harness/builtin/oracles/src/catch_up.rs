@@ -6,8 +6,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 use contract::log_checker::RunFacts;
 use histories::{Anomaly, AnomalyKind};
-use systems::group::Members;
-use systems::{NodeId, Slot};
+use replication::NodeId;
+use replication::group::Members;
+use systems::Slot;
 
 use super::{anomaly, time};
 

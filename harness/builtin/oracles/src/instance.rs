@@ -1,7 +1,6 @@
 //! A node's process, from its start to its death.
 
-use systems::server::EventLine;
-use systems::{Incarnation, NodeId};
+use replication::{EventLine, Incarnation, NodeId};
 
 /// One incarnation of a node. The next one has only what this one stored durably.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

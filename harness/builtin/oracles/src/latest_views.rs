@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::NodeId;
-
-use super::Findings;
+use replication::NodeId;
 
 /// The latest view that each node has reached. `V` can also be a ballot or a round.
 #[derive(Debug, Clone)]

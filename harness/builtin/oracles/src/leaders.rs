@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
 
-use super::Findings;
 use super::instance::Instance;
 
 /// The first instance that acted as leader of each view.

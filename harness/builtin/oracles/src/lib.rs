@@ -2,7 +2,6 @@
 
 mod applied_log;
 mod catch_up;
-mod compat;
 mod elections;
 mod instance;
 mod latest_views;
@@ -17,8 +16,4 @@ mod view_changes;
 mod votes;
 pub mod vr;
 
-pub use contract::oracle::{Findings, LogFileChecker, Oracle};
 use contract::oracle::{anomaly, time};
-
-#[doc(hidden)]
-pub use crate::compat::in_root::*;

@@ -25,14 +25,16 @@ mod reads;
 
 use std::time::Duration;
 
-use contract::log_checker::{InvolvedNodes, RunFacts};
+use contract::log_checker::RunFacts;
+use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
-use systems::group::{CommandId, Members, Response};
+use record::results::InvolvedNodes;
+use replication::group::{CommandId, Members, Response};
+use replication::service::kv::Answer;
+use replication::service::{Digest, Outcome};
+use replication::{ClientId, EventLine, NodeId};
+use systems::Slot;
 use systems::paxos::{Ballot, Cause, Config, Event, Node, Role, Round};
-use systems::server::EventLine;
-use systems::service::kv::Answer;
-use systems::service::{Digest, Outcome};
-use systems::{ClientId, NodeId, Slot};
 
 use self::reads::Reads;
 use super::applied_log::{Applied, AppliedLog};
@@ -44,7 +46,6 @@ use super::requests::Requests;
 use super::view_change_votes::ViewChangeVotes;
 use super::view_changes::ViewChanges;
 use super::votes::Proposal;
-use super::{Findings, Oracle};
 
 /// Judges one cluster.
 #[derive(Debug, Clone)]

@@ -21,20 +21,21 @@ mod succession;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use contract::log_checker::{InvolvedNodes, RunFacts};
+use contract::log_checker::RunFacts;
+use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
-use systems::group::CommandId;
+use record::results::InvolvedNodes;
+use replication::group::CommandId;
+use replication::service::Digest;
+use replication::{ClientId, EventLine, NodeId};
 use systems::pb::{Config, Event, Node, Response, Role, ViewNumber};
-use systems::server::EventLine;
-use systems::service::Digest;
-use systems::{ClientId, NodeId};
 
 use self::execution::{Operation, Position};
 use self::succession::Succession;
+use super::anomaly;
 use super::instance::Instance;
 use super::leaders::Leaders;
 use super::requests::Requests;
-use super::{Findings, Oracle, anomaly};
 
 /// Pings per server in each ping interval: the regular one, and one that cannot wait.
 const PINGS_PER_INTERVAL_MAX: u64 = 2;

@@ -3,8 +3,8 @@
 use std::borrow::Borrow;
 use std::collections::BTreeSet;
 
-use systems::NodeId;
-use systems::group::Members;
+use replication::NodeId;
+use replication::group::Members;
 
 /// Whether `nodes`, which are all different, include more than half of the members. Other nodes do not count.
 pub(super) fn has_quorum<'a>(members: &Members, nodes: impl IntoIterator<Item = &'a NodeId>) -> bool {
@@ -28,8 +28,8 @@ pub(super) fn names(nodes: impl IntoIterator<Item: Borrow<NodeId>>) -> String {
 
 #[cfg(test)]
 mod tests {
-    use systems::NodeId;
-    use systems::group::Members;
+    use replication::NodeId;
+    use replication::group::Members;
 
     #[test]
     fn a_quorum_is_more_than_half_of_the_members() {

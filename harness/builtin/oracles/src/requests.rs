@@ -4,18 +4,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
-use contract::log_checker::{FINDINGS_PER_KIND_MAX, RunFacts};
-use contract::oracle::{anomaly_about, requests};
+use contract::log_checker::RunFacts;
+use contract::oracle::{Findings, anomaly_about, requests};
 use histories::history::Ending;
 use histories::values::{Datum, Symbol};
 use histories::{Anomaly, AnomalyKind, Function, History, Operation, plain};
-use systems::NodeId;
-use systems::group::CommandId;
-use systems::server::EventLine;
-use systems::service::Outcome;
-use systems::service::kv::Answer;
+use record::story::FINDINGS_PER_KIND_MAX;
+use replication::group::CommandId;
+use replication::service::Outcome;
+use replication::service::kv::Answer;
+use replication::{EventLine, NodeId};
 
-use super::{Findings, time};
+use super::time;
 
 /// All requests that were executed, at log positions `P`.
 #[derive(Debug, Clone)]

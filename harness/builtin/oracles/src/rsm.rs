@@ -17,22 +17,23 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::{InvolvedNodes, RunFacts};
+use contract::log_checker::RunFacts;
+use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
-use systems::group::{CommandId, Response};
+use record::results::InvolvedNodes;
+use replication::group::{CommandId, Response};
+use replication::service::RequestNumber;
+use replication::service::kv::{Answer, KeyValue};
+use replication::{ClientId, EventLine, NodeId};
+use systems::Slot;
 use systems::paxos::Ballot;
 use systems::rsm::{Config, Event, Node, Role, StateId, View, ViewNumber, Viewstamp};
-use systems::server::EventLine;
-use systems::service::RequestNumber;
-use systems::service::kv::{Answer, KeyValue};
-use systems::{ClientId, NodeId, Slot};
 
 use super::catch_up::CatchUp;
 use super::latest_views::LatestViews;
 use super::quorum::names;
 use super::requests::Requests;
 use super::view_changes::ViewChanges;
-use super::{Findings, Oracle};
 
 /// Maximum number of states seen by clients that are kept to compare later ones with.
 const STATES_KEPT_MAX: usize = 1 << 16;

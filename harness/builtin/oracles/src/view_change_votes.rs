@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::NodeId;
-use systems::group::Members;
+use replication::NodeId;
+use replication::group::Members;
 
-use super::Findings;
 use super::quorum::shortfall;
 
 /// The votes for later views.

@@ -6,12 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::group::Members;
-use systems::service::Digest;
-use systems::{NodeId, Slot};
+use replication::NodeId;
+use replication::group::Members;
+use replication::service::Digest;
+use systems::Slot;
 
-use super::Findings;
 use super::quorum::{has_quorum, names};
 
 /// The values that were proposed and accepted in each slot. `V` is a view or a ballot.
@@ -251,8 +252,9 @@ impl<V: PartialEq> Contents<V> {
 
 #[cfg(test)]
 mod tests {
-    use systems::service::Digest;
-    use systems::{NodeId, Slot};
+    use replication::NodeId;
+    use replication::service::Digest;
+    use systems::Slot;
 
     use super::{Findings, Members, Proposal, Votes};
 

@@ -30,15 +30,17 @@ mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::{InvolvedNodes, RunFacts};
+use contract::log_checker::RunFacts;
+use contract::oracle::{Findings, Oracle};
 use histories::{Anomaly, AnomalyKind};
-use systems::group::{CommandId, Epoch, Members, Response};
-use systems::server::EventLine;
-use systems::service::kv::{Answer, KeyValue};
-use systems::service::{Digest, Outcome};
+use record::results::InvolvedNodes;
+use replication::group::{CommandId, Epoch, Members, Response};
+use replication::service::kv::{Answer, KeyValue};
+use replication::service::{Digest, Outcome};
+use replication::{ClientId, EventLine, NodeId};
+use systems::Slot;
 use systems::vr::event::Logged;
 use systems::vr::{Config, Event, Node, Nonce, Report, Role, View};
-use systems::{ClientId, NodeId, Slot};
 
 use self::epochs::Started;
 use self::logs::{Entry, Logs, Snapshot};
@@ -51,7 +53,6 @@ use super::requests::Requests;
 use super::view_change_votes::ViewChangeVotes;
 use super::view_changes::ViewChanges;
 use super::votes::Proposal;
-use super::{Findings, Oracle};
 
 /// Judges one group.
 #[derive(Debug, Clone)]

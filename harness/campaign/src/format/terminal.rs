@@ -1,10 +1,10 @@
 //! The summary with which a series, a search and a campaign end on a terminal.
 
+use histories::plain;
 use record::aggregate::shard::Counts;
 use record::counted;
 use record::results::VerdictKind;
 use record::text::pace::pace;
-use record::text::quoting::plain;
 use report::terminal::banner;
 
 pub(crate) struct TerminalSummary<'a> {

@@ -19,15 +19,15 @@ mod special;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use engine::config::consistency::Consistency;
+use engine::config::test::{Execution, NODES_MAX, SystemUnderTest, WorldKind};
+use engine::workload::Workload;
+use engine::workload::custom::WorkloadChoice;
+use engine::workload::mix::{Mix, Part};
 use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, NEW_ADDRESS, Roster, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
-use trials::config::consistency::Consistency;
 use trials::config::settings::{Concurrency, SettingsError};
-use trials::config::test::{Execution, NODES_MAX, SystemUnderTest, WorldKind};
-use trials::workload::Workload;
-use trials::workload::custom::WorkloadChoice;
-use trials::workload::mix::{Mix, Part};
 
 use super::fault_set::FaultSet;
 use super::long_runs::LongRun;

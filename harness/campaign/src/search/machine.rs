@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use trials::config::test::WorldKind;
+use engine::config::test::WorldKind;
 use trials::{Registry, RunOptions};
 
 use crate::plan::Cell;

@@ -18,10 +18,10 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::{env, io};
 
+use nemesis_policy::toml_error::{self, TomlError};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Value, json};
-use trials::toml_error::{self, TomlError};
 
 /// The environment variable that names the file of a policy.
 const VARIABLE: &str = "TRIBUNAL_SEARCH_POLICY";

@@ -3,15 +3,14 @@ mod special;
 
 use std::time::Duration;
 
+use engine::config::test::{SAME_START_STEP, SEEDS_PER_START};
 use nemesis_policy::FaultFamily;
 use nemesis_policy::reactive::Focus;
 use record::aggregate::outcome::Outcome;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
 use record::fault::FaultRecord;
-use record::results::Cause;
-use record::results::{Results, VerdictKind};
+use record::results::{Cause, Results, VerdictKind};
 use trials::Registry;
-use trials::config::test::{SAME_START_STEP, SEEDS_PER_START};
 
 use super::*;
 use crate::file::CampaignFile;

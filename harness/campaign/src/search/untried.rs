@@ -7,10 +7,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use engine::workload::Workload;
+use engine::workload::custom::WorkloadChoice;
 use record::aggregate::shard::Shard;
 use serde::{Deserialize, Serialize};
-use trials::workload::Workload;
-use trials::workload::custom::WorkloadChoice;
 
 use super::fault_set::Member;
 use super::usage::Usage;

@@ -3,13 +3,13 @@
 //! The matches are exhaustive, and a family that no set names gets a set of its own. So nothing new can be
 //! left out by mistake.
 
+use engine::workload::Workload;
+use engine::workload::custom::WorkloadChoice;
 use nemesis_policy::FaultFamily::{
     self, Action, Clock, Connection, Disk, Kill, Membership, Packet, Partition, Pause, Power, Resource,
     Stall, Upgrade,
 };
 use nemesis_policy::{ConnectionFault, Fault};
-use trials::workload::Workload;
-use trials::workload::custom::WorkloadChoice;
 
 use super::fault_set::{FaultSet, Member};
 use super::policy::{FaultSetWeights, WorkloadWeights};

@@ -7,16 +7,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::path::PathBuf;
 
+use engine::config::fail_fast::FailFast;
 use nemesis_policy::RunChoices;
+use processes::interrupt;
+use processes::runner::{EarlyStop, ExploreOptions};
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::outcome::{FailureInfo, Outcome};
 use record::aggregate::run_queue::RunQueue;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
-use trials::config::fail_fast::FailFast;
-use trials::runner::interrupt;
-use trials::search::{EarlyStop, ExploreOptions};
 
 use super::{Series, Totals};
 use crate::event::{Event, Reporter};

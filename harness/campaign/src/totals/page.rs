@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use build_info::COMMIT;
+use engine::Test;
 use record::counted;
 use record::results::VerdictKind;
 use record::store::files;
 use record::store::layout::{self, SERIES_COUNTS, SERIES_PAGE};
 use record::text::quoting::shell;
-use trials::Test;
-use trials::config::test::COMMIT;
 
 use super::{FailureName, NotValid, Totals};
 use crate::format::page::{Finding, Page};

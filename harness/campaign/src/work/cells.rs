@@ -5,8 +5,10 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use engine::config::test::WorldKind;
 use nemesis_policy::Branching;
 use processes::host::machine_time;
+use processes::runner::{EarlyStop, ExploreOptions, SearchMemory};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
 use record::aggregate::shard::{Counts, FailingRun, Group, Shard};
@@ -14,8 +16,6 @@ use record::aggregate::time_use::TimeUse;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
-use trials::config::test::WorldKind;
-use trials::search::{EarlyStop, ExploreOptions, SearchMemory};
 
 use super::Work;
 use super::capacity::Capacity;

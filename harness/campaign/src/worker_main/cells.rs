@@ -5,9 +5,9 @@ use std::io;
 use std::path::PathBuf;
 use std::rc::Rc;
 
+use engine::config::template::CaseTemplate;
+use engine::config::test::SystemUnderTest;
 use trials::config::settings::SettingsError;
-use trials::config::template::CaseTemplate;
-use trials::config::test::SystemUnderTest;
 use trials::{Registry, RunOptions, Settings};
 
 pub(super) struct Cells<'a> {

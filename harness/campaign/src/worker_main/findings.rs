@@ -5,6 +5,9 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use engine::judge::analyzed_run::rewrite_page;
+use engine::{Case, StoredRun, Test};
+use processes::interrupt;
 use record::aggregate::failure::Failure;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shrunk;
@@ -15,9 +18,6 @@ use record::store::RunDirectory;
 use record::store::scratch::Scratch;
 use trials::explain::Question;
 use trials::finding::{self, Moments, Request, Resources, Retest, Subject};
-use trials::judge::analyzed_run::rewrite_page;
-use trials::runner::interrupt;
-use trials::{Case, StoredRun, Test};
 
 use super::Worker;
 use crate::excuse;

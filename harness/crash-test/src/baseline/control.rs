@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
 use disks::Volume;
+use histories::plain;
 use record::counted;
 use record::crash_test::Promise;
-use record::text::quoting::{self, plain};
+use record::text::quoting;
 
 use super::Probe;
 use super::damage::{Damage, outward_link};

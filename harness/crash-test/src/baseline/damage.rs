@@ -6,8 +6,9 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
-use disks::{CallKind, DirEntry, FileId, PAGE_BYTES, ROOT, RecordedCall, Volume};
-use record::text::quoting::plain;
+use disks::{CallKind, DirEntry, FileId, ROOT, RecordedCall, Volume};
+use histories::plain;
+use nemesis_policy::disk::PAGE_BYTES;
 
 use crate::sandbox::DATA_PATH;
 

@@ -9,11 +9,11 @@ use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::OpenOptionsExt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use histories::plain;
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::sys::stat::Mode;
 use nix::unistd::mkfifo;
-use record::text::quoting::plain;
 
 pub(super) const STDOUT_PATH: &str = "/run/tribunal/stdout";
 pub(super) const STDERR_PATH: &str = "/run/tribunal/stderr";

@@ -1,14 +1,13 @@
 //! What the commands of a sandbox see of the machine.
 
-use std::env;
 use std::ffi::OsStr;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::{env, io};
 
 use caps::{CapSet, CapsHashSet};
-use nemesis::lab::FileView;
-use nemesis::lab::{Access, Directory, Files, set_boot_id};
+use nemesis::lab::{FileView, set_boot_id};
+use nemesis_policy::node_files::{Access, Directory, Files};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::statvfs::statvfs;

@@ -3,7 +3,8 @@
 use std::borrow::Cow;
 
 use etherparse::{LaxSlicedPacket, TransportSlice};
-use record::{Moment, NodeId};
+use record::Moment;
+use replication::NodeId;
 
 /// What went over the network of a cluster.
 #[derive(Debug, Clone)]

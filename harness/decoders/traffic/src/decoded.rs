@@ -3,7 +3,8 @@
 use std::ops::RangeInclusive;
 
 use record::message::{REQUEST, RESPONSE, Route};
-use record::{Message, Moment, NodeId};
+use record::{Message, Moment};
+use replication::NodeId;
 use serde_json::Value;
 
 use crate::protocols::{self, Conversation, Frame, Side};

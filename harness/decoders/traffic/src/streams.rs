@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use etherparse::{TcpSlice, TransportSlice};
-use record::{Moment, NodeId};
+use record::Moment;
+use replication::NodeId;
 
 use crate::{Capture, Channel, Packet};
 

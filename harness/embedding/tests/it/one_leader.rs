@@ -3,7 +3,7 @@
 use std::panic::catch_unwind;
 use std::time::Duration;
 
-use tribunal_test::{Io, NodeId, Protocol, Request, Store, Trial};
+use tribunal_test::{BuiltinWorkload, Faults, Io, NodeId, Protocol, Request, Store, TestPlan, Workload};
 
 const NONE: u8 = 0;
 /// It stores a request after it has answered it.
@@ -66,23 +66,24 @@ impl<const MISTAKE: u8> Protocol for OneLeader<MISTAKE> {
     }
 }
 
+fn plan(workload: BuiltinWorkload, nemesis: &str, runs: u64) -> TestPlan {
+    let faults = Faults::Named(nemesis.to_owned());
+    let time_limit = Duration::from_secs(10);
+    TestPlan { faults, runs, time_limit, ..TestPlan::new(Workload::builtin(workload)) }
+}
+
 #[test]
 #[ignore = "long"]
 fn a_correct_protocol_passes() {
-    Trial {
-        runs: skipped::by_size(10, 100),
-        nemesis: "all,power,clock,resource,flipped-bits",
-        ..Trial::DEFAULT
-    }
-    .check::<OneLeader<NONE>>();
+    plan(BuiltinWorkload::Register, "all,power,clock,resource,flipped-bits", skipped::by_size(10, 100))
+        .check::<OneLeader<NONE>>();
 }
 
 #[test]
 #[ignore = "long"]
 fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
-    let trial = Trial { workload: "append", runs: 1_000, ..Trial::DEFAULT };
-    let panicked =
-        catch_unwind(|| trial.check::<OneLeader<LATE>>()).expect_err("it loses what it has answered");
+    let panicked = catch_unwind(|| plan(BuiltinWorkload::Append, "all", 1_000).check::<OneLeader<LATE>>())
+        .expect_err("it loses what it has answered");
     let message = panicked.downcast::<String>().expect("it panics with a text");
     for expected in ["one-leader broke a promise", "was killed", "n1   primary", "TRIBUNAL_SEED="] {
         assert!(message.contains(expected), "{message}");
@@ -92,7 +93,7 @@ fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
 #[test]
 #[ignore = "long"]
 fn a_node_that_trusts_the_time_of_day_contradicts_itself_only_when_clocks_move() {
-    let check = |nemesis| Trial { nemesis, runs: 20, ..Trial::DEFAULT }.check::<OneLeader<TRUSTS_CLOCK>>();
+    let check = |nemesis| plan(BuiltinWorkload::Register, nemesis, 20).check::<OneLeader<TRUSTS_CLOCK>>();
     check("pause");
     let message = catch_unwind(|| check("clock"))
         .expect_err("it goes back")
@@ -106,8 +107,8 @@ fn a_node_that_trusts_the_time_of_day_contradicts_itself_only_when_clocks_move()
 #[test]
 #[ignore = "long"]
 fn a_node_that_lets_no_time_pass_is_ended_with_the_reason() {
-    let trial = Trial { nemesis: "none", nodes: Some(1), runs: 1, ..Trial::DEFAULT };
-    let panicked = catch_unwind(|| trial.check::<OneLeader<RESTLESS>>()).expect_err("it never rests");
+    let one_node = || TestPlan { nodes: Some(1), ..plan(BuiltinWorkload::Register, "none", 1) };
+    let panicked = catch_unwind(|| one_node().check::<OneLeader<RESTLESS>>()).expect_err("it never rests");
     let message = panicked.downcast::<String>().expect("it panics with a text");
     assert!(message.contains("a timer keeps expiring immediately"), "{message}");
 }
@@ -148,7 +149,7 @@ impl Protocol for WritesOnce {
 fn a_panic_outside_of_a_node_is_shown() {
     const INNER: &str = "PANIC_OUTSIDE_OF_A_NODE";
     if std::env::var_os(INNER).is_some() {
-        return Trial { nemesis: "kill-all", runs: 1, ..Trial::DEFAULT }.check::<WritesOnce>();
+        return plan(BuiltinWorkload::Register, "kill-all", 1).check::<WritesOnce>();
     }
     let mut again = std::process::Command::new(std::env::current_exe().unwrap());
     let output = again.args(["a_panic_outside", "--nocapture"]).env(INNER, "").output().unwrap();

@@ -7,7 +7,7 @@ use contract::test_commands::{CommandKind, TestCommand};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// The most copies of parallel drivers at a time.
 const COPIES_MAX: u64 = 16;

@@ -10,7 +10,7 @@ use nemesis_policy::{Episode, Fault, FaultId, Roster, Schedule, Target};
 use record::results::Results;
 use record::store::RunDirectory;
 use record::store::files::optional;
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// The nodes that each fault of a run hit; none if it was skipped.
 #[derive(Debug)]

@@ -18,8 +18,8 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
 use record::text::quantity::{Count, Rate};
-use replication_core::claims::{Claims, Spares};
-use replication_core::group::Routing;
+use replication::claims::{Claims, Spares};
+use replication::group::Routing;
 
 use self::strategy::Strategy;
 use crate::config::test::{RESERVE, Test};
@@ -228,7 +228,7 @@ mod tests {
     use crate::config::test::WorldKind;
 
     fn test(system: &str, workload: Workload) -> Test {
-        Test::new(system.parse().expect("it is a system"), workload, WorldKind::Sim)
+        Test::new(crate::fixtures::builtin(system), workload, WorldKind::Sim)
     }
 
     /// What 500 seeds draw from `test` and the nemeses with these `names`.

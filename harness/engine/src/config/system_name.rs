@@ -18,6 +18,9 @@ pub struct SystemName(String);
 pub trait SystemLookup {
     /// The system that `name` stands for. This executes no command, and the system need not be installed.
     fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError>;
+
+    /// The commit of the program that has these systems.
+    fn commit(&self) -> &str;
 }
 
 impl SystemName {

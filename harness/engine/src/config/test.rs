@@ -24,13 +24,12 @@ use nemesis_policy::{
 use record::results::{Durations, FORMAT, Results};
 use record::text::duration::{milliseconds, nanos};
 use record::text::quantity::{Count, Rate, optional_seconds, seconds};
-use replication_core::reads::UnknownReads;
+use replication::reads::UnknownReads;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use strum::IntoStaticStr;
 
 use crate::SystemName;
-use crate::config::commit::Commit;
 use crate::config::consistency::Consistency;
 use crate::config::fail_fast::FailFast;
 use crate::config::field_names;
@@ -163,7 +162,7 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     pub fail_fast: FailFast,
     /// Version of the program that made the test.
     pub version: String,
-    /// Commit of the program that made the test.
+    /// Commit of the program that made the test. The caller of [`Test::new`] sets it, so that a new commit does not rebuild this crate.
     pub commit: String,
     /// Network, disks, clocks and timeouts of a simulated run.
     #[serde(skip_serializing_if = "Option::is_none", default)]
@@ -262,7 +261,7 @@ impl Test {
             shrunk: false,
             fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
-            commit: Commit::of_program().to_owned(),
+            commit: "unknown".to_owned(),
             conditions: (!execution.has_processes()).then(Conditions::default),
         }
     }
@@ -720,15 +719,6 @@ impl WorldKind {
     }
 }
 
-impl Test {
-    /// The former name of `cluster_config`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `cluster_config`")]
-    pub fn setting(&self) -> ClusterConfig {
-        self.cluster_config()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -742,7 +732,7 @@ mod tests {
             format!("run = 'a'\nclient = 'b'\nneeds.'touch {}; false' = 'install it'", marker.display());
         std::fs::write(&manifest, text).unwrap();
 
-        let system: SystemUnderTest = serde_json::from_value(json!(manifest)).unwrap();
+        let system = crate::fixtures::of_manifest(&manifest).unwrap();
         assert!(system.is_external());
         assert!(!marker.exists());
 

@@ -15,7 +15,6 @@ use toml::de::{DeTable, DeValue, Deserializer};
 
 use crate::SystemLookup;
 use crate::SystemName;
-use crate::config::commit::Commit;
 use crate::config::field_names;
 use crate::config::test::{Test, VERSION};
 use crate::workload::custom::CustomWorkload;
@@ -32,6 +31,8 @@ const LONG_NAME: usize = 6;
 pub struct TestFile {
     pub test: Test<SystemName, PathBuf>,
     source: Source,
+    /// Where the file has settings that this build does not know.
+    unknown_settings: Vec<Range<usize>>,
 }
 
 #[derive(Debug)]
@@ -45,7 +46,6 @@ struct Source {
 #[serde(default)]
 struct Writer {
     version: String,
-    commit: String,
 }
 
 impl TestFile {
@@ -76,16 +76,14 @@ impl TestFile {
         }
         let problem = |error: toml::de::Error| source.error(error.span(), &error.message());
         let mut table = DeTable::parse(&source.text).map_err(problem)?;
-        if writer.commit != Commit::of_program() {
-            source.ignore_unknown(table.get_mut(), field_names::of::<Test<SystemName, PathBuf>>());
-            if let Some(DeValue::Table(conditions)) =
-                table.get_mut().get_mut("conditions").map(Spanned::get_mut)
-            {
-                source.ignore_unknown(conditions, field_names::of::<Conditions>());
-            }
+        let mut unknown_settings =
+            remove_unknown(table.get_mut(), field_names::of::<Test<SystemName, PathBuf>>());
+        if let Some(DeValue::Table(conditions)) = table.get_mut().get_mut("conditions").map(Spanned::get_mut)
+        {
+            unknown_settings.extend(remove_unknown(conditions, field_names::of::<Conditions>()));
         }
         let test = Test::deserialize(Deserializer::from(table)).map_err(problem)?;
-        Ok(Self { test, source })
+        Ok(Self { test, source, unknown_settings })
     }
 
     /// The test with its system from `registry`, and with its workload.
@@ -93,7 +91,15 @@ impl TestFile {
     /// # Errors
     /// When either cannot be loaded, or the settings contradict each other.
     pub fn load(self, registry: &dyn SystemLookup) -> io::Result<Test> {
-        let Self { test, source } = self;
+        let Self { test, source, unknown_settings } = self;
+        for span in unknown_settings {
+            if test.commit == registry.commit() {
+                return Err(source.error(Some(span), &"unknown field"));
+            }
+            let warning = source.error(Some(span), &"ignored, because this build has no such setting");
+            // If standard error is closed, the case still runs.
+            drop(writeln!(io::stderr(), "warning: {}", plain(&warning.to_string())));
+        }
         let mut name = source.system(&test.system);
         // Of a case, only the settings and the schedule may have been kept.
         if let Some(origin) = &test.origin
@@ -150,19 +156,6 @@ impl Source {
         }
     }
 
-    /// Removes from `table` the settings that only the build that wrote it knows, each with a warning. One that looks like a typo of a
-    /// `known` setting stays, and is reported as an error.
-    fn ignore_unknown(&self, table: &mut DeTable<'_>, known: &[&str]) {
-        let is_unknown = |key: &str| !known.iter().any(|name| resembles(key, name));
-        let unknown: Vec<_> = table.keys().filter(|key| is_unknown(key.get_ref())).cloned().collect();
-        for key in unknown {
-            let warning = self.error(Some(key.span()), &"ignored, because this build has no such setting");
-            // If standard error is closed, the case still runs.
-            drop(writeln!(io::stderr(), "warning: {}", plain(&warning.to_string())));
-            table.remove(&key);
-        }
-    }
-
     fn span_of(&self, key: &str) -> Option<Range<usize>> {
         Some(DeTable::parse(&self.text).ok()?.get_ref().get(key)?.span())
     }
@@ -175,6 +168,17 @@ impl Source {
         });
         invalid(format!("{}{}: {reason}", self.directory.test().display(), line.unwrap_or_default()))
     }
+}
+
+/// Removes from `table` the settings that are not `known`, and returns where they were. One that looks like a typo stays, and is
+/// reported as an error.
+fn remove_unknown(table: &mut DeTable<'_>, known: &[&str]) -> Vec<Range<usize>> {
+    let is_unknown = |key: &str| !known.iter().any(|name| resembles(key, name));
+    let unknown: Vec<_> = table.keys().filter(|key| is_unknown(key.get_ref())).cloned().collect();
+    for key in &unknown {
+        table.remove(key);
+    }
+    unknown.iter().map(Spanned::span).collect()
 }
 
 /// Whether `key` is `name`, or a typo of it.
@@ -195,6 +199,7 @@ pub(crate) fn invalid(error: impl Into<Box<dyn std::error::Error + Send + Sync>>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::fixtures::BuiltinSystems;
 
     /// A test that another build wrote, with `line` instead of the line of the same field, or in addition.
     fn read(line: &str) -> Result<TestFile, String> {
@@ -210,15 +215,17 @@ mod tests {
     fn a_test_is_read_without_its_system_and_its_workload() {
         let file = read("system = \"./system/gone.toml\"\nworkload-file = \"./workload/gone.toml\"").unwrap();
         assert_eq!(file.test.system, "./system/gone.toml".into());
-        let error = file.load(&crate::fixtures::BuiltinSystems).unwrap_err().to_string();
+        let error = file.load(&BuiltinSystems).unwrap_err().to_string();
         assert!(error.contains("line 1: system = ") && error.contains("run/system/gone.toml"), "{error}");
     }
 
     #[test]
     fn fields_that_only_another_build_knows_are_ignored() {
-        assert!(read("weather = \"rain\"").is_ok());
-        assert!(read("weather = [\n\"rain\",\n]\nseason.name = 1\nseason.length = 2").is_ok());
-        let typed = read(&format!("commit = \"{}\"\nweather = \"rain\"", Commit::of_program())).unwrap_err();
+        let load = |line: &str| read(line).unwrap().load(&BuiltinSystems);
+        assert!(load("weather = \"rain\"").is_ok());
+        assert!(load("weather = [\n\"rain\",\n]\nseason.name = 1\nseason.length = 2").is_ok());
+        let own = format!("commit = \"{}\"\nweather = \"rain\"", BuiltinSystems.commit());
+        let typed = load(&own).unwrap_err().to_string();
         assert!(typed.contains("line 2: weather = \"rain\": unknown field"), "{typed}");
     }
 

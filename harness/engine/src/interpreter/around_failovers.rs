@@ -19,7 +19,7 @@ use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Outcome, Process};
 use nemesis_policy::Pacing;
 use record::fault::FaultRecord;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 
 use super::Interpreter;

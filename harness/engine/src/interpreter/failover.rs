@@ -2,7 +2,7 @@
 
 use contract::client::node_of;
 use histories::{Completion, Function, Invocation, Outcome, Process};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 
 use super::{Interpreter, server_of};

@@ -25,7 +25,7 @@ use nemesis_policy::{
 };
 use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::branches::Branches;
 pub(crate) use self::final_kill::FinalKill;

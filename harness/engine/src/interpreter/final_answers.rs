@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::{Completion, Invocation, Key, Outcome};
-use replication_core::NodeId;
+use replication::NodeId;
 
 #[derive(Debug, Default)]
 pub(crate) struct FinalAnswers {

@@ -12,7 +12,7 @@ use contract::replica_states::REPLICA_STATES_EVENT;
 use histories::{Function, Key, Outcome, Process};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::faults::{FaultContext, FinalKill};
 use super::final_answers::FinalAnswers;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use nemesis_policy::{Action, ClusterState, FaultId};
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// A write that succeeds within this time after a fault may have been in progress before it.
 const UNDER_WAY_MAX: Duration = Duration::from_millis(100);

@@ -6,7 +6,7 @@
 use contract::client::{NOT_OFFERED, REFUSED, hung_process, is_node_failure, node_of, recovered_ago};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Completion, Function, Outcome, Process};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{Interpreter, server_of};
 use crate::Test;

@@ -8,23 +8,18 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use contract::NotSimulated;
-use contract::Object;
 use contract::observations::Observations;
-use contract::{BrokenProgram, Message};
-use histories::Certificate;
-use histories::History;
+use contract::{BrokenProgram, NotSimulated, Object};
 use histories::format::{certificate, edn};
+use histories::{Certificate, History};
 use record::clues::{Clues, Comparison};
 use record::fault::FaultRecord;
-use record::results::Repetition;
 use record::results::latency::Latency;
-use record::results::{Cause, Results, VerdictKind};
-use record::store::Store;
+use record::results::{Cause, Repetition, Results, VerdictKind};
 use record::store::file_list::FileList;
-use record::store::{ORIGINAL, RunDirectory, SHRUNK, files};
+use record::store::{ORIGINAL, RunDirectory, SHRUNK, Store, files};
 use record::text::quoting::shell;
-use record::{NodeOutput, OperationNaming, Story};
+use record::{Message, NodeOutput, OperationNaming, Story};
 use report::Run;
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use contract::observations::{
     ExitReason, FinalPhase, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask, UnexpectedExit,
 };
 use histories::{Anomaly, Verdict};
-use record::fault::Task;
+use nemesis_policy::runbook::Task;
 use record::results::{Cause, NodeExit, Results};
 use record::text::duration::nanos;
 use report::wording::{Excuse, Inconclusive, Phase, Violation};
@@ -171,7 +171,7 @@ fn unread(FinalReads { begin, took, unread }: &FinalReads, after: Phase) -> Opti
 #[cfg(test)]
 mod tests {
     use histories::AnomalyKind;
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::*;
     use crate::judge::anomaly;

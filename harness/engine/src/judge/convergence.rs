@@ -5,7 +5,7 @@ use contract::observations::Observations;
 use contract::replica_states::REPLICA_STATES_EVENT;
 use histories::{Anomaly, History, Key, Verdict};
 use record::results::Cause;
-use replication_core::NodeId;
+use replication::NodeId;
 use report::wording::{Inconclusive, ReplicaValue, Violation};
 use serde::Deserialize;
 use serde_json::Value;

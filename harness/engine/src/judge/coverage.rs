@@ -8,7 +8,7 @@ use histories::history::{Ending, PRECONDITION_FAILED};
 use nemesis_policy::Pacing;
 use record::OperationNaming;
 use record::results::{Cause, Gap, Results};
-use replication_core::NodeId;
+use replication::NodeId;
 use report::wording::CoverageGap;
 
 use super::{Check, Facts};

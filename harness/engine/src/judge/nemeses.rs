@@ -100,7 +100,7 @@ mod tests {
     use nemesis_policy::NodeLoss;
     use nemesis_policy::disk::PowerLoss;
     use record::fault::NoEffect::{NoEvent, NoTraffic, NothingDropped};
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::*;
     use crate::Test;

@@ -15,7 +15,7 @@ use nemesis_policy::{Action, Crashes, Link, Roster};
 use record::fault::FaultRecord;
 use record::fault::promise::RECOVERY_TIME_MIN;
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::conflicts::{Conflicts, Members};
 use super::run_log::SystemFacts;

@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 
 use contract::observations::Observations;
-use histories::History;
-use histories::Verdict;
 use histories::checker::progress::{Progress, Window, WindowSet};
 use histories::history::Time;
+use histories::{History, Verdict};
 use nemesis_policy::Roster;
-use record::fault::{Answers, FINAL_KILL, FaultRecord, NoEffect};
+use nemesis_policy::fault::Answers;
+use record::fault::{FINAL_KILL, FaultRecord, NoEffect};
 use record::results::{Cause, OkCount, Results};
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 use report::wording::Inconclusive;
 
 use super::{Check, Facts};

@@ -8,15 +8,14 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use contract::log_checker::LogReport;
-use contract::{Message, Recording, SimConfig, Simulation};
+use contract::{Recording, SimConfig, Simulation};
 use histories::checker::progress::Window;
 use histories::journal::Journal;
 use histories::{History, Recorder};
-use record::NodeOutput;
 use record::results::Results;
-use record::store::{RunDirectory, Store};
-use record::store::{files, layout};
-use replication_core::NodeId;
+use record::store::{RunDirectory, Store, files, layout};
+use record::{Message, NodeOutput};
+use replication::NodeId;
 
 use crate::config::case::Case;
 use crate::interpreter::faults::FaultContext;

@@ -7,7 +7,7 @@ use histories::AnomalyKind;
 use nemesis_policy::{Episode, FaultId};
 use record::aggregate::failure::Failure;
 use record::results::{Results, VerdictKind};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::reduction::{AFTER_SHOWN, load_until, with_faults};
 use crate::Case;

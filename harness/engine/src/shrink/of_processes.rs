@@ -24,7 +24,7 @@ use std::time::Duration;
 use nemesis_policy::Fault;
 use nemesis_policy::{Episode, FaultFamily, FaultId, Target, Trigger};
 use record::text::quantity::{Count, Rate};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::replacements::Replacement;
 use self::subsets::{Subset, Subsets};

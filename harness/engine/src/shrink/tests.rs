@@ -7,7 +7,7 @@ use record::fault::FaultRecord;
 use record::results::Cause;
 use record::text::duration::nanos;
 use record::text::quantity::{Count, Rate};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::*;
 use crate::config::test::{SAME_START_STEP, WorldKind};

@@ -326,15 +326,6 @@ impl fmt::Display for CustomWorkload {
     }
 }
 
-impl CustomWorkload {
-    /// The former name of `directory`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `directory`")]
-    pub fn folder(&self) -> &Path {
-        self.directory()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,7 +10,7 @@ use foreign::client::answer;
 use foreign::maelstrom::translation;
 use histories::{Completion, Invocation, Outcome, Process};
 use nemesis_policy::{Action, Cluster, ClusterState, FaultId, Roster, Verification};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 
 use super::misbehavior::{self, Misbehavior, Mutation, Scope};
@@ -117,7 +117,7 @@ impl<'a> FaultyCluster<'a> {
                 .map_err(|error| error.to_string())?
                 .outcome);
         }
-        let body = foreign::json::parse(reply.as_bytes()).expect("the store writes JSON");
+        let body = contract::json::parse(reply.as_bytes()).expect("the store writes JSON");
         Ok(translation::outcome(self.config, invocation, body.as_object().expect("it is a body")))
     }
 }

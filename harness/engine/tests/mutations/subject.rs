@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::rc::Rc;
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
@@ -17,7 +16,7 @@ use nemesis_policy::Schedule;
 use record::results::Results;
 use record::text::quantity::{Count, Rate};
 use record::{Message, NodeOutput, OperationNaming};
-use replication_core::NodeId;
+use replication::NodeId;
 use tempfile::TempDir;
 
 use super::cluster::FaultyCluster;
@@ -68,8 +67,8 @@ impl Subject {
         let mut subjects = Vec::new();
         for (protocol, keys) in [(Protocol::Client, CLIENT), (Protocol::Maelstrom, MAELSTROM)] {
             let manifest = write("store.toml", &format!("run = 'none'\nnodes = 3\nspares = 0\n{keys}"));
-            let system = adapters::described(&manifest).expect("it is a manifest");
-            let system = SystemUnderTest::from(Arc::<dyn System>::from(system));
+            let package = foreign::Package::load(&manifest).expect("it is a manifest");
+            let system = SystemUnderTest::of(foreign::ExternalSystem::new(package));
             let built_in = Workload::offered_by(&*system).map(|workload| (workload, None));
             let files = shipped
                 .iter()

@@ -1,5 +1,6 @@
 //! Parses the answers of a client program.
 
+use contract::client::is_conditional;
 use contract::{MALFORMED_REPLY, Object};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
@@ -7,8 +8,6 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use crate::reply;
-
-pub use contract::client::is_conditional;
 
 /// The longest part of a wrong answer that is shown, in characters.
 const SHOWN_MAX: usize = 200;
@@ -91,7 +90,7 @@ pub(super) fn is_success(line: &[u8]) -> bool {
 }
 
 fn parse(line: &[u8]) -> Option<Answer> {
-    let Ok(fields @ Value::Object(_)) = crate::json::parse(line) else { return None };
+    let Ok(fields @ Value::Object(_)) = contract::json::parse(line) else { return None };
     serde_json::from_value(fields).ok()
 }
 
@@ -116,9 +115,10 @@ pub(super) fn success(value: Value, invocation: &Invocation, object: Object) -> 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use histories::Process;
     use serde_json::json;
+
+    use super::*;
 
     fn check(f: Function, object: Object, line: &str, expected: Outcome) {
         let invocation = Invocation { process: Process(0), f, key: "k".into(), value: json!(7) };

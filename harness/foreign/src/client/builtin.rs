@@ -24,12 +24,11 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use contract::client::node_of;
-use contract::client::{NODE_UNAVAILABLE, NOT_OFFERED, REFUSED};
+use contract::client::{NODE_UNAVAILABLE, NOT_OFFERED, REFUSED, node_of};
 use contract::{Client, Clients, ClientsConfig, Object, Pause};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome, Process, plain};
-use nemesis::Layout;
+use nemesis_policy::Layout;
 use replication::NodeId;
 use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until, timeout};

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use nemesis::Roster;
+use nemesis_policy::Roster;
 use replication::NodeId;
 
 use crate::lock;

@@ -47,7 +47,7 @@ pub(super) fn signal(group: Pid, signal: Signal) {
 fn may_run(group: Pid) -> bool {
     #[cfg(target_os = "linux")]
     return nemesis::lab::group_state(group.as_raw_nonzero().get().unsigned_abs())
-        == nemesis::NodeState::Running;
+        == nemesis_policy::NodeState::Running;
     #[cfg(not(target_os = "linux"))]
     return true;
 }

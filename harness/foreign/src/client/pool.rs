@@ -4,12 +4,11 @@
 //! almost no virtual time but much real time, so there are no spares.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
+use std::{fs, io};
 
 use contract::Addresses;
 use histories::Invocation;

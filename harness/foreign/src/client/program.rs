@@ -8,7 +8,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use contract::shell::shell;
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 use replication::NodeId;
 use rustix::io::ioctl_fionread;
 use rustix::process::{Pid, Signal};

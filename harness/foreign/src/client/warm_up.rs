@@ -4,7 +4,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use contract::client::{NODE_UNAVAILABLE, ObjectSet};
+use contract::client::{NODE_UNAVAILABLE, NOT_OFFERED, ObjectSet, is_node_failure};
 use contract::{Client, Object};
 use histories::{Function, Invocation, Key, Outcome, Process, plain};
 use regex_lite::Regex;
@@ -12,7 +12,7 @@ use replication::NodeId;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
-use super::{ExternalClient, NOT_OFFERED, is_node_failure};
+use super::ExternalClient;
 
 /// The key that the warm-up uses has this word and the kind of object. No workload uses such keys.
 const KEY: &str = "rehearsal";

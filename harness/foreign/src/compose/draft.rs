@@ -5,9 +5,8 @@ use std::io::Read;
 use std::path::Path;
 use std::rc::Rc;
 
+use contract::user_file::ManifestError;
 use toml::Value;
-
-use crate::ManifestError;
 
 /// The largest Compose file, and the largest file of variables.
 const FILE_BYTES_MAX: u64 = 4 << 20;

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use contract::user_file::ManifestError;
+
 use super::draft::{Origin, read_text};
 use super::interpolation::Variables;
-use crate::ManifestError;
 
 /// Adds the variables of the file at `path` to `values`. A value can use the project's `variables`, and earlier ones.
 pub(super) fn read(

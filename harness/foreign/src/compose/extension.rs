@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use nemesis::TomlError;
+use contract::user_file::ManifestError;
+use nemesis_policy::TomlError;
 use toml::de::DeTable;
 use toml::{Table, Value};
 
 use super::draft::{Key, Origin, read_text};
 use super::yaml::{self, Node};
-use crate::ManifestError;
 
 /// The key of the Compose file that holds them.
 pub(super) const KEY: &str = "x-tribunal";

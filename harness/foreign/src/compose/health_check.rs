@@ -4,11 +4,11 @@
 
 use std::time::Duration;
 
-use nemesis::span::Span;
+use contract::user_file::ManifestError;
+use nemesis_policy::span::Span;
 use toml::{Table, Value};
 
 use super::yaml::{self, Node};
-use crate::ManifestError;
 
 /// Docker's default for `start_interval`. Its default for `interval` would delay every run by 30 s.
 const INTERVAL_DEFAULT: Duration = Duration::from_secs(5);

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use contract::user_file::ManifestError;
+
 use super::draft::Origin;
 use super::yaml::{Node, Value};
-use crate::ManifestError;
 
 /// The deepest nesting of defaults.
 const DEPTH_MAX: usize = 32;

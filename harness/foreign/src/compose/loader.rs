@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use nemesis::UnknownName;
+use contract::user_file::ManifestError;
+use nemesis_policy::UnknownName;
 
 use super::draft::{Origin, read_text};
 use super::interpolation::Variables;
 use super::yaml::{self, Node, SIZE_MAX, Value};
 use super::{env_file, merge};
-use crate::ManifestError;
 
 /// The longest chain of `include` and `extends`. A cycle reaches it.
 const DEPTH_MAX: usize = 32;

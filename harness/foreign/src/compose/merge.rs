@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use contract::user_file::ManifestError;
+
 use super::volumes::{FILE_KEYS, absolute};
 use super::yaml::{Entry, Merging, Node, Value};
-use crate::ManifestError;
 
 /// Gives the keys of `service` that have two forms the one that can be merged.
 pub(super) fn normalize(service: &mut Node) -> Result<(), ManifestError> {

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use contract::user_file::ManifestError;
 use toml::Value;
 
 use super::draft::{Keys, ServiceDraft};
 use super::project::Context;
 use super::yaml::{self, Entry, Node};
-use crate::ManifestError;
 
 /// They have no effect.
 const NETWORK_KEYS: [&str; 10] = [

@@ -3,14 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use contract::system::NODES_MAX;
+use contract::user_file::ManifestError;
+
 use super::draft::{Draft, Keys, Origin, ServiceDraft, refuse_all};
 use super::extension::{self, Extension, Section};
 use super::interpolation::Variables;
 use super::loader::Loaded;
 use super::yaml::{Entry, Node};
 use super::{network, service, test_service, volumes};
-use crate::ManifestError;
-use crate::manifest::NODES_MAX;
 
 const KEYS: [&str; 7] = ["version", "name", "services", "networks", "volumes", "secrets", "configs"];
 

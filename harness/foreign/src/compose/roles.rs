@@ -5,14 +5,14 @@
 
 use std::collections::BTreeSet;
 
-use nemesis::UnknownName;
+use contract::user_file::ManifestError;
+use nemesis_policy::UnknownName;
 use toml::Value;
 
 use super::draft::{Draft, Key, Keys, ServiceDraft};
 use super::extension::{Extension, Section};
 use super::purpose::{self, Load};
 use super::{known_servers, test_service};
-use crate::ManifestError;
 use crate::manifest::is_key_of_service;
 
 const SEPARATORS: [char; 3] = ['-', '_', '.'];

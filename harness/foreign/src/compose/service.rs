@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use nemesis::UnknownName;
+use contract::user_file::ManifestError;
+use nemesis_policy::UnknownName;
 use toml::Table;
 
 use super::draft::{Keys, Origin, ServiceDraft};
@@ -11,7 +12,6 @@ use super::project::Context;
 use super::words::{self, Split};
 use super::yaml::{Entry, Node, Value};
 use super::{env_file, loader, network};
-use crate::ManifestError;
 
 const CONVERTED: [&str; 32] = [
     "image",

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use nemesis::UnknownName;
+use contract::user_file::ManifestError;
+use nemesis_policy::UnknownName;
 use toml::Value;
 
 use super::extension::{self, Extension};
 use super::yaml::{Entry, Node};
-use crate::ManifestError;
 
 /// The key that names them.
 pub(super) const KEY: &str = "test-service";

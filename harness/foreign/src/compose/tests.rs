@@ -33,7 +33,9 @@ fn examples(directory: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path());
     let found = |path: PathBuf| match path.is_dir() {
         true => examples(&path),
-        false if is_compose_file(&path) && path.with_extension("json").exists() => vec![path],
+        false if contract::user_file::is_compose_file(&path) && path.with_extension("json").exists() => {
+            vec![path]
+        }
         false => Vec::new(),
     };
     paths.flat_map(found).collect()

@@ -6,13 +6,13 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use nemesis::UnknownName;
+use contract::user_file::ManifestError;
+use nemesis_policy::UnknownName;
 use toml::Table;
 
 use super::draft::{Origin, ServiceDraft};
 use super::project::Context;
 use super::yaml::{Node, Value};
-use crate::ManifestError;
 use crate::manifest::MODE_MAX;
 
 /// The options of the short syntax that change nothing here.

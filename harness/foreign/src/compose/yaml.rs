@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use contract::user_file::ManifestError;
 use granit_parser::{Event, Parser, ScalarStyle, Span, StrInput, Tag};
 
 use super::draft::{Origin, refuse_all};
-use crate::ManifestError;
 
 /// The deepest nesting.
 const DEPTH_MAX: usize = 64;

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use nemesis::in_root::resolve;
-use nemesis::safe_open;
+use nemesis_policy::in_root::resolve;
+use nemesis_policy::safe_open;
 use serde::{Deserialize, Serialize};
 
 /// No more of either file is read.

@@ -7,8 +7,8 @@ use std::io::{self, Read, Seek, SeekFrom, Take};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
-use nemesis::in_root::resolve;
-use nemesis::safe_open;
+use nemesis_policy::in_root::resolve;
+use nemesis_policy::safe_open;
 
 use super::cache::{Cache, Entry};
 use super::compression::{Compression, Limited, decompressed, excess, expanded_bytes_max};

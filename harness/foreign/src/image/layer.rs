@@ -12,7 +12,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Component, Path, PathBuf};
 
-use nemesis::in_root::resolve;
+use nemesis_policy::in_root::resolve;
 use rustix::fs::{AtFlags, CWD, Timespec, Timestamps, utimensat};
 use tar::EntryType;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::{AnomalyDetail, Property, PropertyKind, PropertyStatus};
 use histories::{Anomaly, AnomalyKind, plain};
+use record::results::{AnomalyDetail, Property, PropertyKind, PropertyStatus};
 use replication::NodeId;
 
 use super::moment;

@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use contract::log_checker::FaultRecord;
-use nemesis::fault::DataLoss;
+use nemesis_policy::fault::DataLoss;
+use record::fault::FaultRecord;
 use replication::NodeId;
 
 use crate::manifest::Survives;

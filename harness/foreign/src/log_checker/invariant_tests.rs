@@ -1,8 +1,8 @@
 //! Each test writes the event logs of a run as a script, and compares what the checker finds.
 
-use contract::log_checker::PropertyStatus;
 use histories::History;
-use nemesis::{Action, Failure, Loss};
+use nemesis_policy::{Action, Failure, Loss};
+use record::results::PropertyStatus;
 
 use super::*;
 use crate::printed::Printed;

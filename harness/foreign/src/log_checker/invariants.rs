@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::{FINDINGS_PER_KIND_MAX, InvolvedNodes, Property, PropertyKind, PropertyStatus};
 use histories::{Anomaly, AnomalyKind, plain};
+use record::results::{InvolvedNodes, Property, PropertyKind, PropertyStatus};
+use record::story::FINDINGS_PER_KIND_MAX;
 use replication::NodeId;
 use replication::replica::Incarnation;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use contract::log_checker::{Property, PropertyKind, PropertyStatus};
 use histories::plain;
+use record::results::{Property, PropertyKind, PropertyStatus};
 use replication::NodeId;
 
 use crate::Manifest;

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use contract::log_checker::{AnomalyDetail, NodeExit};
 use histories::Anomaly;
 use record::aggregate::symptoms::exit_detail;
 use record::crash::{SIGNAL_CODE_MIN, error_line, last_words};
+use record::results::{AnomalyDetail, NodeExit};
 use replication::NodeId;
 
 /// The error of a program is looked for among so many of its last lines.

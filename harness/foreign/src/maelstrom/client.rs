@@ -4,8 +4,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contract::client::node_of;
-use contract::{Client, Clients, ClientsConfig, Object};
+use contract::client::{REFUSED, node_of};
+use contract::{Client, Clients, ClientsConfig, Object, json};
 use histories::{Invocation, Outcome, Process};
 use replication::NodeId;
 use tokio::time::Instant;
@@ -14,8 +14,6 @@ use super::connection::LOST_AFTER;
 use super::message::body;
 use super::router::Router;
 use super::translation::{outcome, request};
-use crate::client::REFUSED;
-use crate::json;
 
 /// The operation before which the nodes learn their neighbours.
 const BROADCAST: &str = "broadcast";

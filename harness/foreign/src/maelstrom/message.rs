@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write};
 
-use contract::Framed;
+use contract::{Framed, json};
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value, json};
-
-use crate::json;
 
 /// The longest message that a program may print, in bytes.
 pub(super) const BYTES_MAX: usize = 64 << 20;

@@ -1,12 +1,11 @@
 //! The clients' end of the connections to all nodes. Services answer here, because no partition may cut them off from a node.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::thread;
 use std::time::Duration;
+use std::{io, thread};
 
 use contract::Addresses;
 use replication::NodeId;

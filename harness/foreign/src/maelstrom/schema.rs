@@ -4,8 +4,6 @@
 
 use serde_json::Value;
 
-pub use contract::user_file::MAELSTROM_WORKLOADS as WORKLOADS;
-
 use super::message::Body;
 use crate::reply::{integer, shown};
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use contract::json;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
 use super::message::Fields;
-use crate::json;
 
 /// Error codes of the protocol.
 const NOT_SUPPORTED: u64 = 10;

@@ -1,5 +1,6 @@
 //! Translates the operations of a workload to Maelstrom's messages, and their replies to outcomes.
 
+use contract::client::NOT_OFFERED;
 use contract::{ClientsConfig, Object};
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
@@ -7,7 +8,6 @@ use serde_json::{Map, Value, json};
 
 use super::message::{Body, body};
 use super::schema;
-use crate::client::NOT_OFFERED;
 use crate::reply::{self, accesses};
 
 /// The fields that every answer may have.

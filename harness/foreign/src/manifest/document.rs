@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use nemesis::{TomlError, UnknownName};
+use contract::user_file::ManifestError;
+use nemesis_policy::{TomlError, UnknownName};
 use serde::de::DeserializeOwned;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, Deserializer};
 
-use super::{Manifest, ManifestError, SCHEMA, Service, missing, naming};
+use super::{Manifest, SCHEMA, Service, missing, naming};
 
 const SERVICES: &str = "services";
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use nemesis::UnknownName;
+use nemesis_policy::UnknownName;
 use serde::Deserialize;
 
 use super::ValueSource;

@@ -3,9 +3,10 @@
 //! A [`NodeId`] has at most eight letters and digits, so a long name is shortened. Every name ends with a number, so that none is a word
 //! with a meaning in schedules or in the directory of a run, such as `primary` or `system`.
 
+use contract::system::NODES_MAX;
 use replication::NodeId;
 
-use super::{NODES_MAX, Service};
+use super::Service;
 
 /// The digits of the highest number of a node.
 const NUMBER_DIGITS: usize = 2;

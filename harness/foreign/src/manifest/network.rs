@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use nemesis::layout::Latency;
-use nemesis::span::Span;
-use nemesis::{Roster, UnknownName};
+use nemesis_policy::layout::Latency;
+use nemesis_policy::span::Span;
+use nemesis_policy::{Roster, UnknownName};
 use replication::NodeId;
 use serde::de::value::SeqAccessDeserializer;
 use serde::de::{self, IntoDeserializer, SeqAccess, Visitor};
@@ -121,7 +121,7 @@ impl<'de> Visitor<'de> for LatenciesVisitor {
 
 #[cfg(test)]
 mod tests {
-    use nemesis::Link;
+    use nemesis_policy::Link;
 
     use super::*;
 

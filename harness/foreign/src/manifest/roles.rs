@@ -3,13 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use contract::Addresses;
-use contract::process_system::{Part, ServiceNodes};
-use nemesis::layout::{Host, Role, StopScope};
-use nemesis::{CrashPromise, Crashes, Layout, Roster, UnknownName};
+use contract::system::NODES_MAX;
+use nemesis_policy::layout::{Host, Role, StopScope};
+use nemesis_policy::{CrashPromise, Crashes, Layout, Roster, UnknownName};
+use record::services::{Part, ServiceNodes};
 use replication::NodeId;
 
 use super::naming::Naming;
-use super::{Lifetime, Manifest, NODES_MAX, Protocol, Service};
+use super::{Lifetime, Manifest, Protocol, Service};
 
 /// The number of nodes of a manifest without `services` and `nodes`.
 const NODES_DEFAULT: usize = 3;

@@ -5,8 +5,8 @@ use std::fmt;
 use std::path::PathBuf;
 
 use contract::program_files::inside;
-use nemesis::UnknownName;
-use nemesis::runbook::{
+use nemesis_policy::UnknownName;
+use nemesis_policy::runbook::{
     DescribedAction, MembershipClaims, Place, Runbook, UpgradeClaims, UpgradeOrder, Version,
 };
 use replication::NodeId;

@@ -6,15 +6,16 @@ use std::net::Ipv4Addr;
 use std::num::NonZeroU16;
 use std::path::PathBuf;
 
-use nemesis::Crashes;
+use contract::system::NODES_MAX;
+use nemesis_policy::Crashes;
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 
 use super::naming::Naming;
 use super::{
-    Check, CommandLine, HealthCheck, Manifest, NODES_MAX, Pattern, Primary, Probe, Request, StopSignal,
-    TestEntry, Ulimits, ValueProbe, ValueSource, Volume,
+    Check, CommandLine, HealthCheck, Manifest, Pattern, Primary, Probe, Request, StopSignal, TestEntry,
+    Ulimits, ValueProbe, ValueSource, Volume,
 };
 use crate::template::Template;
 

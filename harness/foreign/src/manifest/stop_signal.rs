@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use nemesis::UnknownName;
+use nemesis_policy::UnknownName;
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 

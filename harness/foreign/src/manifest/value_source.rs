@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use nemesis::span::Span;
+use nemesis_policy::span::Span;
 use serde::{Deserialize, Deserializer};
 
 use super::probe::{Probe, Table, TextOrTable};

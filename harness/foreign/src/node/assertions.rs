@@ -8,7 +8,7 @@ use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 
 use contract::event_log::EventLog as Tail;
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 use replication::replica::Incarnation;
 
 use super::wakeup::{Reopened, Woken};

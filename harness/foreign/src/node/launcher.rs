@@ -7,10 +7,10 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
-use nemesis::in_root::resolve;
 use nemesis::lab::{OpenFiles, RootEntry};
-use nemesis::node_files::ROOT;
-use nemesis::runbook::Version;
+use nemesis_policy::in_root::resolve;
+use nemesis_policy::node_files::ROOT;
+use nemesis_policy::runbook::Version;
 use rustix::process::Signal;
 
 use crate::antithesis::DIRECTORY_VARIABLE;

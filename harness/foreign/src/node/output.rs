@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use contract::event_log::{Batch, EventLog as Tail};
 use contract::system::{LIFETIME, NodeLifetime};
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 use replication::NodeId;
 use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
@@ -163,7 +163,7 @@ impl<'a> Output<'a> {
         self.beginnings.iter().any(|(path, begin)| {
             let printed = path.metadata().map_or(0, |file| file.len().saturating_sub(*begin));
             let end = safe_open::read_end(path, printed.min(ERROR_BYTES_MAX)).unwrap_or_default();
-            contract::error_line(&String::from_utf8_lossy(&end)).is_some()
+            record::crash::error_line(&String::from_utf8_lossy(&end)).is_some()
         })
     }
 
@@ -327,7 +327,7 @@ mod tests {
     use std::fs::{self, OpenOptions};
     use std::io::Write;
 
-    use replication::server::EventLine;
+    use replication::EventLine;
 
     use super::*;
     use crate::Manifest;

@@ -12,11 +12,11 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use contract::Addresses;
-use nemesis::safe_open;
+use contract::system::NODES_MAX;
+use nemesis_policy::safe_open;
 use replication::NodeId;
 
 use crate::Manifest;
-use crate::manifest::NODES_MAX;
 
 /// The name of the file in the node's home.
 const FILE: &str = "hosts";

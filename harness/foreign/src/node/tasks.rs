@@ -11,7 +11,7 @@ use std::io;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use nemesis::runbook::{Task, TaskEvent, TaskId, TaskReport};
+use nemesis_policy::runbook::{Task, TaskEvent, TaskId, TaskReport};
 use serde::{Deserialize, Serialize};
 
 pub(super) use self::data::Data;

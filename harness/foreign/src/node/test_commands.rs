@@ -15,7 +15,7 @@ use std::time::Instant;
 
 use contract::event_log::EventLog as Tail;
 use contract::test_commands::{CommandEnd, CommandId, ORDERS, Order, TestCommand};
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 use rustix::event::PollFd;
 
 pub(super) use self::catalogue::Catalogue;

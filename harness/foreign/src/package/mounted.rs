@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::{fs, io};
 
-use contract::system::is_own_output;
+use record::store::layout::is_own_output;
 
 use super::Content;
 use crate::image;

@@ -3,7 +3,7 @@
 use std::io;
 use std::path::Path;
 
-use nemesis::node_files::{RootMount, Source};
+use nemesis_policy::node_files::{RootMount, Source};
 
 use crate::antithesis::TEMPLATES;
 use crate::manifest::Service;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::log_checker::LogChecker;
-use contract::process_system::{Contents, ServiceNodes};
+use contract::process_system::Contents;
 use contract::system::{EVENT_LOG, HOSTS_FILE};
 use contract::test_commands::CommandSettings;
 use contract::{
@@ -15,9 +15,10 @@ use contract::{
 };
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
-use nemesis::Roster;
-use nemesis::lab::{Access, Directory, Files, name_hosts};
-use nemesis::node_files::Root;
+use nemesis::lab::name_hosts;
+use nemesis_policy::Roster;
+use nemesis_policy::node_files::{Access, Directory, Files, Root};
+use record::services::ServiceNodes;
 use replication::NodeId;
 
 use super::ExternalSystem;
@@ -175,7 +176,7 @@ impl ProcessSystem for ExternalSystem {
     }
 
     #[cfg(feature = "maelstrom")]
-    fn message_content(&self, bytes: &[u8], _: contract::message::Route) -> Option<serde_json::Value> {
+    fn message_content(&self, bytes: &[u8], _: record::message::Route) -> Option<serde_json::Value> {
         self.package
             .manifest
             .protocol

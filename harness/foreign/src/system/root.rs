@@ -6,16 +6,16 @@ use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use contract::NodeConfig;
-use contract::system::SHARED_VOLUMES;
-use nemesis::in_root::resolve;
-use nemesis::node_files::{Root, RootMount, Source};
-use nemesis::runbook::Version;
+use contract::system::{NODES_MAX, SHARED_VOLUMES};
+use nemesis_policy::in_root::resolve;
+use nemesis_policy::node_files::{Root, RootMount, Source};
+use nemesis_policy::runbook::Version;
 use replication::NodeId;
 
 use super::{ExternalSystem, antithesis};
 use crate::container::Container;
 use crate::image::Image;
-use crate::manifest::{HOME_IN_ROOT, NODES_MAX, Volume, VolumeContents};
+use crate::manifest::{HOME_IN_ROOT, Volume, VolumeContents};
 use crate::node::round_robin::RoundRobin;
 use crate::node::{assertions, output};
 

@@ -166,7 +166,7 @@ pub fn exit_detail(status: String, message: Option<&str>) -> String {
 #[cfg(test)]
 mod tests {
     use AnomalyKind::{Alarm, Departed, FailedAssertion, StaleRead};
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::*;
 

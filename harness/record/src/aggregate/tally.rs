@@ -70,7 +70,7 @@ impl Thresholds {
     /// A search, which tries short runs on purpose.
     pub const SEARCH: Self = Self { vacuous: VacuousRuns::Ignored, ..Self::CAMPAIGN };
 
-    /// `tribunal_test::Trial::check`: one run that shows something is enough.
+    /// `tribunal_test::TestPlan::check`: one run that shows something is enough.
     pub const LIBRARY: Self = Self { unknown_percent_max: 0, vacuous: VacuousRuns::Ignored };
 }
 

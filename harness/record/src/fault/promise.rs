@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use nemesis_policy::{Crashes, Roster};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::FaultRecord;
 use crate::text::duration::nanos;

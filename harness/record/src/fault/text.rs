@@ -1,7 +1,7 @@
 //! A fault in words. This is not in `report` because `tribunal-test` exposes these methods as part of its stable API.
 
 use nemesis_policy::{ConnectionFault, Effect, Family, Fault, Impact, Reconfiguration, Rollout};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{CLIENTS, FaultRecord, NoEffect};
 use crate::Moment;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::Results;

@@ -3,7 +3,7 @@
 use histories::{Anomaly, AnomalyKind};
 use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
 use nemesis_policy::{Effect, Family, Impact};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{InvolvedNodes, NodeExit, Results};
 use crate::fault::FaultRecord;

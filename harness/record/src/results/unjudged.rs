@@ -4,7 +4,7 @@ use histories::History;
 use histories::checker::availability::longest_outage;
 use histories::journal::{Header, Nemesis};
 use nemesis_policy::{FaultFamily, Phase};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::Deserialize;
 use serde_json::Value;
 

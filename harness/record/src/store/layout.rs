@@ -10,7 +10,7 @@ use std::time::{Duration, SystemTime};
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use nemesis_policy::safe_open;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::store::file_list::FileList;
 use crate::store::files::is_temporary;

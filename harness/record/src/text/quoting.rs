@@ -11,7 +11,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-pub use histories::plain;
+use histories::plain;
 
 /// Characters with a meaning in Markdown, except `_`, which has none inside a word.
 const MARKUP: &str = "\\`*<>[]|~&";

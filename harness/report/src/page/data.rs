@@ -8,11 +8,12 @@ use histories::journal::Index;
 use histories::op::Function;
 use histories::values::{Datum, Symbol};
 use histories::{Limits, ModelName};
+use record::Moment;
 use record::clues::StepEvent;
 use record::fault::FaultRecord;
 use record::message::Message;
 use record::story::Story;
-use record::{Moment, NodeId};
+use replication::NodeId;
 use serde::Serialize;
 
 use super::numbers::Numbers;

@@ -1,8 +1,9 @@
 //! Where to look for the cause of a finding. The table of anomalies has advice for a cluster that has failed over; other runs need other advice.
 
 use histories::AnomalyKind;
+use nemesis_policy::Family;
 use record::Moment;
-use record::fault::{Family, FaultRecord};
+use record::fault::FaultRecord;
 use record::story::{EvidenceSource, Finding};
 
 use super::loss::is_permanent;

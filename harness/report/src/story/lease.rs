@@ -5,8 +5,9 @@
 
 use histories::history::Ending;
 use histories::{AnomalyKind, Function, Operation};
+use nemesis_policy::Family;
 use record::Moment;
-use record::fault::{CLIENTS, Family, FaultRecord};
+use record::fault::{CLIENTS, FaultRecord};
 use record::story::Finding;
 
 use crate::run::Run;

@@ -1,8 +1,9 @@
 //! What each node believed at a moment, by its own log.
 
+use nemesis_policy::Family;
 use record::Moment;
 use record::crash::is_of_backtrace;
-use record::fault::{Family, FaultRecord};
+use record::fault::FaultRecord;
 use record::story::NodeState;
 
 use crate::event::Position;

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use nemesis_policy::fault::{Answers, Effects};
 use record::Moment;
-use record::fault::{Answers, Effects, FaultRecord};
+use record::fault::FaultRecord;
 use record::story::EvidenceSource;
 
 use super::findings::Found;

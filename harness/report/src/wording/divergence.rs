@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use record::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 
 /// The longest value that is shown completely, in characters.

@@ -1,8 +1,9 @@
 //! What the judge of a run finds untested, whatever the workload.
 
+use record::counted;
 use record::fault::{FaultRecord, NoEffect};
 use record::results::Gap;
-use record::{NodeId, counted};
+use replication::NodeId;
 
 use super::names;
 

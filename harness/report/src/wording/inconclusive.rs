@@ -4,10 +4,10 @@ use std::fmt;
 use std::time::Duration;
 
 use histories::Anomaly;
-use histories::verify::Doubt;
-use record::NodeId;
+use histories::verify::VerifyError;
 use record::fault::FaultRecord;
 use record::results::Cause;
+use replication::NodeId;
 
 /// Why the verdict of a run is unknown.
 #[derive(Debug, Clone)]
@@ -37,7 +37,7 @@ pub enum Inconclusive<'a> {
         error: &'a str,
     },
     /// The verifier rejected the certificate of a checker.
-    RejectedCertificate(&'a Doubt),
+    RejectedCertificate(&'a VerifyError),
 }
 
 /// How the machine may have caused a downtime.

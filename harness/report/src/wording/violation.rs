@@ -8,9 +8,9 @@ use histories::checker::availability::Outage;
 use histories::checker::progress::Window;
 use histories::history::Time;
 use histories::{Anomaly, AnomalyKind, Key, Operation, plain};
-use record::NodeId;
-use record::fault::{Task, UnfinishedTask};
+use nemesis_policy::runbook::{Task, UnfinishedTask};
 use record::text::duration::nanos;
+use replication::NodeId;
 
 use super::divergence::{self, ReplicaValue};
 use super::{names, seconds};

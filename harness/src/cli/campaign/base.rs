@@ -9,6 +9,7 @@ use std::time::Duration;
 use campaign::Summary;
 use campaign::base::{Base, Threshold};
 use campaign::plan::{Cell, Goals};
+use engine::SystemName;
 use record::aggregate::identity::Identity;
 use record::counted;
 use record::finding::{Finding, Retested};
@@ -16,7 +17,7 @@ use record::results::Results;
 use record::store::RunDirectory;
 use report::terminal;
 use trials::finding::{Request, diagnose};
-use trials::{Registry, Settings, SystemName};
+use trials::{Registry, Settings};
 
 use crate::cli::CliError;
 use crate::cli::findings::resources;
@@ -153,7 +154,7 @@ impl Base for Repeater<'_> {
         let (program, options) = match self.bases.0.get(&cell.system)? {
             Build::Program(program) => (program.clone(), Vec::new()),
             Build::Manifest(system) => {
-                (worlds::host::this_program().ok()?, vec!["--system", system.as_str()])
+                (processes::host::this_program().ok()?, vec!["--system", system.as_str()])
             }
         };
         let file = self.store.join("finding.toml");
@@ -192,7 +193,7 @@ impl Base for Repeater<'_> {
             Build::Manifest(system) => {
                 let settings = Settings { system: system.clone(), ..cell.settings.clone() };
                 let arguments = [settings.arguments(), cell.choice_arguments()].concat();
-                self.run(&worlds::host::this_program().ok()?, &arguments, seed)
+                self.run(&processes::host::this_program().ok()?, &arguments, seed)
             }
         }
     }

@@ -9,11 +9,11 @@ use campaign::file::{CampaignFile, Names};
 use campaign::findings::EarlierFindings;
 use campaign::plan::{Cell, Goals, Program};
 use campaign::{CampaignDirectory, Plan, Policy, regressions};
+use engine::config::test::{SystemUnderTest, WorldKind};
 use jiff::Timestamp;
-use nemesis::{FileSystem, Selection};
+use nemesis_policy::{FileSystem, Selection};
 use record::finding::{Ledger, checkout};
 use report::terminal;
-use trials::config::test::{SystemUnderTest, WorldKind};
 use trials::finding::Subject;
 use trials::{Registry, RunOptions};
 

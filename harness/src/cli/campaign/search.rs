@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use campaign::file::{CampaignFile, CellEntry, Names};
 use clap::Args;
+use engine::config::test::WorldKind;
 use trials::Registry;
-use trials::config::test::WorldKind;
 
 use super::{LocalCampaign, Request, ResultArgs, STORE, WorkOptions};
 use crate::cli::CliError;

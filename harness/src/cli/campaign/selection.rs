@@ -6,9 +6,10 @@ use std::time::Duration;
 use campaign::canary::Canary;
 use campaign::file::{CampaignFile, CellEntry, Names};
 use clap::Args;
+use engine::SystemName;
+use engine::config::test::WorldKind;
 use record::text::quantity::Count;
-use trials::config::test::WorldKind;
-use trials::{Registry, SystemName};
+use trials::Registry;
 
 use super::Request;
 use crate::cli::project::Target;

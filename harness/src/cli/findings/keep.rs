@@ -5,17 +5,19 @@ use std::time::Duration;
 
 use campaign::regressions;
 use clap::Args;
+use engine::Case;
+use histories::plain;
 use record::aggregate::identity::Identity;
 use record::exit_code::{UNKNOWN, VALID};
 use record::finding::{Entry, Finding, Ledger, Relation};
 use record::results::Results;
 use record::store::RunDirectory;
 use record::text::duration;
-use record::text::quoting::{path, plain, shell};
+use record::text::quoting::{path, shell};
 use report::terminal::print;
 use serde_json::json;
 use trials::finding::{self, Request, first_symptom};
-use trials::{Case, Registry, RunOptions};
+use trials::{Registry, RunOptions};
 
 use super::{observation, resources};
 use crate::cli::output::json::JsonArg;

@@ -5,10 +5,11 @@ use std::path::PathBuf;
 
 use campaign::regressions;
 use clap::Args;
+use histories::plain;
 use jiff::Timestamp;
 use record::exit_code::VALID;
 use record::finding::{Catalog, Entry, Ledger, Observation, State};
-use record::text::quoting::{code, code_block, markdown, path, plain, shell};
+use record::text::quoting::{code, code_block, markdown, path, shell};
 use report::terminal::{print, print_exactly, print_json};
 
 use crate::cli::{CliError, project};

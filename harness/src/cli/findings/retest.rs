@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use campaign::regressions;
 use clap::Args;
+use engine::SystemName;
+use histories::plain;
 use record::aggregate::identity::IdentitySet;
 use record::exit_code::{INVALID, VALID, worse};
 use record::finding::checkout::is_upgrade_copy;
@@ -17,12 +19,12 @@ use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::text::duration;
 use record::text::quantity::Count;
-use record::text::quoting::{path, plain, shell};
+use record::text::quoting::{path, shell};
 use report::terminal::{coloured, print};
 use serde::Serialize;
 use trials::config::settings::SettingsError;
 use trials::finding::{Moments, RETEST_TIME, Retest, Subject};
-use trials::{Registry, RunOptions, SystemName};
+use trials::{Registry, RunOptions};
 
 use super::{entry_of, observation, resources};
 use crate::cli::output::json::JsonArg;
@@ -122,7 +124,7 @@ impl RetestArgs {
             return Ok(verdicts?.iter().map(|verdict| verdict.exit_code()).fold(VALID, worse));
         }
         Ok(match verdicts {
-            _ if trials::runner::interrupt::shared_flag()?.load(Ordering::Relaxed) => BISECT_ABORT,
+            _ if processes::interrupt::shared_flag()?.load(Ordering::Relaxed) => BISECT_ABORT,
             Ok(verdicts) if verdicts.contains(&RetestVerdict::StillFails) => INVALID,
             Ok(verdicts) if verdicts.iter().all(|verdict| verdict.exit_code() == VALID) => VALID,
             Ok(_) => BISECT_SKIP,

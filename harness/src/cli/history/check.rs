@@ -16,27 +16,26 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use contract::{Delivery, Object};
-use expectation::{Expectation, REFUSED};
 use histories::format::Vocabulary;
 use histories::promise::{Consistency, Initial, Subject};
-use instance_logs::Output;
-use plan::Plan;
+use processes::interrupt;
 use record::exit_code::{BAD_ARGUMENTS, INVALID, UNKNOWN, VALID, worse};
-use record::store::certificate_of;
-use record::store::files;
+use record::store::{certificate_of, files};
 use record::text::quoting;
 use report::terminal;
-use request::CheckRequest;
-use result::CheckResult;
 use serde_json::{Value, json};
-use trials::runner::interrupt;
-use wanted_model::WantedModel;
-use wanted_workload::WantedWorkload;
 
 use super::read_args::ReadArgs;
 use super::source::{self, HistorySource};
 use crate::cli::warning::{no_effect, no_effect_of};
 use crate::cli::{CliError, duration, memory, output};
+use expectation::{Expectation, REFUSED};
+use instance_logs::Output;
+use plan::Plan;
+use request::CheckRequest;
+use result::CheckResult;
+use wanted_model::WantedModel;
+use wanted_workload::WantedWorkload;
 
 /// The value of `--certificate` for which no file is written.
 const NO_CERTIFICATE: &str = "none";

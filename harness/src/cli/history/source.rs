@@ -9,14 +9,14 @@ use std::sync::mpsc::{RecvTimeoutError, sync_channel};
 use std::thread;
 use std::time::Duration;
 
+use engine::judge::run_log::RunLog;
+use engine::workload::criteria::Criteria;
+use engine::{SystemName, Test};
 use histories::format::{ReadSettings, archive_of, read_text};
 use histories::history::Defect;
 use histories::journal::{Header, Reader};
 use histories::{History, HistoryError, Recording, kafka};
 use record::store::RunDirectory;
-use trials::judge::run_log::RunLog;
-use trials::workload::criteria::Criteria;
-use trials::{SystemName, Test};
 
 use super::threads::Threads;
 use crate::cli::{CliError, memory};

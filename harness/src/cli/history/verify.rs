@@ -8,18 +8,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
 use clap::Args;
+use engine::judge::{Checking, Finished, Recorded, analyze};
+use engine::workload::criteria::Criteria;
 use histories::proof::Claim;
 use histories::recording::Content;
 use histories::{Limits, Proof, Recording, Verdict, plain};
+use processes::interrupt;
 use record::results::VerdictKind;
 use record::text::duration::milliseconds;
 use record::text::quoting;
 use record::{counted, store};
 use report::terminal;
 use serde_json::json;
-use trials::judge::{Checking, Finished, Recorded, analyze};
-use trials::runner::interrupt;
-use trials::workload::criteria::Criteria;
 
 use super::read_args::ReadArgs;
 use super::source::{self, HistorySource};

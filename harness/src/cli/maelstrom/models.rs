@@ -4,7 +4,7 @@ use histories::promise::Consistency::{self, Eventual, Isolation, Linearizable, S
 use histories::transactions::Level::{
     self, ReadAtomic, ReadCommitted, RepeatableRead, Serializable, SnapshotIsolation, StrictSerializable,
 };
-use nemesis::UnknownName;
+use nemesis_policy::UnknownName;
 
 /// Models that `histories` does not know, or places differently, each with a weaker and a stronger level.
 const UNCHECKED: [(&str, Level, Level); 4] = [

@@ -2,7 +2,7 @@
 
 use clap::{Args, CommandFactory, Parser};
 use foreign::manifest::SCHEMA;
-use nemesis::UnknownName;
+use nemesis_policy::UnknownName;
 use report::terminal::{fitted, print_exactly};
 
 use super::overview;

@@ -5,17 +5,17 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::time::Duration;
 
+use build_info::COMMIT;
 use campaign::event::{Event, Reporter};
 use campaign::series::Totals;
 use campaign::{Plan, progress};
+use processes::host::machine_time;
 use record::aggregate::identity::Identity;
 use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::Shard;
 use record::results::VerdictKind;
 use report::progress_bar::ProgressDisplay;
 use report::terminal::{fitted, print, print_json};
-use trials::config::test::COMMIT;
-use worlds::host::machine_time;
 
 use super::next_steps;
 use crate::cli::CliError;

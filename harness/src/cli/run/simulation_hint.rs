@@ -4,9 +4,9 @@ use std::ffi::OsString;
 use std::{env, io};
 
 use campaign::series::Series;
+use engine::config::test::WorldKind;
 use record::text::quoting::shell;
 use trials::Settings;
-use trials::config::test::WorldKind;
 
 use crate::cli::CliError;
 

@@ -3,14 +3,14 @@
 //! A limit that a run does not reach, such as `--jobs` for a single run, is met and gets no warning.
 
 use contract::Object;
-use nemesis::{FaultFamily, Selection};
-use trials::Test;
+use engine::Test;
+use engine::config::template::CaseTemplate;
+use engine::config::test::WorldKind;
+use engine::generator::Load;
+use engine::workload::custom::WorkloadChoice;
+use engine::workload::mix::Part;
+use nemesis_policy::{FaultFamily, Selection};
 use trials::config::settings::{Settings, Swarm};
-use trials::config::template::CaseTemplate;
-use trials::config::test::WorldKind;
-use trials::generator::Load;
-use trials::workload::custom::WorkloadChoice;
-use trials::workload::mix::Part;
 
 use crate::cli::warning::{no_effect, no_effect_of};
 

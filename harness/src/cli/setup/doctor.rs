@@ -39,7 +39,7 @@ impl DoctorArgs {
         let feature = |probe: &Probe| json!({"name": probe.part.name(), "works": matches!(probe.outcome, Outcome::Works)});
         self.json.print(&json!({
             "real": !missing,
-            "sim": worlds::host::check_tracing().is_ok(),
+            "sim": real_world::host::check_tracing().is_ok(),
             "features": Vec::from_iter(probes.iter().map(feature)),
         }))?;
         Ok(if missing { HARNESS_FAILURE } else { 0 })
@@ -55,7 +55,7 @@ fn installed(system: &dyn System) -> String {
 }
 
 fn tracing_row() -> String {
-    let (colour, mark, details) = match worlds::host::check_tracing() {
+    let (colour, mark, details) = match real_world::host::check_tracing() {
         Ok(()) => (AnsiColor::Green, "works  ", String::new()),
         Err(error) => (AnsiColor::Red, "MISSING", format!("         {error}\n")),
     };

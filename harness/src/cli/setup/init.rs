@@ -5,12 +5,12 @@ use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use engine::workload::custom::Shipped;
 use foreign::scaffold::{self, Answers, Language, Storage};
 use foreign::{Package, compose, shipped};
-use nemesis::{Crashes, UnknownName};
+use nemesis_policy::{Crashes, UnknownName};
 use record::text::quoting::shell;
 use report::terminal::print;
-use trials::workload::custom::Shipped;
 
 use crate::cli::{CliError, project};
 
@@ -134,7 +134,7 @@ impl InitArgs {
 }
 
 fn beside_compose_file(path: &Path) -> Result<u8, CliError> {
-    if !compose::is_compose_file(path) {
+    if !contract::user_file::is_compose_file(path) {
         return Err(CliError::arguments(format!(
             "{}: the name of a Compose file ends with .yaml or .yml",
             path.display()

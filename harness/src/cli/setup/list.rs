@@ -2,12 +2,12 @@
 
 use clap::{Args, ValueEnum};
 use contract::{FlawNote, System};
-use nemesis::{Nemesis, catalogue};
+use engine::workload::Workload;
+use engine::workload::custom::{Shipped, WorkloadChoice};
+use nemesis_policy::{Nemesis, catalogue};
 use report::terminal::{print, print_json};
 use serde_json::{Value, json};
 use trials::Registry;
-use trials::workload::Workload;
-use trials::workload::custom::{Shipped, WorkloadChoice};
 
 use crate::cli::CliError;
 

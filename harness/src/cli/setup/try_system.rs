@@ -15,18 +15,20 @@ use std::time::Duration;
 
 use clap::Args;
 use contract::{BrokenProgram, ClusterConfig, NodeOptions, Object, ProcessSystem, ReplicaStates, World};
+use engine::SystemName;
+use engine::config::test::{NODES_MAX, SystemUnderTest};
+use engine::workload::Workload;
+use engine::workload::custom::CustomWorkload;
 use nemesis::lab::{self, EngineCommand};
+use processes::cluster::Disks;
+use real_world::world::{Clocks, RealConfig, RealWorld, machine_time};
 use record::services::{ServiceSummary, Traffic};
 use record::store::layout;
 use record::text::quantity::Count;
 use record::text::quoting::shell;
 use report::terminal::print;
 use serde_json::json;
-use trials::config::test::{NODES_MAX, SystemUnderTest};
-use trials::workload::Workload;
-use trials::workload::custom::CustomWorkload;
-use trials::{Registry, SystemName};
-use worlds::real::{Clocks, Disks, RealConfig, RealWorld, machine_time};
+use trials::Registry;
 
 use self::smoke_test::{KEY, SmokeTest, objects};
 use self::test_commands::TriedCommands;

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use campaign::pool::processors;
 use clap::Args;
+use engine::{Case, StoredRun};
+use processes::runner::CausalityError;
 use record::causality::Causality;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
@@ -17,8 +19,8 @@ use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::terminal;
 use serde_json::json;
-use trials::explain::{CausalityError, Question};
-use trials::{Case, Registry, RunOptions, StoredRun};
+use trials::explain::Question;
+use trials::{Registry, RunOptions};
 
 use crate::cli::output::json::JsonArg;
 use crate::cli::stored::replay::find;

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use histories::plain;
-use nemesis::UnknownName;
+use nemesis_policy::UnknownName;
 use record::counted;
 use record::results::{OpCounts, VerdictKind};
 use record::store::{RunDirectory, SHRUNK, Store};

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use contract::process_system::Contents;
 use contract::system::SHARED_VOLUMES;
+use engine::Case;
+use engine::config::test_file::TestFile;
 use histories::plain;
 use record::exit_code::VALID;
 use record::store::RunDirectory;
@@ -15,8 +17,7 @@ use record::store::layout::{BEFORE_RECOVERY, SERIES_COUNTS, SERIES_PAGE};
 use record::text::quoting::{path, shell};
 use report::terminal;
 use serde_json::json;
-use trials::config::test_file::TestFile;
-use trials::{Case, Registry};
+use trials::Registry;
 
 use super::replay::find;
 use crate::cli::CliError;

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
 use clap::Args;
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 use record::text::quoting;
 use report::index::{Listing, PAGE, is_recent};
 use report::{Index, Run, terminal};

@@ -13,11 +13,16 @@ use std::time::Duration;
 
 use campaign::pool::processors;
 use clap::Args;
+use engine::judge::analyzed_run::rewrite_page;
+use engine::shrink::{Reproducer, Shrinker, Shrunk};
+use engine::{Case, StoredRun, Test};
+use processes::interrupt;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::results::Results;
+use record::shrink::End;
 use record::store::files::optional;
 use record::store::scratch::Scratch;
 use record::store::{RunDirectory, Store};
@@ -27,10 +32,8 @@ use report::shrink::{
 };
 use report::terminal;
 use serde_json::json;
-use trials::judge::analyzed_run::rewrite_page;
-use trials::runner::interrupt;
-use trials::shrink::{Attempts, End, Jobs, Repeated, Reproducer, Shrinker, Shrunk, exact_schedule};
-use trials::{Case, RunOptions, StoredRun, Test};
+use trials::RunOptions;
+use trials::shrink::{Attempts, Jobs, Repeated, exact_schedule};
 
 use super::replay::find;
 use crate::cli::output::json::JsonArg;

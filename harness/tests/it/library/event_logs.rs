@@ -4,17 +4,17 @@ use std::time::Duration;
 
 use contract::log_checker::RunFacts;
 use contract::{Lifetime, Recording};
+use engine::config::swarm::{Choice, Randomized};
+use engine::config::template::CaseTemplate;
+use engine::config::test::{SystemUnderTest, WorldKind};
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
+use engine::workload::Workload;
+use engine::{Case, Test};
 use histories::History;
-use nemesis::Selection;
+use nemesis_policy::Selection;
 use record::results::VerdictKind;
 use record::text::quantity::Count;
-use trials::config::swarm::{Choice, Randomized};
-use trials::config::template::CaseTemplate;
-use trials::config::test::{SystemUnderTest, WorldKind};
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::workload::Workload;
-use trials::{Case, Test};
 
 /// A case with random settings.
 fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
@@ -27,7 +27,7 @@ fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
     };
     let template = CaseTemplate {
         test,
-        nemeses: Selection::within("all", &trials::config::test::families(&**system))
+        nemeses: Selection::within("all", &engine::config::test::families(&**system))
             .expect("all is a selection"),
         free: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
         schedule: None,
@@ -37,7 +37,7 @@ fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
 
 /// The anomalies in the event logs of a run. Checks that the oracles of the simulation found some, too, or none.
 fn check_logs(system: &str, flaw: Option<&str>, seed: u64) -> Vec<String> {
-    let case = case(&system.parse().expect("it is one of ours"), flaw, seed);
+    let case = case(&tribunal::registry().look_up(&system.into()).expect("it is one of ours"), flaw, seed);
     let run = SimRun::run(&case, &SimRunOptions::recording(Recording::Events), &mut NoProgress);
     let mut log_checker = case
         .test

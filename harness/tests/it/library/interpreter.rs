@@ -6,21 +6,20 @@ use std::ops::Range;
 use std::time::Duration;
 
 use contract::observations::{ExitReason, FinalPhase, Observations, PrimaryKill, UnexpectedExit};
+use engine::config::test::WorldKind;
+use engine::generator::Op;
+use engine::interpreter::{Interpreter, faults};
+use engine::runner::progress::NoProgress;
+use engine::workload::Workload;
+use engine::{Case, Test};
 use histories::history::{Operation, Time};
 use histories::journal::{Header, Journal};
 use histories::{Function, History, Outcome, Process};
-use nemesis::{ClusterState, Episode, Fault, FaultId, Schedule, Shape, Target, Triggers};
+use nemesis_policy::{ClusterState, Episode, Fault, FaultId, Schedule, Shape, Target, Triggers};
 use record::fault::FaultRecord;
 use record::text::quantity::Count;
 use replication::NodeId;
 use serde_json::{Value, json};
-use trials::config::test::WorldKind;
-use trials::generator::Op;
-use trials::interpreter::Interpreter;
-use trials::interpreter::faults;
-use trials::runner::progress::NoProgress;
-use trials::workload::Workload;
-use trials::{Case, Test};
 
 use crate::library::mock_world::Call::{Completed, Healed, Injected, Invoked, Retired, Verified};
 use crate::library::mock_world::{MockWorld, cluster_state, ok, roster, unknown};
@@ -65,7 +64,11 @@ impl Ran {
 }
 
 fn run(mut context: MockWorld, mut script: Script, clients: u64, faults: Vec<Episode>) -> Ran {
-    let test = Test::new("pb".parse().expect("pb is a system"), Workload::Append, WorldKind::Sim);
+    let test = Test::new(
+        trials::Registry::builtin().look_up(&"pb".into()).expect("pb is a system"),
+        Workload::Append,
+        WorldKind::Sim,
+    );
     let test = Test { concurrency: Count::new(clients), recovery: RECOVERY, ..test };
     let case = Case { test, schedule: Schedule::new(faults, &roster(3)).expect("it is well formed") };
     let mut out = Vec::new();

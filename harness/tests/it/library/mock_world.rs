@@ -8,7 +8,7 @@ use std::time::Duration;
 use contract::World;
 use contract::observations::UnexpectedExit;
 use histories::{Completion, Function, Invocation, Outcome, Process};
-use nemesis::{Action, Cluster, ClusterState, FaultId, Roster, Verification};
+use nemesis_policy::{Action, Cluster, ClusterState, FaultId, Roster, Verification};
 use replication::NodeId;
 use serde_json::json;
 

@@ -3,17 +3,17 @@
 use std::fs;
 use std::time::Duration;
 
+use engine::config::test::WorldKind;
+use engine::workload::Workload;
+use engine::{Case, Test};
 use jiff::Timestamp;
-use nemesis::Schedule;
+use nemesis_policy::Schedule;
 use record::store::{RunDirectory, Store};
 use record::text::quantity::{Count, Rate};
 use trials::Registry;
-use trials::config::test::WorldKind;
-use trials::workload::Workload;
-use trials::{Case, Test};
 
 fn case() -> Case {
-    let system = "pb".parse().expect("pb is a system");
+    let system = tribunal::registry().look_up(&"pb".into()).expect("pb is a system");
     let test = Test {
         nemesis: vec!["partition".to_owned(), "kill".to_owned()],
         flaw: Some("vs-volatile".to_owned()),

@@ -4,16 +4,17 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use contract::Recording;
+use engine::AnalyzedRun;
+use engine::config::test::WorldKind;
+use engine::judge::run_log::RunLog;
+use engine::judge::{Checking, Recorded, analyze};
+use engine::runner::progress::NoProgress;
+use engine::runner::sim::{SimRun, SimRunOptions};
 use record::results::Results;
 use record::text::quantity::Rate;
 use serde_json::{Value, json};
 use trials::config::settings::Swarm;
-use trials::config::test::WorldKind;
-use trials::judge::run_log::RunLog;
-use trials::judge::{Checking, Recorded, analyze};
-use trials::runner::progress::NoProgress;
-use trials::runner::sim::{SimRun, SimRunOptions};
-use trials::{AnalyzedRun, Registry, Settings};
+use trials::{Registry, Settings};
 
 fn run(seed: u64) -> AnalyzedRun {
     let settings = Settings {

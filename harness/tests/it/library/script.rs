@@ -3,9 +3,9 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use engine::generator::{Generator, Next, Op};
 use histories::{Completion, Function, Invocation, Process};
 use serde_json::json;
-use trials::generator::{Generator, Next, Op};
 
 /// Operations by the time at which they are due, in milliseconds.
 pub(crate) struct Script {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use contract::{BuiltinNode, FlawNote, ProcessSystem, System};
 use histories::Function;
-use nemesis::Roster;
+use nemesis_policy::Roster;
 use replication::claims::Claims;
 
 /// What follows the name of the built-in system.

@@ -4,13 +4,14 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use contract::user_file::ManifestError;
 use contract::{BuiltinNode, System};
-use foreign::{ExternalSystem, ManifestError, Package};
-use nemesis::UnknownName;
+use engine::config::test::{SystemError, SystemUnderTest};
+use engine::{SystemLookup, SystemName};
+use foreign::{ExternalSystem, Package};
+use nemesis_policy::UnknownName;
 
 use crate::config::as_processes::{AsProcesses, SUFFIX};
-use crate::config::test::{SystemError, SystemUnderTest};
-use crate::{SystemLookup, SystemName};
 
 /// Finds systems by name. Besides those that it was given, it knows the manifests that come with tribunal.
 #[derive(Debug, Clone)]
@@ -108,6 +109,10 @@ impl Registry {
 impl SystemLookup for Registry {
     fn look_up(&self, name: &SystemName) -> Result<SystemUnderTest, SystemError> {
         self.look_up(name)
+    }
+
+    fn commit(&self) -> &str {
+        build_info::COMMIT
     }
 }
 

@@ -13,29 +13,29 @@ use clap::{Args, Command, FromArgMatches, ValueEnum};
 use contract::test_commands::COMMANDS_WORKLOAD;
 use contract::{Delivery, Locks};
 use jiff::Timestamp;
-use nemesis::profile::SelectionError;
-use nemesis::{FaultFamily, Schedule, Selection};
-use nemesis::{FileSystem, KILL_CALLERS};
+use nemesis_policy::profile::SelectionError;
+use nemesis_policy::{FaultFamily, FileSystem, KILL_CALLERS, Schedule, Selection};
 use record::text::duration;
 use record::text::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub use self::concurrency::{Concurrency, InvalidConcurrency};
-use crate::config::consistency::Consistency;
-use crate::config::fail_fast::FailFast;
-use crate::config::settings::consistency_parser::ConsistencyParser;
-use crate::config::swarm::{self, Choice, Randomized};
-use crate::config::template::CaseTemplate;
-use crate::config::test::Execution;
-use crate::config::test::{
-    KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, SystemError, SystemUnderTest, TXN_LENGTH_MAX, TestError, WorldKind,
-    families,
+use engine::config::consistency::Consistency;
+use engine::config::fail_fast::FailFast;
+use engine::config::swarm::{self, Choice, Randomized};
+use engine::config::template::CaseTemplate;
+use engine::config::test::{
+    Execution, KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, SystemError, SystemUnderTest, TXN_LENGTH_MAX, TestError,
+    WorldKind, families,
 };
-use crate::generator::Load;
-use crate::workload::Workload;
-use crate::workload::custom::{NoWorkload, WorkloadChoice};
-use crate::{Registry, SystemName, Test};
+use engine::generator::Load;
+use engine::workload::Workload;
+use engine::workload::custom::{NoWorkload, WorkloadChoice};
+use engine::{SystemName, Test};
+
+use crate::Registry;
+use crate::config::settings::consistency_parser::ConsistencyParser;
 
 /// Why `--pcap` is refused for a protocol that is simulated without processes.
 pub const NO_PACKETS: &str = "--pcap: a simulated run has no packets unless its nodes are processes; its report shows the messages, and messages.jsonl has them";
@@ -377,6 +377,7 @@ impl Settings {
             tcp_rto_max: self.tcp_rto_max,
             fail_fast: if self.fail_fast { FailFast::Any } else { FailFast::Never },
             seed: self.seed.unwrap_or_else(|| u64::from(Timestamp::now().subsec_nanosecond().unsigned_abs())),
+            commit: build_info::COMMIT.to_owned(),
             ..defaults
         })
     }
@@ -504,7 +505,7 @@ mod tests {
     fn every_option_has_the_same_name_and_default_in_a_file() {
         let command = Settings::augment_args(Command::new("run"));
         let options: Vec<&str> = command.get_arguments().filter_map(|option| option.get_long()).collect();
-        assert_eq!(options, crate::config::field_names::of::<Settings>());
+        assert_eq!(options, engine::config::field_names::of::<Settings>());
         let bare = Settings { system: "pb".into(), workload: "set".to_owned(), ..Settings::default() };
         assert_eq!(Settings::from_arguments(&words("--system pb --workload set")).unwrap(), bare);
     }

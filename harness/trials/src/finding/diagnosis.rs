@@ -22,8 +22,11 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
-use engine::shrink::with_faults;
-use nemesis::Schedule;
+use engine::judge::analyzed_run::{add_comparison, rewrite_page};
+use engine::shrink::{Shrinker, with_faults};
+use engine::workload::custom::CustomWorkload;
+use engine::{Case, StoredRun, Test};
+use nemesis_policy::Schedule;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::Identity;
 use record::aggregate::signature::Signature;
@@ -34,6 +37,7 @@ use record::finding::{
     may_have_one_cause,
 };
 use record::results::Results;
+use record::shrink::End;
 use record::store::RunDirectory;
 
 use self::second_cause::has_wrong_answer;
@@ -42,10 +46,8 @@ use super::file::{case_of, schedule_text, settings};
 use super::sample::{Sample, Seen, first_failing};
 use super::statistics::{RELIABLE_FAILURES, measure_rate};
 use super::variations::template_of;
-use crate::judge::analyzed_run::{add_comparison, rewrite_page};
-use crate::shrink::{Attempts, End, Shrinker, exact_schedule};
-use crate::workload::custom::CustomWorkload;
-use crate::{Case, Registry, StoredRun, Test};
+use crate::Registry;
+use crate::shrink::{Attempts, exact_schedule};
 
 /// The most smaller cases that are tried.
 const SHRINK_TRIES_MAX: u64 = 10_000;

@@ -5,7 +5,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use engine::config::fail_fast::FailFast;
+use engine::runner::sim::Simulator;
+use engine::{Case, Executor, StoredRun};
 use histories::AnomalyKind;
+use processes::host::machine_time;
 use record::aggregate::failure::Failure;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::signature::Signature;
@@ -15,12 +19,9 @@ use record::finding::{Description, Finding, Needs, Relation, is_shown_in};
 use record::results::{Results, VerdictKind};
 use record::store::scratch::Scratch;
 use record::store::{RunDirectory, Store};
-use worlds::host::machine_time;
 
-use crate::config::fail_fast::FailFast;
-use crate::runner::sim::Simulator;
 use crate::shrink::Jobs;
-use crate::{Case, Executor, RunOptions, StoredRun, executor};
+use crate::{RunOptions, executor};
 
 /// Real runs mostly wait, so each CPU can have several.
 const REAL_RUNS_PER_CPU: usize = 3;

@@ -3,17 +3,19 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
-use nemesis::Schedule;
-use nemesis::toml_error::{self, TomlError};
+use build_info::COMMIT;
+use engine::config::test::SystemUnderTest;
+use engine::workload::custom::{CustomWorkload, WorkloadChoice};
+use engine::{Case, SystemName, Test};
+use nemesis_policy::Schedule;
+use nemesis_policy::toml_error::{self, TomlError};
 use record::finding::{FORMAT, Finding, checkout};
 use record::store::files;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 use super::promise::Promise;
-use crate::config::test::{COMMIT, SystemUnderTest};
-use crate::workload::custom::{CustomWorkload, WorkloadChoice};
-use crate::{Case, Registry, SystemName, Test};
+use crate::Registry;
 
 const HEADER: &str =
     "# A bug that tribunal has found. `tribunal retest FILE` says whether this checkout still has it.\n\n";

@@ -16,14 +16,14 @@
 
 use std::time::Duration;
 
+use engine::Case;
 use engine::shrink::{with_each_fault, with_test};
-use nemesis::{Episode, Event, Target, Trigger, Triggers};
+use nemesis_policy::{Episode, Event, Target, Trigger, Triggers};
 use record::text::quantity::Count;
 
 use super::variations::{
     PATIENCE_MIN, has_crash, period_of, repeated, with_heavy_load, with_own_start, with_similar_files,
 };
-use crate::Case;
 
 /// The numbers of the probes follow those of all variations, so that each probe has another start.
 const FIRST_NUMBER: u64 = 50_000;
@@ -144,7 +144,7 @@ fn with_longer_faults(case: &Case, factor: u32, time_max: Duration) -> Option<Pr
     })?;
     longer.test.time_limit += extra_factor * total;
     if extra_factor * total > OUTAGE_MIN {
-        longer.test.nemesis.push(nemesis::OUTAGE.to_owned());
+        longer.test.nemesis.push(nemesis_policy::OUTAGE.to_owned());
     }
     Some(Probe { case: longer, change: format!("faults that last {} times as long", extra_factor + 1) })
 }
@@ -184,14 +184,16 @@ fn length_until(episodes: &[Episode], time: Duration) -> Duration {
 mod tests {
     use std::collections::BTreeSet;
 
+    use engine::Test;
+    use engine::config::test::WorldKind;
+    use engine::workload::Workload;
+
     use super::*;
-    use crate::Test;
-    use crate::config::test::WorldKind;
-    use crate::workload::Workload;
 
     /// The probes of a kill of 5 s, and of a pause of 1 s that begins half a second later.
     fn probes_in(world: WorldKind) -> Vec<Probe> {
-        let test = Test::new("vr".parse().unwrap(), Workload::Append, world);
+        let test =
+            Test::new(crate::Registry::builtin().look_up(&"vr".into()).unwrap(), Workload::Append, world);
         let test = Test { time_limit: Duration::from_secs(8), ..test };
         let faults = "fault = [{ from = '1s', until = '6s', fault = 'kill' }, { from = '6.5s', until = '7.5s', fault = 'pause' }]";
         let schedule = test.parse_schedule("faults", faults).unwrap();

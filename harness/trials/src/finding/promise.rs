@@ -6,12 +6,11 @@
 use std::time::Duration;
 
 use contract::Delivery;
+use engine::Test;
+use engine::config::consistency::Consistency;
+use engine::config::test::{RECOVERY_MIN, SystemUnderTest};
 use record::text::quantity::seconds;
 use serde::{Deserialize, Serialize};
-
-use crate::Test;
-use crate::config::consistency::Consistency;
-use crate::config::test::{RECOVERY_MIN, SystemUnderTest};
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(super) struct Promise {

@@ -12,6 +12,7 @@ mod progress;
 use std::io;
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::symptoms::Symptoms;
@@ -19,11 +20,13 @@ use record::counted;
 use record::finding::{Description, FaultClass, Finding, Need, Rate, Relation, RetestVerdict, Retested};
 use record::results::{Cause, Results, VerdictKind};
 use record::store::{RunDirectory, files};
-use worlds::host::machine_time;
 
 use self::old_build::{Measurement, template_in};
 use self::progress::Watch;
 pub use self::progress::{Progress, Stage};
+use engine::judge::analyzed_run::rewrite_page;
+use engine::{Case, Test};
+
 use super::diagnosis::necessity::without_need;
 use super::diagnosis::{Request, diagnose, failure_with};
 use super::experiments::{Attempt, Experiments, Resources};
@@ -34,9 +37,8 @@ use super::sample::{Sample, Seen};
 use super::statistics::{RELIABLE_FAILURES, Tally, find_failure, test_fix};
 use super::subject::{Origin, Subject};
 use super::variations::template_of;
-use crate::judge::analyzed_run::rewrite_page;
+use crate::Registry;
 use crate::shrink::exact_schedule;
-use crate::{Case, Registry, Test};
 
 /// How long a retest may take, unless a budget says otherwise.
 pub const RETEST_TIME: Duration = Duration::from_mins(10);

@@ -8,6 +8,7 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 
+use engine::Case;
 use record::aggregate::identity::Identity;
 use record::aggregate::symptoms::Symptoms;
 use record::finding::Rate;
@@ -17,7 +18,6 @@ use record::store::tidy::remove_run;
 use super::experiments::{Attempt, Experiments};
 use super::statistics::{Attempts, Ending, Tally, find_failure};
 use super::variations::Variations;
-use crate::Case;
 
 /// Attempts count in the order in which they began. A failing attempt stops early, so the order in which they
 /// end would overstate the rate, and a retest would leave out its longest attempts.

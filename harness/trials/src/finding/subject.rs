@@ -3,15 +3,17 @@
 use std::io;
 use std::path::Path;
 
+use build_info::COMMIT;
+use engine::config::test::SystemUnderTest;
+use engine::workload::custom::CustomWorkload;
+use engine::{Case, Test};
 use record::finding::Finding;
 use record::store::{RunDirectory, files};
 
 use super::checkout::current_manifest;
 use super::file::{self, case_of, case_with};
 use super::promise::take_build;
-use crate::config::test::{COMMIT, SystemUnderTest};
-use crate::workload::custom::CustomWorkload;
-use crate::{Case, Registry, Test};
+use crate::Registry;
 
 /// The names of a saved subject's finding, and of its recorded run.
 const FINDING: &str = "finding.toml";

@@ -6,9 +6,11 @@
 
 use std::time::Duration;
 
+use engine::Case;
+use engine::config::test::SEEDS_PER_START;
 use engine::shrink::{trimmed, with_each_fault, with_faults, with_test};
-use nemesis::fault::Location;
-use nemesis::{Episode, Event, Fault, FaultFamily, FaultId, Target};
+use nemesis_policy::fault::Location;
+use nemesis_policy::{Episode, Event, Fault, FaultFamily, FaultId, Target};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use record::aggregate::failure::Failure;
@@ -16,9 +18,6 @@ use record::fault::{FaultRecord, NoEffect};
 use record::finding::Need;
 use record::results::Results;
 use record::text::quantity::{Count, Rate};
-
-use crate::Case;
-use crate::config::test::SEEDS_PER_START;
 
 /// Every second round of variations has at least 4 clients.
 const CLIENTS_MIN: u64 = 4;

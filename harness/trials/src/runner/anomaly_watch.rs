@@ -14,8 +14,11 @@ use std::time::Duration;
 use contract::World;
 use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
+use engine::Test;
+use engine::config::fail_fast::FailFast;
 use engine::runner::stop_condition::StopCondition;
 use histories::{AnomalyKind, History};
+use processes::host::machine_time;
 use processes::unfinished_run::{LogsSoFar, anomalies_in, history_so_far, last_line_start, shortages_so_far};
 use record::NodeOutput;
 use record::fault::FaultRecord;
@@ -23,10 +26,6 @@ use record::store::RunDirectory;
 use record::text::duration::nanos;
 use rustix::time::{ClockId, clock_gettime};
 use serde::Deserialize;
-use worlds::host::machine_time;
-
-use crate::Test;
-use crate::config::fail_fast::FailFast;
 
 /// The shortest pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(200);

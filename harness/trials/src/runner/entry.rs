@@ -7,10 +7,11 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use histories::plain;
+use real_world::node_args::NodeError;
 use record::exit_code::{BAD_ARGUMENTS, HARNESS_FAILURE};
 
 use crate::Registry;
-use crate::runner::node_command::{NodeCommand, NodeError};
+use crate::runner::node_command::NodeCommand;
 use crate::shrink::run_directory;
 
 #[derive(Parser)]

@@ -3,13 +3,13 @@
 use std::io;
 
 use clap::Args;
+use engine::config::test::Execution;
+use engine::{Case, Executor, StoredRun};
 use processes::runner::Runner;
 use record::store::Store;
 use report::progress_bar::ProgressMode;
 
-use crate::config::test::Execution;
 use crate::runner::in_process::InProcess;
-use crate::{Case, Executor, StoredRun};
 
 /// What a real run shows and keeps beside its record.
 #[derive(Debug, Clone, Copy, Args)]
@@ -67,10 +67,10 @@ pub(crate) fn runner(execution: Execution, options: RunOptions) -> io::Result<Bo
         #[cfg(target_os = "linux")]
         Execution::Lab => Ok(Box::new(super::real::Lab { options })),
         #[cfg(not(target_os = "linux"))]
-        Execution::Lab => Err(worlds::host::Unsupported::NotLinux("--world real").into()),
+        Execution::Lab => Err(processes::host::Unsupported::NotLinux("--world real").into()),
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
         Execution::Traced => Ok(Box::new(super::traced::runner(options))),
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-        Execution::Traced => Err(worlds::host::Unsupported::TRACING.into()),
+        Execution::Traced => Err(processes::host::Unsupported::TRACING.into()),
     }
 }

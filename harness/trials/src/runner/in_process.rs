@@ -5,13 +5,12 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use engine::runner::sim::Simulator;
+use engine::{Case, Executor, StoredRun};
 use processes::runner::{CausalityError, FuturePlan, Futures, Past, Round, Runner};
 use record::causality::{Excerpt, Jump};
 use record::results::Results;
 use record::store::{RunDirectory, Store};
-
-use crate::runner::sim::Simulator;
-use crate::{Case, Executor, StoredRun};
 
 #[derive(Debug, Default)]
 pub(super) struct InProcess(Simulator);

@@ -7,21 +7,22 @@ use std::time::Duration;
 
 use clap::Args;
 use engine::commands::TestCommands;
+use engine::generator::Generator;
+use engine::interpreter::faults::FaultContext;
 use engine::runner::{Aborted, execute_with_commands};
+use engine::{AnalyzedRun, Case};
 use histories::journal::Journal;
-use nemesis::node_files::Root;
-use processes::clues;
+use nemesis_policy::node_files::Root;
+use processes::cluster::Disks;
 use processes::judge::{self, Ended};
+use processes::progress::ProgressLine;
+use processes::{clues, interrupt};
+use real_world::world::{Clocks, NetworkLog, RealConfig, RealWorld, machine_time};
 use record::store::{RunDirectory, files};
 use record::text::duration::{milliseconds, nanos};
-use worlds::real::{Clocks, Disks, NetworkLog, RealConfig, RealWorld, machine_time};
 
-use crate::generator::Generator;
-use crate::interpreter::faults::FaultContext;
 use crate::runner::anomaly_watch::AnomalyWatch;
-use crate::runner::interrupt;
-use crate::runner::progress::ProgressLine;
-use crate::{AnalyzedRun, Case, Registry, RunOptions};
+use crate::{Registry, RunOptions};
 
 /// The arguments of `tribunal engine`.
 #[derive(Debug, Args)]

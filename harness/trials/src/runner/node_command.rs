@@ -1,7 +1,7 @@
 //! The command that runs a node. [`contract::NodeConfig::arguments`] writes it.
 
 use clap::Subcommand;
-pub use worlds::node_args::{NodeConfigArgs, NodeError, log_to_stderr};
+use real_world::node_args::{NodeConfigArgs, NodeError, log_to_stderr};
 
 use crate::Registry;
 

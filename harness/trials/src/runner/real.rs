@@ -6,22 +6,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::ValueEnum;
+use engine::judge::analyzed_run::RunRecord;
+use engine::{AnalyzedRun, Case, Executor, StoredRun};
 use nemesis::lab::{self, EngineCommand, LabError};
+use processes::host::machine_time;
 use processes::judge::limit_disk_use;
 use processes::runner::Runner;
 use record::results::{Results, VerdictKind};
-use record::store::layout;
 use record::store::tidy::drop_data;
-use record::store::{RunDirectory, Store};
+use record::store::{RunDirectory, Store, layout};
 use record::text::quoting::shell;
-use worlds::host::machine_time;
 
-use crate::judge::analyzed_run::RunRecord;
-use crate::{AnalyzedRun, Case, Executor, RunOptions, StoredRun};
-
-#[doc(hidden)]
-#[deprecated(note = "use `trials::check`")]
-pub use crate::check;
+use crate::RunOptions;
 
 /// The exit codes of an engine that SIGHUP, SIGINT or SIGTERM ended before it could handle signals.
 const ENDED_BY_SIGNAL: [u8; 3] = [129, 130, 143];

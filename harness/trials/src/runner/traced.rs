@@ -3,18 +3,20 @@
 use std::io;
 use std::path::Path;
 
+use engine::config::test_file::TestFile;
+use engine::{Case, StoredRun};
 use record::store::{RunDirectory, Store};
 use traced::Tracer;
 use traced::world::client_host;
 
-use crate::config::test_file::TestFile;
-use crate::{Case, Registry, RunOptions, StoredRun};
+use crate::{Registry, RunOptions};
 
 pub use traced::{LoggedCalls, Recorded, Replay, debug};
 
 #[doc(hidden)]
 pub mod causality {
-    pub use crate::explain::{CausalityError, Question};
+    pub use crate::explain::Question;
+    pub use processes::runner::CausalityError;
 }
 
 /// Runs `case`, compares it as `replay` says, and writes the run to a new directory in `store`.

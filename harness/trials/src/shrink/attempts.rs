@@ -10,17 +10,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use engine::shrink::{End, Reproducer, one_by_one};
+use ::processes::host::machine_time;
+use engine::runner::sim::Simulator;
+use engine::shrink::{Reproducer, one_by_one};
+use engine::{Case, Executor};
 use record::aggregate::failure::Failure;
 use record::aggregate::signature::Signature;
 use record::aggregate::symptoms::Symptoms;
 use record::results::Results;
+use record::shrink::End;
 use record::store::{RunDirectory, Store};
 
 use super::Jobs;
-use crate::runner::sim::Simulator;
-use crate::{Case, Executor};
-use worlds::host::machine_time;
 
 /// How smaller cases are tried.
 #[derive(Debug)]

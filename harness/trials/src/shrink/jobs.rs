@@ -5,6 +5,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use engine::{Case, StoredRun};
 use processes::pool::{Answered, Pool, Worker, send};
 use processes::runner::{Reply, create_beside_others};
 use record::aggregate::symptoms::Symptoms;
@@ -12,7 +13,7 @@ use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store, layout};
 
 use crate::search::RunnerCache;
-use crate::{Case, Registry, RunOptions, StoredRun, executor};
+use crate::{Registry, RunOptions, executor};
 
 /// The longest wait for a run, after which the caller can start another one or give up.
 const WAIT_MAX: Duration = Duration::from_millis(20);
@@ -125,7 +126,7 @@ impl Job {
 
 /// The worker of a job: runs the case in `directory`, replies, and returns its exit code.
 pub(crate) fn run_directory(directory: &Path, registry: &Registry) -> io::Result<u8> {
-    worlds::host::end_with_parent()?;
+    processes::host::end_with_parent()?;
     let directory = RunDirectory::open(directory);
     let case = Case::load(&directory, registry)?;
     let results = executor(case.test.execution(), RunOptions::SILENT)?.run_in(&case, &directory)?;
@@ -142,18 +143,22 @@ pub(crate) fn run_directory(directory: &Path, registry: &Registry) -> io::Result
 
 #[cfg(test)]
 mod tests {
-    use nemesis::Schedule;
+    use engine::Test;
+    use engine::config::test::WorldKind;
+    use engine::workload::Workload;
+    use nemesis_policy::Schedule;
 
     use super::*;
-    use crate::Test;
-    use crate::config::test::WorldKind;
-    use crate::workload::Workload;
 
     #[test]
     fn a_run_that_is_cancelled_at_its_start_leaves_nothing() {
         let store = tempfile::tempdir().unwrap();
         let case = Case {
-            test: Test::new("pb".parse().unwrap(), Workload::Append, WorldKind::Real),
+            test: Test::new(
+                crate::Registry::builtin().look_up(&"pb".into()).unwrap(),
+                Workload::Append,
+                WorldKind::Real,
+            ),
             schedule: Schedule::default(),
         };
         let directory = case.create_in(&Store::at(store.path())).unwrap();

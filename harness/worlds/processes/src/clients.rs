@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use contract::{Clients, Lifetime, Pause, ReplicaStates};
 use histories::{Completion, Invocation, Key, Outcome, Process};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::Value;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::{oneshot, watch};

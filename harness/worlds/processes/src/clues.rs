@@ -25,7 +25,8 @@ use engine::AnalyzedRun;
 use record::clues::{Clues, Frame, Removal};
 use record::message::HELLO;
 use record::results::VerdictKind;
-use record::{Message, Moment, NodeId};
+use record::{Message, Moment};
+use replication::NodeId;
 use report::Run;
 use traffic::{Capture, Decoded};
 

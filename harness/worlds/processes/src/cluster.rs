@@ -25,16 +25,3 @@ pub enum Disks {
     /// On disks that can lose power and fail. They are in memory until the run is over.
     Faulty,
 }
-
-#[expect(non_upper_case_globals, reason = "they were variants")]
-impl Disks {
-    /// The former name of `Host`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `Host`")]
-    pub const OfTheMachine: Self = Self::Host;
-
-    /// The former name of `Faulty`.
-    #[doc(hidden)]
-    #[deprecated(note = "use `Faulty`")]
-    pub const ThatFail: Self = Self::Faulty;
-}

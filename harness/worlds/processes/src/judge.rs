@@ -26,7 +26,7 @@ use record::results::stable_latency::StableLatencies;
 use record::results::{Property, Results, VerdictKind};
 use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::outside_volumes::OutsideVolumes;
 use crate::cluster::DiskState;

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use engine::interpreter::faults::Faults;
+use engine::runner::progress::{Phase, Progress};
 use record::results::OpCounts;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
-
-pub use engine::runner::progress::{NoProgress, Phase, Progress};
 
 /// Time over which the rate is measured.
 const RATE_INTERVAL: Duration = Duration::from_secs(1);

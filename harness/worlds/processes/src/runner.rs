@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use engine::{Case, Executor};
-use nemesis::Schedule;
+use nemesis_policy::Schedule;
 use record::aggregate::time_use::TimeUse;
 use record::store::{RunDirectory, Store};
 use record::text::duration::nanos;

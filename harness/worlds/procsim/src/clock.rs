@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clocks::Shift;
+use nemesis_policy::clock::Shift;
 use nix::errno::Errno;
 
 use crate::time::{Time, nanos};

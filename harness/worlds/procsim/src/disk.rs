@@ -14,7 +14,8 @@ use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
-use disks::{DiskModel, Evidence, Failure, FileId, Loss, PowerCut, PowerLoss, Sync, SyncScope, Volume};
+use disks::{Evidence, FileId, PowerCut, Sync, SyncScope, Volume};
+use nemesis_policy::disk::{DiskModel, Failure, Loss, PowerLoss};
 use nix::errno::Errno;
 
 use crate::clock::Clock;
@@ -272,7 +273,11 @@ impl Disk {
     }
 
     /// No program of the host may run, and [`Disk::missed_change`] must have brought the volume up to date.
-    pub(crate) fn lose_power(&mut self, loss: Loss, in_flight: Vec<disks::Call>) -> io::Result<PowerCut> {
+    pub(crate) fn lose_power(
+        &mut self,
+        loss: Loss,
+        in_flight: Vec<nemesis_policy::disk::Call>,
+    ) -> io::Result<PowerCut> {
         let loss = self.mirror.volume.apply_loss(loss);
         self.mirror.restore(&self.directories)?;
         Ok(PowerCut { evidence: self.shows_volume().into(), loss: PowerLoss { in_flight, ..loss } })

@@ -20,12 +20,12 @@ use std::process::ExitStatus;
 use std::rc::Rc;
 use std::time::Duration;
 
-use clocks::Shift;
-use disks::{FileOp, Filter};
+use disks::Filter;
+use nemesis_policy::clock::Shift;
+use nemesis_policy::disk::FileOp;
 use rand_chacha::ChaCha8Rng;
 
 use self::idle_loops::FullSpeed;
-use crate::FaultModel;
 use crate::buffered::extended::MachineDevices;
 use crate::buffered::{Buffer, Buffering};
 use crate::calls::FutexQueue;
@@ -44,7 +44,6 @@ use crate::inputs::Inputs;
 use crate::launch::{self, Boot, Program, Role};
 use crate::namespaces::Namespaces;
 use crate::net::Stack;
-use crate::procfs;
 use crate::profile::Profiler;
 use crate::random::{Purpose, stream};
 use crate::readiness::Change;
@@ -57,6 +56,7 @@ use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
 use crate::watch::CallWatch;
+use crate::{FaultModel, procfs};
 
 pub use idle_loops::IdleLoops;
 pub(crate) use process::{AfterStop, Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};

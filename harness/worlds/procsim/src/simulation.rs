@@ -15,8 +15,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use clocks::Shift;
-use disks::{DiskModel, Evidence, Failure, Filter, Loss, PowerCut, Volume};
+use disks::{Evidence, Filter, PowerCut, Volume};
+use nemesis_policy::clock::Shift;
+use nemesis_policy::disk::{DiskModel, Failure, Loss};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::calls::signals::Recipients;

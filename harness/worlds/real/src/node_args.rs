@@ -89,8 +89,3 @@ impl FromStr for Peer {
         Ok(Self { name, address })
     }
 }
-
-/// The former name of [`NodeConfigArgs`].
-#[doc(hidden)]
-#[deprecated(note = "use `NodeConfigArgs`")]
-pub type PlaceArgs = NodeConfigArgs;

@@ -19,11 +19,11 @@ use contract::oracle::Oracle;
 use contract::{ClientsConfig, EventObserver, FlawSettings, NodeOptions, Object, SimConfig};
 use histories::{Invocation, Outcome, Process};
 use nemesis_policy::Roster;
-use replication_core::claims::Claims;
-use replication_core::flaw::Description;
-use replication_core::group::{Configuration, Members};
-use replication_core::session::ClientTimeouts;
-use replication_core::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
+use replication::claims::Claims;
+use replication::flaw::Description;
+use replication::group::{Configuration, Members};
+use replication::session::ClientTimeouts;
+use replication::{Conclusion, NodeId, Replica, Session, SessionInput, SessionOutbox, Time};
 
 type Config<S> = <<S as BuiltinSystem>::Replica as Replica>::Config;
 

@@ -34,18 +34,19 @@ use contract::log_checker::{LogReport, RunFacts};
 use contract::observations::UnexpectedExit;
 use contract::oracle::Oracle;
 use contract::rng::{Purpose, stream};
-use contract::{
-    ClientsConfig, ClusterConfig, ClusterObserver, Lifetime, Message, SimConfig, Simulation, World,
-};
+use contract::{ClientsConfig, ClusterConfig, Lifetime, SimConfig, Simulation, World};
 use hashbrown::HashMap;
 use histories::checker::progress::Window;
 use histories::{Completion, History, Invocation, Outcome, Process};
 use nemesis_policy::machine::{DesiredState, Machine};
+use nemesis_policy::observer::ClusterObserver;
 use nemesis_policy::{Cluster, Link, Roster};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use replication_core::EventLine;
-use replication_core::{ClientId, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox};
+use record::Message;
+use replication::{
+    ClientId, EventLine, Input, NodeId, Outbox, Replica, Session, SessionInput, SessionOutbox,
+};
 use rustc_hash::FxBuildHasher;
 use serde::Serialize;
 

@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use engine::Case;
-use nemesis::schedule::Branch;
+use nemesis_policy::schedule::Branch;
 use processes::interrupt;
 use processes::pool::Pool;
 use processes::runner::{EarlyStop, create_beside_others};

@@ -13,7 +13,7 @@ use procsim::MONOTONIC_AT_START;
 use record::Moment;
 use record::store::RunDirectory;
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 use report::progress_bar::ProgressMode;
 
 use crate::run::{SimulationProgress, Simulator};

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use contract::World;
 use engine::Case;
-use nemesis::safe_open;
-use nemesis::schedule::Branch;
+use nemesis_policy::safe_open;
+use nemesis_policy::schedule::Branch;
 use processes::cluster::OUTPUTS;
 use processes::runner::{CausalityError, FuturePlan, Futures, Past, Round};
 use procsim::HostId;
@@ -17,7 +17,7 @@ use record::causality::{Excerpt, Jump};
 use record::features::Features;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::branches::{Branches, Plan, Trial};
 use crate::run::{SimulationProgress, Simulator};

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use engine::{Case, Executor, StoredRun, SystemLookup};
-use nemesis::Schedule;
+use nemesis_policy::Schedule;
 use processes::pool::Worker;
 use processes::runner::{CausalityError, ExploreOptions, Explored, Futures, Past, Runner};
 use record::results::{Repetition, Results};

@@ -30,24 +30,21 @@ use contract::log_checker::Shortage;
 use contract::observations::UnexpectedExit;
 use contract::system::EVENT_LOG;
 use contract::test_commands::CommandChannel;
-use contract::world::Traffic;
-use contract::{BrokenProgram, ClusterConfig, Pause, ProcessSystem, ReplicaStates, World};
+use contract::{BrokenProgram, ClusterConfig, NotSimulated, Pause, ProcessSystem, ReplicaStates, World};
 use histories::{Completion, Invocation, Key, Process};
-use nemesis::machine::Machine;
-use nemesis::schedule::Branch;
-use nemesis::{Cluster, Verification};
-use processes::cluster::DiskState;
-use processes::cluster::Disks;
+use nemesis_policy::machine::Machine;
+use nemesis_policy::schedule::Branch;
+use nemesis_policy::{Cluster, Verification};
+use processes::cluster::{DiskState, Disks};
 use procsim::{Input, MONOTONIC_AT_START, Simulation, Summary};
-use replication_core::NodeId;
+use record::services::Traffic;
+use replication::NodeId;
 
 use self::clients::ClientChannel;
 use self::cluster::TracedCluster;
 use self::debug::Debugger;
 use self::logs::Logs;
 use self::protocol::{Reply, Request};
-
-pub use contract::NotSimulated;
 
 pub use self::brancher::Brancher;
 pub use self::environment::Environment;

@@ -4,7 +4,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use clocks::{Ahead, Clock, Drift, Shift, machine_nanos};
+use clocks::{Clock, machine_nanos};
+use nemesis_policy::clock::{Ahead, Drift, Shift};
 
 use super::language::Language;
 use super::user::{User, shared_directory};

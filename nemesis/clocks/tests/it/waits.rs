@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use clocks::{Ahead, Clock, Drift, Shift};
+use clocks::Clock;
+use nemesis_policy::clock::{Ahead, Drift, Shift};
 
 use super::Test;
 use super::language::{compile, sources};

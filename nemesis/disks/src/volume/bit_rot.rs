@@ -53,7 +53,7 @@ impl Volume {
     }
 
     fn flip_in_page(&mut self, file: FileId, start: u64, rng: &mut ChaCha8Rng) -> FlippedByte {
-        let page = self.read(file, start, crate::PAGE_BYTES).expect("it is a regular file");
+        let page = self.read(file, start, nemesis_policy::disk::PAGE_BYTES).expect("it is a regular file");
         let data: Vec<(u64, u8)> = (start..).zip(page).filter(|(_, byte)| *byte != 0).collect();
         let &(offset, byte) = data.choose(rng).expect("the page is not all zeros");
         let value = byte ^ (1 << rng.random_range(0..u8::BITS));

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::sync::Arc;
 
+use nemesis_policy::disk::{DiskModel, NameChange};
+
 use super::{DirEntry, FileId, Volume};
-use crate::DiskModel;
-use crate::NameChange;
 use crate::operation::{Operation, OperationKind};
 
 /// The most pending changes. Beyond that the oldest becomes durable, like the periodic commit of a real file system.

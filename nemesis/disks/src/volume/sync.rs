@@ -3,14 +3,12 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use nemesis_policy::disk::{DiskModel, Failure, NameChange};
 use nix::errno::Errno;
 
 use super::journals::Dirty;
 use super::pending::Change;
 use super::{Body, FileId, Volume};
-use crate::DiskModel;
-use crate::Failure;
-use crate::NameChange;
 
 /// What a sync has to write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,10 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use nemesis_policy::disk::{DiskModel, NameChange};
+
 use super::{Body, FileId, Volume};
 use crate::contents::{DurablePages, Granularity};
 use crate::operation::{Fate, Operation, OperationKind};
-use crate::{DiskModel, NameChange};
 
 mod describe;
 mod draw;

@@ -3,7 +3,7 @@
 mod real;
 mod script;
 
-use disks::{DiskModel, FileSystem, LinuxFileSystem, Loss};
+use nemesis_policy::disk::{DiskModel, FileSystem, LinuxFileSystem, Loss};
 
 use self::script::{files_of, on_volume};
 

@@ -4,7 +4,8 @@ use std::ffi::OsStr;
 use std::ops::Range;
 use std::time::SystemTime;
 
-use disks::{Attributes, DirEntry, Fate, NewFile, Operation, OperationKind, Owner, PAGE_BYTES, ROOT, Volume};
+use disks::{Attributes, DirEntry, Fate, NewFile, Operation, OperationKind, Owner, ROOT, Volume};
+use nemesis_policy::disk::PAGE_BYTES;
 
 const NOW: SystemTime = SystemTime::UNIX_EPOCH;
 const PAGE: u64 = PAGE_BYTES as u64;

@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::time::SystemTime;
 
 use disks::{
-    Attributes, Choice, DirEntry, Ext4, Fate, FileId, LinuxFileSystem, NewFile, Owner, PAGE_BYTES, ROOT,
-    RenameMode, SECTOR_BYTES, Sync, Unsynced, Volume,
+    Attributes, Choice, DirEntry, Fate, FileId, NewFile, Owner, ROOT, RenameMode, Sync, Unsynced, Volume,
 };
+use nemesis_policy::disk::{Ext4, LinuxFileSystem, PAGE_BYTES, SECTOR_BYTES};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 

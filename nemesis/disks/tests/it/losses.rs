@@ -5,9 +5,10 @@ use std::ffi::OsStr;
 use std::time::SystemTime;
 
 use disks::{
-    Attributes, Choice, Difference, DifferenceKind, DirEntry, Ext4, Failure, Fate, FileId, LinuxFileSystem,
-    NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, SyncScope, Unsynced, Volume,
+    Attributes, Choice, Difference, DifferenceKind, DirEntry, Fate, FileId, NewFile, Owner, ROOT, RenameMode,
+    Sync, SyncScope, Unsynced, Volume,
 };
+use nemesis_policy::disk::{Ext4, Failure, LinuxFileSystem, PAGE_BYTES};
 use nix::errno::Errno;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;

@@ -3,7 +3,8 @@
 use std::ffi::OsStr;
 use std::time::SystemTime;
 
-use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, Volume};
+use disks::{Attributes, DirEntry, FileId, NewFile, Owner, ROOT, RenameMode, Sync, Volume};
+use nemesis_policy::disk::PAGE_BYTES;
 
 use crate::specification::{
     Content, DIRECTORIES, ENTRIES, Entry, Specification, Step, Tree, WAYS, Way, steps,
@@ -28,7 +29,7 @@ impl Machine {
     fn new() -> Self {
         let attributes = Attributes::new(0o755, Owner { user: 1, group: 1 }, SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes.clone(), 1 << 30);
-        volume.model = disks::DiskModel::Original;
+        volume.model = nemesis_policy::disk::DiskModel::Original;
         let directory = DirEntry { directory: ROOT, name: OsStr::new(DIRECTORIES[0].name) };
         let directory = volume.make(directory, NewFile::Directory, attributes).unwrap();
         volume.sync_all();

@@ -4,17 +4,18 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot continue has failed")]
 #![expect(clippy::disallowed_methods, reason = "slow disks are measured, and programs run beside the test")]
 
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, symlink};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use std::{env, fs, io};
+use std::{env, fs};
 
-use disks::{Disk, Evidence, Failure, FileOp, Filter, Loss};
+use disks::{Disk, Evidence, Filter};
 use libtest_mimic::Arguments;
+use nemesis_policy::disk::{Failure, FileOp, Loss};
 use nix::mount::mount;
 use nix::sys::stat::{Mode, SFlag, mknod};
 
@@ -380,7 +381,7 @@ fn the_file_that_was_written_last_is_truncated() {
 
 fn bit_rot_changes_stored_data() {
     let mut machine = Machine::new();
-    let mut bytes = vec![0; 16 * disks::PAGE_BYTES];
+    let mut bytes = vec![0; 16 * nemesis_policy::disk::PAGE_BYTES];
     bytes[5000..5006].copy_from_slice(b"record");
     fs::write(machine.path("log"), &bytes).unwrap();
     machine.disk.sync();

@@ -5,7 +5,8 @@ use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
-use disks::{CallForwarder, Evidence, Failure, PAGE_BYTES};
+use disks::{CallForwarder, Evidence};
+use nemesis_policy::disk::{Failure, PAGE_BYTES};
 use nix::fcntl::{FallocateFlags, fallocate};
 
 use super::mapping::{self, After};

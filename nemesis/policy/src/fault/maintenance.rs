@@ -1,7 +1,7 @@
 //! Actions as faults: a node runs a command of its manifest, and at the end the command that undoes it.
 
 use rand::seq::IndexedRandom;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 use strum::{EnumMessage, IntoStaticStr, VariantArray};
 
 use super::spec::Spec;

@@ -1,7 +1,7 @@
 //! Partitions: which links drop everything.
 
 use rand::seq::SliceRandom;
-use replication_core::NodeId;
+use replication::NodeId;
 use strum::{EnumMessage, IntoStaticStr, VariantArray};
 
 use super::spec::Spec;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rand::RngExt;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::spec::Spec;
 use crate::action::{Action, Plan};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use strum::{EnumMessage, IntoStaticStr, VariantArray};
 
 use super::spec::Spec;

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::operator::{Instruction, Situation};
 use super::{ActiveFaults, Machine, Resources, Supervisors, Threads};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use replication_core::{NodeId, quorum};
+use replication::{NodeId, quorum};
 
 use crate::observer::Group;
 use crate::{Action, Change, ClusterState, FaultId, Roster, Verification};
@@ -101,7 +101,7 @@ mod tests {
     use std::time::Duration;
 
     use crate::{Action, Change, FaultId, Verification};
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::MemberChanges;
     use crate::observer::Group;

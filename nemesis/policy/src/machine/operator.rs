@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::runbook::{
     ActionName, Assignment, Member, OperatorState, Order, Task, TaskEvent, TaskId, TaskReport,

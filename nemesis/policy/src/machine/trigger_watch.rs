@@ -1,6 +1,6 @@
 //! The events for which faults wait.
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::{Event, Occurrence, Trigger};
 

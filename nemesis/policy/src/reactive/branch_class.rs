@@ -49,7 +49,7 @@ impl BranchClass {
 mod tests {
     use std::time::Duration;
 
-    use replication_core::NodeId;
+    use replication::NodeId;
 
     use super::*;
     use crate::trigger::Occurrence;

@@ -14,7 +14,7 @@ mod rare_elections;
 
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use self::endings::Ending;
 use super::script::{Injected, Script};

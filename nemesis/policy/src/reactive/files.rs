@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::script::{Injected, Script};
 use crate::action::{Action, Plan};

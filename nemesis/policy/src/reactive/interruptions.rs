@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::files::begin_torn_loss;
 use super::operations::repeat_action;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::Snapshot;
 use crate::trigger::{COMMIT, Event, Occurrence, Trigger, WRITE};

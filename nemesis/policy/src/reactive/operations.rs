@@ -13,7 +13,7 @@
 use std::time::Duration;
 
 use rand::seq::SliceRandom;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::observed::Observed;
 use super::script::{Injected, Script};

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::script::Script;
 use crate::fault::{ConnectionFault, Fault, Shape};

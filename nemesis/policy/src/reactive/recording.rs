@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::observed::Counts;
 use crate::episode::{Episode, FaultId, Triggers};

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use rand::{Rng as _, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::failover::FailoverTime;
 use super::files::{FileMoments, SEEDS_MAX};

@@ -8,7 +8,7 @@
 use std::cell::RefCell;
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::callers;
 use super::operations;

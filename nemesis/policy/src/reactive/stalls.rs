@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::operations::await_task;
 use super::script::{Injected, Script};

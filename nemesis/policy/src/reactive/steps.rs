@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand::seq::IndexedRandom;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::script::{Injected, Script};
 use crate::action::{Action, Plan};

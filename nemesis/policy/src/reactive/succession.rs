@@ -7,7 +7,7 @@
 //!
 //! Bugs that need late messages or two candidates in one term are left to [`churn`](super::churn), which finds them sooner.
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::script::{Injected, Script};
 use crate::target::minority;

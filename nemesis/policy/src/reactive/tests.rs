@@ -6,7 +6,7 @@ mod upgrades;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;

@@ -15,7 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::files::pattern;
 use super::recording::StartCondition;

@@ -1,7 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::resolve as resolve_at;
 use crate::action::Plan;

@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use super::{ActionName, Version};

@@ -1,6 +1,6 @@
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::Schedule;
 use crate::profile::Profile;

@@ -2,7 +2,7 @@
 
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{Target, list, majority, minority, minority_third};
 use crate::cluster_state::ClusterState;

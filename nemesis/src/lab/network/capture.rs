@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 use std::time;
 
 use nemesis_policy::link::Link;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::headers::VNET_HEADER_BYTES;
 use super::time::SwitchTime;

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use calls::Listener;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
-use replication_core::NodeId;
+use replication::NodeId;
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, duplex};
 use tokio::runtime;

@@ -4,7 +4,8 @@ use std::io;
 use std::process::Stdio;
 use std::time::Duration;
 
-use clocks::{Ahead, Clock, Shift, machine_nanos};
+use clocks::{Clock, machine_nanos};
+use nemesis_policy::clock::{Ahead, Shift};
 use nix::sys::time::TimeSpec;
 use nix::sys::wait::waitpid;
 use nix::time::{ClockId, clock_gettime};

@@ -5,9 +5,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clocks::Clock;
-use disks::{Disk, DiskModel, Evidence, Failure, FileEvent, FileOp, Filter, Loss, PowerCut, Volume};
+use disks::{Disk, Evidence, FileEvent, Filter, PowerCut, Volume};
+use nemesis_policy::disk::{DiskModel, Failure, FileOp, Loss};
 use nemesis_policy::trigger::{Event, Trigger};
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// More than the data of a test, and little enough for the memory of a small machine.
 const BYTES_MAX: u64 = 4 << 30;

@@ -5,9 +5,10 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use nemesis_policy::safe_open;
+
 use super::NodeCommand;
 use crate::lab::error::named;
-use crate::lab::safe_open;
 
 #[derive(Debug, Default)]
 pub(crate) struct Logs(BTreeMap<PathBuf, File>);

@@ -1,15 +1,14 @@
 //! Nodes that run in the test's own thread, and can be killed and restarted.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::process;
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
+use std::{fs, process};
 
-use replication::server::{BootArgs, Client, EventLine, Listen, LogError, Server, ServerError};
-use replication::{ClientId, Conclusion, NodeId};
+use replica_server::{BootArgs, Client, Listen, LogError, Server, ServerError};
+use replication::{ClientId, Conclusion, EventLine, NodeId};
 use tempfile::TempDir;
 use tokio::task::{JoinHandle, LocalSet};
 

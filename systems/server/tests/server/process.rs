@@ -4,7 +4,7 @@ use std::env;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
-use replication::server::{BootArgs, Listen, serve};
+use replica_server::{BootArgs, Listen, serve};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::node::{TestCluster, ask, node, with_stopped};

@@ -10,13 +10,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::group::{Command, Refusal};
-use crate::node_id::NodeId;
+use replication::group::{Command, Refusal};
+use replication::node_id::NodeId;
+use replication::quorum;
+use replication::replica::Outbox;
+use replication::service::kv::Op;
+
 use crate::paxos::message::Question;
 use crate::paxos::{Config, Node, QUEUE_OPS_MAX};
-use crate::quorum;
-use crate::replica::Outbox;
-use crate::service::kv::Op;
 
 /// The waiting reads of one leader.
 #[derive(Debug, Clone, Default)]
@@ -94,14 +95,15 @@ impl Confirming {
 
 #[cfg(test)]
 mod tests {
+    use replication::group::{Command, Request};
+    use replication::node_id::NodeId;
+    use replication::replica::ClientId;
+    use replication::service::client_table::RequestNumber;
+    use replication::service::kv::Op;
+
     use super::Confirming;
-    use crate::group::{Command, Request};
-    use crate::node_id::NodeId;
     use crate::paxos::Config;
     use crate::paxos::message::Question;
-    use crate::replica::ClientId;
-    use crate::service::client_table::RequestNumber;
-    use crate::service::kv::Op;
 
     fn read(client: u64) -> Command<Op> {
         Request { number: RequestNumber(1), op: Op::Get { key: "a".to_owned() } }.of(ClientId(client))

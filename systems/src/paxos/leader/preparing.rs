@@ -8,14 +8,15 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use replication::node_id::NodeId;
+use replication::time::Time;
+
 use super::queue::Queue;
-use crate::node_id::NodeId;
 use crate::paxos::acceptor::Entry;
 use crate::paxos::log::Log;
 use crate::paxos::message::{Beat, Placed, Promise, Value};
 use crate::paxos::{Config, rules};
 use crate::slot::Slot;
-use crate::time::Time;
 
 /// The state of phase 1.
 #[derive(Debug, Clone)]

@@ -5,18 +5,19 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::kv::Op;
+
 use super::queue::Queue;
 use super::votes::Votes;
-use crate::group::Command;
-use crate::node_id::NodeId;
 use crate::paxos::acceptor::Proposable;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::{Event, Role};
 use crate::paxos::log::{Executed, Log};
 use crate::paxos::message::{Beat, Message, Proposal, Value};
 use crate::paxos::{BATCH_BYTES_MAX, BATCH_SLOTS_MAX, Config, Node, WINDOW_BYTES, WINDOW_SLOTS, rules};
-use crate::replica::Outbox;
-use crate::service::kv::Op;
 use crate::slot::Slot;
 
 /// A leader's proposals.

@@ -2,9 +2,10 @@
 
 use std::collections::VecDeque;
 
-use crate::group::Command;
+use replication::group::Command;
+use replication::service::kv::Op;
+
 use crate::paxos::{QUEUE_BYTES_MAX, QUEUE_OPS_MAX};
-use crate::service::kv::Op;
 
 /// The waiting commands.
 #[derive(Debug, Clone, Default)]

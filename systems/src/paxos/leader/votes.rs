@@ -1,6 +1,7 @@
 //! The votes for a value.
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+
 use crate::paxos::{Config, rules};
 
 /// The nodes that have accepted one value in one slot at one ballot.
@@ -27,8 +28,9 @@ impl Votes {
 
 #[cfg(test)]
 mod tests {
+    use replication::node_id::NodeId;
+
     use super::Votes;
-    use crate::node_id::NodeId;
     use crate::paxos::Config;
 
     #[test]

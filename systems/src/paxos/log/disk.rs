@@ -3,14 +3,15 @@
 //! How far the log is decided is written only together with acceptances. So a restarted node may know less than before, but never considers
 //! anything decided that was not.
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Machine;
+
 use crate::paxos::acceptor::{Entry, Proposable};
 use crate::paxos::event::{Event, Role};
 use crate::paxos::log::Log;
 use crate::paxos::message::{Record, Value};
 use crate::paxos::{Config, Node, SNAPSHOT_RECORD_BYTES_MAX};
-use crate::replica::Outbox;
-use crate::service::Machine;
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Incoming, Whole};
 

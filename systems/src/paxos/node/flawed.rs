@@ -2,18 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::replica::{Effect, Input, Outbox};
+use replication::service::Service;
+use replication::service::kv::{KeyValue, Op};
+
 use super::{Node, Status};
 use crate::flawed::Flawed;
-use crate::group::Command;
-use crate::node_id::NodeId;
 use crate::paxos::event::Event;
 use crate::paxos::leader::answer_read;
 use crate::paxos::message::{Heartbeat, Message, Phase, Record, Timer};
 use crate::paxos::rotation::Wait;
 use crate::paxos::{Config, Flaw};
-use crate::replica::{Effect, Input, Outbox};
-use crate::service::Service;
-use crate::service::kv::{KeyValue, Op};
 use crate::state_transfer::{Received, Wanted};
 
 /// A node that waits for its peers at start-up gives up after this many timeouts.

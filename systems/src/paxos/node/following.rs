@@ -1,15 +1,16 @@
 //! A node as follower: handles the messages of leaders.
 
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::time::Time;
+
 use super::{Follower, Node, Status, ignore};
-use crate::node_id::NodeId;
 use crate::paxos::ballot::{Ballot, Round};
 use crate::paxos::event::{Cause, Reason};
 use crate::paxos::message::{Heartbeat, Message, Phase, Proposal, Question};
 use crate::paxos::rotation::Wait;
 use crate::paxos::rules;
-use crate::replica::Outbox;
 use crate::slot::Slot;
-use crate::time::Time;
 
 impl Node {
     /// A new leader asks for a promise. The promise is durable before the answer is sent.

@@ -1,14 +1,15 @@
 //! A node as leader of its own round.
 
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::time::Time;
+
 use super::{Node, Status, ignore};
-use crate::node_id::NodeId;
 use crate::paxos::ballot::Ballot;
 use crate::paxos::event::{Cause, Reason};
 use crate::paxos::leader::{Leader, Missing};
 use crate::paxos::message::{Message, Timer};
 use crate::paxos::rules;
-use crate::replica::Outbox;
-use crate::time::Time;
 
 impl Node {
     /// Starts its own round, which is later than any round it promised before, in any incarnation.

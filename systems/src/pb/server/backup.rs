@@ -1,12 +1,13 @@
 //! A server as a synchronised backup: executes what its primary forwards, in the primary's order.
 
+use replication::replica::Outbox;
+use replication::service::Machine;
+use replication::service::kv::{KeyValue, Op};
+
 use crate::pb::message::{Command, Message};
 use crate::pb::server::execution::{Position, execute};
 use crate::pb::view::{Role, View};
 use crate::pb::{Config, Node, rules};
-use crate::replica::Outbox;
-use crate::service::Machine;
-use crate::service::kv::{KeyValue, Op};
 use crate::slot::Slot;
 
 /// The data of a synchronised backup.

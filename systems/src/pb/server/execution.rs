@@ -1,12 +1,13 @@
 //! Executes a command at its position. Nothing else changes a server's store.
 
+use replication::replica::Outbox;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Applied, Machine};
+
 use crate::pb::event::Event;
 use crate::pb::message::Command;
 use crate::pb::view::{Role, ViewNumber};
 use crate::pb::{Config, Node, rules};
-use crate::replica::Outbox;
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Applied, Machine};
 use crate::slot::Slot;
 
 /// The position of a command, and the role in which it is executed.

@@ -1,5 +1,10 @@
 //! Flaws that the protocol code does not know: they change what a node finds on its disk, receives or sends.
 
+use replication::replica::{Effect, Input, Outbox};
+use replication::service::client_table::Known;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::{Machine, Service};
+
 use crate::flawed::Flawed;
 use crate::pb::event::Event;
 use crate::pb::message::{Command, Message, Record, Request, Response, Timer};
@@ -8,10 +13,6 @@ use crate::pb::server::primary::{Link, Primary};
 use crate::pb::server::{Server, Status};
 use crate::pb::view::{Member, View, ViewNumber};
 use crate::pb::{Config, Flaw, Node, ViewService};
-use crate::replica::{Effect, Input, Outbox};
-use crate::service::client_table::Known;
-use crate::service::kv::{Answer, KeyValue, Op};
-use crate::service::{Machine, Service};
 use crate::slot::Slot;
 
 impl Flawed for Node {
@@ -162,7 +163,7 @@ impl Server {
         }
     }
 
-    fn awaited_peer(&self) -> Option<crate::NodeId> {
+    fn awaited_peer(&self) -> Option<replication::NodeId> {
         match &self.status {
             Status::Primary(Primary { link: Link::Synchronising { backup, .. }, .. }) => Some(*backup),
             Status::Primary(Primary { link: Link::Replicating { backup, .. }, queue, .. }) => {

@@ -1,16 +1,17 @@
 //! Messages between primary and backup. A server checks whether the sender has the right role in the view of the message, and handles the
 //! message as primary or as backup.
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::kv::{KeyValue, Op};
+use replication::service::{Digest, Machine};
+
 use crate::pb::Node;
 use crate::pb::event::{Event, Reason};
 use crate::pb::message::{Command, Message, SyncPiece};
 use crate::pb::server::backup::Backup;
 use crate::pb::server::{Server, Status, ignore};
 use crate::pb::view::{Role, View, ViewNumber};
-use crate::replica::Outbox;
-use crate::service::kv::{KeyValue, Op};
-use crate::service::{Digest, Machine};
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Piece};
 

@@ -6,16 +6,17 @@
 
 use std::collections::VecDeque;
 
-use crate::node_id::NodeId;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::kv::{KeyValue, Op};
+use replication::service::{Applied, Machine};
+
 use crate::pb::event::Event;
 use crate::pb::message::{Command, Message, Refusal, Response, SyncPiece, Timer};
 use crate::pb::resend_timer::ResendTimer;
 use crate::pb::server::execution::{Position, execute};
 use crate::pb::view::{Role, View};
 use crate::pb::{Config, FORWARD_BYTES_MAX, FORWARD_OPS_MAX, Node, rules};
-use crate::replica::Outbox;
-use crate::service::kv::{KeyValue, Op};
-use crate::service::{Applied, Machine};
 use crate::slot::Slot;
 use crate::state_transfer::{Received, Whole, fitting};
 

@@ -2,19 +2,20 @@
 
 use std::iter;
 
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+use replication::time::Time;
+
 use super::{Node, Status, ignore};
-use crate::group::Command;
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
 use crate::rsm::event::{Reason, Role};
 use crate::rsm::failure_detector::FailureDetector;
 use crate::rsm::message::{Beat, Message};
 use crate::rsm::view::Viewstamp;
 use crate::rsm::{Config, rules};
-use crate::service::Service;
 use crate::slot::Slot;
 use crate::state_transfer::Fetching;
-use crate::time::Time;
 
 /// A backup in its view.
 #[derive(Debug, Clone)]

@@ -3,23 +3,23 @@
 use std::collections::VecDeque;
 
 use fastrand::Rng;
+use replication::codec;
+use replication::group::Command;
+use replication::replica::{Boot, Outbox};
+use replication::service::{CLIENTS_MAX, Machine, Service};
+use replication::time::Time;
 
 use super::backup::Backup;
 use super::primary::Primary;
 use super::{Node, Status};
-use crate::codec;
-use crate::group::Command;
-use crate::replica::{Boot, Outbox};
 use crate::rsm::agreement::Agreement;
 use crate::rsm::event::Event;
 use crate::rsm::message::Record;
 use crate::rsm::state::State;
 use crate::rsm::view::{View, Viewstamp};
 use crate::rsm::{Config, SNAPSHOT_RECORD_BYTES_MAX, rules};
-use crate::service::{CLIENTS_MAX, Machine, Service};
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Incoming, Whole};
-use crate::time::Time;
 
 /// The disk holds a damaged snapshot.
 struct Unreadable;

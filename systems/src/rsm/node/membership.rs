@@ -1,15 +1,16 @@
 //! When a node proposes another view, and how the attempt continues.
 
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+use replication::time::Time;
+
 use super::{Node, Status};
-use crate::node_id::NodeId;
 use crate::paxos::{Ballot, Entry};
-use crate::replica::Outbox;
 use crate::rsm::event::Event;
 use crate::rsm::message::{Message, Record, Timer};
 use crate::rsm::rules;
 use crate::rsm::view::{View, ViewNumber};
-use crate::service::Service;
-use crate::time::Time;
 
 /// A proposal that was accepted but not decided is proposed again after this many times the timeout.
 const UNDECIDED_TIMEOUTS_MAX: u32 = 2;

@@ -4,23 +4,23 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use replication::codec;
+use replication::group::{Command, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::{Applied, RequestNumber, Service};
+use replication::time::Time;
 use serde::Serialize;
 
 use super::{Node, Status, ignore};
-use crate::codec;
-use crate::group::{Command, Refusal, Response};
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
 use crate::rsm::event::{Event, Reason, Role};
 use crate::rsm::failure_detector::FailureDetector;
 use crate::rsm::message::{Beat, Message, Timer};
 use crate::rsm::state::StateId;
 use crate::rsm::view::{ViewNumber, Viewstamp};
 use crate::rsm::{BATCH_BYTES_MAX, BATCH_OPS_MAX, Config, QUEUE_OPS_MAX, WINDOW_OPS, rules};
-use crate::service::{Applied, RequestNumber, Service};
 use crate::slot::Slot;
 use crate::state_transfer::Outgoing;
-use crate::time::Time;
 
 /// A primary in its view.
 #[derive(Debug, Clone)]

@@ -1,18 +1,19 @@
 //! State transfer: a node fetches the state of the primary. A backup does this when a view begins. A node that wants to join does it before
 //! it becomes a member, so that the view change is short.
 
+use replication::group::Command;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::{Machine, Service};
+use replication::time::Time;
+
 use super::backup::Backup;
 use super::{Node, Status, ignore};
-use crate::group::Command;
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
 use crate::rsm::event::{Event, Reason, Role};
 use crate::rsm::message::Message;
 use crate::rsm::state::{State, StateId};
 use crate::rsm::{JOIN_LAG_MAX, rules};
-use crate::service::{Machine, Service};
 use crate::state_transfer::{Arrival, Fetching, Piece, Wanted, Whole};
-use crate::time::Time;
 
 impl<S: Service> Node<S> {
     fn fetching(&mut self) -> Option<&mut Fetching> {

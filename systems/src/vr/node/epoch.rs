@@ -11,10 +11,11 @@
 //! epoch, and the old one may still need it to commit its last command. If no other replica answers, it continues in the old epoch. When
 //! everything has arrived, the log, the epoch and the view are replaced at once.
 
-use crate::group::{CommandId, Members, Refusal, Response};
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::group::{CommandId, Members, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::slot::Slot;
 use crate::vr::event::{Event, Reason, Recovery};
 use crate::vr::fetch::Fetched;

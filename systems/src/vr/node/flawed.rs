@@ -1,10 +1,11 @@
 //! Flaws that the protocol code does not know: they change what a replica finds on its disk, or handle an input in its place.
 
+use replication::group::CommandId;
+use replication::node_id::NodeId;
+use replication::replica::{Input, Outbox};
+use replication::service::{Footprint, Service};
+
 use crate::flawed::Flawed;
-use crate::group::CommandId;
-use crate::node_id::NodeId;
-use crate::replica::{Input, Outbox};
-use crate::service::{Footprint, Service};
 use crate::slot::Slot;
 use crate::vr::event::Recovery;
 use crate::vr::fetch::Fetched;

@@ -1,8 +1,9 @@
 //! Normal operation: the primary appends commands, the backups confirm them, and all execute what is committed.
 
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::slot::Slot;
 use crate::vr::event::{Event, Reason};
 use crate::vr::message::{Beat, Message};

@@ -5,9 +5,10 @@
 //! Until then, it takes no part in the protocol. If too few answer in time, it continues with its own records. Otherwise, a group whose
 //! replicas were all restarted would wait forever.
 
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::vr::event::{Event, Reason, Recovery};
 use crate::vr::message::{Message, Nonce};
 use crate::vr::node::{Status, ignore};

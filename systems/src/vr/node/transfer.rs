@@ -4,9 +4,10 @@
 //! that has the log of that view answers: either it was last normal in that view, or it has reported its log to the new primary and waits
 //! for the view to start.
 
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::slot::Slot;
 use crate::state_transfer::{Piece, Wanted};
 use crate::vr::event::{Event, Reason, Recovery};

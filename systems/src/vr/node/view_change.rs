@@ -1,9 +1,10 @@
 //! The change from one view to the next, in the order of its steps: replicas vote (STARTVIEWCHANGE), leave their view and report their logs
 //! (DOVIEWCHANGE), the next primary chooses one, and all take it (STARTVIEW).
 
-use crate::node_id::NodeId;
-use crate::replica::Outbox;
-use crate::service::Service;
+use replication::node_id::NodeId;
+use replication::replica::Outbox;
+use replication::service::Service;
+
 use crate::slot::Slot;
 use crate::vr::election::{Choice, Election};
 use crate::vr::event::{Event, Reason};

@@ -3,8 +3,9 @@
 //! Entries are sent once. They are sent again only if the backup has answered a later heartbeat without having them. So a slow link does
 //! not fill up with copies.
 
+use replication::time::Time;
+
 use crate::slot::Slot;
-use crate::time::Time;
 use crate::vr::message::Beat;
 
 /// The progress of one backup.

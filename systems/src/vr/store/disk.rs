@@ -1,8 +1,9 @@
 //! Reads a replica's records after a restart, and rewrites them when there are many.
 
-use crate::group::{Epoch, Members};
-use crate::node_id::NodeId;
-use crate::service::{CLIENTS_MAX, Machine, Service};
+use replication::group::{Epoch, Members};
+use replication::node_id::NodeId;
+use replication::service::{CLIENTS_MAX, Machine, Service};
+
 use crate::slot::Slot;
 use crate::state_transfer::{Arrival, Incoming, Whole};
 use crate::vr::checkpoint::Checkpoint;

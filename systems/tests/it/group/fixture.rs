@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use systems::group::{Configuration, Epoch, LeaderFinder, ROUND_PAUSE, Refusal, RequestKind, Response};
-use systems::node_id::NodeId;
-use systems::replica::Replica;
-use systems::service::RequestNumber;
-use systems::session::{
+use replication::group::{Configuration, Epoch, LeaderFinder, ROUND_PAUSE, Refusal, RequestKind, Response};
+use replication::node_id::NodeId;
+use replication::replica::Replica;
+use replication::service::RequestNumber;
+use replication::session::{
     ClientTimeouts, Conclusion, Retry, RetryPolicy, RetryTimer, Session, SessionEffect, SessionInput,
     SessionOutbox,
 };
-use systems::time::Time;
+use replication::time::Time;
 
 /// The effects of the client that tests check.
 #[derive(Debug, PartialEq, Eq)]

@@ -1,12 +1,13 @@
 //! How a client finds the leader.
 
-use super::fixture::{Action, Fixture, configuration};
-use systems::group::{Refusal, Response};
-use systems::node_id::NodeId;
+use replication::group::{Refusal, Response};
+use replication::node_id::NodeId;
+use replication::service::client_table::RequestNumber;
+use replication::service::kv::{Answer, Op};
+use replication::session::{Conclusion, RetryPolicy, RetryTimer, SessionInput};
 use systems::paxos::Node;
-use systems::service::client_table::RequestNumber;
-use systems::service::kv::{Answer, Op};
-use systems::session::{Conclusion, RetryPolicy, RetryTimer, SessionInput};
+
+use super::fixture::{Action, Fixture, configuration};
 
 /// The answer to the first request.
 const DONE: Response<Answer> = Response::Answered { number: RequestNumber(1), answer: Answer::Done };

@@ -1,12 +1,13 @@
 //! The client that changes the members of `vr`.
 
-use super::fixture::{Action, Fixture, configuration};
-use systems::group::{Members, Refusal, Response};
-use systems::node_id::NodeId;
-use systems::service::kv::KeyValue;
-use systems::session::{Conclusion, RetryPolicy, RetryTimer, SessionInput};
+use replication::group::{Members, Refusal, Response};
+use replication::node_id::NodeId;
+use replication::service::kv::KeyValue;
+use replication::session::{Conclusion, RetryPolicy, RetryTimer, SessionInput};
 use systems::vr::Reconfiguration;
 use systems::vr::request::Operation;
+
+use super::fixture::{Action, Fixture, configuration};
 
 fn group(members: &[usize]) -> Members {
     Members::new(members.iter().copied().map(NodeId::replica))

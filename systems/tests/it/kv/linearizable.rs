@@ -6,10 +6,10 @@ use histories::history::{Builder, Clock, Time};
 use histories::{
     Checked, Function, Invocation, Limits, Linearizable, Model, ModelName, Outcome, Process, Verdict,
 };
+use replication::service::Service;
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::{Conclusion, Session};
 use serde_json::{Value, json};
-use systems::service::Service;
-use systems::service::kv::{Answer, KeyValue, Op};
-use systems::{Conclusion, Session};
 
 use crate::world::Call;
 

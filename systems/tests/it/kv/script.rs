@@ -2,7 +2,7 @@
 
 use std::error::Error;
 
-use systems::service::kv::Op;
+use replication::service::kv::Op;
 
 use super::{append, get, put};
 use crate::script::Words;

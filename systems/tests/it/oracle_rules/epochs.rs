@@ -4,7 +4,7 @@
 
 use histories::AnomalyKind::{BrokenSuccession, NotReplicated, OutOfTurn, ViewRegressed};
 use oracles::vr::VrOracle;
-use systems::group::Epoch;
+use replication::group::Epoch;
 use systems::vr::Role::{Backup, Primary};
 use systems::vr::{Config, Event, View};
 

@@ -7,10 +7,11 @@ use histories::AnomalyKind::{
     NotReplicated, OutOfTurn, StaleAnswer, TwoPrimaries, TwoValues, ViewChurn, ViewRegressed,
 };
 use oracles::paxos::PaxosOracle;
+use replication::service::kv::Answer;
+use replication::service::{Outcome, RequestNumber};
+use replication::{ClientId, Incarnation};
+use systems::Slot;
 use systems::paxos::{Ballot, Cause, CommandId, Config, Event, Node, Role, Round};
-use systems::service::kv::Answer;
-use systems::service::{Outcome, RequestNumber};
-use systems::{ClientId, Incarnation, Slot};
 
 use super::{CLIENT, digest, n, nodes};
 

@@ -2,7 +2,7 @@
 
 use histories::AnomalyKind::{BrokenSuccession, Chatter, ViewRegressed};
 use oracles::pb::PbOracle;
-use systems::Incarnation;
+use replication::Incarnation;
 use systems::pb::event::Acknowledgement::Pending;
 use systems::pb::{Config, Event, Member, Node, Role, View, ViewNumber};
 

@@ -6,12 +6,13 @@ use histories::AnomalyKind::{
     AppliedTwice, BrokenSuccession, DivergentState, Invented, NotReplicated, TwoPrimaries, ViewRegressed,
 };
 use oracles::rsm::RsmOracle;
+use replication::ClientId;
+use replication::service::kv::KeyValue;
+use replication::service::{Outcome, RequestNumber};
+use systems::Slot;
 use systems::paxos::{Ballot, CommandId, Round};
-use systems::rsm::Role::{Backup, Primary};
-use systems::rsm::{Config, Event, Node, Role, StateId, View, ViewNumber, Viewstamp};
-use systems::service::kv::KeyValue;
-use systems::service::{Outcome, RequestNumber};
-use systems::{ClientId, Slot};
+use systems::rsm::Role::{self, Backup, Primary};
+use systems::rsm::{Config, Event, Node, StateId, View, ViewNumber, Viewstamp};
 
 use super::{CLIENT, digest, n, nodes};
 
@@ -168,7 +169,7 @@ fn a_write_takes_effect_once() {
 fn a_proposer_may_restart_in_a_view_without_having_logged_its_vote() {
     let third = view(3, &[1, 2, 3], 1);
     let node = n(1);
-    let incarnation = systems::Incarnation(101);
+    let incarnation = replication::Incarnation(101);
     let started =
         Event::Started { node, incarnation, view: third.clone(), synced: ViewNumber(2), state: state("") };
     let proposal = || served().log(1, proposed(2, &third));

@@ -7,12 +7,13 @@ use histories::AnomalyKind::{
     StaleAnswer, TwoPrimaries, TwoValues, ViewChurn, ViewRegressed,
 };
 use oracles::vr::VrOracle;
-use systems::service::kv::{Answer, KeyValue};
-use systems::service::{Outcome, RequestNumber};
-use systems::vr::Role::{Backup, Primary};
+use replication::service::kv::{Answer, KeyValue};
+use replication::service::{Outcome, RequestNumber};
+use replication::{ClientId, Incarnation};
+use systems::Slot;
+use systems::vr::Role::{self, Backup, Primary};
 use systems::vr::event::{Logged, Recovery};
-use systems::vr::{Base, Config, Event, Node, Nonce, Report, Role, View};
-use systems::{ClientId, Incarnation, Slot};
+use systems::vr::{Base, Config, Event, Node, Nonce, Report, View};
 
 use super::{CLIENT, digest, n, nodes};
 

@@ -1,6 +1,6 @@
 //! The behaviour of a log with no faults or only a few.
 
-use systems::service::kv::Answer;
+use replication::service::kv::Answer;
 
 use super::Paxos;
 use super::cluster::config;

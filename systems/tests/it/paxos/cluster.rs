@@ -1,11 +1,11 @@
 //! A whole cluster, and its clients.
 
-use oracles::Oracle;
+use contract::oracle::Oracle;
 use oracles::paxos::PaxosOracle;
-use systems::NodeId;
-use systems::group::LeaderFinder;
+use replication::NodeId;
+use replication::group::LeaderFinder;
+use replication::session::{ClientTimeouts, Retry};
 use systems::paxos::{Config, Flaw, Message, Node, Proposal};
-use systems::session::{ClientTimeouts, Retry};
 
 use super::Paxos;
 use crate::cluster::Cluster;

@@ -1,6 +1,6 @@
 //! For every flaw, a schedule that shows it: with the flaw an invariant breaks; without it, the same schedule is correct.
 
-use systems::ClientId;
+use replication::ClientId;
 use systems::paxos::{Ballot, Config, Event, Flaw, Round};
 
 use super::cluster::{FIRST, config, proposes_slot};

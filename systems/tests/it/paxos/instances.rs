@@ -3,11 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use systems::group::LeaderFinder;
+use replication::group::LeaderFinder;
+use replication::session::Retry;
+use replication::{NodeId, Time};
+use systems::Slot;
 use systems::paxos::instances::{INSTANCE_BYTES, InstanceConfig, InstanceEvent, InstanceNode};
 use systems::paxos::{Config, Turn};
-use systems::session::Retry;
-use systems::{NodeId, Slot, Time};
 
 use super::cluster::config;
 use crate::world::{FaultRates, System, World, ms, n};

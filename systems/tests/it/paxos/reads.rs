@@ -1,7 +1,7 @@
 //! Reads without a slot: a quorum confirms the leader after they arrived.
 
+use replication::service::kv::Answer;
 use systems::paxos::{Config, Reads};
-use systems::service::kv::Answer;
 
 use super::cluster::{FIRST, config};
 use super::{Paxos, is_accepted, is_confirmed, is_heartbeat};
@@ -89,7 +89,7 @@ fn a_new_leader_answers_reads_after_it_has_committed_earlier_values() {
     assert_eq!(world.conclusion(read), None, "but not yet what is decided");
     world.end(acks);
     world.wait("the reader is answered", move |world| world.is_idle(two));
-    assert_eq!(world.conclusion(read), Some(&systems::Conclusion::Answered(value("x "))));
+    assert_eq!(world.conclusion(read), Some(&replication::Conclusion::Answered(value("x "))));
     world.check();
 }
 

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use replication::ClientId;
+use replication::service::kv::{Answer, Op};
+use systems::Slot;
 use systems::paxos::{Config, Event};
-use systems::service::kv::{Answer, Op};
-use systems::{ClientId, Slot};
 
 use super::cluster::{config, proposes_slot};
 use super::{Paxos, is_accept, is_heartbeat, is_heartbeat_ack, is_promise, is_snapshot};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use replication::session::{ClientTimeouts, RetryPolicy};
+use replication::{Conclusion, NodeId};
 use systems::pb::Observer;
-use systems::session::{ClientTimeouts, RetryPolicy};
-use systems::{Conclusion, NodeId};
 
 use super::cluster::{config, formed, vs};
 use super::{Pb, is_do, is_done, is_question, is_sync};

@@ -1,10 +1,10 @@
 //! A whole cluster: a view service, its servers, and its clients.
 
-use oracles::Oracle;
+use contract::oracle::Oracle;
 use oracles::pb::PbOracle;
-use systems::NodeId;
+use replication::NodeId;
+use replication::session::{ClientTimeouts, Retry};
 use systems::pb::{Config, Flaw, Node, PrimaryFinder, View};
-use systems::session::{ClientTimeouts, Retry};
 
 use super::{Pb, is_sync};
 use crate::cluster::Cluster;

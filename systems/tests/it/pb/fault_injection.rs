@@ -1,8 +1,8 @@
 //! Tests that the test world really applies faults to a cluster.
 
-use systems::Effect;
+use replication::Effect;
+use replication::service::kv::Answer;
 use systems::pb::Config;
-use systems::service::kv::Answer;
 
 use super::cluster::vs;
 use super::{Pb, is_do, is_done};

@@ -1,8 +1,8 @@
 //! Tests of whole clusters: those scenarios of MIT 6.824 lab 2B (PB1 to PB15) and of dslabs lab 2 part 2 (01 to 20) that count or repeat.
 //! The others are scripts (`testdata/pb`); 16, 17 and 20 are in `search`.
 
-use systems::NodeId;
-use systems::service::kv::Op;
+use replication::NodeId;
+use replication::service::kv::Op;
 
 use super::cluster::{formed, vs};
 use super::{Pb, is_do, is_done, is_question};

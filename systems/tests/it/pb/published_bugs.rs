@@ -2,14 +2,14 @@
 //! others are scripts (`testdata/pb/findings.txt`), as are V1 to V9, those of the view service. Several are also the schedule of a flaw in
 //! `flaws`, which must succeed without the flaw.
 
+use replication::service::RequestNumber;
+use replication::service::kv::{Answer, Rule};
+use replication::{ClientId, Conclusion, Effect, Incarnation, Input, Replica, Time};
 use systems::pb::{
     Config, Event, Member, Message, Node, Refusal, Request, Response, Role, Stamp, SyncPiece, View,
     ViewNumber,
 };
-use systems::service::RequestNumber;
-use systems::service::kv::{Answer, Rule};
 use systems::state_transfer::Whole;
-use systems::{ClientId, Conclusion, Effect, Incarnation, Input, Replica, Time};
 
 use super::cluster::{config, formed, vs};
 use super::view_service_driver::{boot, step};

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use replication::service::kv::{Answer, Op};
+use replication::{ClientId, Conclusion};
 use systems::pb::{Config, Flaw};
-use systems::service::kv::{Answer, Op};
-use systems::{ClientId, Conclusion};
 
 use super::cluster::{config, vs};
 use super::{Pb, is_forward, is_sync};

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use replication::{Boot, ClientId, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
 use systems::pb::event::Acknowledgement;
 use systems::pb::{Config, Event, Message, Node, Record, Request, Response, Stamp, Timer, View, ViewNumber};
-use systems::{Boot, ClientId, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
 use super::cluster::vs;
 use crate::world::n;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use oracles::Oracle;
+use contract::oracle::Oracle;
 use oracles::rsm::RsmOracle;
+use replication::service::kv::KeyValue;
+use replication::session::ClientTimeouts;
+use replication::{NodeId, Session};
 use systems::rsm::{Client, Config, Event, Flaw, Node, View, ViewNumber};
-use systems::service::kv::KeyValue;
-use systems::session::ClientTimeouts;
-use systems::{NodeId, Session};
 
 use super::Rsm;
 use crate::cluster::Cluster;

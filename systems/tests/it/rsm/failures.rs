@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use systems::Effect;
+use replication::Effect;
+use replication::service::kv::KeyValue;
 use systems::rsm::{Event, Node};
-use systems::service::kv::KeyValue;
 
 use super::cluster::{config, views};
 use super::locks::Tester;

@@ -1,9 +1,9 @@
 //! For every flaw, a schedule that shows it: with the flaw an invariant breaks; without it, the same schedule is correct.
 
-use systems::Effect;
+use replication::Effect;
+use replication::service::kv::Answer;
+use replication::service::lock::{self, Token};
 use systems::rsm::{Config, Flaw, Message};
-use systems::service::kv::Answer;
-use systems::service::lock::{self, Token};
 
 use super::cluster::config;
 use super::{Rsm, is_accept, is_invoke, is_transfer};

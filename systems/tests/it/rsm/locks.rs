@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use systems::group::{LeaderFinder, LockCall, LockClient, LockReturn};
+use replication::group::{LeaderFinder, LockCall, LockClient, LockReturn};
+use replication::service::kv::KeyValue;
+use replication::service::lock::Token;
+use replication::{ClientId, Conclusion, Time};
 use systems::rsm::Node;
-use systems::service::kv::KeyValue;
-use systems::service::lock::Token;
-use systems::{ClientId, Conclusion, Time};
 
 use super::Rsm;
 use super::cluster::config;

@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
-use systems::Effect;
+use replication::Effect;
+use replication::service::kv::{Answer, KeyValue};
 use systems::rsm::{Config, Event, FAILURE_TIMEOUT, Message, Node};
-use systems::service::kv::{Answer, KeyValue};
 
 use super::cluster::{config, views};
 use super::{Rsm, is_accepted, is_invoke};

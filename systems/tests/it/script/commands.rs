@@ -2,7 +2,7 @@
 
 use std::error::Error;
 
-use systems::{ClientId, Effect, NodeId, Replica};
+use replication::{ClientId, Effect, NodeId, Replica};
 
 use super::kinds::{kind, packet_kind};
 use super::stage::EVERYTHING;

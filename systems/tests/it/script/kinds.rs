@@ -1,8 +1,8 @@
 //! The kind of a message, a record or an event as scripts write it: `SyncProgress` is `sync-progress`.
 
+use replication::Replica;
 use serde::Serialize;
 use serde_json::Value;
-use systems::Replica;
 
 use crate::world::{Body, Packet};
 

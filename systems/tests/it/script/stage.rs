@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 
 use goldenscript::{Command, Context, Runner};
+use replication::{ClientId, Conclusion, Replica, Session, Time};
 use serde_json::Value;
-use systems::{ClientId, Conclusion, Replica, Session, Time};
 
 use super::Words;
 use super::kinds::{content, packet_kind};

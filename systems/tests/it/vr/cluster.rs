@@ -2,13 +2,14 @@
 
 use std::ops::Range;
 
-use oracles::Oracle;
+use contract::oracle::Oracle;
 use oracles::vr::VrOracle;
-use systems::group::LeaderFinder;
-use systems::service::kv::{Answer, Op};
-use systems::session::{ClientTimeouts, Retry};
+use replication::group::LeaderFinder;
+use replication::service::kv::{Answer, Op};
+use replication::session::{ClientTimeouts, Retry};
+use replication::{ClientId, NodeId};
+use systems::Slot;
 use systems::vr::{Beginning, Config, Flaw, Role, View};
-use systems::{ClientId, NodeId, Slot};
 
 use super::{Node, Vr};
 use crate::cluster::Cluster;

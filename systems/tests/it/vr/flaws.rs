@@ -5,8 +5,9 @@
 //!
 //! Three schedules are scripts in `testdata/vr`: `diskless_recovery.txt`, `state_transfer.txt` and `reconfiguration.txt`.
 
+use replication::NodeId;
+use systems::Slot;
 use systems::vr::{Batching, Config, Event, Flaw, Reads, Role, View};
-use systems::{NodeId, Slot};
 
 use super::cluster::config;
 use super::{Node, Vr, is_answer, is_beat, is_change, is_prepare, is_report, is_response, is_start_view};

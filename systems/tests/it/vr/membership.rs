@@ -2,11 +2,12 @@
 //!
 //! In a group with n1, n1 is primary of the first view, because the members become primary in the order of their names.
 
-use systems::group::{Epoch, Members, Refusal, Request as Numbered, Response};
-use systems::service::RequestNumber;
-use systems::service::kv::Answer;
+use replication::group::{Epoch, Members, Refusal, Request as Numbered, Response};
+use replication::service::RequestNumber;
+use replication::service::kv::Answer;
+use replication::{ClientId, Effect, NodeId};
+use systems::Slot;
 use systems::vr::{Batching, Config, Event, MEMBERS_MAX, Message, Operation, Reads, Record, Request, View};
-use systems::{ClientId, Effect, NodeId, Slot};
 
 use super::cluster::{append_all, config, with_reserve};
 use super::{Node, Vr, is_answer, is_piece, is_prepare, is_prepare_ok, is_start_epoch};

@@ -1,10 +1,11 @@
 //! The tests of the University of Washington's implementation of viewstamped replication (`vr-test.cc`). Each runs with single commands and
 //! with batches, as the original runs with batches of 1 and of 8.
 
-use systems::service::kv::{Answer, KeyValue};
-use systems::service::{Outcome, Service};
+use replication::service::kv::{Answer, KeyValue};
+use replication::service::{Outcome, Service};
+use replication::{ClientId, Conclusion};
+use systems::Slot;
 use systems::vr::{Batching, CHECKPOINT_OPS, Config, Event};
-use systems::{ClientId, Conclusion, Slot};
 
 use super::cluster::{append_all, config};
 use super::{Vr, is_answer};

@@ -2,9 +2,9 @@
 
 use std::error::Error;
 
+use replication::NodeId;
+use replication::group::{Epoch, Members};
 use serde_json::Value;
-use systems::NodeId;
-use systems::group::{Epoch, Members};
 use systems::vr::{Config, View};
 
 use super::Vr;

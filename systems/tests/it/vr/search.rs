@@ -1,7 +1,7 @@
 //! Groups of replicas under random faults.
 
-use systems::ClientId;
-use systems::group::Members;
+use replication::ClientId;
+use replication::group::Members;
 use systems::vr::{Batching, Config, Reads};
 
 use super::cluster::{config, with_reserve};

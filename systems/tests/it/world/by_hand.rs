@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use systems::{Input, NodeId, SessionInput, Time};
+use replication::{Input, NodeId, SessionInput, Time};
 
 use super::{Endpoint, LATENCY, Packet, System, World};
 

@@ -1,6 +1,6 @@
 //! The operations of clients, and how they ended.
 
-use systems::{ClientId, Conclusion, Session, Time};
+use replication::{ClientId, Conclusion, Session, Time};
 
 /// An operation as its client sees it.
 #[derive(Debug, Clone)]

@@ -3,8 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use systems::server::EventLine;
-use systems::{Boot, Effect, Incarnation, Input, NodeId, Outbox, Replica, Time};
+use replication::{Boot, Effect, EventLine, Incarnation, Input, NodeId, Outbox, Replica, Time};
 
 use super::filter::Filter;
 use super::{Body, Endpoint, Observation, Packet, System, World};

@@ -1,6 +1,6 @@
 //! Everything that is visible in a world, in the order in which it happens.
 
-use systems::{NodeId, Replica, Time};
+use replication::{NodeId, Replica, Time};
 
 use super::{CallId, Packet, System, World};
 

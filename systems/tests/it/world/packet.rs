@@ -1,6 +1,6 @@
 //! Packets between nodes and clients.
 
-use systems::{ClientId, NodeId, Replica};
+use replication::{ClientId, NodeId, Replica};
 
 /// A sender or receiver.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use systems::{NodeId, Replica};
+use replication::{NodeId, Replica};
 
 use super::filter::Filter;
 use super::{FaultRates, LATENCY, Observation, Packet, System, Way, World};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use systems::{NodeId, Replica, Session};
+use replication::{NodeId, Replica, Session};
 
 /// A system: its replicas, its clients' sessions, and an observer of its events.
 pub(crate) trait System: Sized + 'static {

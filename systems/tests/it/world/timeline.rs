@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use systems::{ClientId, Input, NodeId, Replica, Session, SessionInput, Time};
+use replication::{ClientId, Input, NodeId, Replica, Session, SessionInput, Time};
 
 use super::{Endpoint, Packet, System, World};
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use systems::group::{LockCall, LockClient, LockReturn, LockTimer};
+use replication::group::{LockCall, LockClient, LockReturn, LockTimer};
+use replication::service::kv::{Answer, KeyValue, Op};
+use replication::service::lock::{self, Token};
+use replication::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox, Time};
 use systems::rsm::{Client, Flaw, Node};
-use systems::service::kv::{Answer, KeyValue, Op};
-use systems::service::lock::{self, Token};
-use systems::{Conclusion, Session, SessionEffect, SessionInput, SessionOutbox, Time};
 
 /// A client that either returns its locks at once or caches them.
 #[expect(clippy::large_enum_variant, reason = "a run has at most a thousand clients, all of the same kind")]

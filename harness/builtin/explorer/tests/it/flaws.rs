@@ -1,7 +1,7 @@
 //! Searches find flaws. The command in `systems/docs/protocol-testing.md` searches for all of them.
 
 use explorer::{Explored, detect};
-use systems::service::kv::KeyValue;
+use replication::service::kv::KeyValue;
 use systems::{paxos, pb, rsm, vr};
 
 /// Searches for each of `flaws`, which are found after few states.

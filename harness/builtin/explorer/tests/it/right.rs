@@ -1,7 +1,7 @@
 //! No order of events leads a correct protocol to a wrong state.
 
 use explorer::{Bounds, End, Explored, Plan, SearchGoal, StartingPoint};
-use systems::service::kv::KeyValue;
+use replication::service::kv::KeyValue;
 use systems::{paxos, pb, rsm, vr};
 
 /// A search of three nodes that have just started, in which nothing goes wrong.

@@ -6,11 +6,11 @@
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, VecDeque};
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::group::CommandId;
-use systems::{NodeId, Slot};
-
-use crate::Findings;
+use replication::NodeId;
+use replication::group::CommandId;
+use systems::Slot;
 
 /// Maximum number of waiting reads to remember.
 const READS_MAX: usize = 1 << 16;

@@ -3,10 +3,10 @@
 use std::fmt;
 
 use histories::AnomalyKind;
+use replication::group::CommandId;
+use replication::service::Digest;
 use systems::Slot;
-use systems::group::CommandId;
 use systems::pb::ViewNumber;
-use systems::service::Digest;
 
 use super::PbOracle;
 use crate::instance::Instance;

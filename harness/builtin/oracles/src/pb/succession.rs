@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::NodeId;
+use replication::NodeId;
 use systems::pb::event::Acknowledgement;
 use systems::pb::{Member, View, ViewNumber};
 
-use crate::Findings;
 use crate::instance::Instance;
 use crate::view_changes::ViewChanges;
 

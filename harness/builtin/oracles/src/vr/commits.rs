@@ -1,9 +1,10 @@
 //! Which entries are committed: those that a quorum has in the log of one view.
 
 use histories::AnomalyKind;
+use replication::NodeId;
+use systems::Slot;
 use systems::vr::View;
 use systems::vr::event::Logged;
-use systems::{NodeId, Slot};
 
 use super::VrOracle;
 use crate::votes::Proposal;

@@ -1,8 +1,8 @@
 //! The members of each epoch. Quorums are counted among them, and an epoch starts once, where the one before ended (I6).
 
 use histories::AnomalyKind;
-use systems::NodeId;
-use systems::group::{Epoch, Members};
+use replication::NodeId;
+use replication::group::{Epoch, Members};
 use systems::vr::View;
 
 use super::VrOracle;

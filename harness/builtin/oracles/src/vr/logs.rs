@@ -8,13 +8,13 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use contract::oracle::Findings;
 use histories::AnomalyKind;
-use systems::service::Digest;
+use replication::NodeId;
+use replication::service::Digest;
+use systems::Slot;
 use systems::vr::View;
 use systems::vr::event::Logged;
-use systems::{NodeId, Slot};
-
-use crate::Findings;
 
 /// An entry of a log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 
 use histories::AnomalyKind;
-use systems::group::CommandId;
+use replication::NodeId;
+use replication::group::CommandId;
+use systems::Slot;
 use systems::vr::View;
-use systems::{NodeId, Slot};
 
 use super::VrOracle;
 

@@ -1,7 +1,7 @@
 //! In a view change each replica reports its log to the new primary (DOVIEWCHANGE), which starts with the newest one (I11).
 
 use histories::AnomalyKind;
-use systems::NodeId;
+use replication::NodeId;
 use systems::vr::{Report, View};
 
 use super::VrOracle;

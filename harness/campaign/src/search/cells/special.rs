@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use engine::config::test::NODES_MAX;
+use engine::workload::Workload;
+use engine::workload::custom::WorkloadChoice;
 use nemesis_policy::{CHURN, FaultFamily, OUTAGE, Pacing, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::settings::Concurrency;
-use trials::config::test::NODES_MAX;
-use trials::workload::Workload;
-use trials::workload::custom::WorkloadChoice;
 
 use super::{ClusterSize, Load, Request};
 use crate::plan::Cell;

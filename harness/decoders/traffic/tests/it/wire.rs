@@ -1,8 +1,9 @@
 //! Builds the packets of one connection from n1 to port 7000 of n2.
 
 use etherparse::PacketBuilder;
+use record::Moment;
 use record::message::Route;
-use record::{Moment, NodeId};
+use replication::NodeId;
 use serde_json::Value;
 use traffic::{Capture, Decoded, Decoding, KnownMessage, KnownProtocol, Packet, Schema};
 

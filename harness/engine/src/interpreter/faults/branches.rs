@@ -8,7 +8,7 @@ use nemesis_policy::schedule::{Branch, Continuation, Interruption, Remainder};
 use nemesis_policy::{Agenda, Episode, FaultFamily, FaultId, Occurrence, Schedule, Triggers};
 use record::fault::{FaultRecord, THREAD_STALL};
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{FaultContext, Faults};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nemesis_policy::{Action, ClusterState, Episode, Fault, FaultFamily, Roster, Target, Triggers, resolve};
 use record::fault::{FINAL_KILL, FaultRecord};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{FaultContext, Faults};
 

@@ -5,7 +5,7 @@ use std::io;
 
 use nemesis_policy::trigger::Visibility;
 use nemesis_policy::{Action, Episode, Fault, FaultId, Plan, Target};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{FaultContext, Faults};
 

@@ -12,7 +12,7 @@ use nemesis_policy::{
 };
 use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 use serde_json::{Value, json};
 
 use super::quiet_period::QUIET;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use nemesis_policy::reactive::LastCopy;
 use nemesis_policy::{ClusterState, CrashState, Crashes, Roster};
 use record::fault::FaultRecord;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::Test;
 

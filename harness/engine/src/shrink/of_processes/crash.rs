@@ -6,7 +6,7 @@ use nemesis_policy::disk::Call;
 use nemesis_policy::trigger::Spot;
 use nemesis_policy::{Episode, Trigger};
 use record::fault::FaultRecord;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use crate::Case;
 use crate::shrink::evidence::Evidence;

@@ -17,6 +17,7 @@ use histories::{Function, Invocation, Process};
 use replication::NodeId;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until, timeout};
+use traffic::protobuf::wire::Fields;
 
 use self::api::{Action, Change, Condition, Consistency, Entry, Request};
 use self::grpc::{Channel, Reply};
@@ -26,7 +27,6 @@ use super::attempt::{Access, Attempt, Failure, Scope};
 use super::connection::Server;
 use super::operation::Operation;
 use crate::manifest::{EtcdSettings, Time};
-use traffic::protobuf::wire::Fields;
 
 /// How many times a lease is renewed within its duration.
 const RENEWALS_PER_LEASE: u32 = 4;

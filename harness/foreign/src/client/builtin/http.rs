@@ -159,7 +159,7 @@ fn declared(template: &HttpOperation, response: &Response, object: Object) -> Op
 
 fn result(template: &HttpOperation, body: &str, object: Object) -> Option<Value> {
     if let Some(pointer) = &template.result {
-        return crate::json::parse(body.as_bytes()).ok()?.pointer(pointer).cloned();
+        return contract::json::parse(body.as_bytes()).ok()?.pointer(pointer).cloned();
     }
     let text = match &template.pattern {
         Some(Pattern(regex)) => regex.captures(body)?.get(1).map_or("", |group| group.as_str()),

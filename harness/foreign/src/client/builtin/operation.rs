@@ -77,5 +77,5 @@ pub(super) fn text(value: &Value) -> String {
 
 /// The value that a server has stored as JSON. If it is damaged it becomes a string, so that the checker sees it.
 pub(super) fn stored(bytes: &[u8]) -> Value {
-    crate::json::parse(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into())
+    contract::json::parse(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into())
 }

@@ -1,14 +1,13 @@
 //! Runs the shell command of a probe, with its output in a file.
 
-use std::fs;
-use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 use contract::shell::end;
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 
 use super::{Method, OUTPUT_BYTES_MAX};
 use crate::node::launcher::spawn;

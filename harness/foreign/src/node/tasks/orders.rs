@@ -6,8 +6,8 @@ use std::path::Path;
 
 use contract::NodeConfig;
 use contract::event_log::EventLog as Tail;
-use nemesis::runbook::{Assignment, Member, ORDERS, Order, Task, TaskId, Version};
-use nemesis::safe_open;
+use nemesis_policy::runbook::{Assignment, Member, ORDERS, Order, Task, TaskId, Version};
+use nemesis_policy::safe_open;
 
 use crate::Manifest;
 

@@ -6,7 +6,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use nemesis::runbook::{Member, Task};
+use nemesis_policy::runbook::{Member, Task};
 
 use super::Orders;
 use crate::manifest::CommandLine;

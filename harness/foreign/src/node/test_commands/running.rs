@@ -1,15 +1,14 @@
 //! A test command that has been started: its process, its output, and how it ends.
 
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus};
 use std::time::Instant;
+use std::{fs, io};
 
 use contract::test_commands::{CommandEnd, CommandFailure, TestCommand};
-use nemesis::safe_open;
+use nemesis_policy::safe_open;
 
 use crate::node::assertions::SdkFile;
 use crate::node::limited_log::LimitedLog;

@@ -7,6 +7,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use contract::{Delivery, Object};
+use engine::judge::{Checking, Finished, Recorded, analyze, of_recorded_copies};
+use engine::workload::criteria::Criteria;
+use engine::workload::custom::{CustomWorkload, Rules};
 use histories::assumption::Assumption;
 use histories::bank::Negative;
 use histories::checker::delivery::Sequence;
@@ -16,9 +19,6 @@ use histories::{Anomaly, Function, Judged, Limits, Promise, Verdict, plain};
 use record::results::{Cause, NamedAnomaly, Results, VerdictKind};
 use record::store::files;
 use record::text::quoting;
-use trials::judge::{Checking, Finished, Recorded, analyze, of_recorded_copies};
-use trials::workload::criteria::Criteria;
-use trials::workload::custom::{CustomWorkload, Rules};
 
 use super::CheckArgs;
 use super::plan::{self, Plan};

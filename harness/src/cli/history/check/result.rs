@@ -164,7 +164,7 @@ impl CheckResult {
         let (history, cycles) = match evidence {
             Evidence::Operations(history) => (history, Vec::new()),
             Evidence::Transactions(Cycles { history, judgement, level, .. }) => {
-                (recorded(), trials::judge::transactions::cycles(&history, &judgement, level))
+                (recorded(), engine::judge::transactions::cycles(&history, &judgement, level))
             }
             Evidence::Answers { .. } => (recorded(), Vec::new()),
         };

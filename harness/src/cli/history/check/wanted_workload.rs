@@ -6,11 +6,11 @@ use std::str::FromStr;
 
 use contract::Delivery;
 use contract::user_file::{ManifestError, is_manifest};
-use nemesis::UnknownName;
-use trials::config::consistency::Consistency;
-use trials::workload::Workload;
-use trials::workload::criteria::Criteria;
-use trials::workload::custom::{CustomWorkload, Shipped};
+use engine::config::consistency::Consistency;
+use engine::workload::Workload;
+use engine::workload::criteria::Criteria;
+use engine::workload::custom::{CustomWorkload, Shipped};
+use nemesis_policy::UnknownName;
 
 /// What Maelstrom calls the built-in workloads.
 pub(super) const MAELSTROM_NAMES: [(&str, &str); 3] =

@@ -4,10 +4,10 @@ use std::io;
 use std::time::Duration;
 
 use contract::{BrokenProgram, World};
-use nemesis::{
+use nemesis_policy::{
     Episode, Fault, FaultId, OperatorNews, Plan, Reconfiguration, Rollout, Roster, Triggers, Verification,
 };
-use worlds::real::RealWorld;
+use real_world::world::RealWorld;
 
 use super::row;
 
@@ -33,10 +33,10 @@ pub(super) fn perform_each(world: &mut RealWorld, recovery: Duration) -> io::Res
         };
         let begin = world.now();
         // A new primary may not have been elected yet.
-        let mut plan = nemesis::resolve(&episode, &roster, &world.cluster().cluster_state(), None);
+        let mut plan = nemesis_policy::resolve(&episode, &roster, &world.cluster().cluster_state(), None);
         while plan.is_err() && world.now() < begin + recovery {
             pause(world)?;
-            plan = nemesis::resolve(&episode, &roster, &world.cluster().cluster_state(), None);
+            plan = nemesis_policy::resolve(&episode, &roster, &world.cluster().cluster_state(), None);
         }
         let outcome = match plan {
             Ok(plan) => {

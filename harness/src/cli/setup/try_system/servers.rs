@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use foreign::client::{NOT_OFFERED, is_node_failure, reason};
+use contract::client::{NOT_OFFERED, is_node_failure};
+use foreign::client::reason;
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Outcome, Process, plain};
 use replication::NodeId;

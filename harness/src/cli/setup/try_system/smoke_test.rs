@@ -7,18 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::time::Duration;
 
-use contract::client::{ObjectSet, node_of};
+use contract::client::{NOT_OFFERED, ObjectSet, is_node_failure, node_of};
 use contract::{BrokenProgram, ClientsConfig, Locks, Object, ProcessSystem, World};
-use foreign::client::{NOT_OFFERED, is_client_bug, is_node_failure, reason};
+use engine::config::test::SystemUnderTest;
+use engine::generator::{Generator, Next, Op};
+use engine::workload::custom::{CustomGenerator, CustomWorkload};
+use foreign::client::{is_client_bug, reason};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process, plain};
+use real_world::world::clients::ClientThread;
+use real_world::world::{RealWorld, machine_time};
 use replication::NodeId;
 use report::terminal::print;
 use serde_json::{Value, json};
-use trials::config::test::SystemUnderTest;
-use trials::generator::{Generator, Next, Op};
-use trials::workload::custom::{CustomGenerator, CustomWorkload};
-use worlds::real::clients::ClientThread;
-use worlds::real::{RealWorld, machine_time};
 
 use super::servers::{Answer, Servers};
 

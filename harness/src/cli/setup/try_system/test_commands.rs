@@ -5,14 +5,13 @@ use std::io;
 use std::time::Duration;
 
 use contract::test_commands::{CommandEnd, CommandRun};
-
+use engine::Test;
+use engine::commands::TestCommands;
+use engine::config::test::{SystemUnderTest, WorldKind};
+use engine::workload::Workload;
+use engine::workload::custom::CustomWorkload;
 use histories::plain;
-use trials::Test;
-use trials::commands::TestCommands;
-use trials::config::test::{SystemUnderTest, WorldKind};
-use trials::workload::Workload;
-use trials::workload::custom::CustomWorkload;
-use worlds::real::RealWorld;
+use real_world::world::RealWorld;
 
 use super::row;
 

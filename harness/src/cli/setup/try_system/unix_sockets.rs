@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use contract::World;
 use histories::plain;
-use worlds::real::RealWorld;
+use real_world::world::RealWorld;
 
 use super::row;
 

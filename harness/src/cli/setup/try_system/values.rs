@@ -9,12 +9,12 @@ use std::time::Duration;
 use contract::log_checker::{LogChecker, RunFacts};
 use contract::{Lifetime, ProcessSystem, World};
 use histories::{History, plain};
-use nemesis::Roster;
+use nemesis_policy::Roster;
+use real_world::world::{RealWorld, machine_time};
 use record::NodeOutput;
 use record::results::Property;
 use record::text::duration::nanos;
 use replication::NodeId;
-use worlds::real::{RealWorld, machine_time};
 
 use super::row;
 

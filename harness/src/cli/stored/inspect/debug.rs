@@ -9,6 +9,7 @@ use std::io::{self, Write};
 use std::process::{Command, Stdio};
 use std::slice;
 
+use engine::Case;
 use record::Moment;
 use record::results::{Cause, NodeExit, Results};
 use record::store::RunDirectory;
@@ -17,7 +18,7 @@ use replication::NodeId;
 use report::Run;
 use trials::runner::traced::Recorded;
 use trials::runner::traced::debug::{Replayer, Target};
-use trials::{Case, Registry, RunOptions};
+use trials::{Registry, RunOptions};
 
 use self::session::Session;
 use super::InspectArgs;

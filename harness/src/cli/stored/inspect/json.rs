@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use engine::judge::operation_json::operation_json;
 use histories::journal::Index;
 use record::store::RunDirectory;
 use record::text::quoting::shell;
 use record::{OperationNaming, Story};
 use report::Run;
 use serde_json::{Value, json};
-use trials::judge::operation_json::operation_json;
 
 use crate::cli::output::next_steps;
 

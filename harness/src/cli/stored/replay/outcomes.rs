@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use build_info::COMMIT;
 use histories::AnomalyKind;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
@@ -10,7 +11,6 @@ use record::exit_code::worse;
 use record::finding::Retested;
 use record::results::Results;
 use serde::Serialize;
-use trials::config::test::COMMIT;
 
 pub(super) struct Outcomes<'a> {
     before: Option<&'a Results>,

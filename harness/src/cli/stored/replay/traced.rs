@@ -3,6 +3,8 @@
 use std::slice;
 use std::time::Duration;
 
+use build_info::COMMIT;
+use engine::{Case, StoredRun};
 use histories::plain;
 use record::exit_code::UNKNOWN;
 use record::results::{Cause, Repetition, Results};
@@ -10,9 +12,7 @@ use record::store::{RunDirectory, Store};
 use record::text::quoting::path;
 use report::terminal;
 use trials::Registry;
-use trials::config::test::COMMIT;
 use trials::runner::traced::{self, LoggedCalls, Recorded, Replay};
-use trials::{Case, StoredRun};
 
 use super::ReplayArgs;
 use super::outcomes::{Outcomes, Replayed, ending};

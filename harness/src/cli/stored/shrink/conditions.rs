@@ -1,8 +1,8 @@
 //! Describes the conditions of a run that are not the usual ones.
 
 use contract::Conditions;
+use engine::Test;
 use replication::group::Routing;
-use trials::Test;
 
 /// Describes the settings and conditions of `test` that differ from the defaults.
 pub(super) fn unusual(test: &Test) -> Vec<String> {
@@ -59,9 +59,9 @@ fn environment(conditions: &Conditions) -> Vec<String> {
 mod tests {
     use std::time::Duration;
 
-    use trials::config::test::WorldKind;
-    use trials::generator::Load;
-    use trials::workload::Workload;
+    use engine::config::test::WorldKind;
+    use engine::generator::Load;
+    use engine::workload::Workload;
 
     use super::*;
 
@@ -95,7 +95,11 @@ mod tests {
 
     #[test]
     fn the_settings_that_a_case_needs_are_described() {
-        let usual = Test::new("vr".parse().expect("vr is a system"), Workload::Lock, WorldKind::Sim);
+        let usual = Test::new(
+            trials::Registry::builtin().look_up(&"vr".into()).expect("vr is a system"),
+            Workload::Lock,
+            WorldKind::Sim,
+        );
         assert_eq!(unusual(&usual), Vec::<String>::new());
         let lease = Some(Duration::from_millis(500));
         let test = Test { reads: Some("lease".to_owned()), load: Load::Varied, lease, ..usual };

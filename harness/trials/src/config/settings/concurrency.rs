@@ -3,11 +3,11 @@
 use std::fmt;
 use std::str::FromStr;
 
+use engine::config::test::{CLIENTS_MAX, NODES_MAX};
 use record::text::quantity::Count;
 use serde::{Serialize, Serializer};
 
 use super::SettingsError;
-use crate::config::test::{CLIENTS_MAX, NODES_MAX};
 
 /// A number of clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,8 +4,7 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command, ValueEnum};
-
-use crate::config::consistency::Consistency;
+use engine::config::consistency::Consistency;
 
 /// Takes synonyms too, but offers only the main names in the help and in shell completions.
 #[derive(Clone)]

@@ -5,11 +5,11 @@
 
 use std::io;
 
-use nemesis::LinuxFileSystem;
+use engine::Case;
+use nemesis_policy::LinuxFileSystem;
 use record::results::Results;
 
 use super::Investigation;
-use crate::Case;
 use crate::finding::sample::first_failing;
 
 /// A file system gets so many attempts besides the exact case.

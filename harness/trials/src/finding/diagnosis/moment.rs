@@ -6,12 +6,12 @@
 use std::io;
 use std::time::Duration;
 
+use engine::Case;
 use engine::shrink::{file_operation, with_each_fault, with_test};
-use nemesis::{Episode, Event, Fault, FaultId, Target, Trigger, Triggers};
+use nemesis_policy::{Episode, Event, Fault, FaultId, Target, Trigger, Triggers};
 use record::finding::{FaultClass, Finding};
 
 use super::Investigation;
-use crate::Case;
 use crate::finding::experiments::Attempt;
 use crate::finding::sample::Sample;
 use crate::finding::statistics::is_reliable;

@@ -8,12 +8,12 @@
 
 use std::io;
 
+use engine::Case;
 use engine::shrink::with_each_fault;
-use nemesis::{Episode, Fault, Shape};
+use nemesis_policy::{Episode, Fault, Shape};
 use record::finding::{FaultClass, Need, milder_fault};
 
 use super::Investigation;
-use crate::Case;
 use crate::finding::sample::Sample;
 use crate::finding::statistics::{Necessity, test_need};
 

@@ -8,14 +8,14 @@
 
 use std::io;
 
+use engine::StoredRun;
 use engine::shrink::with_each_fault;
-use nemesis::{Episode, Fault};
+use nemesis_policy::{Episode, Fault};
 use record::aggregate::symptoms::Symptoms;
 use record::finding::{Need, Needs, is_wrong_answer};
 use record::results::Results;
 
 use super::Investigation;
-use crate::StoredRun;
 use crate::finding::experiments::Attempt;
 use crate::finding::sample::first_failing;
 

@@ -7,6 +7,7 @@
 use std::io;
 use std::time::Duration;
 
+use engine::{Case, Test};
 use record::aggregate::identity::Identity;
 use record::finding::Finding;
 use record::store::RunDirectory;
@@ -19,7 +20,6 @@ use crate::finding::sample::{Sample, first_failing};
 use crate::finding::statistics::{RELIABLE_FAILURES, extend_rate, find_failure};
 use crate::finding::subject::{Origin, Subject};
 use crate::shrink::exact_schedule;
-use crate::{Case, Test};
 
 /// The share of the remaining time that the measurement may take.
 const TIME_SHARE: f64 = 0.5;

@@ -3,8 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
+use processes::host::machine_time;
 use record::finding::Rate;
-use worlds::host::machine_time;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {

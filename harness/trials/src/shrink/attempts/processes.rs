@@ -2,6 +2,8 @@
 
 use std::io;
 
+use engine::shrink::{Reproducer, Shrunk};
+use engine::{Case, StoredRun};
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
 use record::results::Results;
@@ -9,8 +11,7 @@ use record::store::Store;
 use record::store::tidy::remove_run;
 
 use super::{Attempts, Repeated};
-use crate::shrink::{Reproducer, Shrunk};
-use crate::{Case, RunOptions, StoredRun, executor};
+use crate::{RunOptions, executor};
 
 impl Attempts {
     /// Keeps a failing run of the smallest case in `store`.

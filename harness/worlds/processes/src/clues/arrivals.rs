@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use record::Moment;
 use record::clues::HandledMessage;
 use record::message::{HELLO, is_unnamed};
-use record::{Moment, NodeId};
+use replication::NodeId;
 use traffic::Decoded;
 
 /// A node that has sent nothing so long after an arrival is taken to have handled the message.

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use histories::journal::Index;
+use record::Moment;
 use record::clues::{CallRole, DecisiveCall, Frame, HandledMessage, StepEvent, Traced, ValuePath};
 use record::fault::FaultRecord;
 use record::message::is_unnamed;
-use record::{Moment, NodeId};
+use replication::NodeId;
 use report::Run;
 use traffic::{Channel, Decoded};
 

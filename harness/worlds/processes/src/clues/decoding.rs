@@ -3,9 +3,10 @@
 use std::ops::RangeInclusive;
 
 use contract::ProcessSystem;
-use contract::message::{Framed, HELLO, REQUEST, RESPONSE, Route};
+use contract::message::Framed;
 use record::Moment;
 use record::fault::FaultRecord;
+use record::message::{HELLO, REQUEST, RESPONSE, Route};
 use report::Run;
 use serde_json::Value;
 use traffic::{Capture, Decoded, Decoding, KnownMessage, KnownProtocol, Schema};

@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use record::Moment;
 use record::clues::{CallRole, DecisiveCall};
 use record::fault::CLIENTS;
-use record::{Moment, NodeId};
+use replication::NodeId;
 
 use super::arrivals::Arrivals;
 use super::functions::largest;

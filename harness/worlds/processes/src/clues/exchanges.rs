@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use histories::history::Operation;
-use record::{Moment, NodeId};
+use record::Moment;
+use replication::NodeId;
 use report::Run;
 use traffic::Decoded;
 

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use histories::history::Operation;
+use record::Moment;
 use record::clues::{Step, StepEvent, Traced, ValuePath};
-use record::{Moment, NodeId};
+use replication::NodeId;
 use report::Run;
 use traffic::{Decoded, Needle};
 

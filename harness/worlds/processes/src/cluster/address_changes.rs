@@ -5,8 +5,8 @@ use std::ffi::OsString;
 use std::net::{Ipv4Addr, SocketAddr};
 
 use contract::{Addresses, NodeConfig};
-use nemesis::Roster;
-use replication_core::NodeId;
+use nemesis_policy::Roster;
+use replication::NodeId;
 
 #[derive(Debug)]
 pub struct AddressChanges {

@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 
 use nemesis::lab::Evidence;
-use nemesis::{Damage, FaultId, NodeLoss, PowerCut, Volume};
-use replication_core::NodeId;
+use nemesis::{PowerCut, Volume};
+use nemesis_policy::{Damage, FaultId, NodeLoss};
+use replication::NodeId;
 
 /// Beyond these limits the oldest states are dropped. States share their unchanged pages, so they usually need far less memory.
 const STATES_MAX: usize = 256;

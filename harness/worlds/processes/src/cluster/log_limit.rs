@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use nemesis::lab::safe_open;
+use nemesis_policy::safe_open;
 
 /// The limit of each log of a node, and of all logs of the clients together.
 const BYTES_MAX: u64 = 256 << 20;

@@ -8,11 +8,10 @@ use contract::LogObserver;
 use contract::event_log::EventLog;
 use contract::system::EVENT_LOG;
 use contract::test_commands::CommandEvent;
-use nemesis::Event;
-use nemesis::lab::safe_open;
-use nemesis::machine::TriggerWatch;
-use nemesis::runbook::{TaskEvent, TaskReport};
-use replication_core::NodeId;
+use nemesis_policy::machine::TriggerWatch;
+use nemesis_policy::runbook::{TaskEvent, TaskReport};
+use nemesis_policy::{Event, safe_open};
+use replication::NodeId;
 
 /// The files to which the programs of a node print.
 pub const OUTPUTS: [&str; 2] = ["stdout.log", "stderr.log"];
@@ -114,5 +113,5 @@ pub fn last_line_of_node(home: &Path) -> String {
 pub fn last_line(path: &Path) -> Option<String> {
     let text = safe_open::read_end(path, LOG_TAIL_BYTES).ok()?;
     let text = String::from_utf8_lossy(&text);
-    contract::error_line(&text).or_else(|| contract::last_words(&text))
+    record::crash::error_line(&text).or_else(|| record::crash::last_words(&text))
 }

@@ -5,10 +5,10 @@ use std::io::{self, Write};
 use std::path::Path;
 
 use contract::ProcessSystem;
-use nemesis::lab::safe_open;
-use nemesis::node_files::{Files, Root};
-use nemesis::runbook::{ORDERS, Order, Version};
-use replication_core::NodeId;
+use nemesis_policy::node_files::{Files, Root};
+use nemesis_policy::runbook::{ORDERS, Order, Version};
+use nemesis_policy::safe_open;
+use replication::NodeId;
 
 /// The root directories of a node whose upgrade replaces its image.
 #[derive(Debug)]

@@ -7,8 +7,8 @@ use std::os::unix::fs::{FileTypeExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use contract::test_commands::{ORDERS, Order, SDK_FIFO};
-use nemesis::lab::safe_open;
-use replication_core::NodeId;
+use nemesis_policy::safe_open;
+use replication::NodeId;
 use rustix::fs::OFlags;
 
 #[derive(Debug, Default)]

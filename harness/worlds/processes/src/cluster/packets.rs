@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use nemesis::lab::Impairment;
-use nemesis::machine::ActiveFaults;
-use nemesis::{Fate, Link};
+use nemesis_policy::machine::ActiveFaults;
+use nemesis_policy::{Fate, Link};
 
 /// The combined effect of the active `faults` on `link`.
 pub fn impairment(faults: &ActiveFaults, link: Link) -> Impairment {
@@ -43,8 +43,8 @@ fn least<T: Ord + Default>(limits: [T; 2]) -> T {
 
 #[cfg(test)]
 mod tests {
-    use nemesis::{Action, Disturbance, FaultId};
-    use replication_core::NodeId;
+    use nemesis_policy::{Action, Disturbance, FaultId};
+    use replication::NodeId;
 
     use super::*;
 

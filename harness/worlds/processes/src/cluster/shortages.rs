@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use contract::log_checker::Shortage;
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// The shortages of one resource. Times are those of the machine's monotonic clock.
 #[derive(Debug, Default)]

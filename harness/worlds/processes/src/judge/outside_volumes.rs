@@ -6,10 +6,11 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use engine::interpreter::LAST_KEY;
-use nemesis::node_files::Root;
-use nemesis::safe_open;
-use record::fault::{DataLoss, FaultRecord};
-use replication_core::NodeId;
+use nemesis_policy::fault::DataLoss;
+use nemesis_policy::node_files::Root;
+use nemesis_policy::safe_open;
+use record::fault::FaultRecord;
+use replication::NodeId;
 
 /// The changed files of a node's image, relative to its writable layer.
 const CHANGED_FILES: &str = Root::LAYER_DIRECTORIES[0];

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use engine::{Case, StoredRun, future};
-use nemesis::schedule::Branch;
+use nemesis_policy::schedule::Branch;
 use record::causality::{Excerpt, Jump};
 use record::fault::FaultRecord;
 use record::features::Features;

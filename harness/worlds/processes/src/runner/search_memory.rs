@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use nemesis::reactive::BranchClass;
+use nemesis_policy::reactive::BranchClass;
 use record::aggregate::signature::Signature;
 use serde::{Deserialize, Serialize};
 

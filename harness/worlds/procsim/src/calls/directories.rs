@@ -2,7 +2,7 @@
 
 use std::os::fd::OwnedFd;
 
-use disks::FileOp;
+use nemesis_policy::disk::FileOp;
 use rustix::fs::{AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, Stat, open, openat2, statat};
 use syscalls::Sysno;
 
@@ -199,8 +199,11 @@ impl Step<'_> {
         }
         let name = String::from_utf8_lossy(path.rsplit(|byte| *byte == b'/').next().unwrap_or_default());
         let wait = self.announce(FileOp::Rename, &name);
-        self.thread.progress.on_disk =
-            wait.is_some().then(|| disks::Call { op: FileOp::Rename, path: name.into_owned(), range: None });
+        self.thread.progress.on_disk = wait.is_some().then(|| nemesis_policy::disk::Call {
+            op: FileOp::Rename,
+            path: name.into_owned(),
+            range: None,
+        });
         Ok(wait)
     }
 

@@ -4,7 +4,8 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use disks::{FileOp, SECTOR_BYTES, Sync};
+use disks::Sync;
+use nemesis_policy::disk::{FileOp, SECTOR_BYTES};
 use nix::errno::Errno;
 use rustix::fs::{OFlags, fstat, tell};
 use syscalls::Sysno;
@@ -276,7 +277,7 @@ impl Step<'_> {
 
     fn note_in_flight(&mut self, op: FileOp, inode: Inode, range: Option<Range<u64>>) {
         let path = self.disk_with(inode).and_then(|disk| disk.path_of(inode));
-        self.thread.progress.on_disk = path.map(|path| disks::Call { op, path, range });
+        self.thread.progress.on_disk = path.map(|path| nemesis_policy::disk::Call { op, path, range });
     }
 
     /// The filter traps only mappings of files that are shared or executable.

@@ -12,7 +12,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Volume};
+use disks::{Attributes, DirEntry, FileId, NewFile, Owner, ROOT, RenameMode, Volume};
+use nemesis_policy::disk::PAGE_BYTES;
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
 use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fgetxattr, flistxattr, fstat, lstat, open, seek};
 use rustix::io::Errno;

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use disks::{
-    Attributes, DirEntry, Evidence, Failure, FileId, FlippedByte, NewFile, Owner, PAGE_BYTES, ROOT, Sync,
-    SyncScope, Volume,
+    Attributes, DirEntry, Evidence, FileId, FlippedByte, NewFile, Owner, ROOT, Sync, SyncScope, Volume,
 };
+use nemesis_policy::disk::{Failure, PAGE_BYTES};
 use nix::errno::Errno;
 
 use super::{Change, Disk};

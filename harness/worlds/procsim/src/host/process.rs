@@ -126,7 +126,7 @@ pub(crate) struct Progress {
     /// Whether [`Event::AboutTo`](crate::Event::AboutTo) has been raised.
     pub(crate) is_announced: bool,
     /// The call, if it waits for the disk. A power loss describes it as in flight.
-    pub(crate) on_disk: Option<disks::Call>,
+    pub(crate) on_disk: Option<nemesis_policy::disk::Call>,
     pub(crate) open_sync: Option<OpenSync>,
     /// The process whose lock it waits for.
     pub(crate) lock_holder: Option<ProcessId>,

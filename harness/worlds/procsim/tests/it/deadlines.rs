@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use clocks::{Ahead, Drift, Shift};
+use nemesis_policy::clock::{Ahead, Drift, Shift};
 use procsim::Preemption;
 
 use crate::cluster::{A, Cluster, DEADLINES, config};

@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use disks::{Evidence, Failure, Loss};
+use disks::Evidence;
+use nemesis_policy::disk::{Failure, Loss};
 use procsim::{Error, Obstacle, Preemption};
 
 use crate::cluster::{A, Cluster, config};

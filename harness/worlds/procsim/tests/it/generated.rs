@@ -31,7 +31,10 @@ fn simulated(seed: u64) -> Option<String> {
     cluster.start(A, "/bin/sh".as_ref(), &["-c", &command]);
     cluster.run_until(60.0);
     if has_disk {
-        cluster.simulation.lose_power(A, disks::Loss::Whole).expect("the disk has missed nothing");
+        cluster
+            .simulation
+            .lose_power(A, nemesis_policy::disk::Loss::Whole)
+            .expect("the disk has missed nothing");
     }
     Some(cluster.output(A))
 }

@@ -4,7 +4,7 @@ use std::num::NonZeroU32;
 use std::path::Path;
 use std::time::Duration;
 
-use clocks::{Ahead, Drift, Shift};
+use nemesis_policy::clock::{Ahead, Drift, Shift};
 use procsim::Preemption;
 
 use crate::cluster::{A, B, Cluster, config, probe};

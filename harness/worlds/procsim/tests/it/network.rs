@@ -66,7 +66,7 @@ fn a_packet_that_has_left_survives_the_power_loss_of_its_sender() {
     cluster.probe(A, "udp_receiver");
     cluster.probe(B, "udp_sender");
     cluster.run_until(1.5);
-    cluster.simulation.lose_power(B, disks::Loss::Whole).expect("it has a disk");
+    cluster.simulation.lose_power(B, nemesis_policy::disk::Loss::Whole).expect("it has a disk");
     cluster.run_until(4.0);
     assert_eq!(cluster.output(A), "a from 10.0.0.2\n");
 }
@@ -106,7 +106,7 @@ fn keep_alive_notices_a_peer_that_has_restarted() {
     cluster.probe(B, "keep_alive");
     cluster.run_until(30.5);
     assert_eq!(cluster.output(B), "");
-    cluster.simulation.lose_power(A, disks::Loss::Whole).expect("it has a disk");
+    cluster.simulation.lose_power(A, nemesis_policy::disk::Loss::Whole).expect("it has a disk");
     cluster.probe(A, "silent_server");
     cluster.run_until(40.0);
     assert!(cluster.output(B).ends_with(" s: Connection reset by peer\n"), "{}", cluster.output(B));

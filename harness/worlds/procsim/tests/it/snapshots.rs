@@ -205,7 +205,10 @@ fn random_calls_go_on_after_a_fork() {
             run.cluster.simulation.add_disk(A, vec![data]).expect("the directory exists");
             shell(run, A, &format!("cd data && exec {:?} {seed} 500", *GENERATED));
             run.until(1.0);
-            run.cluster.simulation.lose_power(A, disks::Loss::Whole).expect("the disk has missed nothing");
+            run.cluster
+                .simulation
+                .lose_power(A, nemesis_policy::disk::Loss::Whole)
+                .expect("the disk has missed nothing");
             shell(run, A, "ls -ilRU data");
             run.until(2.0);
         }) else {

@@ -3,11 +3,12 @@
 use std::io;
 
 use contract::{BuiltinNode, NodeConfig, System};
-use nemesis::Roster;
+use nemesis_policy::Roster;
+use replica_server::{BootArgs, Listen, serve};
 use replication::NodeId;
-use replication::server::{BootArgs, Listen, serve};
+use simulator::builtin::BuiltinSystem;
 
-use crate::builtin::{Builtin, BuiltinSystem};
+use crate::builtin::Builtin;
 
 impl<S: BuiltinSystem> BuiltinNode for Builtin<S> {
     fn serve(&self, node: NodeId, node_config: &NodeConfig) -> io::Result<()> {

@@ -5,23 +5,24 @@ use std::io;
 use std::time::Duration;
 
 use contract::log_checker::LogChecker;
-use contract::message::{HELLO, Route};
 use contract::oracle::LogFileChecker;
 use contract::{
     Addresses, Administration, Clients, ClientsConfig, ClusterConfig, FlawNote, Framed, LogObserver,
     NodeConfig, NodeProgram, ProcessSystem, SimConfig, SimulatedSystem, Simulation, System,
 };
 use histories::Function;
-use nemesis::Roster;
-use nemesis::node_files::Files;
+use nemesis_policy::Roster;
+use nemesis_policy::node_files::Files;
+use record::message::{HELLO, Route};
 use replication::claims::Claims;
 use replication::codec::{self, FRAME_HEADER_LENGTH, FRAME_PAYLOAD_MAX, Parsed, Position};
 use replication::{NodeId, Replica};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use simulator::builtin::{BuiltinSystem, description};
 
-use crate::builtin::{BuiltinSystem, description, tcp};
+use crate::builtin::tcp;
 
 /// A system under test whose nodes are processes of this program, or values in the simulator.
 pub struct Builtin<S>(pub S);

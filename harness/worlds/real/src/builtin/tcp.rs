@@ -9,12 +9,11 @@ use contract::{
     Addresses, Administration, Administrator, Client, Clients, ClientsConfig, Conditions, Lifetime, Locks,
 };
 use histories::{Invocation, Outcome, Process};
-use nemesis::Roster;
+use nemesis_policy::Roster;
+use replica_server::Client as Connection;
 use replication::group::{Configuration, Members};
-use replication::server::Client as Connection;
 use replication::{ClientId, NodeId, Session};
-
-use crate::builtin::{BuiltinSystem, WorkloadSession, is_settled, timeouts};
+use simulator::builtin::{BuiltinSystem, WorkloadSession, is_settled, timeouts};
 
 pub(super) fn clients<S: BuiltinSystem>(
     roster: &Roster,

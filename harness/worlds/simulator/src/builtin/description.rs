@@ -7,8 +7,8 @@ use contract::system::is_key_value_function;
 use contract::{ClusterConfig, FlawNote, FlawSettings, SimConfig, Simulation};
 use histories::{Function, Process};
 use nemesis_policy::Roster;
-use replication_core::NodeId;
-use replication_core::flaw::Description;
+use replication::NodeId;
+use replication::flaw::Description;
 
 use crate::builtin::BuiltinSystem;
 use crate::world::SimWorld;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use contract::oracle::Findings;
-use replication_core::{Effect, NodeId, Replica};
+use replication::{Effect, NodeId, Replica};
 
 /// Sees what simulated nodes do, and their memory. It cannot change the run. Times are those of the event logs.
 pub trait Inspector<R: Replica> {

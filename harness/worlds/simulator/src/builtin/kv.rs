@@ -6,9 +6,9 @@
 use contract::Object;
 use histories::history::PRECONDITION_FAILED;
 use histories::{Function, Invocation, Outcome};
-use replication_core::service::kv::{Access, Answer, Op};
-use replication_core::service::lock::{self, Token};
-use replication_core::{ClientId, Conclusion};
+use replication::service::kv::{Access, Answer, Op};
+use replication::service::lock::{self, Token};
+use replication::{ClientId, Conclusion};
 use serde_json::{Value, json};
 
 use super::WorkloadOp;

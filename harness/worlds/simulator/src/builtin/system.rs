@@ -7,7 +7,7 @@ use std::time::Duration;
 use contract::{ClusterConfig, FlawNote, SimConfig, SimulatedSystem, Simulation, System};
 use histories::Function;
 use nemesis_policy::Roster;
-use replication_core::claims::Claims;
+use replication::claims::Claims;
 
 use crate::builtin::{BuiltinSystem, description};
 

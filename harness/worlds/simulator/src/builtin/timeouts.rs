@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use contract::{ClientsConfig, Conditions};
 use histories::Process;
-use replication_core::session::{ClientTimeouts, RetryPolicy};
+use replication::session::{ClientTimeouts, RetryPolicy};
 
 /// A client repeats its request after this time without an answer.
 const RESEND_AFTER: Duration = Duration::from_millis(400);

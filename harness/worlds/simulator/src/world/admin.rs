@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use histories::Process;
-use replication_core::group::{Configuration, Members};
-use replication_core::{Conclusion, NodeId, Session, SessionEffect, SessionInput, SessionOutbox};
+use replication::group::{Configuration, Members};
+use replication::{Conclusion, NodeId, Session, SessionEffect, SessionInput, SessionOutbox};
 
 use super::timers::{Arming, Timers};
 use super::{Due, SimWorld};

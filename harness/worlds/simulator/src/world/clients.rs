@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use histories::{Completion, Invocation, Process};
-use replication_core::{NodeId, Replica, Session, SessionEffect, SessionInput};
+use replication::{NodeId, Replica, Session, SessionEffect, SessionInput};
 
 use super::client_timers::ClientTimers;
 use super::queue::Moment;

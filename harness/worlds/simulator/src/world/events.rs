@@ -2,9 +2,9 @@
 
 use std::fmt::Debug;
 
-use contract::message::RESPONSE;
 use nemesis_policy::Event;
-use replication_core::Effect;
+use record::message::RESPONSE;
+use replication::Effect;
 
 use super::host::{Dying, HostId};
 use super::{Due, SimWorld};

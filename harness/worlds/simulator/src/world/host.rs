@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use nemesis_policy::Failure;
 use nemesis_policy::NodeState;
-use replication_core::{Effect, Incarnation, Input, NodeId, Replica};
+use replication::{Effect, Incarnation, Input, NodeId, Replica};
 
 use super::clock::{NodeClock, SimTime};
 use super::disk::{Disk, Write};
@@ -274,7 +274,7 @@ impl<R: Replica> Instance<R> {
 mod tests {
     use rand::SeedableRng;
     use rand_chacha::ChaCha8Rng;
-    use replication_core::{Boot, Outbox, Time};
+    use replication::{Boot, Outbox, Time};
 
     use super::*;
 

@@ -5,13 +5,11 @@ use std::fmt::Display;
 use std::io;
 use std::time::Duration;
 
-use contract::ClusterObserver;
-use nemesis_policy::NodeState;
-use nemesis_policy::machine::LinkState;
-use nemesis_policy::machine::{DesiredState, Machine, Membership, Resources};
-use nemesis_policy::{Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, Roster, Shift};
+use nemesis_policy::machine::{DesiredState, LinkState, Machine, Membership, Resources};
+use nemesis_policy::observer::ClusterObserver;
+use nemesis_policy::{Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster, Shift};
 use rand::RngExt;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::host::{Dying, Host, HostId};
 use super::shortage::Shortage;

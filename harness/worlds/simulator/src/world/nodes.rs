@@ -5,15 +5,15 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 use std::vec::Drain;
 
-use contract::message::RESPONSE;
 use contract::observations::{ExitReason, UnexpectedExit};
 use contract::oracle::Oracle;
-use contract::{ClusterObserver, EventObserver, Recording};
+use contract::{EventObserver, Recording};
 use histories::Process;
+use nemesis_policy::observer::ClusterObserver;
 use nemesis_policy::{Event, Failure};
 use rand::{Rng, RngExt};
-use replication_core::EventLine;
-use replication_core::{Boot, Effect, Incarnation, Input, Outbox, Replica};
+use record::message::RESPONSE;
+use replication::{Boot, Effect, EventLine, Incarnation, Input, Outbox, Replica};
 
 use super::clock::{NodeClock, SimTime};
 use super::disk::Write;

@@ -1,7 +1,7 @@
 //! Messages between the nodes and clients of a simulated cluster.
 
 use histories::Process;
-use replication_core::{NodeId, Replica};
+use replication::{NodeId, Replica};
 use serde::Serialize;
 
 use super::network::Payload;
@@ -45,6 +45,6 @@ impl<R: Replica> Payload for Packet<R> {
 
 /// Its length when sent over TCP. Content that cannot be encoded counts as 0, because a real node would not send it.
 pub(super) fn length(content: &impl Serialize) -> u64 {
-    replication_core::codec::encode(content, replication_core::codec::Position::WIRE)
+    replication::codec::encode(content, replication::codec::Position::WIRE)
         .map_or(0, |frame| frame.len() as u64)
 }

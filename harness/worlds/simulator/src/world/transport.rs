@@ -1,10 +1,11 @@
 //! Passes packets to the network, schedules their arrivals, and records them if the run is recorded.
 
-use contract::message::{REQUEST, RESPONSE};
-use contract::{Message, Recording, SimConfig};
+use contract::{Recording, SimConfig};
 use histories::Process;
 use nemesis_policy::Link;
-use replication_core::{NodeId, Replica, Session};
+use record::Message;
+use record::message::{REQUEST, RESPONSE};
+use replication::{NodeId, Replica, Session};
 
 use super::Due;
 use super::clock::SimTime;

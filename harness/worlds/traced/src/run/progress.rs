@@ -5,8 +5,9 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use engine::interpreter::faults::Faults;
+use engine::runner::progress::{Phase, Progress};
 use processes::host::machine_time;
-use processes::progress::{Phase, Progress, Status};
+use processes::progress::Status;
 use processes::stopwatch;
 use record::aggregate::time_use::Activity;
 use record::results::OpCounts;

@@ -51,7 +51,7 @@ struct Schedules {
 
 impl Recorded {
     pub(crate) fn new(case: &Case, observations: &Observations, trace: &Trace) -> io::Result<Self> {
-        let schedules = |drawn: &nemesis::Schedule| Schedules {
+        let schedules = |drawn: &nemesis_policy::Schedule| Schedules {
             initial: case.schedule.to_string(),
             drawn: drawn.to_string(),
         };

@@ -16,7 +16,7 @@ use engine::runner::size_limit::SizeLimited;
 use engine::runner::{Aborted, execute_with_commands};
 use engine::{Case, Test};
 use histories::journal::{Header, Journal};
-use nemesis::{Event, FaultFamily};
+use nemesis_policy::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use nemesis::schedule::Branch;
+use nemesis_policy::schedule::Branch;
 
 use super::TracedWorld;
 

@@ -6,7 +6,7 @@ use std::os::fd::AsFd;
 
 use contract::{Addresses, Clients, Pause};
 use histories::Invocation;
-use nemesis::Roster;
+use nemesis_policy::Roster;
 use processes::clients::{ClientCommand, dispatch};
 use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::net::unix::pipe::Receiver;

@@ -13,21 +13,22 @@ use contract::log_checker::Shortage;
 use contract::observations::{ExitReason, UnexpectedExit};
 use contract::system::{EVENT_LOG, SUPERVISOR_ERROR, UNDER_TEST_VARIABLE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
-use contract::world::Traffic;
-use contract::{Addresses, BrokenProgram, ClusterObserver, ProcessSystem};
-use nemesis::DiskModel;
-use nemesis::lab::{Evidence, FileTriggers, Impairment, NodeState};
-use nemesis::layout::StopScope;
-use nemesis::machine::LinkState;
-use nemesis::machine::{DesiredState, Machine, Supervisors, Threads};
-use nemesis::trigger::COMMIT;
-use nemesis::{Damage, Disturbance, Event, Failure, FaultId, Link, Loss, Release, Roster, Shift};
+use contract::{Addresses, BrokenProgram, ProcessSystem};
+use nemesis::lab::{Evidence, FileTriggers, Impairment};
+use nemesis_policy::layout::StopScope;
+use nemesis_policy::machine::{DesiredState, LinkState, Machine, Supervisors, Threads};
+use nemesis_policy::observer::ClusterObserver;
+use nemesis_policy::trigger::COMMIT;
+use nemesis_policy::{
+    Damage, DiskModel, Disturbance, Event, Failure, FaultId, Link, Loss, NodeState, Release, Roster, Shift,
+};
 use processes::cluster::{
     AddressChanges, DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line,
     last_line_of_node,
 };
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Recipients, Simulation};
-use replication_core::NodeId;
+use record::services::Traffic;
+use replication::NodeId;
 use tempfile::TempDir;
 
 use super::TracedConfig;

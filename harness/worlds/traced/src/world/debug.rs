@@ -15,7 +15,7 @@ use std::{fs, io};
 use contract::system::{SIMULATED_VARIABLE, UNDER_TEST_VARIABLE};
 use procsim::debug::Breakpoint;
 use procsim::{Event, HostId};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::cluster::TracedCluster;
 use super::hosts::DATA;

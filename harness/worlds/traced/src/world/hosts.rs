@@ -15,18 +15,17 @@ use std::process::{Command, Stdio};
 use contract::rng::{Purpose, stream};
 use contract::system::{EVENT_LOG, HOSTS_FILE, SHARED_VOLUMES, SIMULATED_VARIABLE};
 use contract::{Addresses, NodeConfig, NodeProgram, ProcessSystem};
-use nemesis::Roster;
-use nemesis::lab::FileView;
-use nemesis::lab::{Access, Directory, Files, name_hosts};
-use nemesis::node_files::{ROOT, Root, RootMount, Source, Users};
-use nemesis::runbook::Version;
+use nemesis::lab::{FileView, name_hosts};
+use nemesis_policy::Roster;
+use nemesis_policy::node_files::{Access, Directory, Files, ROOT, Root, RootMount, Source, Users};
+use nemesis_policy::runbook::Version;
 use processes::cluster::OUTPUTS;
 use processes::cluster::operations::Roots;
 use procsim::{
     HostConfig, HostId, LAYER, Preemption, Program, Role, RootConfig, STORAGE, Simulation, Software,
 };
 use rand::Rng;
-use replication_core::NodeId;
+use replication::NodeId;
 use rustix::fs::Mode;
 use rustix::process::umask;
 use tempfile::TempDir;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use contract::system::{LIFETIME, NodeLifetime};
-use replication_core::NodeId;
+use replication::NodeId;
 
 /// A node's last lines must precede the fault that ends it.
 const BEFORE_FAULT: Duration = Duration::from_micros(1);

@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 
 use contract::{Pause, ReplicaStates};
 use histories::{Completion, Function, Invocation, Key, Outcome, Process};
-use replication_core::NodeId;
+use replication::NodeId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use nemesis_policy::disk::{FileLoss, NameChange, NameLoss, PowerLoss, Truncation};
+
 use super::{Choice, Unsynced};
-use crate::NameChange;
 use crate::operation::{Fate, Operation, OperationKind};
 use crate::page::sectors;
 use crate::ranges::Ranges;
 use crate::volume::{FileId, Volume};
-use crate::{FileLoss, NameLoss, PowerLoss, Truncation};
 
 /// The most files, names, and ranges of one list that a description holds. It counts the others.
 const LISTED_MAX: usize = 64;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use nemesis_policy::disk::{DiskModel, NameChange};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
@@ -13,7 +14,6 @@ use super::{Choice, Unsynced};
 use crate::operation::{Fate, OperationKind};
 use crate::page::PAGE;
 use crate::volume::FileId;
-use crate::{DiskModel, NameChange};
 
 /// Which operations of a group reach the disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

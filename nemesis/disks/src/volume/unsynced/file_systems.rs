@@ -11,12 +11,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use nemesis_policy::disk::{DiskModel, Ext4, LinuxFileSystem};
+
 use super::{Choice, Unsynced};
-use crate::Ext4;
 use crate::operation::{Fate, Operation, OperationKind};
 use crate::page::PAGE;
 use crate::volume::{Body, FileId};
-use crate::{DiskModel, LinuxFileSystem};
 
 impl Unsynced {
     /// Whether ext4 with its default options can do this.

@@ -7,7 +7,8 @@ use std::process::Command;
 use std::thread::sleep;
 use std::time::Duration;
 
-use disks::{DiskModel, Fate, LinuxFileSystem};
+use disks::Fate;
+use nemesis_policy::disk::{DiskModel, LinuxFileSystem};
 use tempfile::TempDir;
 
 use super::script::{SETUP, files_in, files_of, in_directory, on_volume};

@@ -7,7 +7,8 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::time::SystemTime;
 
-use disks::{Attributes, DirEntry, FileId, NewFile, Owner, PAGE_BYTES, ROOT, RenameMode, Sync, Volume};
+use disks::{Attributes, DirEntry, FileId, NewFile, Owner, ROOT, RenameMode, Sync, Volume};
+use nemesis_policy::disk::PAGE_BYTES;
 use nix::errno::Errno;
 
 const NOW: SystemTime = SystemTime::UNIX_EPOCH;
@@ -19,7 +20,7 @@ const LINE_BYTES: usize = 128;
 pub(super) const SETUP: &str = "mkdir d; mkdir d/s; mkdir e; append a 1; append log 1; append d/f 1";
 
 /// The volume after [`SETUP`] and `script`. `None` if a step is impossible.
-pub(super) fn on_volume(script: &str, model: disks::DiskModel) -> Option<Volume> {
+pub(super) fn on_volume(script: &str, model: nemesis_policy::disk::DiskModel) -> Option<Volume> {
     let mut volume = Volume::new(attributes(), 1 << 30);
     volume.model = model;
     steps(SETUP).try_for_each(|step| perform(&mut volume, &step)).unwrap();

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::Churn;
 use crate::trigger::{Event, Trigger};

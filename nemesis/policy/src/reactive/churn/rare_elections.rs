@@ -2,7 +2,7 @@
 //!
 //! The comments speak of terms, votes and logs as in Raft. Views and ballots behave alike.
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::endings::LINGERING_MAX;
 use super::{Churn, Minority};

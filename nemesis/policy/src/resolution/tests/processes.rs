@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::{SEEDS, SIZES, cluster_state, episode, node, nodes, plan, resolve, roster};
 use crate::action::{Action, Plan};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use replication_core::NodeId;
+use replication::NodeId;
 use strum::VariantArray;
 
 use super::{draw, profile, roster};

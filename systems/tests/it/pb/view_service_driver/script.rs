@@ -5,7 +5,7 @@ use std::error::Error;
 use std::fmt::Write as _;
 
 use goldenscript::{Command, Context, Runner};
-use systems::NodeId;
+use replication::NodeId;
 use systems::pb::event::Acknowledgement;
 use systems::pb::{Event, Member, Stamp, View};
 

@@ -6,7 +6,7 @@ use record::fault::FaultRecord;
 use record::results::{Cause, Results};
 use record::story::{EvidenceSource, Finding, Story};
 use record::text::duration::nanos;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::*;
 use crate::config::test::WorldKind;

@@ -3,7 +3,7 @@
 use std::io::{self, BufRead, IsTerminal, Read, Write};
 
 use histories::plain;
-use worlds::traced::debug::Console;
+use traced::world::debug::Console;
 
 /// A longer line of input is passed on in parts.
 const LINE_BYTES_MAX: u64 = 1 << 16;

@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use record::text::quoting::shell;
-use worlds::traced::debug::ProcessInfo;
+use traced::world::debug::ProcessInfo;
 
 /// Defines `js-stack` for gdb. It calls `Isolate::PrintStack` of V8 with a stream in memory, because system calls fail under gdb.
 pub(super) const JS_STACK_ALIAS: &str = "alias js-stack = printf \"%s\", (\

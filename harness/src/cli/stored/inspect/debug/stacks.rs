@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use record::counted;
-use worlds::traced::debug::{Ending, Frame, Goroutine, ProcessInfo, Stack};
+use traced::world::debug::{Ending, Frame, Goroutine, ProcessInfo, Stack};
 
 /// Further goroutines with the same stack are only counted.
 const GOROUTINE_IDS_MAX: usize = 8;

@@ -1,4 +1,4 @@
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::*;
 

@@ -3,10 +3,10 @@
 use std::io;
 
 use contract::system::HOSTS_FILE;
-use nemesis::machine::Supervisors;
-use nemesis::runbook::{Member, Order, TaskReport, Version};
+use nemesis_policy::machine::Supervisors;
+use nemesis_policy::runbook::{Member, Order, TaskReport, Version};
 use processes::cluster::operations::{append_order, renew_layer, rewrite_hosts};
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::TracedCluster;
 

@@ -2,11 +2,11 @@
 
 use std::io;
 
-use nemesis::fault::Location;
-use nemesis::machine::Threads;
-use nemesis::{FaultId, Site, StalledThread};
+use nemesis_policy::fault::Location;
+use nemesis_policy::machine::Threads;
+use nemesis_policy::{FaultId, Site, StalledThread};
 use procsim::StallId;
-use replication_core::NodeId;
+use replication::NodeId;
 
 use super::TracedCluster;
 
