@@ -15,6 +15,7 @@ use campaign::CampaignDirectory;
 use campaign::plan::Cell;
 use record::aggregate::shard::{Group, Symptoms};
 use record::exit_code::BAD_ARGUMENTS;
+use record::store::files::optional;
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::real_bugs::{self, RealBug, Version};
@@ -306,9 +307,9 @@ fn search<'a>(
 /// The failures that the search in `store` has written so far, and the cells to which their runs refer.
 fn invalid_groups(store: &Path) -> Result<(Vec<Group>, Vec<Cell>), Box<dyn Error>> {
     let Some(directory) = CampaignDirectory::latest_in(store) else { return Ok(Default::default()) };
-    let Some(shard) = directory.shard(0)? else { return Ok(Default::default()) };
-    let groups = shard.failures.into_values().chain(shard.buckets.into_iter().map(|bucket| bucket.group));
-    Ok((groups.filter(Group::is_invalid).collect(), directory.plan()?.goals.cells))
+    let Some(plan) = optional(directory.plan())? else { return Ok(Default::default()) };
+    let shard = directory.shard(&plan, 0)?.unwrap_or_default();
+    Ok((shard.invalid_groups().cloned().collect(), plan.goals.cells))
 }
 
 fn stop(mut search: Child) -> std::io::Result<()> {

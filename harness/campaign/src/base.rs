@@ -76,8 +76,8 @@ impl Comparison {
             }
             excuses.identities.insert(finding.symptom.clone());
         }
-        for symptoms in group.symptom_sets() {
-            comparison.repeat(group, &symptoms, &goals.cells[symptoms.run.cell], base, &mut excuses);
+        for symptoms in &group.symptoms {
+            comparison.repeat(group, symptoms, &goals.cells[symptoms.run.cell], base, &mut excuses);
             if !comparison.new.is_empty() {
                 break;
             }

@@ -1,13 +1,15 @@
-//! Sorts the invalid runs of a shard by their probable cause, so that each cause is diagnosed about once.
+//! Sorts the failing runs of a shard by their probable cause, so that each cause is diagnosed about once.
 //!
 //! A run joins a bucket if that bucket's finding is the [`Relation::Same`] bug. Any other run may show another
 //! bug, so it opens a bucket, and waits for its own diagnosis. Several buckets may still turn out to be one finding.
+//! Unknown runs are not diagnosed, and have one bucket for each signature.
 
 use std::path::PathBuf;
 
 use histories::AnomalyKind;
 use record::aggregate::identity::Identity;
-use record::aggregate::shard::{Bucket, Group};
+use record::aggregate::outcome::Outcome;
+use record::aggregate::shard::{Bucket, FailingRun, Group, Shard};
 use record::finding::{Description, Diagnosis, Doubt, FaultClass, Relation, is_wrong_answer};
 
 use crate::plan::Plan;
@@ -19,13 +21,24 @@ const WAITING_MAX: usize = 3;
 /// The most buckets of one signature.
 const BUCKETS_MAX: usize = 24;
 
-/// An invalid run, and the one of its failures by which it is sorted.
+/// A failing run, and the one of its failures by which it is sorted.
 #[derive(Clone, Copy)]
 struct Candidate<'a> {
     identity: &'a Identity,
     /// A group of one.
     run: &'a Group,
     plan: &'a Plan,
+}
+
+/// Counts the next run of a `cell`, and puts it and its branches into buckets unless they are valid.
+pub fn count_run(shard: &mut Shard, plan: &Plan, cell: usize, outcome: &Outcome) {
+    shard.cells[cell].add(outcome);
+    let found = FailingRun { cell, seed: outcome.seed };
+    for run in outcome.runs() {
+        if let Some(failure) = &run.failure {
+            add(&mut shard.buckets, Group::of(found, run.verdict, failure.clone()), plan);
+        }
+    }
 }
 
 /// Adds the `run`, which is a group of one.
@@ -64,7 +77,7 @@ pub(crate) fn take_explained(
     }));
     explained.iter().for_each(|bucket| diagnosed.group.absorb(&bucket.group));
     *buckets.iter_mut().find(|bucket| bucket.id == id).expect("it has a diagnosis") = diagnosed;
-    explained.iter().flat_map(|bucket| bucket.group.records()).collect()
+    explained.iter().flat_map(|bucket| bucket.group.records()).cloned().collect()
 }
 
 /// The failure of `run` that is nearest to its cause. A failure that no bucket is about comes first.
@@ -91,6 +104,9 @@ fn identity_of(run: &Group, buckets: &[Bucket], plan: &Plan) -> Identity {
 }
 
 fn is_about(bucket: &Bucket, identity: &Identity) -> bool {
+    if !bucket.group.is_invalid() {
+        return false;
+    }
     let is_shown = bucket.diagnosis.as_ref().is_some_and(|diagnosis| diagnosis.finding.shows(identity));
     bucket.identity == *identity || (is_shown && bucket.identity.signature == identity.signature)
 }
@@ -98,6 +114,12 @@ fn is_about(bucket: &Bucket, identity: &Identity) -> bool {
 impl Candidate<'_> {
     /// The bucket that the run joins. `None` if the run needs a diagnosis of its own.
     fn position_among(self, buckets: &[Bucket]) -> Option<usize> {
+        if !self.run.is_invalid() {
+            let signature = &self.run.failure.signature;
+            return buckets.iter().position(|Bucket { group, .. }| {
+                !group.is_invalid() && group.failure.signature == *signature
+            });
+        }
         if let Some(position) = buckets.iter().position(|bucket| self.is_explained_by(bucket)) {
             return Some(position);
         }
@@ -133,11 +155,12 @@ impl Candidate<'_> {
         is_same && self.has_signature_of(bucket)
     }
 
-    /// Whether the run is of the same manifest and flaw as the bucket, with the same signature.
+    /// Whether the run is of the same manifest and flaw as the bucket, with the same verdict and signature.
     fn has_signature_of(self, bucket: &Bucket) -> bool {
         let [own, other] =
             [self.run, &bucket.group].map(|group| &self.plan.goals.cells[group.first().cell].settings);
         (&own.system, &own.flaw) == (&other.system, &other.flaw)
+            && bucket.group.verdict == self.run.verdict
             && bucket.identity.signature == self.identity.signature
             && bucket.group.failure.is_known == self.run.failure.is_known
     }
@@ -164,7 +187,7 @@ impl Candidate<'_> {
 mod tests {
     use histories::{Anomaly, AnomalyKind};
     use record::aggregate::outcome::Outcome;
-    use record::aggregate::shard::{FailingRun, Group};
+    use record::aggregate::shard::{FailingRun, Group, Shard};
     use record::finding::{Finding, Need};
     use record::results::{Cause, Results, VerdictKind};
     use trials::Settings;
@@ -204,6 +227,52 @@ mod tests {
         };
         let failure = Outcome::of(&results, None).failure.unwrap();
         Group::of(FailingRun { cell: 0, seed: 0 }, VerdictKind::Invalid, failure)
+    }
+
+    /// A shard of two cells after these `runs`. Each is kept in a directory that is named after its seed.
+    fn shard_after(runs: &[(FailingRun, &[AnomalyKind])]) -> Shard {
+        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
+        let plan = Plan::of_goals(Goals { cells: vec![cell; 2], ..Goals::default() });
+        let mut shard = Shard::new(2);
+        for &(FailingRun { cell, seed }, kinds) in runs {
+            let mut outcome = Outcome::failed("kv", seed, String::new());
+            if !kinds.is_empty() {
+                outcome.verdict = VerdictKind::Invalid;
+                outcome.failure = Some(run_with(kinds).failure);
+            }
+            outcome.failures_mut().for_each(|failure| failure.record = Some(seed.to_string().into()));
+            super::count_run(&mut shard, &plan, cell, &outcome);
+        }
+        shard
+    }
+
+    const fn seed(seed: u64) -> FailingRun {
+        FailingRun { cell: 1, seed }
+    }
+
+    #[test]
+    fn unknown_runs_share_a_bucket_that_hides_no_failure_and_only_first_runs_are_kept() {
+        let stale = &[AnomalyKind::StaleRead][..];
+        let shard = shard_after(&[(seed(1), &[]), (seed(5), stale), (seed(6), &[]), (seed(7), stale)]);
+        let groups = shard.groups().map(|group| (group.is_invalid(), group.first().seed, group.count()));
+        assert_eq!(Vec::from_iter(groups), [(false, 1, 2), (true, 5, 2)]);
+        let records = shard.groups().flat_map(Group::records).map(|record| record.display().to_string());
+        assert_eq!(Vec::from_iter(records), ["1", "5"]);
+    }
+
+    #[test]
+    fn a_failure_need_not_be_repeated_by_a_run_that_cannot_represent_it() {
+        let shard = shard_after(&[(seed(7), &[AnomalyKind::StaleRead])]);
+        let count = |cell, seed| shard.failures_before(FailingRun { cell, seed }).identities.len();
+        assert_eq!([count(1, 8), count(1, 6), count(0, 8)], [1, 0, 0]);
+    }
+
+    #[test]
+    fn a_failure_counts_as_shown_although_another_one_was_nearer_to_the_cause() {
+        let shard =
+            shard_after(&[(seed(7), &[AnomalyKind::LostAppend, AnomalyKind::StaleRead]), (seed(8), &[])]);
+        let shown = Vec::from_iter(shard.failures_shown().identities.iter().map(super::Identity::failure));
+        assert_eq!(shown, ["lost-append", "stale-read"]);
     }
 
     #[test]

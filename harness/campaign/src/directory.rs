@@ -1,5 +1,7 @@
 //! The directories of campaigns, and the files in them. Every file is written whole or not at all.
 
+mod migrate;
+
 use std::collections::BTreeMap;
 use std::fs::TryLockError;
 use std::io;
@@ -166,12 +168,12 @@ impl CampaignDirectory {
     }
 
     pub fn write_plan(&self, plan: &Plan) -> io::Result<()> {
-        self.write("plan.json", &files::json(plan)?)
+        plan.write(&self.path.join("plan.json"))
     }
 
     /// Reads the plan.
     pub fn plan(&self) -> io::Result<Plan> {
-        let mut plan: Plan = files::read_json(&self.path.join("plan.json"))?;
+        let mut plan = Plan::read(&self.path.join("plan.json"))?;
         let here = fs_err::canonicalize(&self.path)?;
         for cell in &mut plan.goals.cells {
             find_copies(&mut cell.settings, &here);
@@ -184,16 +186,17 @@ impl CampaignDirectory {
         files::write(&self.path.join(name), text)
     }
 
-    /// The results of a shard so far. `None` before the work on it has begun.
-    pub fn shard(&self, number: u64) -> io::Result<Option<Shard>> {
-        files::optional(Shard::read(&self.of_shard(number).join("shard.json")))
+    /// The results of a shard of `plan` so far. `None` before the work on it has begun.
+    pub fn shard(&self, plan: &Plan, number: u64) -> io::Result<Option<Shard>> {
+        let stored = files::optional(Shard::read(&self.of_shard(number).join("shard.json")))?;
+        Ok(stored.map(|shard| migrate::with_injections(shard, plan)))
     }
 
     /// Writes the results of a shard of `plan`, with their origin.
     pub fn write_shard(&self, plan: &Plan, number: u64, shard: &Shard) -> io::Result<()> {
         fs_err::create_dir_all(self.of_shard(number))?;
-        let shard = Shard { origin: plan.origin(number), ..shard.clone() };
-        files::write(&self.of_shard(number).join("shard.json"), files::json(&shard)?)
+        Shard { origin: plan.origin(number), ..shard.clone() }
+            .write(&self.of_shard(number).join("shard.json"))
     }
 
     /// The store with the failing runs of a shard.

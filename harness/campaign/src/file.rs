@@ -203,7 +203,7 @@ impl CampaignFile {
                 .cells
                 .iter_mut()
                 .filter(|cell| known.signature.as_ref().is_some_and(|it| cell.system == it.system()));
-            cells.for_each(Cell::run_to_the_end);
+            cells.for_each(|cell| cell.settings.fail_fast = false);
         }
         goals.completes_diagnoses = goals.excuses_findings();
         Ok(goals)
@@ -350,7 +350,7 @@ impl CellEntry {
         for system in systems {
             cells.extend(if self.search { self.search_of(system, policy)? } else { self.cells_of(system)? });
         }
-        cells.iter_mut().for_each(|cell| cell.adopt_file_system(self.file_system));
+        cells.iter_mut().for_each(|cell| cell.settings.adopt_file_system(self.file_system));
         let parts = if self.search { systems.len() } else { cells.len() };
         let weight = self.weight / parts as f64;
         Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight * weight, ..cell }).collect())

@@ -128,9 +128,9 @@ pub(crate) fn register(
     shard: &Shard,
     ledger: Option<&Ledger>,
 ) -> io::Result<Vec<Option<Entry>>> {
-    let has_news = !(shard.buckets.is_empty()
-        && shard.retested_findings.is_empty()
-        && plan.findings.committed.is_empty());
+    let has_news = shard.invalid_groups().next().is_some()
+        || !shard.retested_findings.is_empty()
+        || !plan.findings.committed.is_empty();
     match ledger {
         Some(ledger) if has_news => ledger.update(|catalog| note(plan, shard, catalog)),
         Some(_) | None => Ok(note(plan, shard, &mut Catalog::default())),

@@ -19,7 +19,7 @@ use crate::plan::Cell;
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub struct Known {
     /// Covers every finding with this symptom. An entry has either this or `finding`.
-    #[serde(default, deserialize_with = "read_signature", skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<Signature>,
     /// The name of the only finding that the entry covers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -89,10 +89,6 @@ impl Known {
         let reason = format!("{signature} would excuse {systems}; give the manifests different names");
         Err(SettingsError::new("signature", &reason))
     }
-}
-
-fn read_signature<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Signature>, D::Error> {
-    Signature::deserialize(deserializer).map(Signature::renamed).map(Some)
 }
 
 /// TOML has dates with and without quotes.

@@ -8,7 +8,7 @@
 //! search is a campaign whose cells are generated, and get their time by what they have shown.
 
 pub mod base;
-mod buckets;
+pub mod buckets;
 pub mod canary;
 mod cause;
 pub mod directory;

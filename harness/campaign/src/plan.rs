@@ -1,19 +1,23 @@
 //! The plan of a campaign. It is written once, when the campaign begins, and never changes, so that every machine finds the same runs in
 //! it, however often it starts again.
 
+mod migrate;
+
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 use std::time::Duration;
 
 use build_info::COMMIT;
 use engine::config::test::WorldKind;
 use jiff::Timestamp;
-use nemesis_policy::{FileSystem, Pacing, RunChoices};
+use nemesis_policy::{Pacing, RunChoices};
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::shard::Origin;
+use record::store::files;
 use record::text::quantity::optional_seconds;
 use record::text::quoting::shell;
-use serde::{Deserialize, Serialize, de};
+use serde::{Deserialize, Serialize};
 use trials::{Registry, Settings};
 
 use crate::canary::Canary;
@@ -58,13 +62,12 @@ pub struct Goals {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub completes_diagnoses: bool,
     /// The policy of its searches.
-    #[serde(default, deserialize_with = "Policy::stored", skip_serializing_if = "Policy::is_default")]
+    #[serde(default, skip_serializing_if = "Policy::is_default")]
     pub policy: Policy,
 }
 
 /// Runs that differ in their seed only.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-#[serde(try_from = "StoredCell", into = "StoredCell")]
 pub struct Cell {
     /// The name of the system, also if the settings have the path of its manifest.
     pub system: String,
@@ -76,56 +79,24 @@ pub struct Cell {
     pub runs: Option<u64>,
     pub settings: Settings,
     /// Whether a search has generated it. Such a cell need not be run.
+    #[serde(default, rename = "search", skip_serializing_if = "std::ops::Not::not")]
     pub is_of_search: bool,
     /// The nemeses that its search must test. Empty for any other cell.
+    #[serde(default, skip_serializing_if = "FaultSet::is_empty")]
     pub(crate) faults: FaultSet,
-    /// The number of the entry of the campaign file that asks for its search. Older plans do not say.
+    /// The number of the entry of the campaign file that asks for its search.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) entry: Option<usize>,
     /// What the machine lacks to run it. Its search then does without it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) obstacle: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) long_run: Option<LongRun>,
     /// What its workload uses of the system. Only a search tells the features apart.
     pub(crate) feature: Feature,
     /// What its runs do beyond their settings.
-    pub(crate) choices: RunChoices,
-    /// A copy of `settings.nemesis`.
-    #[doc(hidden)]
-    pub nemesis: String,
-    /// A copy of `settings.world`.
-    #[doc(hidden)]
-    pub world: WorldKind,
-    /// The settings as options of `tribunal run`.
-    #[doc(hidden)]
-    pub options: Vec<String>,
-}
-
-/// A cell in `plan.json`.
-#[derive(Serialize, Deserialize)]
-struct StoredCell {
-    system: String,
-    workload: String,
-    nemesis: String,
-    world: WorldKind,
-    weight: f64,
-    runs: Option<u64>,
-    /// The settings as options of `tribunal run`, for scripts.
-    options: Vec<String>,
-    /// Earlier versions wrote only the options.
-    settings: Option<Settings>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    search: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    faults: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    entry: Option<usize>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    obstacle: Option<String>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    long_run: Option<LongRun>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    feature: Option<Feature>,
     #[serde(default, skip_serializing_if = "RunChoices::is_empty")]
-    choices: RunChoices,
+    pub(crate) choices: RunChoices,
 }
 
 /// A campaign as it was planned.
@@ -204,12 +175,31 @@ impl Goals {
     pub fn never_fail_fast(&mut self) -> bool {
         let was_on = self.fail_fast.is_some() || self.cells.iter().any(|cell| cell.settings.fail_fast);
         self.fail_fast = None;
-        self.cells.iter_mut().for_each(Cell::run_to_the_end);
+        for cell in &mut self.cells {
+            cell.settings.fail_fast = false;
+        }
         was_on
     }
 }
 
 impl Plan {
+    /// Reads `plan.json`.
+    pub(crate) fn read(path: &Path) -> io::Result<Self> {
+        let stored = files::read_json(path)?;
+        migrate::to_present(stored)
+            .and_then(serde_json::from_value)
+            .map_err(|error| files::malformed(path, &error))
+    }
+
+    /// For scripts, each cell also gets its settings as options of `tribunal run`.
+    pub(crate) fn write(&self, path: &Path) -> io::Result<()> {
+        let mut stored = serde_json::to_value(self)?;
+        for (index, cell) in self.goals.cells.iter().enumerate() {
+            stored["goals"]["cells"][index]["options"] = cell.settings.arguments().into();
+        }
+        files::write(path, files::json(&stored)?)
+    }
+
     /// What the results of the shard with this `number` must say of themselves.
     pub(crate) fn origin(&self, number: u64) -> Option<Origin> {
         self.id.clone().map(|plan| Origin { plan, number })
@@ -278,23 +268,8 @@ impl Cell {
             entry: None,
             obstacle: None,
             long_run: None,
-            nemesis: settings.nemesis.clone(),
-            world: settings.world,
-            options: settings.arguments(),
             settings,
         }
-    }
-
-    /// Turns off `fail-fast` within its runs.
-    pub(crate) fn run_to_the_end(&mut self) {
-        self.settings.fail_fast = false;
-        self.options = self.settings.arguments();
-    }
-
-    pub(crate) fn adopt_file_system(&mut self, file_system: Option<FileSystem>) {
-        self.settings.adopt_file_system(file_system);
-        self.nemesis.clone_from(&self.settings.nemesis);
-        self.options = self.settings.arguments();
     }
 
     /// `pb append all`, and the world if it is not simulated.
@@ -329,95 +304,10 @@ impl Cell {
         }
         arguments
     }
-}
 
-impl Cell {
     /// The world among whose runs its runs take place.
     pub(crate) fn scheduled_world(&self) -> WorldKind {
         if self.long_run == Some(LongRun::RealThreads) { WorldKind::Sim } else { self.settings.world }
-    }
-}
-
-impl From<Cell> for StoredCell {
-    fn from(
-        Cell {
-            system,
-            workload,
-            weight,
-            runs,
-            settings,
-            is_of_search,
-            faults,
-            entry,
-            obstacle,
-            long_run,
-            feature,
-            choices,
-            ..
-        }: Cell,
-    ) -> Self {
-        Self {
-            system,
-            workload,
-            nemesis: settings.nemesis.clone(),
-            world: settings.world,
-            weight,
-            runs,
-            options: settings.arguments(),
-            settings: Some(settings),
-            search: is_of_search,
-            faults: is_of_search.then(|| faults.to_string()),
-            entry,
-            obstacle,
-            long_run,
-            feature: is_of_search.then_some(feature),
-            choices,
-        }
-    }
-}
-
-impl TryFrom<StoredCell> for Cell {
-    type Error = de::value::Error;
-
-    fn try_from(
-        StoredCell {
-            system,
-            workload,
-            weight,
-            runs,
-            options,
-            settings,
-            search,
-            faults,
-            entry,
-            obstacle,
-            long_run,
-            feature,
-            choices,
-            ..
-        }: StoredCell,
-    ) -> Result<Self, Self::Error> {
-        let settings = match settings {
-            Some(settings) => settings,
-            None => Settings::from_arguments(&options).map_err(|error| {
-                de::Error::custom(format_args!("the options {options:?}: {}", error.kind()))
-            })?,
-        };
-        let faults = if search {
-            FaultSet::stored(faults.as_ref().unwrap_or(&settings.nemesis))
-        } else {
-            FaultSet::default()
-        };
-        Ok(Self {
-            is_of_search: search,
-            faults,
-            entry,
-            obstacle,
-            long_run,
-            feature: feature.unwrap_or_else(|| Feature::Other(workload.clone())),
-            choices,
-            ..Self::new(system, workload, weight, runs, settings)
-        })
     }
 }
 
@@ -450,18 +340,6 @@ mod tests {
             program,
             commits,
         }
-    }
-
-    #[test]
-    fn a_cell_of_an_earlier_version_has_its_settings_as_options() {
-        let stored = r#"{"system": "rsm", "workload": "lock", "nemesis": "kill", "world": "sim", "weight": 1.0, "runs": 2,
-            "options": ["--system", "rsm", "--workload", "lock", "--nemesis", "kill", "--world", "sim", "--hold", "20ms"]}"#;
-        let cell: Cell = serde_json::from_str(stored).unwrap();
-        assert_eq!(cell.settings.hold, Some(Duration::from_millis(20)));
-        assert_eq!(
-            cell.command(7),
-            "tribunal run --system rsm --workload lock --nemesis kill --world sim --hold 20ms --seed 7"
-        );
     }
 
     #[test]

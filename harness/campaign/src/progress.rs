@@ -1,9 +1,10 @@
 //! How far a series or a shard has got, in words. `rate` is the number of runs a second.
 
+use std::cmp::Reverse;
 use std::time::Duration;
 
 use histories::plain;
-use record::aggregate::shard::{Bucket, Counts, Group, Shard};
+use record::aggregate::shard::{Bucket, Counts, Shard};
 use record::counted;
 
 use crate::Plan;
@@ -12,6 +13,13 @@ use crate::table::Table;
 
 /// More signatures than this are only counted.
 const SIGNATURES_MAX: usize = 8;
+
+/// The runs with one signature, and the seed of the first.
+struct SignatureTally {
+    signature: String,
+    runs: u64,
+    seed: u64,
+}
 
 /// The line of a series after it `took` this long.
 pub fn of_series(totals: &Totals, took: Duration) -> String {
@@ -23,9 +31,8 @@ pub fn of_series(totals: &Totals, took: Duration) -> String {
 
 /// A shard in one line, for logs.
 pub fn line(plan: &Plan, shard: &Shard, rate: f64) -> String {
-    let failure =
-        |group: &Group| format!("  {} {}", plain(&group.failure.signature.to_string()), group.count());
-    pace(plan, shard, rate) + &shard.failures.values().map(failure).collect::<String>()
+    let failure = |tally: &SignatureTally| format!("  {} {}", tally.signature, tally.runs);
+    pace(plan, shard, rate) + &by_signature(shard).iter().map(failure).collect::<String>()
 }
 
 /// A shard as a table, for terminals.
@@ -65,17 +72,26 @@ fn clock(seconds: f64) -> String {
 
 /// The failures, the most frequent first.
 fn failures(shard: &Shard) -> String {
-    let mut groups: Vec<&Group> = shard.failures.values().collect();
-    groups.sort_by_key(|group| std::cmp::Reverse(group.count()));
-    let line = |group: &&Group| {
-        let signature = plain(&group.failure.signature.to_string());
-        let runs = counted(group.count(), "run");
-        let seed = group.first().seed;
-        format!("  {signature:<28}{runs:>12}, such as seed {seed}\n")
+    let mut groups = by_signature(shard);
+    groups.sort_by_key(|tally| Reverse(tally.runs));
+    let line = |SignatureTally { signature, runs, seed }: &SignatureTally| {
+        format!("  {signature:<28}{:>12}, such as seed {seed}\n", counted(*runs, "run"))
     };
     let mut text: String = groups.iter().take(SIGNATURES_MAX).map(line).collect();
     if let Some(more @ 1..) = groups.len().checked_sub(SIGNATURES_MAX) {
         text += &format!("  and {more} more\n");
     }
     text
+}
+
+fn by_signature(shard: &Shard) -> Vec<SignatureTally> {
+    let mut tallies: Vec<SignatureTally> = Vec::new();
+    for group in shard.groups() {
+        let signature = plain(&group.failure.signature.to_string());
+        match tallies.iter_mut().find(|tally| tally.signature == signature) {
+            Some(tally) => tally.runs += group.count(),
+            None => tallies.push(SignatureTally { signature, runs: group.count(), seed: group.first().seed }),
+        }
+    }
+    tallies
 }

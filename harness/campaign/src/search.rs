@@ -37,7 +37,6 @@ use engine::config::test::WorldKind;
 use nemesis_policy::FaultFamily;
 use record::aggregate::shard::{Counts, Injections, Shard};
 use record::counted;
-use report::wording::CoverageGap;
 
 use self::fallback::Fallback;
 use self::fault_set::{FaultSet, Member};
@@ -324,13 +323,7 @@ fn is_hidden(nemesis: Member, cells: &[(&Cell, &Counts)]) -> bool {
 
 /// The runs among `counts` in which `nemesis` has touched the system.
 fn injections(counts: &Counts, nemesis: Member) -> Injections {
-    if let Some(injections) = &counts.injections {
-        return injections.get(nemesis.name).copied().unwrap_or_default();
-    }
-    // Older shards only count the runs without it, under the words of that gap.
-    let without = counts.not_exercised.get(&CoverageGap::UnusedNemesis(nemesis.name).minor().situation);
-    let runs = counts.runs.saturating_sub(without.copied().unwrap_or(0));
-    Injections { runs, with_verdict: runs.saturating_sub(counts.unknown) }
+    counts.injections.as_ref().and_then(|all| all.get(nemesis.name).copied()).unwrap_or_default()
 }
 
 /// The nemeses that have found no target in several runs of these `cells`, and may never find one.

@@ -77,7 +77,7 @@ pub struct Compared {
 }
 
 /// What a signature means for the campaign.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Status {
     /// A guarantee was violated.
@@ -107,7 +107,7 @@ impl Summary {
         let mut total = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
         let mut problems = BTreeMap::new();
         for number in 0..plan.shards {
-            let problem = match directory.shard(number) {
+            let problem = match directory.shard(&plan, number) {
                 Err(error) => format!("it cannot be read: {error}"),
                 Ok(None) => "it was not begun".to_owned(),
                 Ok(Some(shard)) if shard.origin != plan.origin(number) => {
@@ -142,7 +142,8 @@ impl Summary {
 
     #[cfg(test)]
     pub(crate) fn new(plan: Plan, total: Shard, shard_problems: BTreeMap<u64, String>) -> Self {
-        Self::with_entries(plan, total, &[], shard_problems)
+        let entries = vec![None; total.buckets.len()];
+        Self::with_entries(plan, total, &entries, shard_problems)
     }
 
     /// `entries` has the entry of each bucket in the ledger.
@@ -305,8 +306,8 @@ impl Summary {
 
 /// A warning for each known entry that covers several different failures.
 fn broad_excuses(plan: &Plan, total: &Shard) -> Vec<String> {
-    let symptoms = total.failures.values().flat_map(Group::symptom_sets);
-    let shown: BTreeSet<Identity> = symptoms.flat_map(|symptoms| symptoms.identities()).collect();
+    let symptoms = total.groups().flat_map(|group| &group.symptoms);
+    let shown: BTreeSet<Identity> = symptoms.flat_map(Symptoms::identities).collect();
     let mut warnings = Vec::new();
     for known in plan.goals.current_known() {
         let covered = shown.iter().filter(|identity| known.covers(identity));
@@ -332,8 +333,8 @@ impl Status {
         else {
             return Self::of(group, plan);
         };
-        let sets = group.symptom_sets();
-        let is_all_excused = sets
+        let is_all_excused = group
+            .symptoms
             .iter()
             .all(|set| plan.failures_beyond(excuse, &group.failure.signature, &set.identities()).is_empty());
         match plan.goals.current_known().find(|known| known.finding_name() == Some(&excuse.name)) {
@@ -350,9 +351,9 @@ impl Status {
         let excuses = plan.goals.known_failures();
         let is_excused =
             |symptoms: &Symptoms| unexcused(signature, &symptoms.identities(), &excuses).is_empty();
-        let identity = group.identities().pop_first().unwrap_or_else(|| signature.clone().into());
+        let identity = group.identities().pop_first().cloned().unwrap_or_else(|| signature.clone().into());
         let entry = plan.goals.current_known().find(|known| known.covers(&identity));
-        let known = if group.symptom_sets().iter().all(is_excused) { entry } else { None };
+        let known = if group.symptoms.iter().all(is_excused) { entry } else { None };
         match (known, group.failure.cause) {
             (Some(known), _) => Self::Known { issue: known.issue.clone(), until: known.until.to_string() },
             (None, Cause::Harness) => Self::Harness,

@@ -18,6 +18,7 @@ use std::time::Duration;
 use engine::config::test::WorldKind::{self, Real, Sim};
 use processes::host::machine_time;
 use processes::interrupt;
+use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Group, Shard};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
@@ -26,6 +27,7 @@ use self::cells::Cells;
 use self::checks::Checks;
 use self::failures::{Failures, LastFailures};
 use self::open_findings::OpenFindings;
+use crate::buckets;
 use crate::directory::{CampaignDirectory, Lock};
 use crate::event::{Event, Reporter};
 use crate::job::Setup;
@@ -79,7 +81,7 @@ pub fn execute(
 ) -> io::Result<bool> {
     let interrupted = interrupt::flag()?;
     let lock = directory.lock(number)?;
-    let mut stored = directory.shard(number)?;
+    let mut stored = directory.shard(plan, number)?;
     if stored.take_if(|shard| shard.origin != plan.origin(number)).is_some() {
         reporter.report(Event::Problem(&format!(
             "the results in shard-{number} are of another plan or shard, and are replaced"
@@ -215,17 +217,29 @@ impl Work<'_> {
 
     /// Number of different failures that are not known.
     fn new_failures(&self) -> usize {
-        let new = self.shard.failures.values().filter(|group| group.is_invalid() && !group.failure.is_known);
-        new.map(|group| group.identities().len().max(1)).sum()
+        let mut identities = BTreeSet::new();
+        let mut without_anomalies = BTreeSet::new();
+        for group in self.shard.invalid_groups().filter(|group| !group.failure.is_known) {
+            let own = group.identities();
+            if own.is_empty() {
+                without_anomalies.insert(&group.failure.signature);
+            }
+            identities.extend(own);
+        }
+        identities.len() + without_anomalies.len()
+    }
+
+    /// Counts the next run of a `cell`.
+    fn count(&mut self, cell: usize, outcome: &Outcome) {
+        buckets::count_run(&mut self.shard, self.plan, cell, outcome);
+        self.unneeded.extend(outcome.records().cloned());
     }
 
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
         self.shard.other_work.cpu_s = (self.cpu_s - self.shard.sum().cpu_s).max(0.0);
         self.directory.write_shard(self.plan, self.number, &self.shard)?;
-        let groups =
-            self.shard.buckets.iter().map(|bucket| &bucket.group).chain(self.shard.failures.values());
-        let needed = BTreeSet::from_iter(groups.flat_map(Group::records));
+        let needed = BTreeSet::from_iter(self.shard.groups().flat_map(Group::records));
         for directory in self.unneeded.drain(..).filter(|run| !needed.contains(run)) {
             remove_run(&RunDirectory::open(directory));
         }

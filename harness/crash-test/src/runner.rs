@@ -48,7 +48,7 @@ pub fn run(settings: &Settings, store: &Store, progress: ProgressMode) -> io::Re
         Some(results) => results,
         None if lab::termination_requested() => {
             let results = engine::interrupted(settings);
-            files::write(&directory.results(), files::json(&results)?)?;
+            results.write(&directory.results())?;
             results
         }
         None => return Err(io::Error::other(format!("the test ended with code {code} and no results"))),
@@ -80,5 +80,5 @@ pub fn entry() -> Option<ExitCode> {
 fn run_engine(directory: &Path, progress: ProgressMode) -> io::Result<()> {
     let settings = files::read_json(&directory.join(SETTINGS_FILE))?;
     let results = engine::run(&settings, directory, progress)?;
-    files::write(&RunDirectory::open(directory).results(), files::json(&results)?)
+    results.write(&RunDirectory::open(directory).results())
 }

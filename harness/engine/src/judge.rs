@@ -256,13 +256,10 @@ fn conclude(mut checks: Vec<Check>, results: &mut Results) {
     results.cause = worst.map(|worst| worst.cause);
     results.reason = worst.and_then(|worst| reason(&worst.verdict));
     if results.verdict == VerdictKind::Invalid {
-        let undecided = checks.iter().find_map(|check| match &check.verdict {
+        results.otherwise_unknown = checks.iter().find_map(|check| match &check.verdict {
             Verdict::Unknown(reason) => Some(Undecided { cause: check.cause, reason: reason.clone() }),
             Verdict::Valid | Verdict::Invalid(_) => None,
         });
-        if let Some(undecided) = undecided {
-            results.note_otherwise_unknown(undecided);
-        }
     }
     let anomalies = checks.into_iter().flat_map(|check| match check.verdict {
         Verdict::Invalid(anomalies) => anomalies,

@@ -1,12 +1,14 @@
 //! `causality.json`: how often the futures of a failing run fail too, from points along it.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
 use crate::Moment;
 use crate::clues::Comparison;
+use crate::store::{RunDirectory, files};
 
 /// A run can branch at least every 100 ms, so a shorter part has no point of its own.
 const RESOLUTION_NS: i64 = 120_000_000;
@@ -72,6 +74,14 @@ impl Jump {
 }
 
 impl Causality {
+    pub fn read(run: &RunDirectory) -> io::Result<Self> {
+        files::read_json(&run.causality())
+    }
+
+    pub fn write(&self, run: &RunDirectory) -> io::Result<()> {
+        files::write(&run.causality(), files::json(self)?)
+    }
+
     /// Without excerpts of logs.
     pub const fn new(failure: String, points: Vec<Point>, jump: Option<Jump>) -> Self {
         Self {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
+use std::io;
 
 use histories::journal::Index;
 use replication::NodeId;
@@ -240,6 +241,10 @@ impl Clues {
     /// Those of a run. Without a file that can be read, there are none.
     pub fn of(run: &RunDirectory) -> Self {
         files::read_json(&run.clues()).unwrap_or_default()
+    }
+
+    pub fn write(&self, run: &RunDirectory) -> io::Result<()> {
+        files::write(&run.clues(), files::json(self)?)
     }
 
     pub fn is_empty(&self) -> bool {

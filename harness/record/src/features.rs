@@ -3,6 +3,7 @@
 //! Only the attempts of a diagnosis and the futures of `explain` have this file, and they are removed afterwards.
 
 use std::collections::BTreeMap;
+use std::io;
 
 use serde::{Deserialize, Serialize};
 
@@ -42,6 +43,10 @@ impl Features {
     /// `None` unless `run` has recorded them.
     pub fn of(run: &RunDirectory) -> Option<Self> {
         files::read_json(&run.features()).ok()
+    }
+
+    pub fn write(&self, run: &RunDirectory) -> io::Result<()> {
+        files::write(&run.features(), serde_json::to_string(self)?)
     }
 
     pub fn add(&mut self, kind: FeatureKind, name: String, size: u64) {

@@ -1,9 +1,12 @@
 //! A line of `messages.jsonl`.
 
 use std::borrow::Cow;
+use std::io;
 
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
+
+use crate::store::{RunDirectory, files};
 
 /// The kind of clients' requests, if they name none.
 pub const REQUEST: &str = "request";
@@ -45,6 +48,21 @@ pub struct Message {
 }
 
 impl Message {
+    /// The lines of `messages.jsonl` that can be read.
+    pub fn read_all(run: &RunDirectory) -> Vec<Self> {
+        let text = fs_err::read(run.messages()).unwrap_or_default();
+        text.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok()).collect()
+    }
+
+    pub fn write_all(messages: &[Self], run: &RunDirectory) -> io::Result<()> {
+        let mut text = String::new();
+        for message in messages {
+            text += &serde_json::to_string(message)?;
+            text.push('\n');
+        }
+        files::write(&run.messages(), text)
+    }
+
     /// Whether it only opens or ends a connection.
     pub fn is_of_connection(&self) -> bool {
         [HELLO, CONNECT, RESET, CLOSE].contains(&&*self.kind)

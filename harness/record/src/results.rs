@@ -7,7 +7,7 @@ mod detail;
 mod gap;
 mod involved_nodes;
 pub mod latency;
-mod legacy;
+mod migrate;
 pub(crate) mod naming;
 pub mod net;
 mod property;
@@ -27,6 +27,7 @@ use histories::{Anomaly, AnomalyKind, Verdict};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
+use self::migrate::OlderFields;
 use crate::Story;
 use crate::counted;
 use crate::crash_test::CrashTest;
@@ -137,6 +138,12 @@ pub struct Results {
     pub certificates: Vec<Certificate>,
     /// The evidence. What clients saw comes first.
     pub anomalies: Vec<Anomaly>,
+    /// The alarms, assertions, invariants and rules among the anomalies.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub details: Vec<AnomalyDetail>,
+    /// Why an invalid run would be unknown without its anomalies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub otherwise_unknown: Option<Undecided>,
     /// The nodes that took part in the anomalies that event logs show. `None` if the logs show none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub involved_nodes: Option<Vec<InvolvedNodes>>,
@@ -216,12 +223,6 @@ pub struct CheckerResult {
     /// The anomalies that it knows by a more specific name than their [`AnomalyKind`].
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub named_anomalies: Vec<NamedAnomaly>,
-    /// The alarms, assertions, invariants and rules among its anomalies.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub details: Vec<AnomalyDetail>,
-    /// Only the first checker has it: see [`Results::otherwise_unknown`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub otherwise_unknown: Option<Undecided>,
 }
 
 /// The cases of one anomaly of Kafka-style logs.
@@ -304,6 +305,11 @@ impl Results {
         self.verdict.exit_code_with(self.cause)
     }
 
+    /// The same results without anomalies, for a run whose failure does not count.
+    pub fn without_anomalies(self) -> Self {
+        Self { anomalies: Vec::new(), details: Vec::new(), otherwise_unknown: None, story: None, ..self }
+    }
+
     /// Reads the results in the file at `path`.
     pub fn read(path: &Path) -> io::Result<Self> {
         Self::parse(&fs_err::read(path)?).map_err(|error| files::malformed(path, &error))
@@ -311,20 +317,25 @@ impl Results {
 
     /// Reads the text of `results.json`.
     pub fn parse(text: &[u8]) -> io::Result<Self> {
-        #[derive(Deserialize)]
-        struct Version {
-            format: Option<u32>,
-        }
-        match serde_json::from_slice(text)? {
-            Version { format: Some(format) } if FORMAT < format => Err(io::Error::other(format!(
+        let older: OlderFields = serde_json::from_slice(text)?;
+        if let Some(format) = older.format.filter(|format| FORMAT < *format) {
+            return Err(io::Error::other(format!(
                 "a newer tribunal wrote it, in format {format}; this one reads format {FORMAT}"
-            ))),
-            Version { .. } => {
-                let mut results: Self = serde_json::from_slice(text)?;
-                results.complete_from_sentences();
-                Ok(results)
-            }
+            )));
         }
+        let mut results: Self = serde_json::from_slice(text)?;
+        older.move_to(&mut results);
+        results.complete_from_sentences();
+        Ok(results)
+    }
+
+    pub fn write(&self, path: &Path) -> io::Result<()> {
+        files::write(path, self.json()?)
+    }
+
+    /// The text of `results.json`.
+    pub fn json(&self) -> io::Result<String> {
+        files::json(self)
     }
 }
 

@@ -1,13 +1,14 @@
 //! `services.json`: what each service of a system was in a run, and what reached it.
 
 use std::collections::BTreeMap;
-use std::fmt;
+use std::{fmt, io};
 
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::counted;
 use crate::fault::FaultRecord;
+use crate::store::{RunDirectory, files};
 
 /// The most senders that a sentence names.
 const SENDERS_MAX: usize = 3;
@@ -80,6 +81,15 @@ impl Traffic {
 }
 
 impl ServiceSummary {
+    /// Those of a run. There are none unless its system has several services.
+    pub fn read_all(run: &RunDirectory) -> Vec<Self> {
+        files::read_json(&run.services()).unwrap_or_default()
+    }
+
+    pub fn write_all(services: &[Self], run: &RunDirectory) -> io::Result<()> {
+        files::write(&run.services(), files::json(&services)?)
+    }
+
     /// One for each of `services`. `faults` is `None` if there was no nemesis.
     pub fn of_all(services: &[ServiceNodes], traffic: &Traffic, faults: Option<&[FaultRecord]>) -> Vec<Self> {
         let name_of = |node: &NodeId| {

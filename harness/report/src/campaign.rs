@@ -6,9 +6,9 @@ use std::path::Path;
 use std::time::SystemTime;
 
 use record::aggregate::shard::{Counts, Shard};
-use record::store::CAMPAIGNS;
 use record::store::files::{optional, read_json};
-use record::store::layout::{SERIES_COUNTS, SERIES_PAGE};
+use record::store::layout::SERIES_PAGE;
+use record::store::{CAMPAIGNS, RunDirectory};
 use serde::{Deserialize, Serialize};
 
 use crate::directory::{is_recent, names};
@@ -47,7 +47,7 @@ impl Campaign {
     /// The series that has ended with the `run` of `store`, if there is one.
     pub(crate) fn of_series(store: &Path, run: &str) -> Option<Self> {
         let Counts { runs, valid, unknown, invalid, .. } =
-            read_json(&store.join(run).join(SERIES_COUNTS)).ok()?;
+            Counts::read_series(&RunDirectory::open(store.join(run))).ok()?;
         Some(Self {
             name: run.rsplit('/').next()?.to_owned(),
             kind: "series",

@@ -21,7 +21,6 @@ mod exit_message;
 mod explanation;
 #[cfg(feature = "terminal")]
 pub mod index;
-mod legacy_clock;
 mod messages;
 pub mod node_log;
 pub mod page;

@@ -25,7 +25,7 @@ use record::causality::Causality;
 use record::fault::FaultRecord;
 use record::results::latency::Speed;
 use record::results::{OpCounts, Results};
-use record::store::{ORIGINAL, RunDirectory, SHRUNK, files};
+use record::store::{ORIGINAL, RunDirectory, SHRUNK};
 use record::story::Story;
 use record::text::quoting::{html as escaped, shell};
 
@@ -60,7 +60,7 @@ const MESSAGES: &str = include_str!("../page/messages.html");
 pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> String {
     let mut page = page(run, story, again);
     let run_directory = RunDirectory::open(directory);
-    if let Ok(found) = files::read_json::<Causality>(&run_directory.causality()) {
+    if let Ok(found) = Causality::read(&run_directory) {
         let section = causality::html(&found, &run.results, &shell(run_directory.name()));
         // Right after the headline and the first finding.
         page = page.replacen("</dl>\n", &format!("</dl>\n{section}"), 1);

@@ -1,5 +1,7 @@
 //! The files of a run, parsed.
 
+mod migrate;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::ops::RangeInclusive;
@@ -19,7 +21,6 @@ use record::store::files::optional;
 use record::store::node_output::NodeOutput;
 use replication::NodeId;
 
-use crate::legacy_clock;
 use crate::node_log::NodeLog;
 
 /// [`Run::log_lines`] has so many of the last lines of each node.
@@ -77,9 +78,7 @@ impl Run {
     /// A run whose journal has been parsed already. `concurrency` is the number of clients, 0 if it is unknown.
     pub fn new(results: Results, history: History, concurrency: u64, traces: NodeOutput) -> Self {
         let NodeOutput { logs, stderr, messages } = traces;
-        let is_real = results.world == "real";
-        let estimated = || if is_real { legacy_clock::began_ns(&history, &logs) } else { None };
-        let began_ns = results.began_ns.or_else(estimated).unwrap_or(0);
+        let began_ns = migrate::began_ns(&results, &history, &logs);
         let logs = logs.into_iter().map(|(name, text)| NodeLog::new(name, text, began_ns));
         let mut logs: Vec<NodeLog> = logs.collect();
         logs.sort_by_key(|log| numbered(&log.name));

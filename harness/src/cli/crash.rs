@@ -15,7 +15,7 @@ use record::exit_code::{VALID, worse};
 use record::store::{Store, files};
 use record::text::quantity::Count;
 use report::progress_bar::ProgressMode;
-use report::terminal::{print, print_json};
+use report::terminal::{print, print_exactly};
 use strum::VariantNames;
 
 use super::CliError;
@@ -107,7 +107,7 @@ impl CrashArgs {
         };
         let Finished { directory, results } = crash_test::run(&settings, &Store::at(&self.store), progress)?;
         if self.json {
-            print_json(&results)?;
+            print_exactly(&results.json()?)?;
         } else {
             print(&report::crash_test::summary(&results, directory.path()))?;
         }

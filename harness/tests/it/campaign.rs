@@ -1,13 +1,13 @@
 //! Campaigns: one verdict on many runs, the same whether they were interrupted, killed or shared between machines.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 
-use campaign::CampaignDirectory;
+use campaign::{CampaignDirectory, buckets};
 use record::aggregate::outcome::Outcome;
-use record::aggregate::shard::{Counts, FailingRun, Finding, Shard};
+use record::aggregate::shard::{Counts, Finding, Shard};
 use record::results::Cause;
 
 use crate::home::{Ended, Home, contains, items, text};
@@ -32,20 +32,24 @@ fn flawed() -> String {
     FLAWED.replace("24", skipped::by_size("6", "24"))
 }
 
-/// What must be the same however the runs were done: all counts but times, and the failing seeds of each signature.
+/// What must be the same however the runs were done: all counts but times, and how often each cell has shown each signature.
 #[derive(Debug, PartialEq)]
 struct Runs {
     cells: Vec<Counts>,
-    seeds: Vec<(String, BTreeSet<FailingRun>)>,
+    failures: BTreeMap<(String, usize), u64>,
 }
 
 fn runs(home: &Home, directory: &str) -> Runs {
     let total = home.json(&format!("{directory}/summary.json"))["total"].take();
-    let Shard { cells, failures, .. } = serde_json::from_value(total).expect("it has the form of a shard");
-    Runs {
-        cells: cells.into_iter().map(|counts| Counts { length_s: 0.0, cpu_s: 0.0, ..counts }).collect(),
-        seeds: failures.into_iter().map(|(signature, group)| (signature.to_string(), group.seeds)).collect(),
+    let Shard { cells, buckets, .. } = serde_json::from_value(total).expect("it has the form of a shard");
+    let mut failures = BTreeMap::new();
+    for bucket in buckets {
+        for (cell, runs) in bucket.group.runs {
+            *failures.entry((bucket.identity.signature.to_string(), cell)).or_default() += runs;
+        }
     }
+    let cells = cells.into_iter().map(|counts| Counts { length_s: 0.0, cpu_s: 0.0, ..counts }).collect();
+    Runs { cells, failures }
 }
 
 /// Number of runs of each cell, and of its valid ones.
@@ -400,11 +404,12 @@ fn a_shard_that_is_continued_makes_the_rest_of_its_own_searches() {
 fn junit_has_an_error_exactly_if_the_campaign_fails() {
     let home = Home::with(&[("ci.toml", "cells = [{ system = 'rsm', workload = 'lock' }]")]);
     home.run("campaign plan ci.toml --shards 2 --directory parts");
+    let plan = CampaignDirectory::at(home.path().join("parts")).plan().expect("it was planned");
     let merge = |valid: u64, unknown: u64, second_is_finished: bool| {
         let mut shard = Shard { finished: true, ..Shard::new(1) };
         let mut outcome = Outcome::failed("rsm", 1, "nothing succeeded".to_owned());
         outcome.failure.as_mut().unwrap().cause = Cause::Vacuous;
-        (0..unknown).for_each(|_| drop(shard.add(0, outcome.clone())));
+        (0..unknown).for_each(|_| buckets::count_run(&mut shard, &plan, 0, &outcome));
         shard.cells[0].runs += valid;
         write_shard(&home, 0, &shard);
         let second = Shard { finished: second_is_finished, ..Shard::new(1) };

@@ -2,7 +2,7 @@
 //! and `UPDATE_GOLDENFILES=1` writes it anew.
 
 use campaign::format::Format;
-use campaign::{CampaignDirectory, Summary, progress};
+use campaign::{CampaignDirectory, Summary, buckets, progress};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::Shard;
 use record::results::{Cause, VerdictKind};
@@ -28,7 +28,7 @@ fn nasty() -> Summary {
         .for_each(|failure| (failure.cause, failure.record) = (Cause::Violation, Some(NASTY.into())));
     let mut shard = Shard { finished: true, seconds: 2.0, ..Shard::new(1) };
     shard.regressions.insert(NASTY.to_owned(), run.clone());
-    shard.add(0, run);
+    buckets::count_run(&mut shard, &plan, 0, &run);
     directory.write_shard(&plan, 0, &shard).expect("it can be written");
     Summary::of(&directory).expect("it was written")
 }

@@ -17,7 +17,7 @@ use record::clues::Clues;
 use record::fault::FaultRecord;
 use record::features::Spectrum;
 use record::results::Cause;
-use record::store::{RunDirectory, Store, files};
+use record::store::{RunDirectory, Store};
 use record::text::duration::nanos;
 
 use crate::RunOptions;
@@ -107,7 +107,7 @@ impl Question<'_> {
 
 /// Stores `causality` with the run in `directory`, and adds it to the page.
 pub fn keep(causality: &Causality, directory: &RunDirectory) -> io::Result<()> {
-    files::write(&directory.causality(), files::json(causality)?)?;
+    causality.write(directory)?;
     // The variations of a diagnosis keep the faults, so their comparison says more.
     match &causality.comparison {
         Some(comparison) if Clues::of(directory).comparison.is_none() => {

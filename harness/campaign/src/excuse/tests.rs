@@ -16,6 +16,7 @@ use trials::Settings;
 
 use super::apply;
 use crate::base::Base;
+use crate::buckets::count_run;
 use crate::known::Known;
 use crate::plan::{Cell, Goals, Plan};
 use crate::summary::Summary;
@@ -72,11 +73,11 @@ impl Campaign {
         for (seed, Run { system, results }) in (0..).zip(&self.runs) {
             let mut outcome = Outcome::of(results, None);
             outcome.failures_mut().for_each(|failure| apply(&plan.goals.known_failures(), failure));
-            shard.add(*system, Outcome { seed, ..outcome });
+            count_run(&mut shard, &plan, *system, &Outcome { seed, ..outcome });
         }
         // A cell without a run would make every campaign unknown.
         let valid = Results { verdict: VerdictKind::Valid, ..Results::default() };
-        (0..SYSTEMS.len()).for_each(|cell| drop(shard.add(cell, Outcome::of(&valid, None))));
+        (0..SYSTEMS.len()).for_each(|cell| shard.cells[cell].add(&Outcome::of(&valid, None)));
         let mut summary = Summary::new(plan, shard, BTreeMap::new());
         summary.compare_with(self);
         summary
@@ -154,7 +155,7 @@ fn a_base_excuses_only_what_it_shows_itself() {
 fn an_excused_failure_does_not_make_an_undecided_run_count() {
     let undecided = |cause| {
         let mut results = showing("cache", &[Alarm]);
-        results.note_otherwise_unknown(Undecided { cause, reason: String::new() });
+        results.otherwise_unknown = Some(Undecided { cause, reason: String::new() });
         results
     };
     let stopped = Results { stopped_early_ns: Some(1), ..showing("cache", &[Alarm]) };
@@ -170,7 +171,7 @@ fn an_excused_failure_does_not_make_an_undecided_run_count() {
 fn a_known_signature_covers_all_its_alarms_with_a_warning() {
     let run = |words: &str| {
         let mut results = showing("cache", &[Alarm]);
-        results.add_details_of_logs(vec![AnomalyDetail::of(&results.anomalies[0], words.to_owned())]);
+        results.details = vec![AnomalyDetail::of(&results.anomalies[0], words.to_owned())];
         Run { system: 0, results }
     };
     let summary = |alarms: [&str; 2]| {

@@ -33,7 +33,7 @@ impl Fallback {
             return Some(Self::Unsupported(obstacle.clone()));
         }
         let is_simulated = |group: &&Group| group.runs.keys().any(|cell| simulated.contains(cell));
-        let mut failures = shard.failures.values().filter(is_simulated).map(|group| &group.failure);
+        let mut failures = shard.groups().filter(is_simulated).map(|group| &group.failure);
         if let Some(failure) = failures.clone().find(|failure| failure.cause == Cause::Unsupported) {
             return Some(Self::Unsupported(failure.reason.clone()));
         }

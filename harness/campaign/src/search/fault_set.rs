@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use nemesis_policy::{FaultFamily, Nemesis, Selection};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// The nemeses of a cell, in the order in which a run gets them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -17,11 +18,8 @@ pub(crate) struct Member {
 }
 
 impl FaultSet {
-    /// The set that a plan has stored as `text`. Older plans have `all` for a built-in system, which does not
-    /// say what that system gets.
-    pub(crate) fn stored(text: &str) -> Self {
-        let named = text.split(',').filter(|name| name.trim() != Selection::ALL);
-        Self::from(&Vec::from_iter(named).join(",").parse().unwrap_or_default())
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = Member> + Clone {
@@ -66,6 +64,19 @@ impl From<&Selection> for FaultSet {
 impl From<FaultFamily> for Member {
     fn from(family: FaultFamily) -> Self {
         Self { family, name: family.name() }
+    }
+}
+
+impl Serialize for FaultSet {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+/// A name that is no longer in the catalogue gives the empty set, so that the plan still opens.
+impl<'de> Deserialize<'de> for FaultSet {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Ok(Self::from(&String::deserialize(deserializer)?.parse().unwrap_or_default()))
     }
 }
 

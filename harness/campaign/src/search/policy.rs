@@ -214,13 +214,6 @@ impl Policy {
         })
     }
 
-    /// Reads the policy of a stored plan, which may have keys that no longer exist.
-    pub(crate) fn stored<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let mut stored = Value::deserialize(deserializer)?;
-        remove_unknown_keys(&mut stored, &json!(Self::default()));
-        serde_json::from_value(stored).map_err(Error::custom)
-    }
-
     pub(crate) fn is_default(&self) -> bool {
         *self == Self::default()
     }
@@ -262,14 +255,6 @@ fn changed_keys(table: &Value, defaults: &Value) -> Vec<String> {
     changes
 }
 
-fn remove_unknown_keys(table: &mut Value, known: &Value) {
-    let Some(table) = table.as_object_mut() else { return };
-    table.retain(|key, _| known.get(key).is_some());
-    for (key, value) in table {
-        remove_unknown_keys(value, &known[key]);
-    }
-}
-
 fn weight<'de, D: Deserializer<'de>>(deserializer: D) -> Result<f64, D::Error> {
     within(&WEIGHTS, "a weight", f64::deserialize(deserializer)?).map_err(Error::custom)
 }
@@ -303,12 +288,6 @@ mod tests {
         for weight in ["0", "-1", "inf", "nan"] {
             check(&format!("workloads.append = {weight}"), "a weight must be from 0.000001 to 1000000");
         }
-    }
-
-    #[test]
-    fn a_stored_policy_opens_although_one_of_its_rules_was_removed() {
-        let stored = json!({ "rules": { "main-workload-first": true, "mix": false } });
-        assert_eq!(Policy::stored(stored).unwrap(), Policy::parse("rules.mix = false").unwrap());
     }
 
     #[test]

@@ -13,6 +13,7 @@ use record::results::{Cause, Results, VerdictKind};
 use trials::Registry;
 
 use super::*;
+use crate::buckets::count_run;
 use crate::file::CampaignFile;
 use crate::findings::EarlierFindings;
 use crate::plan::Program;
@@ -81,7 +82,7 @@ impl Model<'_> {
             let Some(cell) = choice::next_cell(&search, &progress, |_| true) else {
                 break;
             };
-            shard.add(cell, self.run(&cells[cell], seed));
+            count_run(&mut shard, plan, cell, &self.run(&cells[cell], seed));
         }
         Summary::new(plan.clone(), shard, BTreeMap::new())
     }

@@ -32,7 +32,7 @@ impl<'a> Usage<'a> {
         let trials = counts.runs + counts.branches;
         let mut failed = 0;
         let mut invalid = 0;
-        for group in progress.shard.failures.values() {
+        for group in progress.shard.groups() {
             let runs = group.runs.get(&index).copied().unwrap_or(0);
             failed += runs;
             invalid += if group.is_invalid() { runs } else { 0 };

@@ -127,11 +127,7 @@ impl Failure {
             let key = (&entry.finding.name, Status::of_bucket(bucket, plan) == Status::New);
             findings.entry(key).or_insert((entry, Vec::new())).1.push(bucket);
         }
-        groups
-            .extend(total.failures.values().filter(|group| !group.is_invalid() || total.buckets.is_empty()));
-        let (new, rest): (Vec<&Group>, Vec<&Group>) =
-            groups.into_iter().partition(|group| Status::of(group, plan) == Status::New);
-        let unnamed = by_cause(new).into_iter().chain(rest.into_iter().map(|group| vec![group]));
+        let unnamed = unnamed_failures(groups, plan).into_iter();
         let named = findings.into_values().map(|(entry, buckets)| Self::of_finding(entry, buckets, plan));
         let mut failures = Vec::from_iter(named.chain(unnamed.map(|groups| Self::of(&groups, plan))));
         for failure in &mut failures {
@@ -158,7 +154,6 @@ impl Failure {
         let diagnoses = Vec::from_iter(buckets.iter().filter_map(|bucket| bucket.diagnosis.clone()));
         let mut signatures = distinct(buckets.iter().map(|bucket| bucket.identity.signature.clone()));
         let of_groups = Self::of(&Vec::from_iter(buckets.iter().map(|bucket| &bucket.group)), plan);
-        let shrunk = buckets[0].group.shrunk.clone();
         let first_run = &buckets[0].group.failure;
         let mut later_symptoms = first_run.symptoms.iter().skip(1);
         let symptom = later_symptoms.find(|symptom| symptom.identity == buckets[0].identity);
@@ -178,7 +173,6 @@ impl Failure {
             also: signatures,
             status: Status::of_bucket(buckets[0], plan),
             reason: symptom.map_or(&first_run.reason, |symptom| &symptom.sentence).clone(),
-            shrunk,
             not_known: why_not_known(&diagnoses[0].finding, plan),
             diagnoses,
             ..of_groups
@@ -234,10 +228,9 @@ impl Failure {
             seed: first.seed,
             reason: group.failure.reason.clone(),
             record: group.failure.record.clone(),
-            shrunk: group.first_shrunk().cloned(),
-
+            shrunk: group.shrunk.clone(),
             only_with: None,
-            command: command(plan, &group.symptom_sets()[0]),
+            command: command(plan, &group.symptoms[0]),
             groups: groups.iter().copied().cloned().collect(),
         }
     }
@@ -298,7 +291,7 @@ impl Failure {
 
     /// If its first run shows only what the base shows too, lets a run of this `group` represent it.
     fn point_to_what_is_new(&mut self, group: usize, plan: &Plan) {
-        for (index, symptoms) in self.groups[group].symptom_sets().into_iter().enumerate() {
+        for (index, symptoms) in self.groups[group].symptoms.iter().enumerate() {
             let is_new = |identity| self.new_beside_base.contains(identity);
             let Some(position) = symptoms.failures.iter().position(|symptom| is_new(&symptom.identity))
             else {
@@ -312,7 +305,7 @@ impl Failure {
                 self.seen_elsewhere = None;
                 self.reason.clone_from(&symptom.sentence);
                 self.seed = symptoms.run.seed;
-                self.command = command(plan, &symptoms);
+                self.command = command(plan, symptoms);
                 self.record.clone_from(&symptoms.record);
                 self.shrunk = None;
             }
@@ -491,10 +484,10 @@ impl Detail {
     fn all_of(groups: &[&Group]) -> Vec<Self> {
         let mut details: Vec<Self> = Vec::new();
         let shrunk = |Identity { signature, detail }: &Identity| {
-            let group = groups.iter().find(|group| group.failure.signature == *signature)?;
-            group.shrunk_details.get(detail.as_ref()?).cloned()
+            let mut own = groups.iter().filter(|group| group.failure.signature == *signature);
+            own.find_map(|group| group.shrunk_details.get(detail.as_ref()?).cloned())
         };
-        for symptoms in groups.iter().flat_map(|group| group.symptom_sets()) {
+        for symptoms in groups.iter().flat_map(|group| &group.symptoms) {
             for symptom in symptoms.failures.iter().filter(|symptom| symptom.identity.detail.is_some()) {
                 if details.iter().all(|known| known.identity != symptom.identity) {
                     details.push(Self {
@@ -509,6 +502,19 @@ impl Detail {
         }
         details
     }
+}
+
+/// Divides the `groups` that have no diagnosis into failures: new ones by their cause, and the others by signature and status.
+fn unnamed_failures<'a>(groups: Vec<&'a Group>, plan: &Plan) -> Vec<Vec<&'a Group>> {
+    let mut new = Vec::new();
+    let mut others: BTreeMap<(&Signature, Status), Vec<&Group>> = BTreeMap::new();
+    for group in groups {
+        match Status::of(group, plan) {
+            Status::New => new.push(group),
+            status => others.entry((&group.failure.signature, status)).or_default().push(group),
+        }
+    }
+    by_cause(new).into_iter().chain(others.into_values()).collect()
 }
 
 /// `in 3 of 16 runs`. A diagnosis may add failing runs that are not among `all`.
@@ -533,8 +539,8 @@ pub(crate) fn headline(failure: &FailureInfo) -> String {
 
 /// The first wrong answer that a client got in a run of these `groups`, and the command that repeats that run.
 fn seen_by_clients(groups: &[Group], plan: &Plan) -> Option<[String; 2]> {
-    let mut runs = groups.iter().flat_map(Group::symptom_sets);
-    runs.find_map(|run| Some([run.failures.seen_by_clients()?.sentence.clone(), command(plan, &run)]))
+    let mut runs = groups.iter().flat_map(|group| &group.symptoms);
+    runs.find_map(|run| Some([run.failures.seen_by_clients()?.sentence.clone(), command(plan, run)]))
 }
 
 fn why_not_known(finding: &Finding, plan: &Plan) -> Option<String> {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::path::PathBuf;
 use std::time::Duration;
 
 use engine::config::test::WorldKind;
@@ -11,7 +10,7 @@ use processes::host::machine_time;
 use processes::runner::{EarlyStop, ExploreOptions, SearchMemory};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
-use record::aggregate::shard::{Counts, FailingRun, Group, Shard};
+use record::aggregate::shard::{Counts, FailingRun, Shard};
 use record::aggregate::time_use::TimeUse;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
@@ -20,10 +19,9 @@ use record::store::tidy::remove_run;
 use super::Work;
 use super::capacity::Capacity;
 use super::failures::{Allowance, Pace, Task};
-use crate::buckets;
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
-use crate::plan::{Cell, Goals, Plan};
+use crate::plan::{Cell, Goals};
 use crate::pool::Scheduler;
 use crate::search::Search;
 use crate::search::choice::{self, Progress};
@@ -129,7 +127,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     /// A search diagnoses its failures while it goes on.
     fn next_failure(&mut self) -> Option<(Task, Job)> {
         let goals = &self.work.plan.goals;
-        if !goals.has_search() || self.work.shard.failures.is_empty() && self.work.shard.buckets.is_empty() {
+        if !goals.has_search() || self.work.shard.buckets.is_empty() {
             return None;
         }
         // After its last run, the search has all CPUs for the diagnoses.
@@ -216,9 +214,8 @@ impl<'a, 'b> Cells<'a, 'b> {
             branches.clear();
         }
         let always_branches = cell.choices.branching.is_some_and(|branching| branching != Branching::Never);
-        let found = shard.failures.iter().filter(|(_, group)| group.is_invalid());
         SearchMemory {
-            failures: found.map(|(signature, _)| signature.clone()).collect(),
+            failures: shard.invalid_groups().map(|group| group.failure.signature.clone()).collect(),
             branches,
             runs,
             is_size_untried,
@@ -270,9 +267,9 @@ impl<'a, 'b> Cells<'a, 'b> {
 
     fn count(&mut self, Run { cell, index, began }: Run, answer: Answer) {
         let is_over = self.is_over();
-        let Work { plan, number, shard, unneeded, .. } = &mut *self.work;
+        let Work { plan, number, .. } = *self.work;
         let system = &plan.goals.cells[cell].system;
-        let seed = plan.seed_in(cell, *number, index);
+        let seed = plan.seed_in(cell, number, index);
         let Queue { runs, lost, branches, .. } =
             self.queues.get_mut(&cell).expect("the run is of these cells");
         if matches!(answer, Answer::Failed(_)) {
@@ -285,7 +282,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         outcome.failures_mut().for_each(|failure| failure.nemeses = plan.goals.cells[cell].faults.names());
         runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
         while let Some(outcome) = runs.take() {
-            unneeded.extend(add(shard, plan, cell, outcome));
+            self.work.count(cell, &outcome);
         }
         self.under_way -= 1;
         // A search that has left the simulation takes its share of the time along.
@@ -298,7 +295,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     pub(super) fn count_waiting(mut self) {
         for (cell, queue) in &mut self.queues {
             for outcome in queue.runs.take_waiting().into_values() {
-                self.work.unneeded.extend(add(&mut self.work.shard, self.work.plan, *cell, outcome));
+                self.work.count(*cell, &outcome);
             }
         }
     }
@@ -353,17 +350,6 @@ impl Scheduler for Cells<'_, '_> {
     }
 }
 
-/// Counts the next run of a `cell`. Returns the directories that may not be needed any more.
-fn add(shard: &mut Shard, plan: &Plan, cell: usize, outcome: Outcome) -> Vec<PathBuf> {
-    let found = FailingRun { cell, seed: outcome.seed };
-    for failure in
-        outcome.runs().filter(|run| run.verdict == VerdictKind::Invalid).filter_map(|run| run.failure.clone())
-    {
-        buckets::add(&mut shard.buckets, Group::of(found, VerdictKind::Invalid, failure), plan);
-    }
-    shard.add(cell, outcome)
-}
-
 /// The share of the budget after which the runs of `world` end. Simulated runs come first, and real runs have the rest.
 fn share_of(world: WorldKind, work: &Work<'_>) -> f64 {
     match world {
@@ -388,7 +374,7 @@ fn early_stop(goals: &Goals, shard: &Shard, cell: &Cell) -> EarlyStop {
     if !goals.stops_at_new_violations || !cell.is_of_search {
         return EarlyStop::Never;
     }
-    let shown = shard.failures.values().filter(|group| group.is_invalid()).flat_map(|group| &group.ever);
+    let shown = shard.invalid_groups().flat_map(|group| &group.ever);
     let known = goals.current_known().flat_map(|known| &known.signature);
     EarlyStop::AtViolationBeyond(shown.chain(known).cloned().collect())
 }

@@ -165,13 +165,12 @@ impl Failures {
 
     /// Only the runs of built-in systems have a digest. They were not recorded.
     fn next_run_to_keep(&self, shard: &Shard) -> Option<(Step, Job)> {
-        let mut groups = shard.buckets.iter().map(|bucket| &bucket.group).chain(shard.failures.values());
         let is_open = |group: &&Group| {
             group.failure.record.is_none()
                 && group.failure.digest.is_some()
                 && !self.tried.contains(&Step::Keep(group.first()))
         };
-        let group = groups.find(is_open)?;
+        let group = shard.groups().find(is_open)?;
         let run @ FailingRun { cell, seed } = group.first();
         Some((Step::Keep(run), Job::Keep { cell, seed, digest: group.failure.digest }))
     }
@@ -182,7 +181,8 @@ impl Failures {
             let awaits_relative = shard.buckets.iter().any(|other| {
                 self.is_diagnosing(other) && may_have_one_cause(&bucket.identity, &other.identity)
             });
-            bucket.diagnosis.is_none()
+            bucket.group.is_invalid()
+                && bucket.diagnosis.is_none()
                 && !self.tried.contains(&Step::Diagnose { bucket: bucket.id })
                 && !awaits_relative
                 && novelty(bucket) <= allowance.novelty
@@ -245,13 +245,6 @@ impl Work<'_> {
         }
     }
 
-    /// Counts a failing run that belongs to `cell`, although no seed of that cell gives it.
-    pub(super) fn add_extra_run(&mut self, cell: usize, outcome: Outcome) -> Option<Group> {
-        let group = Group::of(FailingRun { cell, seed: outcome.seed }, outcome.verdict, outcome.failure?);
-        self.shard.add_group(group.failure.signature.clone(), group.clone());
-        Some(group)
-    }
-
     fn note_kept(&mut self, run: FailingRun, record: PathBuf) -> io::Result<()> {
         // The cause is known now that the nodes' event logs were recorded.
         let failure = Outcome::of(&Results::read(&RunDirectory::open(&record).results())?, None).failure;
@@ -259,7 +252,7 @@ impl Work<'_> {
             if let Some(failure) = failure.as_ref().filter(|it| it.signature == group.failure.signature) {
                 group.failure.reason.clone_from(&failure.reason);
             }
-            group.failure.record = Some(record.clone());
+            group.note_record(&record);
         }
         // Another run may have taken its place meanwhile.
         self.unneeded.push(record);
@@ -275,14 +268,11 @@ impl Work<'_> {
         bucket.diagnosis = Some(diagnosis);
         bucket.group.shrunk.clone_from(&shrunk);
         bucket.group.shrunk_details.extend(bucket.identity.detail.clone().zip(shrunk));
-        let own = bucket.group.clone();
-        if let Some(all) = self.shard.failures.get_mut(&own.failure.signature) {
-            all.add_shrunk_of(&own);
-        }
+        let cell = bucket.group.first().cell;
         self.unneeded.extend(buckets::take_explained(&mut self.shard.buckets, id, self.plan, |bucket| {
             self.failures.is_diagnosing(bucket)
         }));
-        if let Some(run) = second_cause.and_then(|outcome| self.add_extra_run(own.first().cell, outcome)) {
+        if let Some(run) = second_cause.and_then(|outcome| extra_run(cell, outcome)) {
             buckets::add(&mut self.shard.buckets, run, self.plan);
         }
         self.write()?;
@@ -301,12 +291,7 @@ impl Work<'_> {
 
     /// The groups that `run` represents.
     fn groups_of(&mut self, run: FailingRun) -> impl Iterator<Item = &mut Group> {
-        let all = self
-            .shard
-            .buckets
-            .iter_mut()
-            .map(|bucket| &mut bucket.group)
-            .chain(self.shard.failures.values_mut());
+        let all = self.shard.buckets.iter_mut().map(|bucket| &mut bucket.group);
         all.filter(move |group| group.first() == run)
     }
 }
@@ -359,6 +344,11 @@ impl Scheduler for LastFailures<'_, '_> {
     fn tick(&mut self) -> io::Result<()> {
         self.work.tick()
     }
+}
+
+/// A failing run that belongs to `cell`, although no seed of that cell gives it.
+pub(super) fn extra_run(cell: usize, outcome: Outcome) -> Option<Group> {
+    Some(Group::of(FailingRun { cell, seed: outcome.seed }, outcome.verdict, outcome.failure?))
 }
 
 fn strongest_class(bucket: &Bucket) -> Option<FaultClass> {

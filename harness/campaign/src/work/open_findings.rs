@@ -8,6 +8,7 @@ use record::aggregate::time_use::TimeUse;
 use record::finding::{Diagnosis, Rate, RetestVerdict, Retested};
 
 use super::Work;
+use super::failures::extra_run;
 use crate::buckets;
 use crate::findings::OpenFinding;
 use crate::job::{Answer, Job, RetestTarget};
@@ -47,7 +48,7 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
     fn done(&mut self, OpenFinding { finding, cell, .. }: &'b OpenFinding, answer: Answer) -> io::Result<()> {
         let (retested, failing) = match answer {
             Answer::Retested(retested, outcome) if retested.run.is_some() => {
-                (*retested, self.work.add_extra_run(*cell, *outcome))
+                (*retested, extra_run(*cell, *outcome))
             }
             Answer::Retested(retested, _) => (*retested, None),
             Answer::Failed(reason) => {

@@ -71,7 +71,6 @@ impl Worker<'_> {
                 } else {
                     None
                 },
-                same_faults_as,
             });
         }
         let second_cause = second_cause.map(|run| self.outcome_of(run.folder.path())).transpose()?;

@@ -188,7 +188,7 @@ impl AnalyzedRun {
     /// form.
     pub fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         // First the verdict, so that it is not lost if writing another file fails.
-        files::write(&directory.results(), files::json(&self.results)?)?;
+        self.results.write(&directory.results())?;
         if let Some(log) = &self.log {
             files::write(&directory.run_log(), serde_json::to_string(log)? + "\n")?;
         }
@@ -242,12 +242,10 @@ impl AnalyzedRun {
 
     fn write_reports(&self, run: &Run, directory: &RunDirectory) -> io::Result<()> {
         if !run.messages.is_empty() {
-            let lines =
-                run.messages.iter().map(|message| serde_json::to_string(message).map(|line| line + "\n"));
-            files::write(&directory.messages(), lines.collect::<Result<String, _>>()?)?;
+            Message::write_all(&run.messages, directory)?;
         }
         if !run.clues().is_empty() {
-            files::write(&directory.clues(), files::json(run.clues())?)?;
+            run.clues().write(directory)?;
         }
         // The name, not the path: the store may be moved.
         write_page(
@@ -268,7 +266,7 @@ fn write_page(directory: &RunDirectory, name: &Path, run: &Run, story: &Story) -
 /// Adds a `comparison` with other runs to the clues of the run in `directory`, and to its page.
 pub fn add_comparison(directory: &RunDirectory, comparison: Comparison) -> io::Result<()> {
     let clues = Clues { comparison: Some(comparison), ..Clues::of(directory) };
-    files::write(&directory.clues(), files::json(&clues)?)?;
+    clues.write(directory)?;
     rewrite_page(directory)
 }
 

@@ -76,6 +76,7 @@ fn check_workload(
             }
             _ => Default::default(),
         };
+        results.details.extend(details);
         results.checkers.push(CheckerResult {
             name: CheckerResult::name_of(report.name, part.as_deref()),
             workload: part.clone(),
@@ -84,8 +85,6 @@ fn check_workload(
             checked_keys: report.checked_keys,
             certificate,
             named_anomalies,
-            details,
-            otherwise_unknown: None,
         });
         Check { verdict, cause }
     };

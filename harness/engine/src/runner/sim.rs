@@ -13,7 +13,7 @@ use histories::checker::progress::Window;
 use histories::journal::Journal;
 use histories::{History, Recorder};
 use record::results::Results;
-use record::store::{RunDirectory, Store, files, layout};
+use record::store::{RunDirectory, Store, layout};
 use record::{Message, NodeOutput};
 use replication::NodeId;
 
@@ -155,7 +155,7 @@ impl SimRun {
 
     /// The first file of `directory` that differs from what this run would write.
     pub fn first_difference(&self, directory: &RunDirectory) -> io::Result<Option<PathBuf>> {
-        let results = files::json(&self.judgement.results)?.into_bytes();
+        let results = self.judgement.results.json()?.into_bytes();
         let events = self.events.iter().map(|(node, events)| (directory.events(*node), events));
         let journal = (directory.journal(), &self.judgement.record.journal);
         let mut files = [journal, (directory.results(), &results)].into_iter().chain(events);

@@ -242,7 +242,7 @@ fn otherwise_unknown(results: &Results) -> Option<Undecided> {
             reason: "`fail-fast` has stopped the run".to_owned(),
         });
     }
-    results.otherwise_unknown().cloned()
+    results.otherwise_unknown.clone()
 }
 
 fn not_exercised(results: &Results) -> BTreeSet<String> {

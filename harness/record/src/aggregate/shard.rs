@@ -3,24 +3,25 @@
 //! Of every cell the runs are counted in their order, without gaps. So their number shows where to continue after the process was killed.
 
 mod group;
+mod migrate;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use histories::plain;
 use serde::{Deserialize, Serialize};
 
 use crate::aggregate::identity::{Identity, IdentitySet};
 use crate::aggregate::outcome::Outcome;
-use crate::aggregate::signature::Signature;
 use crate::aggregate::tally::{Tally, counts_in_branch};
 use crate::aggregate::time_use::TimeUse;
 use crate::counted;
 use crate::finding::{Diagnosis, Retested};
 use crate::results::{Gap, VerdictKind};
-use crate::store::files;
+use crate::store::layout::SERIES_COUNTS;
+use crate::store::{RunDirectory, files};
 
 pub use self::group::{FailingRun, Group, Shrunk, Symptoms};
 
@@ -33,8 +34,7 @@ pub struct Shard {
     pub regressions: BTreeMap<String, Outcome>,
     /// How the search for each canary ended, by its index in the plan.
     pub canaries: BTreeMap<usize, Finding>,
-    pub failures: BTreeMap<Signature, Group>,
-    /// The invalid runs again, by their cause. The files of earlier versions have none.
+    /// The runs that are not valid, by their probable cause.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub buckets: Vec<Bucket>,
     /// The retests of the recorded cases, by name.
@@ -57,7 +57,7 @@ pub struct Shard {
     /// Whether its searches have given up waiting for their first simulated run.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_simulation_stuck: bool,
-    /// What it is a shard of. Earlier versions did not write that.
+    /// What it is a shard of. `None` if the plan has no id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Origin>,
     /// The code of the servers that no run has entered, in a few lines. Only a search in one shard measures it.
@@ -71,7 +71,7 @@ pub struct OtherWork {
     pub cpu_s: f64,
 }
 
-/// An invalid run, and the later ones that probably have the same cause.
+/// A run that is not valid, and the later ones that probably have the same cause. Only invalid runs are diagnosed.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Bucket {
     /// Unique within its shard.
@@ -111,7 +111,7 @@ pub struct Counts {
     pub invalid: u64,
     pub operations: u64,
     pub faults: u64,
-    /// By the name of the nemesis. `None` before the first run, and in the files of earlier versions.
+    /// By the name of the nemesis. `None` until they have been counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub injections: Option<BTreeMap<String, Injections>>,
     /// Further runs that branched from these.
@@ -162,7 +162,13 @@ pub struct BranchVerdicts {
 impl Shard {
     /// Reads `shard.json`.
     pub fn read(path: &Path) -> io::Result<Self> {
-        files::read_json(path)
+        let mut stored = files::read_json(path)?;
+        migrate::to_present(&mut stored);
+        serde_json::from_value(stored).map_err(|error| files::malformed(path, &error))
+    }
+
+    pub fn write(&self, path: &Path) -> io::Result<()> {
+        files::write(path, files::json(self)?)
     }
 
     /// A shard of a plan with this number of cells, before the first run.
@@ -170,45 +176,27 @@ impl Shard {
         Self { cells: vec![Counts::default(); cells], ..Self::default() }
     }
 
-    /// Counts the next run of a cell, and its branches. Returns the directories that are not needed any more: of each failure only the
-    /// first run is kept.
-    pub fn add(&mut self, cell: usize, outcome: Outcome) -> Vec<PathBuf> {
-        self.cells[cell].add(&outcome);
-        let mut unneeded = BTreeSet::new();
-        let found = FailingRun { cell, seed: outcome.seed };
-        for run in outcome.runs() {
-            let Some(failure) = run.failure.clone() else { continue };
-            let signature = failure.signature.clone();
-            let mut records = self.failures.get(&signature).map(Group::records).unwrap_or_default();
-            records.extend(failure.record.clone());
-            self.add_group(signature.clone(), Group::of(found, run.verdict, failure));
-            unneeded.extend(&records - &self.failures[&signature].records());
-        }
-        Vec::from_iter(unneeded)
+    /// The runs of each bucket.
+    pub fn groups(&self) -> impl Iterator<Item = &Group> + Clone {
+        self.buckets.iter().map(|bucket| &bucket.group)
     }
 
-    /// Adds failing runs without counting them for their cells.
-    pub fn add_group(&mut self, signature: Signature, group: Group) {
-        let group = match self.failures.remove(&signature) {
-            Some(known) => known.and(group),
-            None => group,
-        };
-        self.failures.insert(signature, group);
+    pub fn invalid_groups(&self) -> impl Iterator<Item = &Group> {
+        self.groups().filter(|group| group.is_invalid())
     }
 
     /// The failures for which a kept run comes before `run`, so that `run` need not be kept for them.
     pub fn failures_before(&self, run: FailingRun) -> IdentitySet {
-        let invalid = self.failures.values().filter(|group| group.is_invalid());
-        let earlier = invalid.flat_map(Group::symptom_sets).filter(|it| it.run < run && it.record.is_some());
-        let own = |symptoms: Symptoms| symptoms.own_identity().cloned();
-        IdentitySet { identities: earlier.filter_map(own).collect(), ..IdentitySet::default() }
+        let all = self.invalid_groups().flat_map(|group| &group.symptoms);
+        let earlier = all.filter(|symptoms| symptoms.run < run && symptoms.record.is_some());
+        let identities = earlier.filter_map(Symptoms::own_identity).cloned().collect();
+        IdentitySet { identities, ..IdentitySet::default() }
     }
 
     /// All failures that its invalid runs have shown, also beside others.
     pub fn failures_shown(&self) -> IdentitySet {
-        let invalid = self.failures.values().filter(|group| group.is_invalid());
-        let identities = invalid.flat_map(Group::symptom_sets).flat_map(|symptoms| symptoms.identities());
-        IdentitySet { identities: identities.collect(), ..IdentitySet::default() }
+        let all = self.invalid_groups().flat_map(|group| &group.symptoms);
+        IdentitySet { identities: all.flat_map(Symptoms::identities).collect(), ..IdentitySet::default() }
     }
 
     /// Number of runs of all cells.
@@ -238,9 +226,6 @@ impl Shard {
         self.buckets.extend(other.buckets);
         self.retested_cases.extend(other.retested_cases);
         self.retested_findings.extend(other.retested_findings);
-        for (signature, theirs) in other.failures {
-            self.add_group(signature, theirs);
-        }
         self.seconds = self.seconds.max(other.seconds);
         self.time.merge(&other.time);
         self.other_work.cpu_s += other.other_work.cpu_s;
@@ -254,6 +239,16 @@ impl Shard {
 impl Counts {
     /// If so many runs have not started, and none has, no further one is tried.
     pub const FAILED_STARTS_MAX: u64 = 3;
+
+    /// Reads `series.json`, which the latest `run` of a series has.
+    pub fn read_series(run: &RunDirectory) -> io::Result<Self> {
+        let path = run.path().join(SERIES_COUNTS);
+        serde_json::from_value(files::read_json(&path)?).map_err(|error| files::malformed(&path, &error))
+    }
+
+    pub fn write_series(&self, run: &RunDirectory) -> io::Result<()> {
+        files::write(&run.path().join(SERIES_COUNTS), files::json(self)?)
+    }
 
     /// Counts one more run, and its branches.
     pub fn add(&mut self, outcome: &Outcome) {
@@ -314,9 +309,9 @@ impl Counts {
         Gap::joined(&gaps)
     }
 
-    /// How the runs ended. The files of earlier versions have only the number of unknown ones.
+    /// How the runs ended.
     pub fn tally(&self) -> Tally {
-        Tally { runs: self.runs, unknown: self.unknown.max(self.endings.unknown), ..self.endings }
+        Tally { runs: self.runs, ..self.endings }
     }
 
     /// Adds the counts of other runs.
@@ -414,15 +409,12 @@ mod tests {
             let mut shard = Shard::new(1);
             for situations in runs {
                 let not_exercised = situations.iter().map(|situation| (*situation).to_owned()).collect();
-                shard.add(
-                    0,
-                    Outcome {
-                        verdict: VerdictKind::Valid,
-                        failure: None,
-                        not_exercised,
-                        ..outcome(1, "pb/a")
-                    },
-                );
+                shard.cells[0].add(&Outcome {
+                    verdict: VerdictKind::Valid,
+                    failure: None,
+                    not_exercised,
+                    ..outcome(1, "pb/a")
+                });
             }
             shard
         };
@@ -457,24 +449,6 @@ mod tests {
     }
 
     #[test]
-    fn shards_come_to_the_same_in_any_order() {
-        let runs: Vec<(usize, Outcome)> = (0..60)
-            .map(|seed| (seed as usize % 2, outcome(seed, if seed % 3 == 0 { "pb/a" } else { "pb/b" })))
-            .collect();
-        let all = |runs: &mut dyn Iterator<Item = &(usize, Outcome)>| {
-            let mut shard = Shard::new(2);
-            runs.for_each(|(cell, outcome)| drop(shard.add(*cell, outcome.clone())));
-            shard
-        };
-        let whole = all(&mut runs.iter());
-        let mut merged = all(&mut runs.iter().skip(1).step_by(2).rev());
-        merged.merge(all(&mut runs.iter().step_by(2)));
-        assert_eq!(merged, whole);
-        assert_eq!(whole.failures.values().map(Group::count).collect::<Vec<_>>(), [20, 40]);
-        assert_eq!(whole.runs(), 60);
-    }
-
-    #[test]
     fn a_branch_counts_against_its_seed_unless_it_has_only_tested_too_little() {
         let unknown = |cause| {
             let mut branch = Outcome::failed("pb", 1, String::new());
@@ -494,58 +468,5 @@ mod tests {
         check(vec![unknown(Cause::Vacuous)], [1, 0, 0, 0]);
         check(vec![unknown(Cause::Unsupported), unknown(Cause::Unsupported)], [0, 1, 0, 1]);
         check(vec![outcome(1, "pb/a"), unknown(Cause::Unsupported)], [0, 0, 1, 1]);
-    }
-
-    #[test]
-    fn undecided_runs_make_no_failure_and_hide_none() {
-        let undecided = |seed| Outcome { verdict: VerdictKind::Unknown, ..outcome(seed, "pb/unavailable") };
-        let mut shard = Shard::new(1);
-        drop(shard.add(0, undecided(1)));
-        assert!(!shard.failures.values().any(Group::is_invalid));
-        drop(shard.add(0, outcome(5, "pb/unavailable")));
-        drop(shard.add(0, undecided(2)));
-        let group = shard.failures.values().next().unwrap();
-        assert_eq!((group.is_invalid(), group.first().seed, group.count()), (true, 5, 3));
-    }
-
-    #[test]
-    fn a_failure_need_not_be_repeated_by_a_run_that_cannot_represent_it() {
-        let symptom =
-            serde_json::json!([{"kind": "stale-read", "signature": "pb/stale-read", "sentence": ""}]);
-        let mut kept = outcome(7, "pb/stale-read");
-        let failure = kept.failure.as_mut().unwrap();
-        failure.record = Some("run".into());
-        failure.symptoms = serde_json::from_value(symptom).unwrap();
-        let mut shard = Shard::new(2);
-        shard.add(1, kept);
-        let count = |cell, seed| shard.failures_before(FailingRun { cell, seed }).identities.len();
-        assert_eq!([count(1, 8), count(1, 6), count(0, 8)], [1, 0, 0]);
-    }
-
-    #[test]
-    fn a_failure_counts_as_shown_although_another_one_was_nearer_to_the_cause() {
-        let symptom =
-            |kind| serde_json::json!({"kind": kind, "signature": format!("pb/{kind}"), "sentence": ""});
-        let mut run = outcome(7, "pb/lost-append");
-        let symptoms = ["lost-append", "stale-read"].map(symptom);
-        run.failure.as_mut().unwrap().symptoms = serde_json::from_value(serde_json::json!(symptoms)).unwrap();
-        let mut shard = Shard::new(1);
-        shard.add(0, run);
-        shard.add(0, Outcome { verdict: VerdictKind::Unknown, ..outcome(8, "pb/unavailable") });
-        let shown = Vec::from_iter(shard.failures_shown().identities.iter().map(Identity::failure));
-        assert_eq!(shown, ["lost-append", "stale-read"]);
-    }
-
-    #[test]
-    fn of_each_signature_the_directory_of_the_first_run_is_kept() {
-        let mut shard = Shard::new(2);
-        let mut add = |cell: usize, seed: u64| {
-            let mut outcome = outcome(seed, "pb/a");
-            outcome.failure.as_mut().unwrap().record = Some(format!("{cell}-{seed}").into());
-            shard.add(cell, outcome).pop().map(|directory| directory.display().to_string())
-        };
-        assert_eq!(add(1, 7), None);
-        assert_eq!(add(1, 9).as_deref(), Some("1-9"));
-        assert_eq!(add(0, 8).as_deref(), Some("1-7"), "cell 0 comes before cell 1");
     }
 }

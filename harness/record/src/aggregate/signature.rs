@@ -2,6 +2,8 @@
 //!
 //! Runs that fail because of one bug show many sets of anomalies, and few signatures.
 
+mod migrate;
+
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -13,7 +15,7 @@ use crate::results::Results;
 /// `pb/stale-read`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Signature(String);
+pub struct Signature(#[serde(deserialize_with = "migrate::renamed")] String);
 
 impl Signature {
     /// The signature of the run with these `results`; `None` if it is valid.
@@ -54,21 +56,11 @@ impl Signature {
         }
     }
 
-    /// What this signature is called now. Campaign files may still have its former name.
-    pub fn renamed(self) -> Self {
-        let is_former = |(former, _): &&(&str, &str)| self.0.ends_with(former);
-        let current = FORMER.iter().find(is_former).map(|(former, current)| self.0.replace(former, current));
-        current.map_or(self, Self)
-    }
-
     /// The signature of what failed in this way.
     pub fn new(system: &str, failure: &str) -> Self {
         Self(format!("{system}/{failure}"))
     }
 }
-
-/// Suffixes of signatures that earlier versions wrote, and what they are now.
-const FORMER: [(&str, &str); 2] = [("/two-holders", "/mutual-exclusion"), ("/stale-answer", "/stale-read")];
 
 /// The name of this kind in a signature. Of reads from an old state, some runs show the answer of the node and some only the client's read.
 const fn symptom(kind: AnomalyKind) -> &'static str {

@@ -139,9 +139,9 @@ fn details(results: &Results) -> Vec<AnomalyDetail> {
     });
     // An exit after which a node was restarted is among the details already.
     let is_listed =
-        |exit: &&NodeExit| results.anomaly_details().any(|it| it.sentence == exit.anomaly().sentence);
+        |exit: &&NodeExit| results.details.iter().any(|it| it.sentence == exit.anomaly().sentence);
     let exits = results.exits.iter().filter(|exit| !is_listed(exit)).map(of_exit);
-    commands.chain(named).chain(exits).chain(results.anomaly_details().cloned()).collect()
+    commands.chain(named).chain(exits).chain(results.details.iter().cloned()).collect()
 }
 
 /// The status of a process is its code or its signal. That of a simulated protocol is the message of its panic.
@@ -175,9 +175,11 @@ mod tests {
         let status = format!("exit status: {code}");
         let exit = NodeExit { node: NodeId::replica(1), at_ns: 1, status, message: Some(line.to_owned()) };
         let alarm = AnomalyDetail { kind: Alarm, detail: wording(line), sentence: line.to_owned() };
-        let mut results = Results { exits: vec![exit], ..Results::showing(&[Alarm, Departed]) };
-        results.add_details_of_logs(vec![alarm]);
-        Symptoms::of(&results)
+        Symptoms::of(&Results {
+            exits: vec![exit],
+            details: vec![alarm],
+            ..Results::showing(&[Alarm, Departed])
+        })
     }
 
     #[test]
@@ -208,10 +210,7 @@ mod tests {
     fn each_assertion_and_test_command_has_an_identity_of_its_own() {
         let mut results = Results::showing(&[StaleRead, FailedAssertion, FailedAssertion]);
         results.anomalies[1].key = Some("audit".to_owned());
-        results.add_details_of_logs(vec![AnomalyDetail::of(
-            &results.anomalies[2],
-            "always: no holes".to_owned(),
-        )]);
+        results.details = vec![AnomalyDetail::of(&results.anomalies[2], "always: no holes".to_owned())];
         let identities = Vec::from_iter(Symptoms::of(&results).identities().iter().map(Identity::to_string));
         let expected =
             [r#"vr/failed-assertion "always: no holes""#, r#"vr/failed-assertion "audit""#, "vr/stale-read"];

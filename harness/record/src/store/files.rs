@@ -111,7 +111,8 @@ pub fn optional<T>(read: io::Result<T>) -> io::Result<Option<T>> {
     }
 }
 
-pub(crate) fn malformed(path: &Path, error: &impl Display) -> io::Error {
+/// The error for a file whose contents cannot be read.
+pub fn malformed(path: &Path, error: &dyn Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, format!("{}: {error}", path.display()))
 }
 

@@ -8,6 +8,7 @@ use nemesis_policy::safe_open;
 
 use crate::crash::error_line;
 use crate::message::Message;
+use crate::store::RunDirectory;
 
 /// Only the last bytes of a node's stderr.log are shown.
 const STDERR_BYTES_MAX: u64 = 8 << 10;
@@ -43,9 +44,7 @@ impl NodeOutput {
                 traces.stderr.insert(name, end);
             }
         }
-        let messages = fs::read(directory.join("messages.jsonl")).unwrap_or_default();
-        let lines = messages.split(|byte| *byte == b'\n');
-        traces.messages = lines.filter_map(|line| serde_json::from_slice(line).ok()).collect();
+        traces.messages = Message::read_all(&RunDirectory::open(directory));
         Ok(traces)
     }
 }

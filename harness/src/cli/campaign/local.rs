@@ -71,7 +71,7 @@ impl LocalCampaign {
         let Some(directory) = CampaignDirectory::latest_in(&self.store) else { return Ok(None) };
         // A directory without a plan was never begun.
         let Some(plan) = directory.plan().ok() else { return Ok(None) };
-        let shard = directory.shard(0)?.unwrap_or_default();
+        let shard = directory.shard(&plan, 0)?.unwrap_or_default();
         let is_same = Goals { builds: goals.builds.clone(), ..plan.goals.clone() } == *goals
             && plan.program == Program::this()?
             && self.what.seeds.seed.is_none_or(|seed| seed == plan.first_seed);

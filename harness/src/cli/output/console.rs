@@ -64,7 +64,9 @@ impl Console {
         if !plan.goals.has_search() || matches!(self.display, ProgressDisplay::None) {
             return Ok(());
         }
-        for bucket in shard.buckets.iter().filter(|bucket| !bucket.group.failure.is_known) {
+        for bucket in
+            shard.buckets.iter().filter(|bucket| bucket.group.is_invalid() && !bucket.group.failure.is_known)
+        {
             if self.printed.insert(bucket.identity.clone()) {
                 let line = fitted(&progress::found(bucket, shard), io::stderr());
                 self.display.beside(|| io::stderr().write_all(line.as_bytes()))?;

@@ -106,7 +106,7 @@ impl InspectArgs {
             self.key.is_none() && self.process.is_none() && self.node.is_none() && self.around.is_none();
         if is_whole && let Some((directory, results)) = Store::at(&self.store).find_crash_test(&self.run) {
             if self.json {
-                terminal::print_json(&results)?;
+                terminal::print_exactly(&results.json()?)?;
             } else {
                 terminal::print(&report::crash_test::summary(&results, directory.path()))?;
             }

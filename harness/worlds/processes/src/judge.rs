@@ -24,6 +24,7 @@ use record::fault::FaultRecord;
 use record::results::net::Net;
 use record::results::stable_latency::StableLatencies;
 use record::results::{Property, Results, VerdictKind};
+use record::services::ServiceSummary;
 use record::store::tidy::{DATA_BYTES_MAX, Extent, tidy};
 use record::store::{RunDirectory, Store, files};
 use replication::NodeId;
@@ -63,7 +64,7 @@ pub fn judge(
     let case = with_drawn_faults(case, directory, observations)?;
     let services = case.test.service_summaries(observations);
     if !services.is_empty() {
-        files::write(&directory.services(), files::json(&services)?)?;
+        ServiceSummary::write_all(&services, directory)?;
     }
     let record = RunRecord::read(fs_err::read(directory.journal())?)?;
     let traces = NodeOutput::read(directory.path())?;
@@ -176,7 +177,7 @@ impl NodeArtifacts for Artifacts<'_> {
     fn add_measurements(&self, history: &History, results: &mut Results) {
         if let Some(log_checker) = self.log_checker.get() {
             results.notes.extend(log_checker.warnings());
-            results.add_details_of_logs(log_checker.anomaly_details());
+            results.details.extend(log_checker.anomaly_details());
             let properties = log_checker.properties();
             results.not_exercised.extend(properties.iter().filter_map(Property::gap));
             results.properties.extend(properties);

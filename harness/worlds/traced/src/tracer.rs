@@ -11,7 +11,7 @@ use processes::pool::Worker;
 use processes::runner::{CausalityError, ExploreOptions, Explored, Futures, Past, Runner};
 use record::results::{Repetition, Results};
 use record::store::tidy::remove_run;
-use record::store::{RunDirectory, Store, files, layout};
+use record::store::{RunDirectory, Store, layout};
 use report::progress_bar::ProgressMode;
 
 use crate::futures::FromSnapshots;
@@ -88,7 +88,7 @@ impl Executor for Tracer {
         let repetition =
             again.results.repetition.filter(|repetition| !matches!(repetition, Repetition::Exact { .. }));
         let results = Results { repetition, ..results };
-        files::write(&directory.results(), files::json(&results)?)?;
+        results.write(&directory.results())?;
         layout::list(directory.path())?;
         Ok(StoredRun { folder: directory, results })
     }

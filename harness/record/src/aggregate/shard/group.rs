@@ -1,8 +1,7 @@
-//! The runs of a shard that fail with one signature, and which of them are kept.
+//! The runs of a bucket, and which of them are kept.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
@@ -13,19 +12,16 @@ use crate::aggregate::symptoms;
 use crate::aggregate::tally::{Tally, counts_in_branch};
 use crate::results::VerdictKind;
 
-/// The most seeds of a signature that are listed.
-const SEEDS_MAX: usize = 20;
-
-/// The most runs of a signature that are kept, each for a failure with other details.
+/// The most runs of a group that are kept, each for a failure with other details.
 const RECORDS_MAX: usize = 10;
 
-/// The runs and branches with one signature.
+/// Runs and branches that fail alike. The first one represents them.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Group {
     /// Number of runs by cell.
     pub runs: BTreeMap<usize, u64>,
-    /// The first of them, at most 20.
-    pub seeds: BTreeSet<FailingRun>,
+    /// The first of them. A series lists all.
+    pub seeds: Vec<FailingRun>,
     /// The verdict on the very first.
     pub verdict: VerdictKind,
     /// Why the very first is not valid.
@@ -36,29 +32,23 @@ pub struct Group {
     /// Those that any of them shows.
     #[serde(default)]
     pub ever: BTreeSet<Signature>,
-    /// The first run of each set of them, and of each identity in such a set. See [`Group::symptom_sets`].
-    #[serde(default)]
+    /// The first run with each set of failures, in the order of the runs.
     pub symptoms: Vec<Symptoms>,
     /// By cell, how those runs count that are unknown once their failures are excused.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub otherwise_unknown: BTreeMap<usize, Tally>,
     /// The smallest case that fails in the same way, and its size in words.
     pub shrunk: Option<Shrunk>,
-    /// The same for each detail of the failure that was shrunk, by that detail. Further cases without a detail are here by their
-    /// directories.
+    /// The same for each detail of the failure that was shrunk, by that detail.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub shrunk_details: BTreeMap<String, Shrunk>,
 }
 
-/// The signatures of the anomalies that some runs show together.
+/// The failures that some runs show together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Symptoms {
     /// The first of these runs.
     pub run: FailingRun,
-    pub shows: BTreeSet<Signature>,
-    /// The failures of that run.
-    #[serde(default)]
     pub failures: symptoms::Symptoms,
     /// Its directory, if it was kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -93,9 +83,6 @@ pub struct Shrunk {
     /// When its failure became inevitable, in words.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub decided: Option<String>,
-    /// The failure whose smallest faults cause this one, too.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub same_faults_as: Option<Signature>,
 }
 
 impl Symptoms {
@@ -104,25 +91,18 @@ impl Symptoms {
         self.failures.iter().next().map(|first| &first.identity)
     }
 
-    /// The identities of the failures. The files of earlier versions have only their signatures.
     pub fn identities(&self) -> BTreeSet<Identity> {
-        let identities = self.failures.identities();
-        if identities.is_empty() {
-            self.shows.iter().cloned().map(Identity::from).collect()
-        } else {
-            identities
-        }
+        self.failures.identities()
     }
 }
 
 impl Group {
     pub fn of(found: FailingRun, verdict: VerdictKind, failure: FailureInfo) -> Self {
         let runs = BTreeMap::from([(found.cell, 1)]);
-        let seeds = BTreeSet::from([found]);
+        let seeds = vec![found];
         let always = failure.shows.clone();
         let symptoms = vec![Symptoms {
             run: found,
-            shows: always.clone(),
             failures: failure.symptoms.clone(),
             record: failure.record.clone(),
             is_of_branch: failure.is_of_branch,
@@ -148,54 +128,23 @@ impl Group {
         }
     }
 
-    /// Each different set of anomalies, in the order of the runs. If they were not recorded, the first run stands for all anomalies.
-    pub fn symptom_sets(&self) -> Vec<Symptoms> {
-        let mut sets = self.symptoms.clone();
-        if sets.is_empty() {
-            let failures = symptoms::Symptoms::default();
-            sets.push(Symptoms {
-                run: self.first(),
-                shows: self.ever.clone(),
-                failures,
-                record: None,
-                is_of_branch: false,
-                nemeses: BTreeSet::new(),
-            });
-        }
-        // The first run of a built-in system is kept only at the end.
-        sets[0].record.clone_from(&self.failure.record);
-        sets
+    /// Notes that its first run has been kept in the directory `record`.
+    pub fn note_record(&mut self, record: &Path) {
+        self.failure.record = Some(record.to_owned());
+        self.symptoms[0].record = Some(record.to_owned());
     }
 
     /// The identities of its own signature. Other anomalies of its runs may be effects of these.
-    pub fn identities(&self) -> BTreeSet<Identity> {
-        let all = self.symptom_sets().into_iter().flat_map(|symptoms| symptoms.identities());
-        all.filter(|identity| identity.signature == self.failure.signature).collect()
+    pub fn identities(&self) -> BTreeSet<&Identity> {
+        let all = self.symptoms.iter().flat_map(|symptoms| symptoms.failures.iter());
+        all.map(|symptom| &symptom.identity)
+            .filter(|identity| identity.signature == self.failure.signature)
+            .collect()
     }
 
-    /// The smallest case of the failure that represents it. Another detail may have been found and shrunk earlier.
-    pub fn first_shrunk(&self) -> Option<&Shrunk> {
-        let own = self.failure.symptoms.iter().find(|it| it.identity.signature == self.failure.signature);
-        match own.and_then(|symptom| symptom.identity.detail.as_ref()) {
-            Some(detail) if !self.shrunk_details.is_empty() => self.shrunk_details.get(detail),
-            Some(_) | None => self.shrunk.as_ref(),
-        }
-    }
-
-    /// Lists the smallest case of some of its runs, which are a finding of their own.
-    pub fn add_shrunk_of(&mut self, finding: &Self) {
-        self.shrunk_details.extend(finding.shrunk_details.clone());
-        match (&self.shrunk, &finding.shrunk) {
-            (None, _) => self.shrunk.clone_from(&finding.shrunk),
-            (Some(_), Some(further)) if finding.shrunk_details.is_empty() => {
-                self.shrunk_details.insert(further.record.display().to_string(), further.clone());
-            }
-            (Some(_), _) => {}
-        }
-    }
-
-    pub fn records(&self) -> BTreeSet<PathBuf> {
-        self.symptom_sets().into_iter().filter_map(|symptoms| symptoms.record).collect()
+    /// The directories of the runs that it keeps.
+    pub fn records(&self) -> impl Iterator<Item = &PathBuf> {
+        self.symptoms.iter().filter_map(|symptoms| symptoms.record.as_ref())
     }
 
     /// Number of runs of all cells.
@@ -216,73 +165,22 @@ impl Group {
         self.verdict == VerdictKind::Invalid
     }
 
-    /// Both groups together. It does not matter in which order groups are put together. Undecided runs and known failures are counted, but
-    /// do not represent a group with worse ones.
-    pub(super) fn and(self, other: Self) -> Self {
-        let severity = |group: &Self| (group.verdict, !group.failure.is_known);
-        let rank = |group: &Self| (Reverse(severity(group)), group.first());
-        let (mut first, rest) = if rank(&other) < rank(&self) { (other, self) } else { (self, other) };
-        first.add_counts(&rest);
-        if severity(&first) == severity(&rest) {
-            first.symptoms = first_of_each([first.symptom_sets(), rest.symptom_sets()].concat());
-            first.seeds = first.seeds.union(&rest.seeds).copied().take(SEEDS_MAX).collect();
-            first.always.retain(|signature| rest.always.contains(signature));
-            first.shrunk = first.shrunk.or(rest.shrunk);
-            for (detail, shrunk) in rest.shrunk_details {
-                first.shrunk_details.entry(detail).or_insert(shrunk);
-            }
-        }
-        first
-    }
-
     /// Adds the `later` runs. Its first run goes on representing it.
     pub fn absorb(&mut self, later: &Self) {
-        for symptoms in later.symptom_sets() {
-            let is_listed = self.symptoms.iter().any(|own| own.identities() == symptoms.identities());
-            if !is_listed {
-                let record = if self.symptoms.len() < RECORDS_MAX { symptoms.record } else { None };
-                self.symptoms.push(Symptoms { record, ..symptoms });
+        for symptoms in &later.symptoms {
+            let identities = symptoms.identities();
+            if self.symptoms.iter().all(|own| own.identities() != identities) {
+                let record = if self.symptoms.len() < RECORDS_MAX { symptoms.record.clone() } else { None };
+                self.symptoms.push(Symptoms { record, ..symptoms.clone() });
             }
         }
         self.always.retain(|signature| later.always.contains(signature));
-        self.add_counts(later);
-    }
-
-    fn add_counts(&mut self, other: &Self) {
-        for (cell, runs) in &other.runs {
+        self.ever.extend(later.ever.iter().cloned());
+        for (cell, runs) in &later.runs {
             *self.runs.entry(*cell).or_default() += runs;
         }
-        for (cell, tally) in &other.otherwise_unknown {
+        for (cell, tally) in &later.otherwise_unknown {
             self.otherwise_unknown.entry(*cell).or_default().merge(*tally);
         }
-        self.ever.extend(other.ever.iter().cloned());
     }
-}
-
-/// Keeps the first run of each set of anomalies, and of each identity in such a set. Only the first runs with other details keep their
-/// directories.
-fn first_of_each(mut all: Vec<Symptoms>) -> Vec<Symptoms> {
-    all.sort_by_key(|symptoms| symptoms.run);
-
-    let mut seen: BTreeMap<BTreeSet<Signature>, BTreeSet<Identity>> = BTreeMap::new();
-    let mut recorded = BTreeSet::new();
-    let mut records = 0;
-    let mut firsts = Vec::new();
-    for mut symptoms in all {
-        let identities = symptoms.identities();
-
-        if seen.get(&symptoms.shows).is_some_and(|seen| identities.is_subset(seen)) {
-            continue;
-        }
-        let has_new_detail = identities.difference(&recorded).any(|identity| identity.detail.is_some());
-        if firsts.is_empty() || has_new_detail && symptoms.record.is_some() && records < RECORDS_MAX {
-            records += 1;
-            recorded.extend(identities.clone());
-        } else {
-            symptoms.record = None;
-        }
-        seen.entry(symptoms.shows.clone()).or_default().extend(identities);
-        firsts.push(symptoms);
-    }
-    firsts
 }

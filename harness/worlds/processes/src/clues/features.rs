@@ -7,7 +7,7 @@ use engine::AnalyzedRun;
 use record::Moment;
 use record::clues::FeatureKind;
 use record::features::Features;
-use record::store::{RunDirectory, files};
+use record::store::RunDirectory;
 use report::Run;
 
 use super::Entered;
@@ -24,7 +24,7 @@ pub fn write(analyzed: &AnalyzedRun, directory: &RunDirectory, entered: &[Entere
     for line in run.log_lines(&period) {
         features.add(FeatureKind::LogLine, template_of(&line), 0);
     }
-    files::write(&directory.features(), serde_json::to_string(&features)?)
+    features.write(directory)
 }
 
 /// What follows a failure is no cause of it. And the final kill would give every passing run a recovery.

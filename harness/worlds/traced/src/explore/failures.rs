@@ -15,7 +15,7 @@ use record::aggregate::symptoms::Symptoms;
 use record::aggregate::tally::counts_in_branch;
 use record::results::{Cause, Results, VerdictKind};
 use record::store::tidy::remove_run;
-use record::store::{Store, files, layout};
+use record::store::{Store, layout};
 
 use super::Trials;
 use crate::branches::Began;
@@ -101,7 +101,7 @@ fn confirm(
     if began == Began::AtSnapshot {
         results = blamed_on_snapshot(results);
     }
-    files::write(&directory.results(), files::json(&results)?)?;
+    results.write(&directory.results())?;
     layout::list(directory.path())?;
     rewrite_page(&directory)?;
     Ok(StoredRun { folder: directory, results })

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use histories::History;
+use record::results::Results;
 use serde_json::Value;
 
 use crate::event::Line;
@@ -13,8 +14,16 @@ use crate::event::Line;
 /// At most this many lines of each log are searched.
 const LINES_MAX: usize = 10_000;
 
-/// What the clock showed when the load of `history` began, according to the event `logs`.
-pub(crate) fn began_ns(history: &History, logs: &BTreeMap<String, Vec<u8>>) -> Option<u64> {
+/// What the nodes' clock showed when the load began.
+pub(super) fn began_ns(results: &Results, history: &History, logs: &BTreeMap<String, Vec<u8>>) -> u64 {
+    match results.began_ns {
+        Some(recorded) => recorded,
+        None if results.world == "real" => estimate(history, logs).unwrap_or(0),
+        None => 0,
+    }
+}
+
+fn estimate(history: &History, logs: &BTreeMap<String, Vec<u8>>) -> Option<u64> {
     let mut sent: BTreeMap<u64, u64> = BTreeMap::new();
     for operation in history.operations() {
         sent.entry(operation.process.0).or_insert(operation.call.0);

@@ -1,12 +1,44 @@
-//! Results of earlier versions, and journals, have some facts only as sentences. They are turned into data here, once, when a file is read.
+//! Turns the results of earlier versions into the present form. They have some facts in other places, and some only as sentences, as
+//! a journal does.
 
 use histories::{Anomaly, AnomalyKind};
 use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
 use nemesis_policy::{Effect, Family, Impact};
 use replication::NodeId;
+use serde::Deserialize;
 
-use super::{InvolvedNodes, NodeExit, Results};
+use super::{AnomalyDetail, InvolvedNodes, NodeExit, Results, Undecided};
 use crate::fault::FaultRecord;
+
+/// The name of a checker that was listed only to carry `otherwise_unknown`.
+const PLACEHOLDER: &str = "coverage";
+
+/// The format of a file, and the fields that have moved.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct OlderFields {
+    pub(super) format: Option<u32>,
+    checkers: Vec<OlderChecker>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct OlderChecker {
+    details: Vec<AnomalyDetail>,
+    otherwise_unknown: Option<Undecided>,
+}
+
+impl OlderFields {
+    pub(super) fn move_to(self, results: &mut Results) {
+        for OlderChecker { details, otherwise_unknown } in self.checkers {
+            results.details.extend(details);
+            if otherwise_unknown.is_some() {
+                results.otherwise_unknown = otherwise_unknown;
+                results.checkers.retain(|checker| checker.name != PLACEHOLDER);
+            }
+        }
+    }
+}
 
 impl Results {
     pub(super) fn complete_from_sentences(&mut self) {
@@ -127,6 +159,18 @@ mod tests {
         let functions = Vec::from_iter(results.faults.iter().map(|fault| fault.function.as_deref()));
         assert_eq!(functions, [Some("main.Store.add"), None, Some("append"), None]);
         assert_eq!([0, 1].map(|index| results.checkers[index].workload()), [Some("lock"), None]);
+    }
+
+    #[test]
+    fn what_was_stored_with_the_checkers_belongs_to_the_results() {
+        let text = r#"{"checkers": [
+            {"name": "coverage", "otherwise_unknown": {"cause": "vacuous", "reason": "no read"}},
+            {"name": "oracles", "details": [{"kind": "alarm", "detail": "slow disk", "sentence": ""}]}
+        ]}"#;
+        let results = Results::parse(text.as_bytes()).unwrap();
+        assert_eq!(results.otherwise_unknown.unwrap().reason, "no read");
+        assert_eq!(Vec::from_iter(results.details.iter().map(|it| &it.detail)), ["slow disk"]);
+        assert_eq!(Vec::from_iter(results.checkers.iter().map(|it| &it.name)), ["oracles"]);
     }
 
     #[test]
