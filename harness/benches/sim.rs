@@ -36,9 +36,10 @@ fn measure(workload: Workload, rate: f64, randomized: Option<Randomized>) {
         WorldKind::Sim,
     );
     let test = Test { concurrency: Count::new(5), rate: Rate::new(rate), time_limit: TIME_LIMIT, ..test };
-    let families = engine::config::test::families(&*test.system);
+    let families = test.execution().promised_families(&*test.system);
     let nemeses = Selection::within("all", &families).expect("all is a selection");
-    let template = CaseTemplate { test, nemeses, free: randomized, schedule: None };
+    let template =
+        CaseTemplate { choices: Default::default(), test, nemeses, free: randomized, schedule: None };
     let options = SimRunOptions::recording(Recording::Nothing);
     let begin = Instant::now();
     let mut runs = 0_u32;

@@ -5,7 +5,7 @@ use std::io;
 use engine::Test;
 use engine::config::test::Execution;
 use engine::generator::Load;
-use nemesis_policy::{Pacing, RunChoices};
+use nemesis_policy::Pacing;
 use record::results::Results;
 use record::store::RunDirectory;
 use report::summary::{self, Clock, FlawHint, Pace, TestFacts};
@@ -20,11 +20,6 @@ pub fn verdict(
     next: Option<&str>,
 ) -> io::Result<()> {
     print(&summary::text(&facts(test), results, directory, next))
-}
-
-/// Whether the load depends on the faults, as it does under `outage` and `churn`.
-fn follows_faults(test: &Test) -> bool {
-    RunChoices::default().resolve(test.seed, &test.nemesis).load != Pacing::Steady
 }
 
 /// What reports say about `test`.
@@ -42,7 +37,9 @@ pub(crate) fn facts(test: &Test) -> TestFacts {
         rate: test.rate,
         pace: match test.load {
             _ if !test.has_clients() => Pace::Commands,
-            Load::Steady if follows_faults(test) => Pace::Varied,
+            Load::Steady if matches!(test.choices.load, Pacing::Sparse | Pacing::AroundFailovers) => {
+                Pace::Varied
+            }
             Load::Steady => Pace::Steady,
             Load::Varied => Pace::Varied,
             Load::Idle => Pace::Idle,

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::Value;
 
 pub use other_level::OtherLevel;
@@ -32,9 +32,10 @@ pub struct Promise {
 }
 
 /// A consistency model.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Consistency {
     /// For transactions, this is strict serializability.
+    #[default]
     Linearizable,
     /// For transactions, this is strong session serializability.
     Sequential,
@@ -122,6 +123,18 @@ impl FromStr for Consistency {
         let named = Self::all().find(|consistency| consistency.name() == bare);
         let level = || bare.parse().ok().map(Self::Isolation);
         named.or_else(level).ok_or_else(|| UnknownConsistency(name.to_owned()))
+    }
+}
+
+impl<'de> Deserialize<'de> for Consistency {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        String::deserialize(deserializer)?.parse().map_err(de::Error::custom)
+    }
+}
+
+impl Serialize for Consistency {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
     }
 }
 

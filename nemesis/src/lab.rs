@@ -49,7 +49,7 @@ use disks::{PowerCut, Volume};
 use nemesis_policy::disk::{Failure, Loss};
 use nemesis_policy::limit::{Limit, Limits};
 use nemesis_policy::link::Link;
-use nemesis_policy::{DiskModel, Layout, NodeState};
+use nemesis_policy::{FileSystem, Layout, NodeState};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use replication::NodeId;
@@ -211,8 +211,8 @@ impl Lab {
         Ok(())
     }
 
-    pub fn set_disk_model(&self, model: DiskModel) {
-        self.disks.values().for_each(|disk| disk.set_model(model));
+    pub fn set_file_system(&self, file_system: FileSystem) {
+        self.disks.values().for_each(|disk| disk.set_file_system(file_system));
     }
 
     /// Everything on all disks counts as synced.

@@ -108,7 +108,6 @@ impl Group {
             locks: Locks::Returned,
             maelstrom_schema: None,
             hung_after: None,
-            follows_leaders: true,
             mixed_objects: ObjectSet::EMPTY,
         };
         let clients = self.system.as_processes().unwrap().clients(&self.roster, &self.addresses, config);

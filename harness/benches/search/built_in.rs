@@ -99,7 +99,6 @@ async fn answer_questions(system: &dyn System) -> io::Result<()> {
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
-        follows_leaders: true,
         mixed_objects: ObjectSet::EMPTY,
     };
     let clients = system.as_processes().expect("it runs as processes").clients(&roster, &addresses, config);

@@ -15,8 +15,8 @@ use engine::config::test::{SystemUnderTest, WorldKind};
 use engine::workload::Workload;
 use engine::workload::custom::{CustomWorkload, WorkloadChoice};
 use engine::{Case, SystemName};
+use histories::promise::Consistency;
 use nemesis_policy::toml_error::{self, TomlError};
-use nemesis_policy::{FileSystem, RunChoices};
 use record::text::duration;
 use record::text::quantity::weight;
 use serde::de::Error;
@@ -109,10 +109,6 @@ pub struct CellEntry {
     pub runs: Option<u64>,
     /// Whether the settings that are not given here are chosen by a search.
     pub search: bool,
-    pub file_system: Option<FileSystem>,
-    /// Only `tribunal run` sets them.
-    #[serde(skip)]
-    pub choices: RunChoices,
     /// Further options of `tribunal run`.
     #[serde(flatten)]
     pub options: Table,
@@ -300,8 +296,6 @@ impl Default for CellEntry {
             weight: 1.0,
             runs: None,
             search: false,
-            file_system: None,
-            choices: RunChoices::default(),
             options,
         }
     }
@@ -350,7 +344,6 @@ impl CellEntry {
         for system in systems {
             cells.extend(if self.search { self.search_of(system, policy)? } else { self.cells_of(system)? });
         }
-        cells.iter_mut().for_each(|cell| cell.settings.adopt_file_system(self.file_system));
         let parts = if self.search { systems.len() } else { cells.len() };
         let weight = self.weight / parts as f64;
         Ok(cells.into_iter().map(|cell| Cell { weight: cell.weight * weight, ..cell }).collect())
@@ -359,8 +352,7 @@ impl CellEntry {
     fn cells_of(&self, system: &SystemUnderTest) -> Result<Vec<Cell>, SettingsError> {
         let offered = || Workload::offered_by(&**system).map(WorkloadChoice::Known).collect();
         let cell = |(workload, settings): (WorkloadChoice, Settings)| {
-            let cell = Cell::new(system.name().to_owned(), workload.to_string(), 1.0, self.runs, settings);
-            Cell { choices: self.choices, ..cell }
+            Cell::new(system.name().to_owned(), workload.to_string(), 1.0, self.runs, settings)
         };
         Ok(self.workloads(system, offered)?.into_iter().map(cell).collect())
     }
@@ -371,7 +363,7 @@ impl CellEntry {
             return Err(SettingsError::new(option, &format!("a search chooses its {option} itself")));
         }
         let given = self.options.get("consistency").map(|name| Settings::default().with("consistency", name));
-        let consistency = given.transpose()?.map(|settings| settings.consistency);
+        let consistency = given.transpose()?.and_then(|settings| settings.consistency);
         let usual = search::cells::workloads(system, consistency, policy)?;
         let workloads = self.workloads(system, || usual)?;
         search::cells::Request { system, workloads, has_chosen_world: self.world.is_some(), policy }.cells()
@@ -412,7 +404,6 @@ impl CellEntry {
             time_limit: is_shortened.then_some(SIMULATED),
             ..Settings::default()
         };
-        settings.adopt_consistency(system);
         for (option, value) in &self.options {
             if NOT_OF_CELLS.contains(&option.as_str()) {
                 return Err(SettingsError::new(
@@ -421,6 +412,11 @@ impl CellEntry {
                 ));
             }
             settings = settings.with(option, value)?;
+        }
+        // The plan then says what is tested, without the system.
+        let consistency = settings.consistency_of(system);
+        if consistency != Consistency::default() {
+            settings.consistency = Some(consistency);
         }
         Ok(settings)
     }

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::PathBuf;
 
-use engine::config::consistency::Consistency;
 use engine::workload::mix;
+use histories::promise::Consistency;
 use nemesis_policy::FaultFamily;
 use nemesis_policy::profile::Selection;
 use record::aggregate::identity::Identity;
@@ -213,13 +213,13 @@ fn has_workload_of(cell: &Cell, finding: &Finding) -> bool {
         finding.test.get("consistency").map_or(Ok(Consistency::default()), Consistency::deserialize);
     mix::names_in(&cell.workload).any(|name| workloads.contains(&name))
         && cell.settings.nodes.is_none_or(|nodes| Some(&nodes.get().into()) == finding.test.get("nodes"))
-        && consistency.is_ok_and(|consistency| consistency == cell.settings.consistency)
+        && consistency.is_ok_and(|consistency| consistency == cell.settings.consistency.unwrap_or_default())
 }
 
 /// A power loss also counts as a kill.
 fn has_family(cell: &Cell, family: FaultFamily) -> bool {
-    let is_in_all = cell.settings.nemesis.split(',').any(|name| name == Selection::ALL) && family.is_in_all();
-    let selection: Selection = cell.settings.nemesis.parse().unwrap_or_default();
+    let is_in_all = cell.settings.has_all() && !cell.settings.excludes(family);
+    let selection = Selection::read(&cell.settings.nemesis, FaultFamily::ALL, &[]).unwrap_or_default();
     let mut families = selection.nemeses().iter().map(|nemesis| nemesis.family);
     is_in_all || families.any(|own| own == family || (own, family) == (FaultFamily::Power, FaultFamily::Kill))
 }

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use engine::config::test_file::TestFile;
-use nemesis_policy::RunChoices;
 use processes::runner::ExploreOptions;
 use record::aggregate::identity::{Identity, IdentitySet};
 use record::aggregate::outcome::Outcome;
@@ -83,7 +82,6 @@ pub(crate) struct SeedOptions {
     pub is_kept: bool,
     /// Whether a run that has tested too little stays. Otherwise another seed is tried in its place.
     pub may_be_vacuous: bool,
-    pub choices: RunChoices,
 }
 
 /// What a worker answers.

@@ -11,7 +11,6 @@ use std::time::Duration;
 use build_info::COMMIT;
 use engine::config::test::WorldKind;
 use jiff::Timestamp;
-use nemesis_policy::{Pacing, RunChoices};
 use record::aggregate::identity::IdentitySet;
 use record::aggregate::shard::Origin;
 use record::store::files;
@@ -94,9 +93,6 @@ pub struct Cell {
     pub(crate) long_run: Option<LongRun>,
     /// What its workload uses of the system. Only a search tells the features apart.
     pub(crate) feature: Feature,
-    /// What its runs do beyond their settings.
-    #[serde(default, skip_serializing_if = "RunChoices::is_empty")]
-    pub(crate) choices: RunChoices,
 }
 
 /// A campaign as it was planned.
@@ -258,7 +254,6 @@ impl Cell {
     ) -> Self {
         Self {
             feature: Feature::Other(workload.clone()),
-            choices: RunChoices::default(),
             system,
             workload,
             weight,
@@ -288,21 +283,8 @@ impl Cell {
 
     /// The command that runs the case of `seed`.
     pub(crate) fn command(&self, seed: u64) -> String {
-        let options: Vec<String> =
-            self.settings.arguments().iter().chain(&self.choice_arguments()).map(shell).collect();
+        let options: Vec<String> = self.settings.arguments().iter().map(shell).collect();
         format!("tribunal run {} --seed {seed}", options.join(" "))
-    }
-
-    /// The options of `tribunal run` that its runs need beyond their settings.
-    pub fn choice_arguments(&self) -> Vec<String> {
-        let mut arguments = Vec::new();
-        if let Some(branching) = self.choices.branching {
-            arguments.extend(["--branching".to_owned(), branching.to_string()]);
-        }
-        if self.choices.load == Some(Pacing::Bursts) {
-            arguments.push("--bursts".to_owned());
-        }
-        arguments
     }
 
     /// The world among whose runs its runs take place.

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 
 use engine::Case;
 use engine::config::template::CaseTemplate;
-use nemesis_policy::RunChoices;
 use processes::runner::{Explored, ExploredRun};
 use record::aggregate::outcome::Outcome;
 use record::results::{Cause, VerdictKind};
@@ -30,15 +29,12 @@ pub(crate) struct SeedRun {
 pub(crate) fn run(
     template: &CaseTemplate,
     seed: u64,
-    choices: RunChoices,
     redrawn_max: u32,
     mut execute: impl FnMut(&Case) -> io::Result<Explored>,
 ) -> io::Result<SeedRun> {
     let mut redrawn = 0;
     loop {
-        let case = template
-            .case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?
-            .with_choices(choices);
+        let case = template.case(seed.wrapping_add(u64::from(redrawn) * REDRAWN_SEED_STEP), 0)?;
         let explored = execute(&case)?;
         let outcome = Outcome { redrawn, ..outcome_of(&explored)? };
         let shows_nothing = outcome.cause() == Some(Cause::Vacuous)

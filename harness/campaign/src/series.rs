@@ -11,7 +11,6 @@ use contract::Recording;
 use engine::Case;
 use engine::config::template::CaseTemplate;
 use engine::runner::sim::SimRunOptions;
-use nemesis_policy::RunChoices;
 use processes::interrupt;
 use processes::progress::ProgressLine;
 use processes::runner::ExploredRun;
@@ -31,8 +30,6 @@ pub struct Series {
     pub template: CaseTemplate,
     /// The settings from which workers make the same template.
     pub settings: Settings,
-    /// What runs of processes do beyond those settings.
-    pub choices: RunChoices,
     pub count: u64,
     /// Number of runs at a time. By default, one real run, or one simulated run for each CPU.
     pub jobs: Option<usize>,
@@ -76,7 +73,7 @@ impl Series {
                 break;
             }
             let execute = |case: &Case| trials::run(case, &self.store, self.options).map(Into::into);
-            match seed::run(&self.template, case.test.seed, self.choices, redrawn_max, execute) {
+            match seed::run(&self.template, case.test.seed, redrawn_max, execute) {
                 Ok(SeedRun { case, explored, outcome }) => {
                     let ExploredRun { results, directory } =
                         explored.trunk.expect("a run without branches has a trunk");

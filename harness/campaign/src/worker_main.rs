@@ -128,8 +128,7 @@ impl Worker<'_> {
         explore.known.identities.extend(options.explore.known.identities.iter().cloned());
         let redrawn_max = if options.may_be_vacuous { 0 } else { REDRAWN_MAX };
         let execute = |case: &Case| self.runners.run(case, &self.store, cell.options, &explore);
-        let SeedRun { case, explored, mut outcome } =
-            seed::run(&cell.template, seed, options.choices, redrawn_max, execute)?;
+        let SeedRun { case, explored, mut outcome } = seed::run(&cell.template, seed, redrawn_max, execute)?;
         for failure in outcome.failures_mut() {
             if let Some(faults) = failure.record.as_ref().and_then(|run| findings::faults_of(run, &case.test))
             {

@@ -46,8 +46,6 @@ pub struct ClientsConfig {
     pub maelstrom_schema: Option<&'static str>,
     /// A client program is hung if other ones have been served for this long since its timeout. `None` if nobody watches for that.
     pub hung_after: Option<Duration>,
-    /// Whether the warm-up turns to another node if one keeps refusing.
-    pub follows_leaders: bool,
 }
 
 impl ClientsConfig {

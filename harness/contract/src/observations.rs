@@ -173,9 +173,12 @@ pub struct Observations {
     /// A schedule that repeats them, if they were drawn during the run.
     #[serde(skip)]
     pub drawn: Option<nemesis_policy::Schedule>,
-    /// The choices that the schedule has stated.
-    #[serde(skip_serializing_if = "nemesis_policy::RunChoices::is_empty")]
-    pub choices: nemesis_policy::RunChoices,
+    /// The load provoked no conflicts, so it need not have reached the situations of its workload.
+    #[serde(skip)]
+    pub lacks_conflicts: bool,
+    /// A thin load did not keep asking a system that was down, so the history cannot time its recovery.
+    #[serde(skip)]
+    pub lacks_recovery_probes: bool,
     #[serde(rename = "departures")]
     pub unexpected_exits: Vec<UnexpectedExit>,
     /// Times in which the machine was too busy, in their order.

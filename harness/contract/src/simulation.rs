@@ -11,12 +11,15 @@ use record::Message;
 use replication::NodeId;
 
 use crate::log_checker::LogReport;
-use crate::{ClusterConfig, Conditions, System, World};
+use crate::{ClusterConfig, Conditions, NodeOptions, System, World};
 
 /// A system whose nodes can be values in one thread.
 pub trait SimulatedSystem: System {
     /// A cluster that is simulated in this thread.
     fn simulate(&self, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Box<dyn Simulation>>;
+
+    /// The options of its nodes in the run of this `seed`, unless the user has chosen them.
+    fn options_of_seed(&self, seed: u64) -> NodeOptions;
 }
 
 /// A simulated cluster with its clients.

@@ -134,12 +134,12 @@ mod workload;
 pub use client_table::ClientTable;
 pub use contract::BuiltinNode;
 pub use draw::Draw;
-pub use engine::config::consistency::Consistency;
 pub use engine::workload::Workload as BuiltinWorkload;
+pub use histories::promise::Consistency;
 pub use histories::{self, Effect, Model};
 pub use installed::real;
 pub use io::Io;
-pub use nemesis_policy::Family;
+pub use nemesis_policy::FaultFamily as Family;
 pub use operation::Operation;
 pub use plan::{Faults, TestPlan};
 #[cfg(feature = "program")]

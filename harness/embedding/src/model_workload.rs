@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use engine::config::consistency::Consistency;
 use engine::generator::{self, Generator, Next};
 use engine::workload::custom::WorkloadCode;
 use histories::history::Ending;
 use histories::journal::Index;
+use histories::promise::Consistency;
 use histories::{
     Anomaly, AnomalyKind, Call, Checked, Completion, Function, History, Invocation, Limits, Model, Outcome,
     Process, Verdict, explain_sequential_within, explain_within,

@@ -4,12 +4,12 @@ use std::time::Duration;
 use std::{env, thread};
 
 use engine::Test;
-use engine::config::consistency::Consistency;
 use engine::config::swarm::{Choice, Randomized};
 use engine::config::template::CaseTemplate;
-use engine::config::test::{SystemUnderTest, WorldKind, families};
+use engine::config::test::{SystemUnderTest, WorldKind};
+use histories::promise::Consistency;
 use nemesis_policy::trigger::RANDOM;
-use nemesis_policy::{Event, Family, Schedule, Selection};
+use nemesis_policy::{Event, FaultFamily, Schedule, Selection, StatedChoices};
 use record::aggregate::tally::{Conclusion, Thresholds};
 use record::message::RESPONSE;
 use record::text::quantity::Count;
@@ -28,6 +28,15 @@ use crate::workload::Workload;
 
 /// The environment variable that names the only seed to run.
 const SEED: &str = "TRIBUNAL_SEED";
+
+/// The families of [`Faults::Usual`].
+const USUAL: [FaultFamily; 5] = [
+    FaultFamily::Partition,
+    FaultFamily::Pause,
+    FaultFamily::Kill,
+    FaultFamily::Packet,
+    FaultFamily::Membership,
+];
 
 /// The runs of a test. Each draws its own cluster size, faults, load, network and timeouts from its seed.
 ///
@@ -54,7 +63,7 @@ pub enum Faults {
     /// Partitions, pauses, kills and disturbed messages, and changes of members if the protocol has them.
     Usual,
     /// Faults of these families. The list may be empty.
-    Families(Vec<Family>),
+    Families(Vec<FaultFamily>),
     /// Nemeses by name, as `tribunal run --nemesis` takes them: `"bridge,kill-primaries"`.
     Named(String),
     /// The same faults in every run: the text of a schedule file.
@@ -168,11 +177,13 @@ impl<O: Operation> TestPlan<O> {
         let nodes = nodes.transpose().map_err(|error| format!("nodes: {error}"))?;
         test.nodes = nodes.unwrap_or(test.nodes);
         test.check().map_err(|error| error.to_string())?;
-        let select = |names: &str| {
-            Selection::within(names, &families(&*test.system)).map_err(|error| error.to_string())
-        };
+        let possible = test.execution().fault_families(&*test.system);
+        let select = |names: &str| Selection::within(names, &possible).map_err(|error| error.to_string());
         let nemeses = match &self.faults {
-            Faults::Usual => select(Selection::ALL)?,
+            Faults::Usual => {
+                let usual = Vec::from_iter(USUAL.into_iter().filter(|family| possible.contains(family)));
+                Selection::within(Selection::ALL, &usual).map_err(|error| error.to_string())?
+            }
             Faults::Families(families) if families.is_empty() => Selection::default(),
             Faults::Families(families) => {
                 select(&Vec::from_iter(families.iter().map(|family| family.name())).join(","))?
@@ -182,14 +193,17 @@ impl<O: Operation> TestPlan<O> {
         };
         let mut randomized = Randomized::ALL;
         let mut schedule = None;
+        let mut choices = StatedChoices::default();
         if let Faults::Scenario(text) = &self.faults {
-            schedule = Some(test.adopt_schedule("the scenario", text).map_err(|error| error.to_string())?);
+            let file = test.adopt_schedule("the scenario", text).map_err(|error| error.to_string())?;
+            schedule = Some(file.schedule);
+            choices = file.choices;
             randomized.nemeses = Choice::Given;
         }
         if nodes.is_some() || schedule.is_some() {
             randomized.nodes = Choice::Given;
         }
-        let template = CaseTemplate { test, nemeses, free: Some(randomized), schedule };
+        let template = CaseTemplate { choices, test, nemeses, free: Some(randomized), schedule };
         template.case(self.first_seed, 0).map_err(|error| error.to_string())?;
         Ok(template)
     }

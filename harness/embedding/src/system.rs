@@ -104,7 +104,7 @@ impl<P: Protocol<O>, O: Operation> BuiltinSystem for Embedded<P, O> {
         Ok(())
     }
 
-    fn simulated(config: Config<P, O>, _: &NodeOptions, sim: &SimConfig) -> Config<P, O> {
+    fn simulated(config: Config<P, O>, sim: &SimConfig) -> Config<P, O> {
         let message_variants =
             if sim.conditions.message_variants { variants::names::<P::Message>() } else { None };
         Config { message_variants, routing: sim.conditions.routing, ..config }

@@ -3,7 +3,6 @@
 mod pace;
 mod phases;
 mod until;
-mod version;
 
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
@@ -18,7 +17,6 @@ use self::pace::Pace;
 pub use self::phases::Load;
 use self::phases::Phases;
 pub use self::until::Until;
-pub use self::version::{GeneratorVersion, UnknownVersion};
 
 /// An operation for a free process.
 #[derive(Debug, Clone, PartialEq)]

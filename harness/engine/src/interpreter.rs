@@ -137,7 +137,7 @@ impl<'run> Interpreter<'run> {
             leaders: Leaders::if_followed(test),
             lock_holders: BTreeSet::new(),
             last_written: None,
-            observations: Observations { choices: case.schedule.choices(), ..Observations::default() },
+            observations: Observations::default(),
             undelivered: Vec::new(),
             final_answers: None,
             events: Events::if_needed(test),

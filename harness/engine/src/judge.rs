@@ -35,6 +35,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
+use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::verify::VerifyError;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict};
@@ -42,8 +43,6 @@ use record::aggregate::tally::{Tally, Thresholds};
 use record::fault::promise::advice_on_crashes;
 use record::results::{Cause, Results, Undecided, VerdictKind};
 use report::wording::Inconclusive;
-
-use crate::config::consistency::Consistency;
 
 pub(crate) use self::budget::Budget;
 pub(crate) use self::checkers::quiet;
@@ -122,6 +121,13 @@ struct Facts<'a> {
     observations: &'a Observations,
 }
 
+impl Facts<'_> {
+    /// Whether a valid run must have exercised its workload. A shrunk case only shows whether one failure is gone.
+    const fn needs_coverage(self) -> bool {
+        !self.test.shrunk && !self.observations.lacks_conflicts
+    }
+}
+
 /// Judges the run that has `history`. This neither needs its system nor reads a file, except for the programs of a custom workload.
 pub fn analyze(recorded: Recorded<'_>, history: &History, checking: &Checking<'_>) -> Results {
     match recorded {
@@ -165,7 +171,7 @@ fn analyze_run(
         return results;
     }
     // A run that stopped at a malformed reply has no final reads, and weaker promises are judged by those.
-    let criteria = test.criteria();
+    let criteria = Criteria { needs_coverage: facts.needs_coverage(), ..test.criteria() };
     let needs_final_reads = matches!(criteria.consistency, Consistency::Sequential | Consistency::Eventual);
     if !(observations.has_malformed_reply && needs_final_reads) {
         checks.extend(checkers::check(

@@ -12,7 +12,6 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use contract::observations::Observations;
-use histories::Recorder;
 
 use crate::commands::TestCommands;
 use crate::generator::Generator;
@@ -76,9 +75,8 @@ pub fn execute_with_commands<'a>(
     anomalies: Option<&'a mut dyn StopCondition>,
 ) -> Result<Observations, Aborted> {
     let FaultContext { world, recorder } = context;
-    world.cluster().set_disk_model(case.test.generator.disk_model(case.choices().file_system));
-    let recorder: &mut dyn Recorder =
-        if case.test.generator.orders_ties() { &mut Ordered::new(recorder) } else { recorder };
+    world.cluster().set_file_system(case.test.choices.file_system);
+    let recorder = &mut Ordered::new(recorder);
     // It may now be borrowed only for as long as that recorder.
     let anomalies = anomalies.map(|anomalies| anomalies as &mut dyn StopCondition);
     Interpreter::new(case, FaultContext { world, recorder }, progress)

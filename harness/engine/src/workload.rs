@@ -1,7 +1,7 @@
 //! The registry of workloads. Each has a file with its [`Definition`], which says where it differs from that of registers.
 
 mod append;
-pub(crate) mod checkers;
+pub mod checkers;
 mod counter;
 pub mod coverage;
 pub mod criteria;

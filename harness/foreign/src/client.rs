@@ -193,10 +193,8 @@ impl Warming for ExternalClient {
     }
 
     fn leave_node(&mut self) {
-        if self.all.config.follows_leaders {
-            self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
-            self.node = self.all.nodes.after(self.node);
-        }
+        self.program.take().into_iter().for_each(|program| self.all.pool.put(program));
+        self.node = self.all.nodes.after(self.node);
     }
 }
 

@@ -7,7 +7,7 @@ mod text;
 use std::sync::LazyLock;
 
 use nemesis_policy::fault::{ACTION_PREFIX, Answers, DataLoss, Effects, FunctionName};
-use nemesis_policy::{Action, Family, Fault, FaultFamily, Impact, NodeLoss};
+use nemesis_policy::{Action, Fault, FaultFamily, Impact, NodeLoss};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -114,21 +114,9 @@ impl FaultRecord {
         self.family == family.name()
     }
 
-    /// Its family. A stall counts as a pause, and a broken connection as a packet fault. `None` for an action, an upgrade,
-    /// and a family that only a later version knows.
-    pub fn family(&self) -> Option<Family> {
-        if self.is_stall() {
-            return Some(Family::Pause);
-        }
-        if self.belongs_to(FaultFamily::Connection) {
-            return Some(Family::Packet);
-        }
-        Family::ALL.iter().copied().find(|family| family.name() == self.family)
-    }
-
-    /// Whether it belongs to `family`.
-    pub fn is_of(&self, family: Family) -> bool {
-        self.family() == Some(family)
+    /// `None` for a family that only a later version knows.
+    pub fn family(&self) -> Option<FaultFamily> {
+        self.family.parse().ok()
     }
 
     /// When it began.

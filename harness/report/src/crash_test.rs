@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use histories::plain;
-use nemesis_policy::LinuxFileSystem;
 use record::counted;
 use record::crash_test::{Coverage, Crash, CrashTest, Ext4Search, Failure, Mark, Promise, TraceEntry};
 use record::results::{Durations, Results, VerdictKind};
@@ -91,7 +90,7 @@ pub fn facts(results: &Results) -> Vec<Fact> {
             add("control", control.clone());
         }
         let restriction = test.file_system.members().map_or_else(String::new, |members| {
-            format!(", as far as {} can produce them", LinuxFileSystem::listed(members))
+            format!(", as far as {} can produce them", nemesis_policy::listed(members))
         });
         add("covered", format!("{}{restriction}", covered(test.coverage)));
         if let Some(coverage) = test.recovery_coverage {
@@ -205,7 +204,7 @@ fn ext4_sentence(failure: &Failure, crash: &Crash) -> String {
     };
     let others = match crash.loss.file_systems.as_deref() {
         None | Some([]) => String::new(),
-        Some(file_systems) => format!(", and {} can do it", LinuxFileSystem::listed(file_systems)),
+        Some(file_systems) => format!(", and {} can do it", nemesis_policy::listed(file_systems)),
     };
     format!("POSIX allows this{others}. {result}. Its default options exclude this exact loss: {reason}")
 }

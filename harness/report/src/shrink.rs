@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use nemesis_policy::Family;
+use nemesis_policy::FaultFamily;
 use record::counted;
 use record::fault::FaultRecord;
 use record::results::{Repetition, Results};
@@ -174,7 +174,7 @@ fn injected(fault: &FaultRecord) -> String {
         return format!("from {from:.3} s to {until:.3} s  {} in {}", fault.label(), fault.resolved);
     }
     // What a partition did is in the last part. Some have the names of targets.
-    let name = if fault.is_of(Family::Partition) { &fault.family } else { &fault.fault };
+    let name = if fault.belongs_to(FaultFamily::Partition) { &fault.family } else { &fault.fault };
     let usual = if fault.is_final() { " (as at the end of every run)" } else { "" };
     format!("from {from:.3} s to {until:.3} s  {name} of {}: {}{usual}", fault.target, fault.resolved)
 }

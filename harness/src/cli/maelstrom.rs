@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use engine::config::consistency::Consistency;
 use engine::config::test::{KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, TXN_LENGTH_MAX, WorldKind};
 use engine::generator::Load;
 use engine::workload::custom::SHIPPED;
 use foreign::maelstrom::check_names;
+use histories::promise::Consistency;
 use nemesis_policy::Selection;
 use nemesis_policy::profile::SPLITS;
 use record::exit_code::{VALID, worse};
@@ -23,7 +23,7 @@ use trials::{Registry, Settings};
 
 use super::CliError;
 use super::campaign::{ResultArgs, WorkOptions};
-use super::run::{ConsistencySource, RUNS_MAX, RunArgs};
+use super::run::{RUNS_MAX, RunArgs};
 use super::shared_args::SharedArgs;
 use super::warning::{no_effect, no_effect_of, warn};
 
@@ -226,12 +226,9 @@ impl MaelstromArgs {
         let mut code = VALID;
         for consistency in test.consistencies()? {
             let mut run = RunArgs {
-                consistency_source: ConsistencySource::User,
                 target: None,
                 shared: SharedArgs::default(),
                 settings: test.settings(&files, consistency)?,
-                branching: None,
-                bursts: false,
                 runs: Some(test.runs),
                 how: WorkOptions { jobs: None, progress: test.progress },
                 store: test.store.clone(),
@@ -300,8 +297,7 @@ impl TestArgs {
             warn("--consistency-models names only models of transactions; lin-kv has to be linearizable");
             return Ok(vec![Consistency::default()]);
         };
-        let setting = |consistency| Consistency::try_from(consistency).map_err(CliError::arguments);
-        strongest.into_iter().map(setting).collect()
+        Ok(strongest)
     }
 
     fn settings(&self, files: &Files, consistency: Consistency) -> Result<Settings, SettingsError> {
@@ -315,7 +311,7 @@ impl TestArgs {
         Ok(Settings {
             system: files.system.as_str().into(),
             workload: files.workload.clone(),
-            consistency,
+            consistency: Some(consistency),
             nemesis: self.nemeses(),
             concurrency: Some(self.concurrency),
             rate,

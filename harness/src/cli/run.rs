@@ -1,6 +1,5 @@
 //! `tribunal run`: tests a system.
 
-mod consistency;
 mod simulation_hint;
 pub(super) mod unused_options;
 
@@ -12,18 +11,17 @@ use clap::Args;
 use engine::SystemName;
 use engine::config::template::CaseTemplate;
 use engine::config::test::WorldKind;
-use nemesis_policy::{Branching, Pacing, RunChoices};
+use nemesis_policy::Branching;
 use record::store::{CAMPAIGNS, Store};
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
 use trials::config::settings::{NO_PACKETS, SettingsError};
 use trials::{Registry, RunOptions, Settings};
 
-pub(super) use self::consistency::ConsistencySource;
 use super::campaign::{LocalCampaign, Request, ResultArgs, WorkOptions};
 use super::output::console::{Console, Form};
 use super::shared_args::{SeedArgs, SharedArgs};
-use super::{CliError, project, upgrade, warning};
+use super::{CliError, project, upgrade};
 
 /// The most runs of one command.
 pub(super) const RUNS_MAX: u64 = 1_000_000_000;
@@ -42,19 +40,10 @@ pub struct RunArgs {
     /// A name or a manifest [default: the system of tribunal.toml]
     #[arg(value_name = "SYSTEM", conflicts_with = "system")]
     pub(super) target: Option<SystemName>,
-    // It precedes the settings, because those take their values out of the matches.
-    #[command(flatten)]
-    pub(super) consistency_source: ConsistencySource,
     #[command(flatten)]
     pub(super) settings: Settings,
     #[command(flatten)]
     pub(super) shared: SharedArgs,
-    /// Where simulated processes branch: never, always, bare-quorum or any-moment [default: odd seeds branch]
-    #[arg(long, value_name = "WHERE", value_parser = Branching::parse, help_heading = "Faults")]
-    pub(super) branching: Option<Branching>,
-    /// All clients begin their operations at the same moments, at the same mean rate
-    #[arg(long, help_heading = "Workload")]
-    pub(super) bursts: bool,
     /// Number of runs, each with the next seed [default: 1, or as many as fit --budget]
     #[arg(long, alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Option<Count<RUNS_MAX>>,
@@ -74,12 +63,8 @@ impl RunArgs {
     /// When the arguments contradict each other, or the machine cannot run real clusters. No run has started then.
     pub fn execute(mut self, registry: &Registry) -> Result<u8, CliError> {
         let given = self.settings.clone();
-        let has_file_system = self.shared.file_system.is_some();
         let template = self.complete_settings(registry)?;
         unused_options::warn(&given, &template);
-        if has_file_system && !unused_options::has_power_losses(&template) {
-            warning::no_effect("file-system", unused_options::WITHOUT_POWER_LOSSES);
-        }
         self.run(template, registry)
     }
 
@@ -96,24 +81,19 @@ impl RunArgs {
         let system = registry
             .installed(&self.settings.system)
             .map_err(|error| SettingsError::of_system(&self.settings.system, &error))?;
-        if self.consistency_source == ConsistencySource::System {
-            self.settings.adopt_consistency(&system);
-        }
-        self.settings.adopt_file_system(self.shared.file_system.take());
-        let template = self.settings.template_of(system)?;
+        let lacks = self.settings.fit_to_machine(&system);
+        let mut template = self.settings.template_of(system)?;
+        template.test.left_out.extend(lacks);
         if self.settings.workload.is_empty() {
             self.settings.workload = template.test.workload_name();
         }
         // An error in the settings is reported once, not by each run.
         let case = template.case(template.test.seed, 0)?;
         let can_branch = case.test.execution().has_snapshots() && case.schedule.reactive_nemeses().is_some();
-        if self.branching.is_some_and(|branching| branching != Branching::Never) && !can_branch {
+        if self.settings.branching.is_some_and(|branching| branching != Branching::Never) && !can_branch {
             return Err(CliError::arguments(
                 "--branching needs simulated processes, and a nemesis that chooses its faults during the run",
             ));
-        }
-        if self.bursts && !case.test.execution().has_processes() {
-            return Err(CliError::arguments("--bursts needs a run of processes, real or simulated"));
         }
         Ok(template)
     }
@@ -129,16 +109,8 @@ impl RunArgs {
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
         let mut console = Console::new(ProgressDisplay::new(options.progress), self.form(count));
         let jobs = self.how.jobs.map(Count::size);
-        let choices = self.choices();
-        let series = Series {
-            template,
-            settings: self.settings,
-            choices,
-            count,
-            jobs,
-            store: Store::at(self.store),
-            options,
-        };
+        let series =
+            Series { template, settings: self.settings, count, jobs, store: Store::at(self.store), options };
         let totals = series.run(&mut console).map_err(|error| simulation_hint::add_to(error, &series))?;
         if 1 < count {
             console.conclude(&totals)?;
@@ -146,17 +118,12 @@ impl RunArgs {
         Ok(totals.exit_code())
     }
 
-    fn choices(&self) -> RunChoices {
-        let mut choices = RunChoices::from(self.branching);
-        choices.load = self.bursts.then_some(Pacing::Bursts);
-        choices
-    }
-
     fn into_campaign(self, registry: &Registry) -> Result<LocalCampaign, CliError> {
         let runs = self.runs.map(Count::get).or(self.shared.budget.is_none().then_some(1));
         let entry = CellEntry::of_run(&self.settings, runs).map_err(CliError::arguments)?;
-        let file = CampaignFile::of(CellEntry { choices: self.choices(), ..entry });
-        let seeds = SeedArgs { seed: self.settings.seed, fail_fast: self.settings.fail_fast };
+        let file = CampaignFile::of(entry);
+        let seeds =
+            SeedArgs { seed: self.settings.seed, fail_fast: self.settings.fail_fast, ..SeedArgs::default() };
         let mut what = Request::new(file, self.shared, seeds, &self.store, registry)?;
         if self.settings.world == WorldKind::Real {
             what.real_jobs = Some(self.how.jobs.map_or(1, Count::size));

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use nemesis_policy::FileSystem;
+use nemesis_policy::{Families, FileSystem};
 
 use super::duration;
 use super::upgrade::UpgradeArgs;
@@ -20,12 +20,9 @@ pub(super) struct SharedArgs {
     pub(super) regressions: Option<PathBuf>,
     #[command(flatten)]
     pub(super) upgrade: UpgradeArgs,
-    /// What a power loss can lose: what ext4, xfs or btrfs can, what any of them can (linux), or all that posix allows [default: linux]
-    #[arg(long, value_name = "NAME", value_parser = FileSystem::parse, help_heading = "Faults")]
-    pub(super) file_system: Option<FileSystem>,
 }
 
-/// `run` has these two among its [`Settings`](trials::Settings).
+/// `run` has these among its [`Settings`](trials::Settings).
 #[derive(Debug, Default, Args)]
 #[command(about = None, long_about = None)]
 pub(super) struct SeedArgs {
@@ -35,4 +32,10 @@ pub(super) struct SeedArgs {
     /// End at the first new failure, once it has been shrunk
     #[arg(long, help_heading = "Runs")]
     pub(super) fail_fast: bool,
+    /// Families of faults to leave out, separated by commas, such as power,disk
+    #[arg(long, value_name = "FAMILIES", help_heading = "Faults")]
+    pub(super) without: Option<Families>,
+    /// What a power loss can lose: what ext4, xfs or btrfs can, what any of them can (linux), or all that posix allows [default: linux]
+    #[arg(long, value_name = "NAME", value_parser = FileSystem::parse, help_heading = "Faults")]
+    pub(super) file_system: Option<FileSystem>,
 }

@@ -3,13 +3,11 @@
 use std::time::Duration;
 
 use contract::Recording;
-use engine::generator::GeneratorVersion;
 use engine::runner::progress::NoProgress;
 use engine::runner::sim::{SimRun, SimRunOptions};
 use engine::workload::Workload;
 use engine::{Case, Test};
 use histories::Function;
-use nemesis_policy::Schedule;
 use record::results::Results;
 use serde_json::Value;
 
@@ -22,10 +20,10 @@ const PAUSE: &str = "[[fault]]\nfrom = '1.9s'\nuntil = '4.5s'\nfault = 'pause'\n
 
 const GAP: &str = "a read after every acknowledged write";
 
-fn run(workload: Workload, generator: GeneratorVersion, faults: &str) -> SimRun {
-    let test = Test { generator, time_limit: Duration::from_secs(5), ..test(&system("pb"), workload, 1) };
+fn run(workload: Workload, faults: &str) -> SimRun {
+    let test = Test { time_limit: Duration::from_secs(5), ..test(&system("pb"), workload, 1) };
     let case = template(test, "none").case(1, 0).expect("the template makes a case");
-    let schedule = Schedule::parse("faults", faults, &case.test.roster()).expect("it is a schedule");
+    let schedule = case.test.parse_schedule("faults", faults).expect("it is a schedule");
     SimRun::run(&Case { schedule, ..case }, &SimRunOptions::recording(Recording::Nothing), &mut NoProgress)
 }
 
@@ -37,11 +35,11 @@ fn has_gap(results: &Results) -> bool {
 #[ignore = "long"]
 fn every_key_is_read_before_the_last_copy_is_killed() {
     for workload in [Workload::Append, Workload::Set, Workload::Queue, Workload::Log] {
-        let results = run(workload, GeneratorVersion::CURRENT, KILL_ALL).judgement.results;
+        let results = run(workload, KILL_ALL).judgement.results;
         assert!(results.excuse.is_some(), "{workload:?}: the data is still there");
         assert!(results.anomalies.is_empty() && !has_gap(&results), "{workload:?}: {results:?}");
     }
-    let history = run(Workload::Append, GeneratorVersion::CURRENT, KILL_ALL).judgement.record.history;
+    let history = run(Workload::Append, KILL_ALL).judgement.record.history;
     let answers = |f| history.operations().iter().filter(move |it| it.f == f && it.answer().is_some());
     let read: Vec<Value> =
         answers(Function::Read).map(|read| history.values().json(read.answer().unwrap())).collect();
@@ -54,13 +52,6 @@ fn every_key_is_read_before_the_last_copy_is_killed() {
 
 #[test]
 fn writes_that_could_not_be_read_are_named() {
-    let paused = run(Workload::Append, GeneratorVersion::CURRENT, &format!("{PAUSE}{KILL_ALL}"));
+    let paused = run(Workload::Append, &format!("{PAUSE}{KILL_ALL}"));
     assert!(has_gap(&paused.judgement.results));
-}
-
-#[test]
-fn a_recorded_case_kills_at_its_time_and_names_what_it_has_not_read() {
-    let results = run(Workload::Append, GeneratorVersion::ORDERS_TIES, KILL_ALL).judgement.results;
-    assert_eq!(results.faults[0].begin_ns, 2_000_000_000);
-    assert!(has_gap(&results));
 }

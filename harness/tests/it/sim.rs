@@ -8,8 +8,7 @@ use std::time::Duration;
 use contract::{FlawNote, Locks, Recording};
 use engine::config::swarm::Randomized;
 use engine::config::template::CaseTemplate;
-use engine::config::test::{RESERVE, SystemUnderTest, WorldKind, families};
-use engine::generator::GeneratorVersion;
+use engine::config::test::{RESERVE, SystemUnderTest, WorldKind};
 use engine::runner::progress::NoProgress;
 use engine::runner::sim::{SimRun, SimRunOptions};
 use engine::workload::Workload;
@@ -43,8 +42,9 @@ pub(crate) fn test(system: &SystemUnderTest, workload: Workload, seed: u64) -> T
 
 /// Cases of `test` whose faults are drawn from `nemeses`.
 pub(crate) fn template(test: Test, nemeses: &str) -> CaseTemplate {
-    let nemeses = Selection::within(nemeses, &families(&*test.system)).expect("it is a selection");
-    CaseTemplate { test, nemeses, free: None, schedule: None }
+    let nemeses = Selection::within(nemeses, &test.execution().fault_families(&*test.system))
+        .expect("it is a selection");
+    CaseTemplate { choices: Default::default(), test, nemeses, free: None, schedule: None }
 }
 
 /// The case that a swarm draws from `seed` for `system`.
@@ -254,7 +254,7 @@ fn the_option_decides_how_reads_are_answered_and_otherwise_the_seed_does() {
 /// The case of `nemeses` against vr with `nodes` replicas. Only the faults are drawn.
 fn changing(nemeses: &str, nodes: u64, seed: u64) -> Case {
     let test = test(&system("vr"), Workload::Append, seed);
-    let nemesis = nemeses.split(',').map(str::to_owned).collect();
+    let nemesis = nemeses.parse().expect("they are nemeses");
     let test = Test { nodes: Count::new(nodes), reserve: RESERVE, nemesis, ..test };
     template(test, nemeses).case(seed, 0).expect("the template makes a case")
 }
@@ -268,7 +268,8 @@ fn a_group_whose_members_change_is_valid_and_its_changes_are_verified() {
         let run = hold(&changing("membership", nodes, seed), Recording::Events);
         let results = &run.judgement.results;
         assert_eq!(results.verdict, VerdictKind::Valid, "seed {seed}: {:?}", results.reason);
-        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis_policy::Family::Membership));
+        let changes =
+            results.faults.iter().filter(|fault| fault.belongs_to(nemesis_policy::FaultFamily::Membership));
         let (seen, others): (Vec<_>, Vec<_>) = changes.partition(|fault| fault.verified);
         assert!(!seen.is_empty(), "nothing changed: {others:?}");
         assert!(others.iter().all(|fault| fault.skipped.is_some()), "{others:?}");
@@ -318,14 +319,12 @@ fn a_fault_that_keeps_the_roles_of_its_nodes_waits_at_the_node_that_has_the_role
         { from = '0.5s', until = '0.501s', fault = 'pause', target = ['n2'], primary = 'n2' },
         { from = '1s', until = '2s', on = 'after-send at n2', fault = 'kill', target = ['n2'], primary = 'n2' },
     ]";
-    for (generator, sender) in [(GeneratorVersion::CURRENT, "n1"), (GeneratorVersion::STALLS, "n2")] {
-        let time_limit = Duration::from_secs(2);
-        let test = Test { generator, time_limit, ..test(&system("vr"), Workload::Append, 7) };
-        let schedule = test.parse_schedule("faults", faults).expect("it is a schedule");
-        let kill = &judged(&Case { test, schedule }).faults[1];
-        assert_eq!(kill.target, "n1");
-        assert!(kill.resolved.starts_with(&format!("{sender} had just sent")), "{kill:?}");
-    }
+    let time_limit = Duration::from_secs(2);
+    let test = Test { time_limit, ..test(&system("vr"), Workload::Append, 7) };
+    let schedule = test.parse_schedule("faults", faults).expect("it is a schedule");
+    let kill = &judged(&Case { test, schedule }).faults[1];
+    assert_eq!(kill.target, "n1");
+    assert!(kill.resolved.starts_with("n1 had just sent"), "{kill:?}");
 }
 
 /// Followers fail one after another, which every system with a majority survives.
@@ -364,7 +363,8 @@ fn groups_change_members_under_all_other_faults_and_impossible_changes_are_skipp
     {
         let results = judged(&changing(nemeses, nodes, seed));
         assert_eq!(results.verdict, VerdictKind::Valid, "{nodes} nodes, seed {seed}: {:?}", results.reason);
-        let changes = results.faults.iter().filter(|fault| fault.is_of(nemesis_policy::Family::Membership));
+        let changes =
+            results.faults.iter().filter(|fault| fault.belongs_to(nemesis_policy::FaultFamily::Membership));
         seen += changes.filter(|fault| fault.verified).count();
     }
     assert!(seen > skipped::by_size(1, 20), "{seen}");

@@ -250,13 +250,4 @@ fn goroutines() {
         "main.main  ",
         "(inlined)",
     ]);
-
-    let test = workdir.read("store/latest/test.toml");
-    let current =
-        test.lines().find(|line| line.starts_with("generator = ")).expect("the version is recorded");
-    for (older, cpus) in [("generator = 7", "2 CPUs"), ("generator = 4", "1 CPUs")] {
-        workdir.write("store/latest/test.toml", test.replace(current, older));
-        workdir.call("replay latest");
-        assert!(workdir.read("store/latest/n1/stderr.log").contains(cpus), "{older}");
-    }
 }

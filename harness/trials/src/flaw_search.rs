@@ -6,7 +6,7 @@ use contract::Recording;
 use engine::config::case::Case;
 use engine::config::swarm::Randomized;
 use engine::config::template::{CaseTemplate, TemplateError};
-use engine::config::test::{SystemUnderTest, Test, WorldKind, families};
+use engine::config::test::{Execution, SystemUnderTest, Test, WorldKind};
 use engine::runner::progress::NoProgress;
 use engine::runner::sim::{SimRun, SimRunOptions};
 use engine::workload::Workload;
@@ -21,12 +21,13 @@ pub fn templates(system: &SystemUnderTest, flaw: &str, time_limit: Duration) -> 
     let flaws = system.flaws();
     let flaw = flaws.iter().find(|known| known.name == flaw);
     let template = |workload| CaseTemplate {
+        choices: Default::default(),
         test: Test {
             time_limit,
             commit: build_info::COMMIT.to_owned(),
             ..Test::new(system.clone(), workload, WorldKind::Sim)
         },
-        nemeses: Selection::within(Selection::ALL, &families(&**system))
+        nemeses: Selection::within(Selection::ALL, &Execution::InProcess.promised_families(&**system))
             .expect("all is a selection in every world"),
         free: Some(Randomized::ALL),
         schedule: None,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 use std::{io, thread};
 
-use nemesis_policy::disk::{DiskModel, Failure, Loss, PAGE_BYTES, PowerLoss};
+use nemesis_policy::disk::{Failure, FileSystem, Loss, PAGE_BYTES, PowerLoss};
 use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
@@ -143,8 +143,8 @@ impl Disk {
         self.shared.lock().clock = FileClock(now);
     }
 
-    pub fn set_model(&self, model: DiskModel) {
-        self.shared.lock().volume.model = model;
+    pub fn set_file_system(&self, file_system: FileSystem) {
+        self.shared.lock().volume.file_system = file_system;
     }
 
     /// Replaces the set of active failures.

@@ -19,7 +19,7 @@ use self::journals::Journals;
 use crate::attributes::{Attributes, Times};
 use crate::contents::{Contents, DurablePages};
 pub(crate) use crate::file_id::FileId;
-use nemesis_policy::disk::{DiskModel, FileSystem, PAGE_BYTES};
+use nemesis_policy::disk::{FileSystem, PAGE_BYTES};
 
 use crate::operation::{Fate, OperationKind};
 use crate::shared_map::SharedMap;
@@ -61,7 +61,8 @@ pub struct Volume {
     pub(crate) shown_as: BTreeMap<FileId, PathBuf>,
     op_count: u64,
     journals: Journals,
-    pub model: DiskModel,
+    /// Decides what a power loss can lose.
+    pub file_system: FileSystem,
     last_id: u64,
     pages_max: u64,
     pages: u64,
@@ -167,7 +168,7 @@ impl Volume {
             shown_as: BTreeMap::new(),
             op_count: 0,
             journals: Journals::default(),
-            model: DiskModel::Of(FileSystem::Posix),
+            file_system: FileSystem::Posix,
             last_id: ROOT.0,
             pages_max: bytes_max / PAGE_BYTES as u64,
             pages: 0,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use replication::NodeId;
 
-use crate::DiskModel;
+use crate::FileSystem;
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::damage::Damage;
@@ -123,9 +123,9 @@ pub trait Cluster {
         Vec::new()
     }
 
-    /// Sets the rules of the disks that hold files. Everything on them must be durable.
-    fn set_disk_model(&mut self, model: DiskModel) {
-        let _ = model;
+    /// Sets the file system whose power losses the disks imitate. Everything on them must be durable.
+    fn set_file_system(&mut self, file_system: FileSystem) {
+        let _ = file_system;
     }
 
     /// Undoes fault `id`.

@@ -8,7 +8,7 @@ mod power_loss;
 
 pub use failure::Failure;
 pub use file_op::{FileOp, NameChange};
-pub use file_system::{DiskModel, FileSystem, LinuxFileSystem};
+pub use file_system::{FileSystem, LinuxFileSystem};
 pub use loss::Loss;
 pub use power_loss::{ByteRanges, Call, Ext4, FileLoss, NameLoss, PowerLoss, Truncation};
 

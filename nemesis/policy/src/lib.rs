@@ -21,6 +21,7 @@ pub mod in_root;
 pub mod layout;
 pub mod limit;
 pub mod link;
+mod listed;
 pub mod machine;
 pub mod node_files;
 mod node_state;
@@ -49,18 +50,19 @@ pub use cluster::{Cluster, OperatorNews, Verification};
 pub use cluster_state::ClusterState;
 pub use crashes::{CrashPromise, CrashState, Crashes};
 pub use damage::{Damage, NodeLoss};
-pub use disk::{DiskModel, Ext4, Failure, FileSystem, LinuxFileSystem, Loss, PowerLoss};
+pub use disk::{Ext4, Failure, FileSystem, LinuxFileSystem, Loss, PowerLoss};
 pub use disturbance::{Breakage, Disturbance, Fate, Release};
 pub use effect::{Effect, Impact};
 pub use episode::{Episode, FaultId, Triggers};
 pub use fault::{
-    ClockFault, ConnectionFault, DiskFault, Family, Fault, FaultFamily, PacketFault, Phase, Reconfiguration,
-    ResourceFault, Rollout, Shape, Site, StalledThread,
+    ClockFault, ConnectionFault, DiskFault, Families, Fault, FaultFamily, PacketFault, Phase,
+    Reconfiguration, ResourceFault, Rollout, Shape, Site, StalledThread,
 };
 pub use grudge::Grudge;
 pub use layout::Layout;
 pub use limit::{Limit, Limits};
 pub use link::Link;
+pub use listed::listed;
 pub use node_state::NodeState;
 pub use profile::{
     CHURN, COMMON_NODE, KILL_CALLERS, KILL_ONE, LATE_VOTES, NEW_ADDRESS, Nemesis, OUTAGE, PAUSE_CLIENTS,
@@ -70,7 +72,7 @@ pub use reactive::Reactive;
 pub use renaming::Renaming;
 pub use resolution::resolve;
 pub use roster::Roster;
-pub use run_choices::{Branching, Pacing, ResolvedChoices, RunChoices};
+pub use run_choices::{Branching, FaultPattern, Pacing, RunChoices, StatedChoices};
 pub use runbook::Runbook;
 pub use schedule::Schedule;
 pub use target::Target;

@@ -17,7 +17,7 @@ use self::operator::Operator;
 use crate::observer::ClusterObserver;
 use crate::runbook::{Member, Order, TaskReport, Version};
 use crate::{
-    Crashes, Damage, DiskModel, Disturbance, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster,
+    Crashes, Damage, Disturbance, Failure, FaultId, FileSystem, Limit, Limits, Link, Loss, NodeState, Roster,
     Shift, Site, StalledThread,
 };
 
@@ -154,8 +154,8 @@ pub trait Machine {
         Vec::new()
     }
 
-    /// See [`Cluster::set_disk_model`](crate::Cluster::set_disk_model).
-    fn configure_disks(&mut self, _model: DiskModel) {}
+    /// See [`Cluster::set_file_system`](crate::Cluster::set_file_system).
+    fn configure_disks(&mut self, _file_system: FileSystem) {}
 
     /// Called after the triggers of [`DesiredState::watch`] have changed.
     fn on_new_triggers(&mut self) {}

@@ -26,7 +26,7 @@ use crate::profile::Selection;
 use crate::roster::Roster;
 use crate::schedule::{DrawError, Interruption, Schedule};
 use crate::trigger::{Occurrence, Trigger};
-use crate::{CHURN, OUTAGE, ResolvedChoices, RunChoices};
+use crate::{CHURN, OUTAGE, RunChoices};
 
 mod branch_class;
 mod callers;
@@ -115,18 +115,11 @@ pub struct Reactive {
     /// The moment among the latest events.
     moment: Option<Moment>,
     offers: Offers,
-    has_second_branches: bool,
 }
 
 impl Reactive {
-    /// A nemesis before the start of the load, for a case that states no choices.
-    pub fn new(config: ReactiveConfig) -> Result<Self, DrawError> {
-        let choices = RunChoices::default().resolve(config.seed, &config.nemeses.names());
-        Self::with_choices(config, choices)
-    }
-
-    /// The same for a case with these `choices`. It offers branches only after [`Reactive::with_focus`].
-    pub fn with_choices(config: ReactiveConfig, choices: ResolvedChoices) -> Result<Self, DrawError> {
+    /// A nemesis before the start of the load. It offers branches only after [`Reactive::with_focus`].
+    pub fn new(config: ReactiveConfig, choices: RunChoices) -> Result<Self, DrawError> {
         let script = Script::new(config, choices);
         let scenarios: Pin<Box<dyn Future<Output = ()>>> = if script.config().nemeses.has(OUTAGE) {
             Box::pin(outage::run(script.clone()))
@@ -140,7 +133,6 @@ impl Reactive {
             scenarios: Some(scenarios),
             moment: None,
             offers: Offers::OfTrunk(TrunkOffers::default()),
-            has_second_branches: false,
         })
     }
 
@@ -150,18 +142,8 @@ impl Reactive {
         self
     }
 
-    /// A branch goes on observing files, and offers a second branch at a rare moment.
-    pub fn with_second_branches(self) -> Self {
-        Self { has_second_branches: true, ..self }
-    }
-
-    /// Unsynced data survives no power loss until [one has dropped some](Self::note_dropped_data). Otherwise all of a run's power losses
-    /// could keep everything by chance, and a system that never syncs would pass.
-    pub fn with_whole_losses_first(self) -> Self {
-        self.script.begin_dropping_all_unsynced();
-        self
-    }
-
+    /// Until this is called, no unsynced data survives a power loss. Otherwise all of a run's power losses could keep everything by chance,
+    /// and a system that never syncs would pass.
     pub fn note_dropped_data(&mut self) {
         self.script.allow_tears();
     }
@@ -189,8 +171,8 @@ impl Reactive {
         let moment = self.moment.take()?;
         let node = moment.node;
         match self.offers {
-            Offers::OfTrunk(_) if self.has_second_branches => self.offers = Offers::of_branch(&self.script),
-            Offers::OfTrunk(_) | Offers::OfBranch(_) => self.script.clear_focus(),
+            Offers::OfTrunk(_) => self.offers = Offers::of_branch(&self.script),
+            Offers::OfBranch(_) => self.script.clear_focus(),
         }
         self.scenarios = Some(Box::pin(interruptions::interrupt(self.script.clone(), moment, interruption)));
         self.script.wake();

@@ -1,51 +1,72 @@
-//! What a run does beyond its test: its file system, its branches, the start of its cluster, its kind of
-//! outage and its load.
+//! What a run does beyond its workload and its faults: its file system, the start of its cluster, its load, its outage and its branches.
 //!
-//! A [`Schedule`](crate::Schedule) stores only the choices that someone has made. [`RunChoices::resolve`]
-//! derives all others from the seed and the names of the nemeses. Recorded cases rely on that derivation, so
-//! it never changes.
+//! Options and schedule files may state some of that, as [`StatedChoices`], and the seed decides the rest. This happens once, when a case is
+//! made. Its test stores the [`RunChoices`], so they stay the same when the case gets another seed or fewer faults.
 
 use serde::{Deserialize, Serialize};
 use strum::{Display, EnumString, VariantNames};
 
 use crate::reactive::Focus;
-use crate::{CHURN, FileSystem, OUTAGE, UnknownName};
+use crate::{CHURN, Families, FileSystem, OUTAGE, Selection, UnknownName};
 
 /// Seeds that differ by a multiple of this step have the same start.
 pub const SAME_START_STEP: u64 = 1_000_000;
 
-/// The number of consecutive seeds that have the same start.
+/// The number of consecutive seeds that have the same start, so that their runs can begin with one snapshot.
 pub const SEEDS_PER_START: u64 = 16;
 
 /// Consecutive seeds take the outages in turn, and begin again after this many.
 const OUTAGE_TURNS: u64 = 16;
 
-/// The choices that a case states. `None` leaves a choice to [`RunChoices::resolve`].
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, rename_all = "kebab-case")]
-#[non_exhaustive]
+/// The choices of one run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default, rename_all = "kebab-case", deny_unknown_fields)]
 pub struct RunChoices {
     /// Decides what a power loss can lose.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub file_system: Option<FileSystem>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub branching: Option<Branching>,
-    /// The seed of all that simulated programs draw before the load begins, such as their first election
-    /// timeouts.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub start: Option<u32>,
+    pub file_system: FileSystem,
+    /// The seed of all that simulated programs draw before the load begins, such as their first election timeouts.
+    pub start: u64,
+    pub load: Pacing,
+    pub faults: FaultPattern,
     /// The position of the fault in the list that the nemesis `outage` takes in turn.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub outage: Option<u8>,
-    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: u8,
+    /// `None` if the run offers no branches.
+    #[serde(rename = "branching", skip_serializing_if = "Option::is_none")]
+    pub focus: Option<Focus>,
+    /// Runs with the same focus and different turns offer different moments.
+    pub turn: u64,
+    /// No nemesis injects these faults, not even `churn` and `outage`, which use several families.
+    #[serde(skip_serializing_if = "Families::is_empty")]
+    pub without: Families,
+}
+
+/// The choices that a user or a search has made. `None` leaves a choice to the seed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct StatedChoices {
+    pub file_system: Option<FileSystem>,
+    pub start: Option<u64>,
     pub load: Option<Pacing>,
+    pub outage: Option<u8>,
+    pub branching: Option<Branching>,
+    pub without: Option<Families>,
+}
+
+/// How the faults of a run follow each other. That decides what the run must show, and how it ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum FaultPattern {
+    /// Short scenarios, with a healed cluster between them.
+    Scenarios,
+    /// One long fault. No final kill then cures what it has done.
+    Outage,
+    /// One change of the primary after another.
+    Churn,
 }
 
 /// Whether and where a run of simulated processes offers branches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Display, EnumString, VariantNames)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Branching {
     Never,
     /// Consecutive seeds alternate between the two kinds below.
@@ -60,7 +81,6 @@ pub enum Branching {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Pacing {
     /// The clients keep the rate of the test.
     Steady,
@@ -72,78 +92,70 @@ pub enum Pacing {
     AroundFailovers,
 }
 
-/// The choices of one run, stated or derived.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
-pub struct ResolvedChoices {
-    /// `None` for the disk model of the case's generator.
-    pub file_system: Option<FileSystem>,
-    /// `None` if the run offers no branches.
-    pub focus: Option<Focus>,
-    /// Counts the seeds with this focus. Runs with different turns offer different moments.
-    pub(crate) focus_turn: u64,
-    pub start: u64,
-    pub(crate) outage: usize,
-    pub load: Pacing,
+impl RunChoices {
+    /// The choices of a run that states none.
+    ///
+    /// For example, seed 35 with the nemesis `kill` branches at any moment, shares start 2 with the seeds 32 to 47, and has a steady load.
+    pub fn of_seed(seed: u64, nemeses: &Selection) -> Self {
+        let (faults, load) = if nemeses.has(OUTAGE) {
+            (FaultPattern::Outage, Pacing::Sparse)
+        } else if nemeses.has(CHURN) {
+            (FaultPattern::Churn, Pacing::AroundFailovers)
+        } else {
+            (FaultPattern::Scenarios, Pacing::Steady)
+        };
+        let start = seed % SAME_START_STEP / SEEDS_PER_START;
+        let outage = (seed % OUTAGE_TURNS) as u8;
+        let choices = Self { start, load, faults, outage, ..Self::default() };
+        choices.with_focus_among(&[None, Some(Focus::BareQuorum), None, Some(Focus::Any)], seed)
+    }
+
+    /// The same with the `stated` choices in the place of its own, for the run of this `seed`.
+    pub fn with(self, stated: StatedChoices, seed: u64) -> Self {
+        let choices = Self {
+            file_system: stated.file_system.unwrap_or(self.file_system),
+            start: stated.start.unwrap_or(self.start),
+            load: stated.load.unwrap_or(self.load),
+            outage: stated.outage.unwrap_or(self.outage),
+            without: stated.without.unwrap_or(self.without),
+            ..self
+        };
+        stated.branching.map_or(choices, |branching| choices.with_focus_among(branching.foci(), seed))
+    }
+
+    /// Consecutive seeds take the `foci` in turn.
+    fn with_focus_among(self, foci: &[Option<Focus>], seed: u64) -> Self {
+        let period = foci.len() as u64;
+        Self { focus: foci[(seed % period) as usize], turn: seed / period, ..self }
+    }
 }
 
-impl RunChoices {
-    /// The choices of the run with this `seed`, whose test names these `nemeses`.
-    ///
-    /// For example, seed 35 states nothing and has the nemesis `kill`. It branches at any moment, shares
-    /// start 2 with the seeds 32 to 47, and has a steady load.
-    pub fn resolve(self, seed: u64, nemeses: &[impl AsRef<str>]) -> ResolvedChoices {
-        let foci: &[Option<Focus>] = match self.branching {
-            None => &[None, Some(Focus::BareQuorum), None, Some(Focus::Any)],
-            Some(Branching::Never) => &[None],
-            Some(Branching::Always) => &[Some(Focus::BareQuorum), Some(Focus::Any)],
-            Some(Branching::BareQuorum) => &[Some(Focus::BareQuorum)],
-            Some(Branching::AnyMoment) => &[Some(Focus::Any)],
-        };
-        let period = foci.len() as u64;
-        let has = |nemesis: &str| nemeses.iter().any(|name| name.as_ref() == nemesis);
-        let usual_load = if has(OUTAGE) {
-            Pacing::Sparse
-        } else if has(CHURN) {
-            Pacing::AroundFailovers
-        } else {
-            Pacing::Steady
-        };
-        ResolvedChoices {
-            file_system: self.file_system,
-            focus: foci[(seed % period) as usize],
-            focus_turn: seed / period,
-            start: self.start.map_or(Self::start_of(seed), u64::from),
-            outage: self.outage.map_or((seed % OUTAGE_TURNS) as usize, usize::from),
-            load: self.load.unwrap_or(usual_load),
+impl Default for RunChoices {
+    fn default() -> Self {
+        Self {
+            file_system: FileSystem::Linux,
+            start: 0,
+            load: Pacing::Steady,
+            faults: FaultPattern::Scenarios,
+            outage: 0,
+            focus: None,
+            turn: 0,
+            without: Families::default(),
         }
     }
+}
 
-    /// The start of a run with this `seed` that states none.
-    pub const fn start_of(seed: u64) -> u64 {
-        seed % SAME_START_STEP / SEEDS_PER_START
-    }
-
+impl StatedChoices {
     /// These choices, and those of `defaults` that these leave open.
     pub fn or(self, defaults: Self) -> Self {
         Self {
             file_system: self.file_system.or(defaults.file_system),
-            branching: self.branching.or(defaults.branching),
             start: self.start.or(defaults.start),
-            outage: self.outage.or(defaults.outage),
             load: self.load.or(defaults.load),
+            outage: self.outage.or(defaults.outage),
+            branching: self.branching.or(defaults.branching),
+            without: self.without.or(defaults.without),
         }
-    }
-
-    /// Whether no choice is stated.
-    pub fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}
-
-impl From<Option<Branching>> for RunChoices {
-    fn from(branching: Option<Branching>) -> Self {
-        Self { branching, ..Self::default() }
     }
 }
 
@@ -152,41 +164,52 @@ impl Branching {
     pub fn parse(name: &str) -> Result<Self, UnknownName> {
         name.parse().map_err(|_| UnknownName::new("kind of branching", name, Self::VARIANTS.iter().copied()))
     }
+
+    const fn foci(self) -> &'static [Option<Focus>] {
+        match self {
+            Self::Never => &[None],
+            Self::Always => &[Some(Focus::BareQuorum), Some(Focus::Any)],
+            Self::BareQuorum => &[Some(Focus::BareQuorum)],
+            Self::AnyMoment => &[Some(Focus::Any)],
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn check(
+        seed: u64,
+        nemesis: &str,
+        stated: StatedChoices,
+        expected: (Option<Focus>, u64, u64, u8, Pacing),
+    ) {
+        let choices = RunChoices::of_seed(seed, &nemesis.parse().unwrap()).with(stated, seed);
+        let RunChoices { focus, turn, start, outage, load, .. } = choices;
+        assert_eq!((focus, turn, start, outage, load), expected, "seed {seed}");
+    }
+
     #[test]
-    fn a_case_without_choices_has_those_that_recorded_cases_rely_on() {
-        let check = |seed, nemesis: &str, expected| {
-            let ResolvedChoices { focus, focus_turn, start, outage, load, .. } =
-                RunChoices::default().resolve(seed, &[nemesis]);
-            assert_eq!((focus, focus_turn, start, outage, load), expected, "seed {seed}");
-        };
-        check(0, "kill", (None, 0, 0, 0, Pacing::Steady));
-        check(17, "kill", (Some(Focus::BareQuorum), 4, 1, 1, Pacing::Steady));
-        check(35, "kill", (Some(Focus::Any), 8, 2, 3, Pacing::Steady));
-        check(3_000_046, OUTAGE, (None, 750_011, 2, 14, Pacing::Sparse));
+    fn the_seed_and_the_nemeses_decide_what_is_not_stated() {
+        let none = StatedChoices::default();
+        check(0, "kill", none, (None, 0, 0, 0, Pacing::Steady));
+        check(17, "kill", none, (Some(Focus::BareQuorum), 4, 1, 1, Pacing::Steady));
+        check(35, "kill", none, (Some(Focus::Any), 8, 2, 3, Pacing::Steady));
+        check(3_000_046, OUTAGE, none, (None, 750_011, 2, 14, Pacing::Sparse));
     }
 
     #[test]
     fn stated_choices_hold_for_every_seed() {
-        let stated = RunChoices {
+        let stated = StatedChoices {
             branching: Some(Branching::AnyMoment),
             start: Some(7),
             outage: Some(2),
             load: Some(Pacing::Steady),
-            ..RunChoices::default()
+            ..StatedChoices::default()
         };
         for seed in [0, 1, 18, u64::MAX] {
-            let ResolvedChoices { focus, focus_turn, start, outage, load, .. } =
-                stated.resolve(seed, &[OUTAGE]);
-            assert_eq!(
-                (focus, focus_turn, start, outage, load),
-                (Some(Focus::Any), seed, 7, 2, Pacing::Steady)
-            );
+            check(seed, OUTAGE, stated, (Some(Focus::Any), seed, 7, 2, Pacing::Steady));
         }
     }
 }

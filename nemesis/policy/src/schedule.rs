@@ -17,7 +17,7 @@ use crate::roster::Roster;
 use crate::span::Span;
 use crate::target::{Target, list};
 use crate::trigger::{Spot, Visibility};
-use crate::{CHURN, FileSystem, Nemesis, OUTAGE, Pacing, RunChoices};
+use crate::{CHURN, Nemesis, OUTAGE};
 
 mod branch;
 mod draw;
@@ -26,7 +26,7 @@ mod repetition;
 
 pub use branch::{Branch, Continuation, Interruption, Remainder};
 pub use draw::DrawError;
-pub use file::{ScheduleError, kills_expendable};
+pub use file::{ScheduleError, ScheduleFile};
 
 /// The faults of one run, in the order in which they begin.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -36,8 +36,6 @@ pub struct Schedule {
     reactive: Selection,
     /// In the order of their times.
     branches: Vec<Branch>,
-    /// Only a reactive schedule states `branching` or `outage`.
-    choices: RunChoices,
 }
 
 /// An episode that cannot be part of a schedule, and why.
@@ -102,52 +100,13 @@ impl Schedule {
                 .map_err(|reason| DrawError::new(nemesis, reason))?;
         }
         let can_react = nemeses.nemeses().iter().all(|nemesis| nemesis.cadence == Cadence::Apart);
-        Ok(can_react.then(|| Self {
-            reactive: Selection::of(nemeses.nemeses().iter().copied()),
-            choices: RunChoices { file_system: nemeses.file_system(), ..RunChoices::default() },
-            ..Self::default()
-        }))
+        Ok(can_react
+            .then(|| Self { reactive: Selection::of(nemeses.nemeses().iter().copied()), ..Self::default() }))
     }
 
     /// The nemeses that draw its faults during the run, if it is reactive.
     pub fn reactive_nemeses(&self) -> Option<&Selection> {
         Some(&self.reactive).filter(|selection| !selection.nemeses().is_empty())
-    }
-
-    /// The file system of its power losses, if it names one.
-    pub const fn file_system(&self) -> Option<FileSystem> {
-        self.choices.file_system
-    }
-
-    /// The same on `file_system`, if that is given.
-    pub fn on(self, file_system: Option<FileSystem>) -> Self {
-        self.with_choices(RunChoices { file_system, ..RunChoices::default() })
-    }
-
-    /// The choices that it states.
-    pub const fn choices(&self) -> RunChoices {
-        self.choices
-    }
-
-    /// The same with the stated `choices` in the place of its own. A list of faults takes neither `branching`
-    /// nor `outage`, because those only tell a reactive nemesis what to draw.
-    pub fn with_choices(self, choices: RunChoices) -> Self {
-        let mut choices = choices.or(self.choices);
-        if self.reactive_nemeses().is_none() {
-            choices.branching = None;
-            choices.outage = None;
-        }
-        Self { choices, ..self }
-    }
-
-    /// The same with this `start` of simulated processes, whatever the seed is.
-    pub fn with_start(self, start: u32) -> Self {
-        self.with_choices(RunChoices { start: Some(start), ..RunChoices::default() })
-    }
-
-    /// The same with this `load`, whatever the nemeses are.
-    pub fn with_load(self, load: Pacing) -> Self {
-        self.with_choices(RunChoices { load: Some(load), ..RunChoices::default() })
     }
 
     /// The same up to `branch`, which replaces the branches that are not earlier.

@@ -16,7 +16,7 @@ use replication::group::LeaderFinder;
 use replication::session::{ClientTimeouts, Retry};
 use simulator::builtin::{BuiltinSystem, NoAdministrator, replicas_in_turn};
 use strum::VariantNames;
-use systems::paxos::{Config, Event, Flaw, Message, Node, Observer, Reads};
+use systems::paxos::{Config, Event, Flaw, Message, Node, Observer};
 use systems::{Slot, claims};
 
 use crate::builtin::{self, SIMULATED_KEPT_TRANSFERS};
@@ -63,7 +63,7 @@ impl BuiltinSystem for Paxos {
         Ok(())
     }
 
-    fn simulated(config: Config, options: &NodeOptions, sim: &SimConfig) -> Config {
+    fn simulated(config: Config, sim: &SimConfig) -> Config {
         let conditions = sim.conditions;
         let transfer_bytes = (conditions.transfer_bytes_max as usize).max(SIMULATED_PIECE_BYTES_MIN);
         Config {
@@ -74,14 +74,14 @@ impl BuiltinSystem for Paxos {
             page_bytes_max: config.page_bytes_max.min(transfer_bytes),
             piece_bytes_max: config.piece_bytes_max.min(transfer_bytes),
             kept_bytes_max: config.kept_bytes_max.min(transfer_bytes * SIMULATED_KEPT_TRANSFERS),
-            reads: match options.reads.as_deref() {
-                Some(_) => config.reads,
-                None if sim.seed.is_multiple_of(READS_DIVISOR) => Reads::ThroughLog,
-                None => Reads::Confirmed,
-            },
             pre_vote: conditions.pre_vote || config.flaw.is_none(),
             ..config
         }
+    }
+
+    fn options_of_seed(seed: u64) -> NodeOptions {
+        let reads = if seed.is_multiple_of(READS_DIVISOR) { "log" } else { "quorum" };
+        NodeOptions { reads: Some(reads.to_owned()), ..NodeOptions::default() }
     }
 
     fn detector(config: &Config) -> Duration {

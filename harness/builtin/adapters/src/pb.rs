@@ -72,7 +72,7 @@ impl BuiltinSystem for Pb {
         Ok(())
     }
 
-    fn simulated(config: Config, _: &NodeOptions, sim: &SimConfig) -> Config {
+    fn simulated(config: Config, sim: &SimConfig) -> Config {
         let conditions = sim.conditions;
         Config {
             ping_interval: conditions.timeout(config.ping_interval),

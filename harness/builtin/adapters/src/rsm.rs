@@ -73,7 +73,7 @@ impl BuiltinSystem for Rsm {
         Err(io::Error::other(format!("rsm has no read mode {reads:?}")))
     }
 
-    fn simulated(config: Config, _: &NodeOptions, sim: &SimConfig) -> Config {
+    fn simulated(config: Config, sim: &SimConfig) -> Config {
         let conditions = sim.conditions;
         let transfer_bytes = (conditions.transfer_bytes_max as usize).max(SIMULATED_PIECE_BYTES_MIN);
         Config {

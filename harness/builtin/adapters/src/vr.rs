@@ -18,9 +18,7 @@ use replication::session::{ClientTimeouts, Retry};
 use simulator::builtin::{BuiltinSystem, replicas_in_turn};
 use strum::VariantNames;
 use systems::claims;
-use systems::vr::{
-    Batching, Config, Event, Flaw, LEASE, Message, Node, Observer, Reads, Reconfiguration, Role,
-};
+use systems::vr::{Config, Event, Flaw, Message, Node, Observer, Reads, Reconfiguration, Role};
 
 use crate::builtin;
 
@@ -74,23 +72,28 @@ impl BuiltinSystem for Vr {
         Ok(())
     }
 
-    fn simulated(config: Config, options: &NodeOptions, sim: &SimConfig) -> Config {
+    fn simulated(config: Config, sim: &SimConfig) -> Config {
         let conditions = sim.conditions;
         let transfer_bytes_max = conditions.transfer_bytes_max as usize;
         let takes_snapshots_often = conditions.transfer_bytes_max < OFTEN_BELOW_BYTES;
-        let reads = if options.reads.is_some() { config.reads } else { drawn_reads(sim.seed) };
         Config {
             beat_interval: conditions.timeout(config.beat_interval),
             piece_bytes_max: config.piece_bytes_max.min(transfer_bytes_max),
             entries_bytes_max: config.entries_bytes_max.min(transfer_bytes_max),
             checkpoint_ops: if takes_snapshots_often { CHECKPOINT_OPS_OFTEN } else { config.checkpoint_ops },
-            batching: if sim.seed.is_multiple_of(2) { Batching::On } else { Batching::Off },
-            reads: match reads {
+            reads: match config.reads {
                 Reads::ThroughLog => Reads::ThroughLog,
                 Reads::Leased(lease) => Reads::Leased(conditions.timeout(lease)),
             },
             ..config
         }
+    }
+
+    /// One group in four answers reads by lease, and every second one batches its requests.
+    fn options_of_seed(seed: u64) -> NodeOptions {
+        let reads = if matches!(seed % 8, 2 | 5) { "lease" } else { "log" };
+        let batching = if seed.is_multiple_of(2) { "on" } else { "off" };
+        NodeOptions { flaw: None, reads: Some(reads.to_owned()), batching: Some(batching.to_owned()) }
     }
 
     fn detector(config: &Config) -> Duration {
@@ -117,14 +120,6 @@ impl BuiltinSystem for Vr {
 
     fn oracle(config: &Config) -> VrOracle {
         VrOracle::new(config)
-    }
-}
-
-/// One simulated group in four answers reads by lease.
-const fn drawn_reads(seed: u64) -> Reads {
-    match seed % 8 {
-        2 | 5 => Reads::Leased(LEASE),
-        _ => Reads::ThroughLog,
     }
 }
 

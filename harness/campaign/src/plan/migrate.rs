@@ -19,14 +19,19 @@ pub(super) fn to_present(mut plan: Value) -> Result<Value, Error> {
 
 fn complete_cell(cell: &mut Map<String, Value>) -> Result<(), Error> {
     if !cell.contains_key("settings") {
-        let options: Vec<String> = serde_json::from_value(cell.remove("options").unwrap_or_default())?;
+        let mut options: Vec<String> = serde_json::from_value(cell.remove("options").unwrap_or_default())?;
+        if let Some(at) = options.iter().position(|option| option == "--net") {
+            options.drain(at..options.len().min(at + 2));
+        }
         let settings = Settings::from_arguments(&options)
             .map_err(|error| Error::custom(format_args!("the options {options:?}: {}", error.kind())))?;
         cell.insert("settings".to_owned(), json!(settings));
     }
+    let choices = cell.remove("choices").unwrap_or_default();
     if let Some(settings) = cell["settings"].as_object_mut() {
         // There is only one kind of network now.
         settings.remove("net");
+        adopt_choices(settings, &choices);
     }
     if !cell.contains_key("feature") {
         cell.insert("feature".to_owned(), json!(Feature::Other(text(cell, "workload").to_owned())));
@@ -38,6 +43,21 @@ fn complete_cell(cell: &mut Map<String, Value>) -> Result<(), Error> {
         cell.insert("faults".to_owned(), named.join(",").into());
     }
     Ok(())
+}
+
+/// The branches and the bursts of a cell were stored apart from its settings, and the file system among the names of its nemeses.
+fn adopt_choices(settings: &mut Map<String, Value>, choices: &Value) {
+    let nemesis = text(settings, "nemesis").to_owned();
+    if let Some((names, file_system)) = nemesis.split_once(",file-system.") {
+        settings.insert("nemesis".to_owned(), names.into());
+        settings.insert("file-system".to_owned(), file_system.into());
+    }
+    if let Some(branching) = choices.get("branching") {
+        settings.insert("branching".to_owned(), branching.clone());
+    }
+    if choices["load"] == "bursts" {
+        settings.insert("bursts".to_owned(), true.into());
+    }
 }
 
 fn text<'a>(cell: &'a Map<String, Value>, key: &str) -> &'a str {
@@ -72,9 +92,22 @@ mod tests {
     }
 
     #[test]
+    fn the_choices_and_the_file_system_of_an_older_cell_become_settings() {
+        let settings = json!({"system": "kv.toml", "nemesis": "kill,power,file-system.xfs", "net": null});
+        let stored = json!({"settings": settings, "choices": {"branching": "never", "load": "bursts"}});
+        let plan = to_present(json!({"goals": {"cells": [stored]}})).unwrap();
+        let settings = Settings::deserialize(&plan["goals"]["cells"][0]["settings"]).unwrap();
+        let options = settings.arguments().join(" ");
+        assert!(
+            options.ends_with("kill,power --world real --file-system xfs --branching never --bursts"),
+            "{options}"
+        );
+    }
+
+    #[test]
     fn a_cell_of_an_earlier_version_has_its_settings_as_options() {
         let stored = json!({"system": "rsm", "workload": "lock", "nemesis": "kill", "world": "sim", "weight": 1.0, "runs": 2,
-            "options": ["--system", "rsm", "--workload", "lock", "--nemesis", "kill", "--world", "sim", "--hold", "20ms"]});
+            "options": ["--system", "rsm", "--workload", "lock", "--nemesis", "kill", "--world", "sim", "--net", "tun", "--hold", "20ms"]});
         let plan = to_present(json!({"goals": {"cells": [stored]}})).unwrap();
         let cell = Cell::deserialize(&plan["goals"]["cells"][0]).unwrap();
         assert_eq!(cell.settings.hold, Some(Duration::from_millis(20)));

@@ -19,17 +19,17 @@ mod special;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use engine::config::consistency::Consistency;
 use engine::config::test::{Execution, NODES_MAX, SystemUnderTest, WorldKind};
 use engine::workload::Workload;
 use engine::workload::custom::WorkloadChoice;
 use engine::workload::mix::{Mix, Part};
+use histories::promise::Consistency;
 use nemesis_policy::{Branching, FaultFamily, KILL_CALLERS, NEW_ADDRESS, Roster, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::settings::{Concurrency, SettingsError};
 
-use super::fault_set::FaultSet;
+use super::fault_set::{FaultSet, Member};
 use super::long_runs::LongRun;
 use super::policy::Policy;
 use super::untried::Feature;
@@ -176,8 +176,7 @@ impl Request<'_> {
     fn cells_in(&self, world: WorldKind) -> Result<Vec<Cell>, SettingsError> {
         let has_processes = Execution::of(world, &**self.system).has_processes();
         let first = Settings { world, ..self.workloads[0].1.clone() };
-        let sizes =
-            if has_processes { self.cluster_sizes(&first)? } else { vec![self.size_of_protocol(&first)?] };
+        let sizes = if has_processes { self.cluster_sizes(&first)? } else { vec![self.given_size(&first)?] };
         let mut cells = Vec::new();
         for (rank, (workload, given)) in self.workloads.iter().enumerate() {
             let given = Settings { world, ..given.clone() };
@@ -194,11 +193,7 @@ impl Request<'_> {
                         vec![(given.clone(), 1.0)]
                     };
                     // With the word `all`, each seed of a built-in system draws its own settings.
-                    let nemesis = if has_processes || set.faults.is_only(FaultFamily::Connection) {
-                        set.faults.to_string()
-                    } else {
-                        given.nemesis.clone()
-                    };
+                    let nemesis = if has_processes { set.faults.to_string() } else { given.nemesis.clone() };
                     for (settings, load_weight) in &loads {
                         let settings =
                             Settings { nemesis: nemesis.clone(), nodes: size.nodes, ..settings.clone() };
@@ -212,7 +207,7 @@ impl Request<'_> {
             self.add_bursts(&mut cells, &first);
             self.add_long_runs(&mut cells, &first);
             for index in 0..cells.len() {
-                cells[index].choices.branching = self.branching(&cells[index], &cells);
+                cells[index].settings.branching = first.branching.or(self.branching(&cells[index], &cells));
             }
         }
         if has_processes {
@@ -345,7 +340,7 @@ impl Request<'_> {
         if rules.sets_without_power {
             sets = sets.into_iter().flat_map(with_and_without_power).collect();
         }
-        sets = without_useless_faults(sets, &roster);
+        sets = without_useless_faults(sets, &roster, given);
         if given.nemesis != Selection::ALL {
             let named = FaultSet::from(&template.nemeses);
             sets.retain(|set| set.faults.is_subset(&named));
@@ -355,16 +350,6 @@ impl Request<'_> {
         let mut seen = BTreeSet::new();
         sets.retain(|set| seen.insert(set.faults.names()));
         Ok(sets)
-    }
-
-    /// The `given` settings, and broken connections, which `--nemesis all` leaves out.
-    fn size_of_protocol(&self, given: &Settings) -> Result<ClusterSize, SettingsError> {
-        let mut size = self.given_size(given)?;
-        if given.nemesis == Selection::ALL {
-            let weight = self.policy.fault_sets.connection_of_protocol;
-            size.fault_sets.push(WeightedSet::new([FaultFamily::Connection], weight));
-        }
-        Ok(size)
     }
 
     /// Only the `given` settings. Each seed of a simulated protocol draws its own nodes, faults and load.
@@ -447,11 +432,12 @@ fn with_and_without_power(set: WeightedSet) -> Vec<WeightedSet> {
 }
 
 /// The `sets` without the faults that cannot touch the system, such as those of disks if it keeps its data in
-/// memory. Sets that become equal share their weights.
-fn without_useless_faults(sets: Vec<WeightedSet>, roster: &Roster) -> Vec<WeightedSet> {
+/// memory, and without those that the `given` settings exclude. Sets that become equal share their weights.
+fn without_useless_faults(sets: Vec<WeightedSet>, roster: &Roster, given: &Settings) -> Vec<WeightedSet> {
+    let is_useful = |member: &Member| roster.is_sensitive_to(member.family) && !given.excludes(member.family);
     let mut useful: Vec<WeightedSet> = Vec::new();
     for set in sets {
-        let faults: FaultSet = set.faults.members().filter(|it| roster.is_sensitive_to(it.family)).collect();
+        let faults: FaultSet = set.faults.members().filter(is_useful).collect();
         let is_reduced = faults != set.faults;
         match useful.iter_mut().find(|earlier| is_reduced && earlier.faults == faults) {
             Some(earlier) => earlier.weight += set.weight,

@@ -145,8 +145,6 @@ table!(FaultSetWeights of f64, read by "weight" {
     new_address = 1.0,
     /// The faults of elections in a system of one node, where those of the network affect only clients.
     elections_of_one_node = 1.5,
-    /// Broken connections for a simulated protocol, beside 1 for all its other faults.
-    connection_of_protocol = 0.05,
     /// All faults that the user has named, together.
     named = 2.0,
     /// A fault that the user has named, or that no set above has, by itself.

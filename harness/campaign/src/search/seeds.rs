@@ -1,6 +1,6 @@
 //! The seeds of the cells of a search.
 
-use engine::config::test::{SAME_START_STEP, SEEDS_PER_START};
+use nemesis_policy::run_choices::{SAME_START_STEP, SEEDS_PER_START};
 
 use super::long_runs::LongRun;
 use crate::plan::Plan;

@@ -3,9 +3,10 @@ mod special;
 
 use std::time::Duration;
 
-use engine::config::test::{SAME_START_STEP, SEEDS_PER_START};
 use nemesis_policy::FaultFamily;
 use nemesis_policy::reactive::Focus;
+use nemesis_policy::run_choices::{SAME_START_STEP, SEEDS_PER_START};
+use nemesis_policy::{RunChoices, StatedChoices};
 use record::aggregate::outcome::Outcome;
 use record::exit_code::{INVALID, UNKNOWN, VALID};
 use record::fault::FaultRecord;
@@ -146,7 +147,11 @@ fn the_cells_have_what_the_manifest_describes() {
     );
     assert!(faults(&plan).contains("action,kill"), "{}", faults(&plan));
     assert_eq!(
-        distinct(&plan, |cell| format!("{} {}", cell.workload, cell.settings.consistency)),
+        distinct(&plan, |cell| format!(
+            "{} {}",
+            cell.workload,
+            cell.settings.consistency.unwrap_or_default()
+        )),
         "set eventual"
     );
     assert_eq!(
@@ -289,9 +294,16 @@ fn foci(plan: &Plan, set: &str) -> [usize; 3] {
     let cell = plan.goals.cells.iter().position(|cell| cell.settings.nemesis == set);
     let cell = cell.expect("a search has this set");
     let seeds = BTreeSet::from_iter((0..40).map(|index| plan.seed_in(cell, 0, index)));
-    let choices = plan.goals.cells[cell].choices;
-    [None, Some(Focus::Any), Some(Focus::BareQuorum)]
-        .map(|focus| seeds.iter().filter(|seed| choices.resolve(**seed, &[set]).focus == focus).count())
+    let stated =
+        StatedChoices { branching: plan.goals.cells[cell].settings.branching, ..StatedChoices::default() };
+    [None, Some(Focus::Any), Some(Focus::BareQuorum)].map(|focus| {
+        seeds
+            .iter()
+            .filter(|seed| {
+                RunChoices::of_seed(**seed, &set.parse().unwrap()).with(stated, **seed).focus == focus
+            })
+            .count()
+    })
 }
 
 #[test]

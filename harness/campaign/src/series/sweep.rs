@@ -8,7 +8,6 @@ use std::io;
 use std::path::PathBuf;
 
 use engine::config::fail_fast::FailFast;
-use nemesis_policy::RunChoices;
 use processes::interrupt;
 use processes::runner::{EarlyStop, ExploreOptions};
 use record::aggregate::identity::IdentitySet;
@@ -29,7 +28,6 @@ const KEPT_PER_FAILURE: usize = 5;
 
 struct Sweep<'a> {
     fail_fast: &'a FailFast,
-    choices: RunChoices,
     totals: &'a mut Totals,
     reporter: &'a mut dyn Reporter,
     runs: RunQueue<Result<Outcome, String>>,
@@ -62,7 +60,7 @@ pub(super) fn run(
         store: series.store.root().to_owned(),
         coverage: coverage.as_ref().map(|directory| directory.path().to_owned()),
     };
-    let mut sweep = Sweep::new(&series.template.test.fail_fast, series.choices, totals, reporter);
+    let mut sweep = Sweep::new(&series.template.test.fail_fast, totals, reporter);
     if pool::run(jobs, &setup, &*interrupt::flag()?, &mut sweep)? == End::Interrupted {
         sweep.count_waiting_failures()?;
         sweep.totals.interrupt();
@@ -76,16 +74,10 @@ pub(super) fn run(
 }
 
 impl<'a> Sweep<'a> {
-    fn new(
-        fail_fast: &'a FailFast,
-        choices: RunChoices,
-        totals: &'a mut Totals,
-        reporter: &'a mut dyn Reporter,
-    ) -> Self {
+    fn new(fail_fast: &'a FailFast, totals: &'a mut Totals, reporter: &'a mut dyn Reporter) -> Self {
         Self {
             runs: RunQueue::new(0..totals.asked),
             fail_fast,
-            choices,
             totals,
             reporter,
             urgent: VecDeque::new(),
@@ -102,7 +94,6 @@ impl<'a> Sweep<'a> {
             explore: ExploreOptions { known: self.reported.clone(), early_stop, ..ExploreOptions::default() },
             is_kept: self.is_last(seed),
             may_be_vacuous: false,
-            choices: self.choices,
         };
         Job::Run { cell: 0, seed, options }
     }
@@ -338,7 +329,7 @@ mod tests {
         outcome.failure.as_mut().unwrap().record = Some("run".into());
         let mut totals = Totals::new(1, 100);
         let mut reporter = Silent;
-        let mut sweep = Sweep::new(&FailFast::Never, RunChoices::default(), &mut totals, &mut reporter);
+        let mut sweep = Sweep::new(&FailFast::Never, &mut totals, &mut reporter);
         sweep.count(3, Answer::Ran(Box::new(outcome))).unwrap();
         sweep.count_waiting_failures().unwrap();
         totals.interrupt();

@@ -34,7 +34,7 @@ impl Totals {
         let nemeses = if test.nemesis.is_empty() {
             String::new()
         } else {
-            format!(" under {}", test.nemesis.join(", "))
+            format!(" under {}", test.nemesis.names().join(", "))
         };
         let branches = match counts.branches {
             0 => String::new(),

@@ -188,12 +188,7 @@ impl<'a, 'b> Cells<'a, 'b> {
             early_stop: early_stop(&plan.goals, shard, cell),
             branching_time: branching_time(&plan.goals, cell, self.work.spent(), self.trial_cost()),
         };
-        SeedOptions {
-            explore,
-            may_be_vacuous: cell.is_of_search,
-            choices: cell.choices,
-            ..SeedOptions::default()
-        }
+        SeedOptions { explore, may_be_vacuous: cell.is_of_search, ..SeedOptions::default() }
     }
 
     /// Branches are counted separately for each number of nodes, and together for all workloads.
@@ -213,7 +208,7 @@ impl<'a, 'b> Cells<'a, 'b> {
         if !plan.goals.policy.rules.new_moments_first {
             branches.clear();
         }
-        let always_branches = cell.choices.branching.is_some_and(|branching| branching != Branching::Never);
+        let always_branches = cell.settings.branching.is_some_and(|branching| branching != Branching::Never);
         SearchMemory {
             failures: shard.invalid_groups().map(|group| group.failure.signature.clone()).collect(),
             branches,

@@ -234,7 +234,7 @@ fn stale_reads_stay_sequentially_consistent_under_faults() {
 
 #[test]
 fn a_level_that_a_model_cannot_show_is_refused_with_advice() {
-    for consistency in [Consistency::Eventual, Consistency::Serializable] {
+    for consistency in [Consistency::Eventual, "serializable".parse().unwrap()] {
         let plan = TestPlan { consistency, ..plan(LogModel::Growing, 1) };
         assert_contains(&failure(|| plan.check::<Relay>()), &["linearizable or sequential", "workload file"]);
     }

@@ -6,7 +6,7 @@ use std::io;
 
 use contract::system::ONLY_NEW_VERSION;
 use jiff::Timestamp;
-use nemesis_policy::{FaultFamily, ResolvedChoices, RunChoices, Schedule, Selection};
+use nemesis_policy::{FaultFamily, Schedule};
 use record::store::files;
 use record::store::{RunDirectory, Store};
 
@@ -21,19 +21,6 @@ pub struct Case {
 }
 
 impl Case {
-    /// What its run does beyond its test: the choices that its schedule states, and those that follow from
-    /// its seed.
-    #[must_use]
-    pub fn choices(&self) -> ResolvedChoices {
-        self.schedule.choices().resolve(self.test.seed, &self.test.nemesis)
-    }
-
-    /// The same case with the stated `choices` in the place of its own.
-    #[must_use]
-    pub fn with_choices(self, choices: RunChoices) -> Self {
-        Self { schedule: self.schedule.with_choices(choices), ..self }
-    }
-
     /// Writes the case to the directory of a new run in `store`.
     ///
     /// # Errors
@@ -60,9 +47,11 @@ impl Case {
 
     /// Whether the system has two versions and no fault upgrades it. The new version is the one under test, so the run begins with it.
     pub fn skips_old_version(&self) -> bool {
-        let named: Selection = self.test.nemesis.join(",").parse().unwrap_or_default();
-        let upgrades = named.nemeses().iter().any(|nemesis| nemesis.family == FaultFamily::Upgrade)
-            || self.schedule.families().contains(&FaultFamily::Upgrade);
-        self.test.generator.skips_old_version() && self.test.roster().runbook.upgrade.is_some() && !upgrades
+        self.test.roster().runbook.upgrade.is_some() && !self.asks_for(FaultFamily::Upgrade)
+    }
+
+    /// Whether its nemeses or its schedule have this `family`. The nemeses keep the answer the same while a case is shrunk.
+    pub fn asks_for(&self, family: FaultFamily) -> bool {
+        self.test.nemesis.has_family(family) || self.schedule.families().contains(&family)
     }
 }

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use contract::rng::{Purpose, stream};
 use contract::{Conditions, Locks};
-use nemesis_policy::{FaultFamily, Nemesis, Selection};
+use nemesis_policy::{FaultFamily, Selection};
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha12Rng;
@@ -145,14 +145,13 @@ pub fn draw(test: &Test, randomized: Randomized, allowed: &Selection, redrawn: u
     let roster = test.system.roster_with_reserve(drawn.nodes.size(), RESERVE);
     let nemeses = strategy.nemeses(allowed, &roster, &mut rng);
     drawn.reserve = reserve(&nemeses);
-    drawn.nemesis = nemeses.names().into_iter().map(str::to_owned).collect();
+    drawn.nemesis = nemeses.clone();
     (drawn, nemeses)
 }
 
 /// Number of nodes in reserve that `selection` needs.
 pub fn reserve(selection: &Selection) -> usize {
-    let changes = |nemesis: &&'static Nemesis| nemesis.family == FaultFamily::Membership;
-    if selection.nemeses().iter().any(changes) { RESERVE } else { 0 }
+    if selection.has_family(FaultFamily::Membership) { RESERVE } else { 0 }
 }
 
 /// About the system's default number of nodes, and enough for one of them to fail.
@@ -237,7 +236,7 @@ mod tests {
         (0..500).map(|seed| draw(&Test { seed, ..test.clone() }, randomized, &allowed, 0)).collect()
     }
 
-    fn nemeses_drawn_from(names: &str) -> Vec<&'static Nemesis> {
+    fn nemeses_drawn_from(names: &str) -> Vec<&'static nemesis_policy::Nemesis> {
         let runs = drawn(&test("vr", Workload::Append), Randomized::ALL, names);
         runs.iter().flat_map(|(_, selection)| selection.nemeses().to_vec()).collect()
     }
@@ -302,6 +301,7 @@ mod tests {
     fn every_seed_gives_a_case_however_short_or_long_the_run_is() {
         for time_limit in [Duration::from_secs(1), Duration::from_hours(1)] {
             let template = CaseTemplate {
+                choices: Default::default(),
                 test: Test { time_limit, ..test("vr", Workload::Append) },
                 nemeses: "all,power,disk,clock,resource".parse().expect("it is a selection"),
                 free: Some(Randomized::ALL),

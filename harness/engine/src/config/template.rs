@@ -4,7 +4,7 @@ use std::io;
 
 use nemesis_policy::profile::ProfileError;
 use nemesis_policy::schedule::DrawError;
-use nemesis_policy::{Profile, Schedule, Selection};
+use nemesis_policy::{Profile, RunChoices, Schedule, Selection, StatedChoices};
 use record::results::Cause;
 
 use crate::config::case::Case;
@@ -22,6 +22,8 @@ pub struct CaseTemplate {
     /// The settings that all cases share, except for those that are drawn.
     pub test: Test,
     pub nemeses: Selection,
+    /// The seed decides the others.
+    pub choices: StatedChoices,
     /// The settings that each seed draws. `None`: only the faults.
     pub free: Option<Randomized>,
     /// The faults of all cases. `None`: each seed draws its own.
@@ -49,12 +51,14 @@ impl CaseTemplate {
     /// The case of `seed`, after `redrawn` other settings of that seed.
     pub fn case(&self, seed: u64, redrawn: u32) -> Result<Case, TemplateError> {
         let test = Test { seed, ..self.test.clone() };
-        let (test, nemeses) = match self.free {
+        let (mut test, nemeses) = match self.free {
             Some(randomized) => draw(&test, randomized, &self.nemeses, redrawn),
             None => (test, self.nemeses.clone()),
         };
+        test.choices = RunChoices::of_seed(seed, &test.nemesis).with(self.choices, seed);
+        test.draw_open_options();
         let schedule = self.schedule.clone().map_or_else(|| draw_schedule(&test, nemeses), Ok)?;
-        Ok(Case { test, schedule: schedule.on(self.nemeses.file_system()) })
+        Ok(Case { test, schedule })
     }
 
     /// Runs the case of `seed` in a simulation. If nothing succeeded under the faults, the run shows nothing and the seed draws other

@@ -16,10 +16,12 @@ use contract::{
     ClientsConfig, ClusterConfig, Conditions, Delivery, Locks, NodeOptions, Object, ProcessSystem, System,
 };
 use histories::journal::Header;
+use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::{Function, ModelName};
+use nemesis_policy::schedule::ScheduleFile;
 use nemesis_policy::{
-    Episode, Family, FaultFamily, FaultId, Profile, Roster, Schedule, UnknownName, Visibility,
+    Episode, FaultFamily, FaultId, Profile, Roster, RunChoices, Schedule, Selection, UnknownName, Visibility,
 };
 use record::results::{Durations, FORMAT, Results};
 use record::text::duration::{milliseconds, nanos};
@@ -30,10 +32,10 @@ use serde_json::json;
 use strum::IntoStaticStr;
 
 use crate::SystemName;
-use crate::config::consistency::Consistency;
 use crate::config::fail_fast::FailFast;
 use crate::config::field_names;
-use crate::generator::{GeneratorVersion, Load};
+use crate::config::migrate::Generator;
+use crate::generator::Load;
 use crate::workload::Workload;
 use crate::workload::custom::{CODE_CONSISTENCIES, CustomWorkload};
 use crate::workload::mix::Mix;
@@ -70,12 +72,6 @@ pub const RECOVERY_MIN: Duration = Duration::from_secs(10);
 /// The highest default rate of traced programs. More operations cost CPU time, and hardly find more.
 const TRACED_RATE_MAX: f64 = 50.0;
 
-/// See [`Test::start_seed`].
-pub const SAME_START_STEP: u64 = nemesis_policy::run_choices::SAME_START_STEP;
-
-/// Runs with the same start also share what their programs have drawn until then, such as the first election timeouts.
-pub const SEEDS_PER_START: u64 = nemesis_policy::run_choices::SEEDS_PER_START;
-
 /// The settings of a run. Together with a schedule of faults they make a [`crate::config::case::Case`].
 ///
 /// As it is stored, a test only names its system and the file of its workload: reading a `Test<SystemName, PathBuf>` opens no other file
@@ -95,24 +91,30 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     #[serde(rename = "workload-file", skip_serializing_if = "Option::is_none")]
     pub own: Option<W>,
     /// The consistency that the system has to provide.
-    #[serde(skip_serializing_if = "Consistency::is_usual", default)]
+    #[serde(skip_serializing_if = "is_default", default)]
     pub consistency: Consistency,
     /// What the queues of the system promise.
     #[serde(skip_serializing_if = "Delivery::is_usual", default)]
     pub delivery: Delivery,
-    /// Names of the nemeses that the schedule was drawn from.
-    pub nemesis: Vec<String>,
+    /// The nemeses that the schedule was drawn from.
+    pub nemesis: Selection,
+    /// Which families `all` has left out, and why, in sentences.
+    #[serde(skip_serializing_if = "Vec::is_empty", default)]
+    pub left_out: Vec<String>,
     /// Name of the flaw to inject.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub flaw: Option<String>,
-    /// How the system answers reads, by the name it gives it. By default the seed decides in simulated runs, the system in real ones.
+    /// How the system answers reads, by the name it gives it. `None` for its usual way.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub reads: Option<String>,
+    /// Whether a built-in system batches its requests: `on` or `off`. `None` for its usual way.
+    #[serde(skip_serializing_if = "Option::is_none", default)]
+    pub batching: Option<String>,
     pub world: WorldKind,
     /// Number of replicas.
     pub nodes: Count<NODES_MAX>,
     /// Number of further nodes that run and can become replicas.
-    #[serde(skip_serializing_if = "is_zero", default)]
+    #[serde(skip_serializing_if = "is_default", default)]
     pub reserve: usize,
     /// Number of clients at a time.
     pub concurrency: Count<CLIENTS_MAX>,
@@ -151,9 +153,9 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub tcp_rto_max: Option<Duration>,
     pub seed: u64,
-    /// Which operations the seed draws.
-    #[serde(skip_serializing_if = "GeneratorVersion::is_first", default = "GeneratorVersion::first")]
-    pub generator: GeneratorVersion,
+    /// Always the current one, except between reading a stored test and [`Test::migrated`].
+    #[serde(default = "Generator::first")]
+    pub generator: Generator,
     /// Whether the case was reduced to what one failure needs.
     #[serde(skip_serializing_if = "std::ops::Not::not", default)]
     pub shrunk: bool,
@@ -164,6 +166,8 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     pub version: String,
     /// Commit of the program that made the test. The caller of [`Test::new`] sets it, so that a new commit does not rebuild this crate.
     pub commit: String,
+    #[serde(default)]
+    pub choices: RunChoices,
     /// Network, disks, clocks and timeouts of a simulated run.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     pub conditions: Option<Conditions>,
@@ -206,9 +210,8 @@ pub struct TestError {
     message: String,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
-const fn is_zero(number: &usize) -> bool {
-    *number == 0
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl Test {
@@ -233,9 +236,11 @@ impl Test {
             own: None,
             consistency: Consistency::default(),
             delivery,
-            nemesis: Vec::new(),
+            nemesis: Selection::default(),
+            left_out: Vec::new(),
             flaw: None,
             reads: None,
+            batching: None,
             world,
             nodes: Count::new(nodes),
             reserve: 0,
@@ -257,7 +262,8 @@ impl Test {
             locks: Locks::default(),
             tcp_rto_max: None,
             seed: 0,
-            generator: GeneratorVersion::CURRENT,
+            generator: Generator::CURRENT,
+            choices: RunChoices::default(),
             shrunk: false,
             fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
@@ -272,12 +278,15 @@ impl Test {
         Execution::of(self.world, &*self.system)
     }
 
-    /// The seed with which simulated processes start, unless the schedule states another. Neighbouring seeds
-    /// share it, and so do those that differ by a multiple of [`SAME_START_STEP`], so that their runs can
-    /// begin with one snapshot.
-    #[must_use]
-    pub const fn start_seed(&self) -> u64 {
-        nemesis_policy::RunChoices::start_of(self.seed)
+    /// Lets the seed of a simulated protocol choose the options of its nodes that the test leaves open.
+    pub(crate) fn draw_open_options(&mut self) {
+        if !self.execution().has_processes()
+            && let Some(system) = self.system.as_simulated()
+        {
+            let NodeOptions { reads, batching, .. } = system.options_of_seed(self.seed);
+            self.reads = self.reads.take().or(reads);
+            self.batching = self.batching.take().or(batching);
+        }
     }
 
     /// Replaces the system under test with another build.
@@ -375,28 +384,37 @@ impl Test {
         Err(TestError { option, message })
     }
 
-    /// Like [`Self::parse_schedule`], and gives the test nodes in reserve if the schedule changes the members.
+    /// Like [`Self::parse_schedule_file`], and gives the test nodes in reserve if the schedule changes the members.
     ///
     /// # Errors
-    /// As [`Self::parse_schedule`].
-    pub fn adopt_schedule(&mut self, name: &str, text: &str) -> Result<Schedule, TestError> {
+    /// As [`Self::parse_schedule_file`].
+    pub fn adopt_schedule(&mut self, name: &str, text: &str) -> Result<ScheduleFile, TestError> {
         // The schedule may name nodes in reserve.
         self.reserve = if self.system.can_change_members() { RESERVE } else { 0 };
-        let schedule = self.parse_schedule(name, text)?;
-        if !schedule.families().contains(&FaultFamily::Membership) {
+        let file = self.parse_schedule_file(name, text)?;
+        if !file.schedule.families().contains(&FaultFamily::Membership) {
             self.reserve = 0;
         }
-        Ok(schedule)
+        Ok(file)
+    }
+
+    /// The faults of the schedule `text`.
+    ///
+    /// # Errors
+    /// As [`Self::parse_schedule_file`].
+    pub fn parse_schedule(&self, name: &str, text: &str) -> Result<Schedule, TestError> {
+        self.parse_schedule_file(name, text).map(|file| file.schedule)
     }
 
     /// Reads the schedule `text`, which errors call `name`.
     ///
     /// # Errors
     /// When it is not a schedule for this cluster, or has a fault that is impossible in this world.
-    pub fn parse_schedule(&self, name: &str, text: &str) -> Result<Schedule, TestError> {
+    pub fn parse_schedule_file(&self, name: &str, text: &str) -> Result<ScheduleFile, TestError> {
         let refuse = |message| TestError { option: "schedule", message };
-        let schedule =
-            Schedule::parse(name, text, &self.roster()).map_err(|error| refuse(error.to_string()))?;
+        let file =
+            ScheduleFile::parse(name, text, &self.roster()).map_err(|error| refuse(error.to_string()))?;
+        let schedule = &file.schedule;
         let system = &self.system;
         let world = self.world.name();
         let execution = self.execution();
@@ -432,7 +450,7 @@ impl Test {
             )));
         }
         match schedule.episodes().iter().find(impossible) {
-            None => Ok(schedule),
+            None => Ok(file),
             Some(Episode { id: FaultId(id), fault, .. }) => Err(refuse(format!(
                 "fault {id} of the schedule ({fault}): the {world} world cannot do this to {system}"
             ))),
@@ -467,10 +485,13 @@ impl Test {
                 flaw,
                 locks: self.locks,
                 maelstrom_schema: self.own.as_ref().and_then(|custom| custom.file().maelstrom_schema()),
-                hung_after: self.generator.watches_hung_clients().then_some(self.recovery),
-                follows_leaders: self.generator.follows_leaders(),
+                hung_after: Some(self.recovery),
             },
-            options: NodeOptions { flaw: self.flaw.clone(), reads: self.reads.clone(), batching: None },
+            options: NodeOptions {
+                flaw: self.flaw.clone(),
+                reads: self.reads.clone(),
+                batching: self.batching.clone(),
+            },
         }
     }
 
@@ -502,7 +523,7 @@ impl Test {
     /// The name of the directory for runs of this kind: system, workload and nemeses.
     #[must_use]
     pub fn name(&self) -> String {
-        let nemesis = if self.nemesis.is_empty() { "none".to_owned() } else { self.nemesis.join("+") };
+        let nemesis = self.nemesis.to_string().replace(',', "+");
         let name = format!("{}-{}-{nemesis}", self.system, self.workload_name());
         match name.floor_char_boundary(NAME_BYTES_MAX) {
             end if end == name.len() => name,
@@ -513,10 +534,8 @@ impl Test {
 
 impl Test<SystemName> {
     /// The settings in the `header` of a journal, with the custom workload `custom` that they name.
-    ///
-    /// # Errors
-    /// When one is missing or has an impossible value.
-    pub fn of_header(header: &Header, custom: Option<CustomWorkload>) -> serde_json::Result<Self> {
+    /// They are not migrated yet.
+    pub(crate) fn of_header(header: &Header, custom: Option<CustomWorkload>) -> serde_json::Result<Self> {
         let known = field_names::of::<Test<SystemName, PathBuf>>();
         let mut settings = header.test.as_object().cloned().unwrap_or_default();
         settings.retain(|name, _| known.contains(&name.as_str()));
@@ -536,7 +555,7 @@ impl<S: fmt::Display> Test<S> {
             format: FORMAT,
             system: self.system.to_string(),
             workload: self.workload_name(),
-            nemesis: self.nemesis.clone(),
+            nemesis: self.nemesis.names().into_iter().map(str::to_owned).collect(),
             world: self.world.name().to_owned(),
             seed: self.seed,
             flaw: self.flaw.clone(),
@@ -545,18 +564,12 @@ impl<S: fmt::Display> Test<S> {
             system_commit: self.system_commit.clone(),
             faults: observations.faults.clone(),
             applied: observations.final_phase.applied_indexes.clone().unwrap_or_default().applied,
-            notes: observations.notes.clone(),
+            notes: [&self.left_out[..], &observations.notes].concat(),
             stopped_early_ns: observations.stopped_early.map(nanos),
             excuse: observations.final_phase.excuse.clone(),
             durations_ms: Durations { load, recover, ..Durations::default() },
             ..Results::default()
         }
-    }
-
-    /// Whether a valid run must have exercised its workload. A shrunk case only shows whether one failure is gone.
-    #[must_use]
-    pub fn needs_coverage(&self) -> bool {
-        !self.shrunk && self.generator.seeks_coverage()
     }
 
     /// The kind of the objects in its history.
@@ -593,6 +606,9 @@ impl<S, W> Test<S, W> {
             nemesis: self.nemesis,
             flaw: self.flaw,
             reads: self.reads,
+            batching: self.batching,
+            left_out: self.left_out,
+            choices: self.choices,
             world: self.world,
             nodes: self.nodes,
             reserve: self.reserve,
@@ -655,7 +671,7 @@ impl SystemUnderTest {
     /// What it promises for `workload`: an isolation level if that can be judged, or else another consistency. `None` if none can.
     #[must_use]
     pub fn consistency_for(&self, workload: Workload) -> Option<Consistency> {
-        let promised = self.consistencies().iter().filter_map(|promised| Consistency::of(*promised));
+        let promised = self.consistencies().iter().copied();
         let judged = promised.filter(|consistency| (workload.definition().can_show)(*consistency));
         judged.min_by_key(|consistency| consistency.level().is_none())
     }
@@ -693,13 +709,6 @@ impl fmt::Display for SystemUnderTest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
-}
-
-/// The families of faults that can be injected into `system`, apart from actions and upgrades.
-#[must_use]
-pub fn families(system: &dyn System) -> Vec<Family> {
-    let can = |family: &Family| *family != Family::Membership || system.can_change_members();
-    Family::ALL.iter().copied().filter(can).collect()
 }
 
 impl WorldKind {

@@ -16,6 +16,7 @@ use toml::de::{DeTable, DeValue, Deserializer};
 use crate::SystemLookup;
 use crate::SystemName;
 use crate::config::field_names;
+use crate::config::migrate::Generator;
 use crate::config::test::{Test, VERSION};
 use crate::workload::custom::CustomWorkload;
 
@@ -30,6 +31,8 @@ const LONG_NAME: usize = 6;
 #[derive(Debug)]
 pub struct TestFile {
     pub test: Test<SystemName, PathBuf>,
+    /// Whether a build with an older generator has written it.
+    pub is_of_older_generator: bool,
     source: Source,
     /// Where the file has settings that this build does not know.
     unknown_settings: Vec<Range<usize>>,
@@ -83,7 +86,8 @@ impl TestFile {
             unknown_settings.extend(remove_unknown(conditions, field_names::of::<Conditions>()));
         }
         let test = Test::deserialize(Deserializer::from(table)).map_err(problem)?;
-        Ok(Self { test, source, unknown_settings })
+        let is_of_older_generator = test.generator < Generator::CURRENT;
+        Ok(Self { test: test.migrated(), is_of_older_generator, source, unknown_settings })
     }
 
     /// The test with its system from `registry`, and with its workload.
@@ -91,7 +95,7 @@ impl TestFile {
     /// # Errors
     /// When either cannot be loaded, or the settings contradict each other.
     pub fn load(self, registry: &dyn SystemLookup) -> io::Result<Test> {
-        let Self { test, source, unknown_settings } = self;
+        let Self { test, source, unknown_settings, .. } = self;
         for span in unknown_settings {
             if test.commit == registry.commit() {
                 return Err(source.error(Some(span), &"unknown field"));
@@ -236,6 +240,17 @@ mod tests {
             let error = read(line).unwrap_err();
             assert!(error.contains(&format!("line 1: {line}: unknown field")), "{error}");
         }
+    }
+
+    #[test]
+    fn the_choices_of_an_older_test_follow_from_its_seed() {
+        let test = Test { seed: 35, ..crate::fixtures::test("pb") };
+        let text = toml::to_string(&test).unwrap().replace("generator = 13", "generator = 12");
+        let older = TestFile::parse(&RunDirectory::open("run"), text).unwrap();
+        assert!(older.is_of_older_generator);
+        assert_eq!(older.test.generator, Generator::CURRENT);
+        assert_eq!(older.test.choices.start, 2);
+        assert!(read("generator = 14").unwrap_err().contains("generator 14 is unknown"));
     }
 
     #[test]

@@ -109,7 +109,7 @@ impl AroundFailovers {
         let test = &case.test;
         let gap = Duration::try_from_secs_f64(1.0 / test.rate.get()).unwrap_or(test.time_limit);
         let patience = test.system.detector() / PATIENCE_PER_DETECTOR;
-        (case.choices().load == Pacing::AroundFailovers)
+        (case.test.choices.load == Pacing::AroundFailovers)
             .then(|| Self::new(gap.min(test.time_limit), patience))
     }
 

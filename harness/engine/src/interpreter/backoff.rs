@@ -31,9 +31,8 @@ impl Interpreter<'_> {
     /// After an outage, every correct program must have tried to reconnect. A hung client gets all the time that the judge allows it.
     pub(super) fn await_backoff(&mut self) -> io::Result<()> {
         let backoff_end = backoff::end_after(self.faults.so_far());
-        let awaits_client = self.hung_client == HungClient::Waiting
-            && self.test.generator.times_recovery()
-            && may_blame(self.faults.so_far(), self.test.world);
+        let awaits_client =
+            self.hung_client == HungClient::Waiting && may_blame(self.faults.so_far(), self.test.world);
         let until = if awaits_client {
             backoff_end + self.test.recovery
         } else if self.test.has_outage() {

@@ -23,7 +23,7 @@ impl Bursts {
         let size = test.concurrency.get();
         let interval = Duration::try_from_secs_f64(size as f64 / test.rate.get()).unwrap_or(test.time_limit);
         let bursts = Self { size, interval: interval.min(test.time_limit), due: Duration::ZERO, begun: 0 };
-        (case.choices().load == Pacing::Bursts).then_some(bursts)
+        (case.test.choices.load == Pacing::Bursts).then_some(bursts)
     }
 
     /// When the next operation may begin.

@@ -6,12 +6,12 @@ use std::time::Duration;
 use contract::observations::FinalReads;
 use histories::checker::eventual::Eventual;
 use histories::history::Time;
+use histories::promise::Consistency;
 use histories::{Checker, Completion, Function, History, Invocation, Limits, Verdict};
 
 use super::Interpreter;
 use super::final_reads::Reads;
 use crate::Test;
-use crate::config::consistency::Consistency;
 use crate::workload::Recovered;
 
 /// The pause before the first repetition. Each further pause is twice as long.
@@ -34,8 +34,7 @@ impl Events {
     /// `None` unless the final reads of `test` may have to be repeated.
     pub(super) fn if_needed(test: &Test) -> Option<Self> {
         let reads_objects = test.workload.definition().recovered == Recovered::Answers(Function::Read);
-        (test.consistency == Consistency::Eventual && reads_objects && test.generator.awaits_outcomes())
-            .then(|| Self(Vec::new()))
+        (test.consistency == Consistency::Eventual && reads_objects).then(|| Self(Vec::new()))
     }
 
     fn lack_writes(&self) -> bool {
@@ -61,11 +60,7 @@ impl Events {
 fn convergence_timeout(test: &Test) -> Duration {
     let is_simulated_application =
         test.execution().has_snapshots() && test.roster().layout.has_several_services();
-    if is_simulated_application && test.generator.awaits_redelivery() {
-        test.recovery.max(APPLICATION_TIMEOUT_MIN)
-    } else {
-        test.recovery
-    }
+    if is_simulated_application { test.recovery.max(APPLICATION_TIMEOUT_MIN) } else { test.recovery }
 }
 
 impl Interpreter<'_> {

@@ -21,7 +21,7 @@ use histories::{Function, Recorder};
 use nemesis_policy::trigger::WRITE;
 use nemesis_policy::{
     Action, Agenda, ClusterState, Episode, Event, Fault, FaultFamily, FaultId, Occurrence, Phase, Reactive,
-    Renaming, RunChoices, Schedule, Target, Trigger,
+    Renaming, Schedule, Target, Trigger,
 };
 use record::fault::{FaultRecord, NoEffect};
 use record::text::duration::nanos;
@@ -55,13 +55,10 @@ pub struct Faults {
     reactive: Option<Reactive>,
     /// What `reactive` has drawn, once the load is over.
     drawn: Option<Schedule>,
-    choices: RunChoices,
     branches: Branches,
     /// `None` in runs that do not need to know it.
     primary: Option<LatestPrimary>,
     renaming: Renaming,
-    renames_triggers: bool,
-    counts_delayed_syncs: bool,
     execution: Execution,
     /// The triggers that the world was given last.
     watched: Vec<Trigger>,
@@ -138,12 +135,9 @@ impl Faults {
             agenda: Agenda::new(schedule),
             reactive: schedule.reactive_nemeses().map(|nemeses| reactive::nemesis_of(case, nemeses)),
             drawn: None,
-            choices: schedule.choices(),
             branches: Branches::of(schedule),
             primary: (has_roles || has_processes_and_faults).then(LatestPrimary::default),
             renaming: Renaming::default(),
-            renames_triggers: test.generator.renames_triggers(),
-            counts_delayed_syncs: test.generator.counts_delayed_syncs(),
             execution: test.execution(),
             watched: Vec::new(),
             active: BTreeMap::new(),
@@ -157,8 +151,7 @@ impl Faults {
             has_triggered: false,
             held: Vec::new(),
             operations: Operations::default(),
-            reads_before_data_loss: test.generator.reads_before_data_loss()
-                && test.workloads().iter().any(|(workload, _)| holds_data(workload)),
+            reads_before_data_loss: test.workloads().iter().any(|(workload, _)| holds_data(workload)),
             acknowledgements: Vec::new(),
             clients: test.concurrency.get(),
             has_clients: test.has_clients(),
@@ -349,7 +342,7 @@ impl Faults {
 
     /// A schedule that repeats the faults, if they were drawn during the load.
     pub(crate) fn take_drawn(&mut self) -> Option<Schedule> {
-        self.drawn.take().map(|drawn| drawn.with_choices(self.choices))
+        self.drawn.take()
     }
 
     /// Whether an event has begun a fault.

@@ -39,8 +39,7 @@ impl Interpreter<'_> {
         // Simulated runs stay as they were recorded.
         let must_accept_writes = self.test.execution().has_processes() && self.excuse().is_none();
         let written = if must_accept_writes { self.write_in_each_workload()? } else { None };
-        let waits_once = self.test.generator.follows_leaders() && self.test.execution().has_processes();
-        let refuses_writes = waits_once && written.is_some_and(|write| !write.accepted);
+        let refuses_writes = written.is_some_and(|write| !write.accepted);
         if !refuses_writes && let Some(generator) = load.session_check(self.test.recovery) {
             // If the system does not answer, the final reads report that.
             self.run_to_end(generator)?;
@@ -55,7 +54,7 @@ impl Interpreter<'_> {
         } else {
             self.read_until_consistent(&reads)?
         };
-        let is_unavailable = refuses_writes || (waits_once && !healed.unread.is_empty());
+        let is_unavailable = refuses_writes || (!healed.unread.is_empty());
         let equal_nodes = self.equal_nodes();
         let silent_nodes =
             if healed.unread.is_empty() { self.reach_all(&equal_nodes, &reads)? } else { None };

@@ -49,7 +49,7 @@ impl Interpreter<'_> {
     fn write_once(&mut self, key: &str, attempt: Attempt) -> io::Result<FinalWrite> {
         let begin = self.now();
         let write = &mut Repetition { key, attempt, tries: 0, is_accepted: false, client: None };
-        let asks_all_at_once = self.leaders.is_some() && self.test.generator.times_recovery();
+        let asks_all_at_once = self.leaders.is_some();
         let alone = if asks_all_at_once { ALONE_MAX.min(self.test.recovery) } else { self.test.recovery };
         while !write.is_accepted && self.since(begin) < alone && self.should_retry(begin) {
             self.begin_write(write)?;

@@ -23,9 +23,7 @@ pub(super) struct Leaders {
 impl Leaders {
     /// `None` if clients stay with a node that refuses them. A system that claims `availability` has no leader.
     pub(super) fn if_followed(test: &Test) -> Option<Self> {
-        let is_followed = test.generator.follows_leaders()
-            && test.system.manifest().is_some()
-            && test.system.availability().is_none();
+        let is_followed = test.system.manifest().is_some() && test.system.availability().is_none();
         let entry_nodes = test.system.as_processes()?.entry_nodes(&test.roster());
         (is_followed && entry_nodes.len() > 1).then_some(Self { entry_nodes, last_server: None })
     }
@@ -64,7 +62,7 @@ impl Interpreter<'_> {
             Outcome::Fail { error, .. } | Outcome::Info { error } => error,
         };
         // Clients that were sent to a dead leader again and again would never reach the node before it.
-        if self.test.generator.times_recovery() && (server.is_none() || server == leaders.last_server) {
+        if server.is_none() || server == leaders.last_server {
             leaders.last_server = None;
         }
         let is_final = self.phase != Phase::Load;

@@ -53,10 +53,9 @@ impl RecoveryProbes {
         let test = &case.test;
         let workloads = Vec::from_iter(test.workloads().into_iter().map(|(_, clients)| clients));
         let rate = PROBES_PER_SECOND * workloads.len() as u32;
-        let is_thin = case.choices().load == Pacing::Sparse || test.rate.get() < f64::from(rate);
+        let is_thin = case.test.choices.load == Pacing::Sparse || test.rate.get() < f64::from(rate);
         let has_load = test.has_clients() && test.load != Load::Idle;
-        let is_needed =
-            is_thin && has_load && test.execution().has_processes() && test.generator.times_recovery();
+        let is_needed = is_thin && has_load && test.execution().has_processes();
         let writes = (0..workloads.len()).map(|workload| (Service { workload, is_read: false }, State::Up));
         is_needed.then(|| Self {
             gap: Duration::from_secs(1) / rate,

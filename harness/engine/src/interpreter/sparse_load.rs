@@ -28,7 +28,7 @@ pub(super) struct SparseLoad {
 impl SparseLoad {
     pub(super) fn if_needed(case: &Case) -> Option<Self> {
         let test = &case.test;
-        (case.choices().load == Pacing::Sparse).then(|| Self {
+        (case.test.choices.load == Pacing::Sparse).then(|| Self {
             gap_min: Duration::try_from_secs_f64(1.0 / test.rate.get())
                 .unwrap_or(test.time_limit)
                 .min(test.time_limit),

@@ -11,6 +11,7 @@ use std::time::Duration;
 use contract::observations::Observations;
 use contract::{BrokenProgram, NotSimulated, Object};
 use histories::format::{certificate, edn};
+use histories::promise::Consistency;
 use histories::{Certificate, History};
 use record::clues::{Clues, Comparison};
 use record::fault::FaultRecord;
@@ -134,6 +135,11 @@ impl AnalyzedRun {
         if self.results.verdict == VerdictKind::Invalid
             && let Some(level) = self.case.test.level()
         {
+            // A cycle that only the stronger of two neighbours forbids may be allowed.
+            let level = match self.case.test.consistency {
+                Consistency::Between(between) => between.lower,
+                _ => level,
+            };
             let budget = self.budget();
             self.results.cycles = transactions::cycles_while(&self.record.history, level, &|| budget.lasts());
         }

@@ -49,12 +49,8 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
 }
 
 /// Lists `gaps` in `results`, before those that it has. The verdict is unknown if one of them is essential.
-pub(super) fn report(
-    mut gaps: Vec<Gap>,
-    Facts { test, .. }: Facts<'_>,
-    results: &mut Results,
-) -> Option<Check> {
-    if !test.needs_coverage() {
+pub(super) fn report(mut gaps: Vec<Gap>, facts: Facts<'_>, results: &mut Results) -> Option<Check> {
+    if !facts.needs_coverage() {
         gaps.iter_mut().for_each(|gap| gap.essential = false);
     }
     let reason = Gap::reason(&gaps);
@@ -66,7 +62,7 @@ fn too_few_operations(Facts { test, history, observations }: Facts<'_>) -> Optio
     // Time in which the workload itself let clients rest is not planned for operations.
     let rest_s = observations.rested.as_secs_f64() / test.concurrency.get() as f64;
     let planned = test.rate.get() * (observations.load.min(test.time_limit).as_secs_f64() - rest_s).max(0.0);
-    let pacing = observations.choices.resolve(test.seed, &test.nemesis).load;
+    let pacing = test.choices.load;
     let load =
         history.operations().iter().take_while(|it| Duration::from_nanos(it.call.0) < observations.load);
     too_few_answers(load.filter(is_answered).count(), planned, pacing)
@@ -77,7 +73,7 @@ fn too_few_answers(answered: usize, planned: f64, pacing: Pacing) -> Option<Gap>
     let planned = match pacing {
         Pacing::Sparse => planned.min(SPARSE_OPERATIONS),
         Pacing::AroundFailovers => planned.min(CHURN_OPERATIONS),
-        _ => planned,
+        Pacing::Steady | Pacing::Bursts => planned,
     };
     let is_below = |Minimum { share, enough }: &Minimum| (answered as f64) < (share * planned).min(*enough);
     MINIMUMS.iter().any(is_below).then(|| CoverageGap::TooFewOperations { answered, planned }.essential())

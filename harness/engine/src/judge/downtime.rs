@@ -56,7 +56,7 @@ impl<'a> Selection<'a> {
 pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
     let Facts { test, observations, .. } = facts;
     let end = Time(nanos(observations.load + observations.recover));
-    let connected = quorums::connected_in(test, &observations.faults, end)?;
+    let connected = quorums::connected_in(test, observations, end)?;
     let of_all = proven_downtimes(facts, Selection { kind: Kind::Any, part: None });
     results.longest_silence_in_touch_ns = quorums::longest_downtime(&of_all, &connected, Outage::length_ns)
         .map(|longest| longest.downtime.length_ns());
@@ -95,11 +95,8 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
 }
 
 /// A last write that was never accepted has an anomaly of its own.
-fn proven_downtimes(
-    Facts { test, history, observations }: Facts<'_>,
-    selection: Selection<'_>,
-) -> Vec<Outage> {
-    let is_timed = test.generator.times_recovery();
+fn proven_downtimes(Facts { history, observations, .. }: Facts<'_>, selection: Selection<'_>) -> Vec<Outage> {
+    let is_timed = !observations.lacks_recovery_probes;
     let has_last_write = is_timed && observations.final_phase.written.is_some_and(|write| write.accepted);
     availability::outages_with_pauses(
         history,
@@ -121,8 +118,8 @@ fn first_too_long<'a>(
 }
 
 /// With fewer clients than nodes, all clients may be waiting at followers while the leader is back.
-fn time_to_find_leader_ns(Facts { test, history, .. }: Facts<'_>, downtime: Outage) -> u64 {
-    if !test.system.has_manifest || !test.generator.times_recovery() {
+fn time_to_find_leader_ns(Facts { test, history, observations }: Facts<'_>, downtime: Outage) -> u64 {
+    if !test.system.has_manifest || observations.lacks_recovery_probes {
         return 0;
     }
     let rounds = (test.system.roster.replicas.len() as u64).div_ceil(test.concurrency.get());

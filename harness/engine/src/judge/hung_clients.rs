@@ -46,7 +46,7 @@ pub(super) fn check(
     }
     let last_call = history.operations().iter().next_back()?.call;
     let has_ended_early = answered.is_none() && Duration::from_nanos(last_call.0) < deadline;
-    if was_fault_over && has_ended_early && test.generator.times_recovery() {
+    if was_fault_over && has_ended_early && !observations.lacks_recovery_probes {
         let advice = "but the run ended while it could still be backing off; raise --time-limit";
         return Some(Check::unknown(Cause::Unavailable, format!("{violation}; {advice}")));
     }

@@ -22,7 +22,7 @@ pub(super) fn gaps(facts @ Facts { test, observations, .. }: Facts<'_>) -> Vec<G
     gaps.extend(untriggered(facts));
     // Each simulated run of a built-in system draws only some of the names, on purpose.
     if test.had_processes() && gaps.is_empty() {
-        let is_requested = |nemesis: &&Nemesis| test.nemesis.iter().any(|name| name == nemesis.name);
+        let is_requested = |nemesis: &&Nemesis| test.nemesis.has(nemesis.name);
         gaps.extend(catalogue().iter().filter(is_requested).filter_map(|nemesis| unused(nemesis, &injected)));
     }
     gaps.extend(failed_actions(facts, &injected));
@@ -35,10 +35,11 @@ fn failed_actions(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> V
     let gap = |action: &DescribedAction| {
         let name = action.name.as_str();
         let runs = Vec::from_iter(injected.iter().filter(|fault| fault.action_name() == Some(name)));
-        let is_named = |nemesis: &String| {
-            nemesis == FaultFamily::Action.name() || nemesis.strip_prefix(ACTION_PREFIX) == Some(name)
+        let is_named = |nemesis: &&Nemesis| {
+            nemesis.name == FaultFamily::Action.name()
+                || nemesis.name.strip_prefix(ACTION_PREFIX) == Some(name)
         };
-        let is_requested = !runs.is_empty() || test.nemesis.iter().any(is_named);
+        let is_requested = !runs.is_empty() || test.nemesis.nemeses().iter().any(is_named);
         let failure = runs.last().map(|run| run.seen_instead.as_deref().unwrap_or("the run ended first"));
         (is_requested && runs.iter().all(|run| !run.verified))
             .then(|| CoverageGap::FailedAction { name, failure }.minor())
@@ -52,8 +53,7 @@ fn failed_actions(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> V
 fn partial_upgrade(Facts { test, .. }: Facts<'_>, injected: &[&FaultRecord]) -> Option<Gap> {
     let mut old = test.system.roster.replicas.clone();
     let Some(first) = injected.iter().position(|fault| fault.is_upgrade() && fault.verified) else {
-        let is_named = |nemesis: &Nemesis| test.nemesis.iter().any(|name| name == nemesis.name);
-        let is_requested = catalogue().iter().any(|it| it.family == FaultFamily::Upgrade && is_named(it));
+        let is_requested = test.nemesis.has_family(FaultFamily::Upgrade);
         return is_requested.then(|| CoverageGap::PartialUpgrade(&old).essential());
     };
     for fault in &injected[first..] {
@@ -120,7 +120,7 @@ mod tests {
     /// Checks the gaps of a real run with these `nemeses` and `faults`. An essential one begins with `!`.
     #[track_caller]
     fn check(nemeses: &[&str], faults: &[FaultRecord], expected: &[&str]) {
-        let nemesis = nemeses.iter().map(|name| (*name).to_owned()).collect();
+        let nemesis = Vec::from_iter(nemeses.iter().map(|name| (*name).to_owned())).try_into().unwrap();
         let test = &Test { nemesis, world: WorldKind::Real, ..crate::fixtures::judged("pb") };
         let history = &History::builder().finish();
         let observations = &Observations { faults: faults.to_vec(), ..Observations::default() };

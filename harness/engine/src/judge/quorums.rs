@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use contract::observations::Observations;
 use histories::checker::availability::Outage;
 use histories::checker::progress::Window;
 use histories::history::Time;
@@ -76,15 +77,15 @@ pub(super) fn longest_downtime(
 /// The quorums of a run of `test`. `None` if its system names no quorum.
 pub(super) fn connected_in(
     test: &Test<SystemFacts>,
-    faults: &[FaultRecord],
+    observations: &Observations,
     end: Time,
 ) -> Option<Vec<ConnectedQuorum>> {
     let allowances = Allowances {
         // The gate of the crashes waits as long.
         recovery: test.system.detector.max(RECOVERY_TIME_MIN),
-        has_backoff: test.has_outage() && test.generator.times_recovery(),
+        has_backoff: test.has_outage() && !observations.lacks_recovery_probes,
     };
-    Some(connected(faults, &test.system.roster, test.system.quorum?, end, allowances))
+    Some(connected(&observations.faults, &test.system.roster, test.system.quorum?, end, allowances))
 }
 
 /// The longest times until `end` in which the same `size` replicas were connected, each with such replicas. None lies within another.

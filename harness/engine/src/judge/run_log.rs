@@ -1,6 +1,8 @@
 //! `run-log.json`: what the verdict of a run depends on besides its settings and its history. With it, a run is judged again without its
 //! system.
 
+mod migrate;
+
 use std::time::Duration;
 use std::{fmt, io};
 
@@ -8,14 +10,17 @@ use contract::ReplicaStates;
 use contract::log_checker::LogReport;
 use contract::observations::Observations;
 use histories::History;
+use histories::journal::Header;
 use nemesis_policy::Roster;
 use record::text::duration::{nanoseconds, optional_nanoseconds};
 use serde::{Deserialize, Serialize};
 
+use crate::SystemName;
 use crate::config::test::WorldKind;
 use crate::config::test::{NODES_MAX, Test};
 use crate::judge::{Budget, quiet};
 use crate::runner::artifacts::NodeArtifacts;
+use crate::workload::custom::CustomWorkload;
 
 /// Version of the format.
 const FORMAT: u32 = 1;
@@ -99,8 +104,16 @@ impl RunLog {
         }
     }
 
-    /// Reads the text of the file.
-    pub fn parse(text: &str) -> io::Result<Self> {
+    /// Reads the `text` of the file, and the test in the `header` of its journal, which names the workload `custom`.
+    pub fn read(
+        text: &str,
+        header: &Header,
+        custom: Option<CustomWorkload>,
+    ) -> io::Result<(Self, Test<SystemName>)> {
+        migrate::run(Self::parse(text)?, text, Test::of_header(header, custom)?)
+    }
+
+    fn parse(text: &str) -> io::Result<Self> {
         let log: Self = serde_json::from_slice(text.as_bytes())?;
         if log.format != FORMAT {
             return Err(io::Error::other(format!(

@@ -14,18 +14,18 @@ use serde_json::Value;
 /// Judges whether transactions keep an isolation level.
 #[derive(Debug, Clone, Copy)]
 pub struct Transactions {
-    pub level: Level,
+    pub consistency: Consistency,
     pub start: Start,
 }
 
 impl Checker for Transactions {
     fn name(&self) -> &'static str {
-        self.level.name()
+        self.consistency.name()
     }
 
     fn check(&self, history: &History, limits: &Limits<'_>) -> Report {
         let promise = Promise {
-            consistency: Some(Consistency::Isolation(self.level)),
+            consistency: Some(self.consistency),
             subject: Some(Subject::Transactions),
             initial: (self.start == Start::Empty).then(Initial::default),
             ..Promise::default()
@@ -164,7 +164,8 @@ mod tests {
     fn the_store_of_a_run_has_no_value_that_nobody_wrote() {
         let [asked, read] = [json!(null), json!([42])].map(|value| json!([["r", "k", value]]));
         let history = crate::fixtures::history([([0, 1], 0, Function::Txn, "k", asked, Outcome::Ok(read))]);
-        let checker = Transactions { level: Level::ReadCommitted, start: Start::Empty };
+        let checker =
+            Transactions { consistency: Consistency::Isolation(Level::ReadCommitted), start: Start::Empty };
         let verdict = checker.check(&history, &Limits::default()).verdict;
         assert!(
             matches!(&verdict, Verdict::Invalid(found) if found[0].kind == AnomalyKind::Phantom),

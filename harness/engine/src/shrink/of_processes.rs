@@ -22,6 +22,7 @@ use std::iter::{from_fn, successors};
 use std::time::Duration;
 
 use nemesis_policy::Fault;
+use nemesis_policy::run_choices::SAME_START_STEP;
 use nemesis_policy::{Episode, FaultFamily, FaultId, Target, Trigger};
 use record::text::quantity::{Count, Rate};
 use replication::NodeId;
@@ -33,7 +34,6 @@ use self::windows::{Window, Windows};
 use super::evidence::Evidence;
 use super::reduction::{with_each_fault, with_faults, with_test};
 use crate::Case;
-use crate::config::test::SAME_START_STEP;
 use crate::generator::Load;
 
 /// Lower limits of the proposals.

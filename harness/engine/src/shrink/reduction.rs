@@ -165,7 +165,7 @@ pub fn with_each_fault(case: &Case, change: impl FnMut(Episode) -> Option<Episod
 }
 
 pub fn with_faults(case: &Case, faults: Vec<Episode>) -> Option<Case> {
-    let schedule = Schedule::new(faults, &case.test.roster()).ok()?.with_choices(case.schedule.choices());
+    let schedule = Schedule::new(faults, &case.test.roster()).ok()?;
     Some(Case { test: case.test.clone(), schedule })
 }
 

@@ -1,6 +1,7 @@
 use std::collections::BTreeSet;
 
 use histories::{Anomaly, AnomalyKind};
+use nemesis_policy::run_choices::SAME_START_STEP;
 use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Episode, Fault, FaultId, Pacing, Schedule, Shape, Target, Triggers};
 use record::fault::FaultRecord;
@@ -10,7 +11,7 @@ use record::text::quantity::{Count, Rate};
 use replication::NodeId;
 
 use super::*;
-use crate::config::test::{SAME_START_STEP, WorldKind};
+use crate::config::test::WorldKind;
 use crate::generator::Load;
 use crate::{Test, fixtures};
 
@@ -61,12 +62,13 @@ fn a_shrunk_case_keeps_its_choices() {
     let test = Test { concurrency: Count::new(9), time_limit: LOAD, ..fixtures::test("pb") };
     let faults = [Fault::Pause, Fault::Kill, Fault::Partition(Shape::One)];
     let episodes = (1..).zip(faults).map(|(id, fault)| episode(id, fault, [1_000, 3_000])).collect();
-    let schedule = Schedule::new(episodes, &test.roster()).unwrap().with_start(7).with_load(Pacing::Sparse);
-    let case = Case { test, schedule };
+    let schedule = Schedule::new(episodes, &test.roster()).unwrap();
+    let choices = nemesis_policy::RunChoices { start: 7, load: Pacing::Sparse, ..test.choices };
+    let case = Case { test: Test { choices, ..test }, schedule };
     let failure = Failure { cause: Cause::Violation, kinds: [].into() };
     let shrunk = Shrinker::new(&mut FailsOnOverlap(5_000), failure, 5_000).shrink(&case, |_, _| {});
-    let schedule = shrunk.unwrap().unwrap().case.schedule;
-    assert_eq!((schedule.episodes().len(), schedule.choices()), (2, case.schedule.choices()));
+    let Case { test, schedule } = shrunk.unwrap().unwrap().case;
+    assert_eq!((schedule.episodes().len(), test.choices), (2, choices));
 }
 
 #[test]

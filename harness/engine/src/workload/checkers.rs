@@ -4,21 +4,20 @@ use contract::Delivery;
 use histories::checker::delivery::{AtLeastOnce, Sequence};
 use histories::checker::eventual::Eventual;
 use histories::checker::sequential::Sequential;
+use histories::promise::Consistency;
 use histories::transactions::Start;
 use histories::{Checker, Linearizable, ModelName};
 
-use crate::config::consistency::Consistency;
 use crate::judge::transactions::Transactions;
 
 /// The checker for objects that behave like `model`. Their initial values are those that the history states, or else empty.
-pub(crate) fn for_consistency(consistency: Consistency, model: ModelName) -> Box<dyn Checker> {
+pub fn for_consistency(consistency: Consistency, model: ModelName) -> Box<dyn Checker> {
     match consistency {
         Consistency::Linearizable => Box::new(Linearizable::new(model)),
         Consistency::Sequential => Box::new(Sequential::new(model)),
         Consistency::Eventual => Box::new(Eventual),
-        isolation => {
-            let level = isolation.level().expect("every other consistency is an isolation level");
-            Box::new(Transactions { level, start: Start::Empty })
+        Consistency::Isolation(_) | Consistency::Between(_) => {
+            Box::new(Transactions { consistency, start: Start::Empty })
         }
     }
 }

@@ -1,13 +1,13 @@
 //! Counters that grow by one.
 
 use contract::Object;
+use histories::promise::Consistency;
 use histories::{Function, ModelName};
 use serde_json::json;
 
 use super::definition::{Attempt, Definition};
 use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::config::consistency::Consistency;
 use crate::workload::coverage::Situation;
 
 pub(super) const COUNTER: Definition = Definition {

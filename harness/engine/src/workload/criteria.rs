@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 use contract::{Delivery, Object};
 use histories::format::read_text;
 use histories::journal::Header;
+use histories::promise::Consistency;
 use histories::transactions::Level;
 use histories::verify::{VerifyError, verify};
-use histories::{Checker, History, Limits, ModelName, Report, Verdict, promise};
+use histories::{Checker, History, Limits, ModelName, Report, Verdict};
 use record::results::Gap;
 use record::store::RunDirectory;
 use serde::Deserialize;
 
-use crate::config::consistency::Consistency;
-use crate::generator::GeneratorVersion;
+use crate::config::migrate::Generator;
 use crate::workload::Workload;
 use crate::workload::coverage::{self, Coverage};
 use crate::workload::custom::CustomWorkload;
@@ -77,8 +77,8 @@ struct Recorded {
     consistency: Consistency,
     #[serde(default)]
     delivery: Delivery,
-    #[serde(default = "GeneratorVersion::first")]
-    generator: GeneratorVersion,
+    #[serde(default = "Generator::first")]
+    generator: Generator,
     #[serde(default)]
     shrunk: bool,
 }
@@ -100,7 +100,7 @@ impl Criteria {
         }
         let custom =
             if workload == Workload::Own { Some(recorded.custom_workload(directory)?) } else { None };
-        let needs_coverage = !recorded.shrunk && recorded.generator.seeks_coverage();
+        let needs_coverage = !recorded.shrunk && recorded.generator.provoked_conflicts();
         Ok(Some(Self { workload, own: custom, consistency, delivery, needs_coverage }))
     }
 
@@ -165,8 +165,7 @@ impl Criteria {
 
     /// The same criteria with another `consistency`. `None` if the workload cannot be judged for it.
     #[must_use]
-    pub fn with_consistency(self, consistency: promise::Consistency) -> Option<Self> {
-        let consistency = Consistency::of(consistency)?;
+    pub fn with_consistency(self, consistency: Consistency) -> Option<Self> {
         (self.workload.definition().can_show)(consistency).then_some(Self { consistency, ..self })
     }
 

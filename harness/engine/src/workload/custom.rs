@@ -26,12 +26,12 @@ use std::{fmt, io};
 use contract::Object;
 use contract::test_commands::COMMANDS_WORKLOAD;
 use contract::user_file::{ManifestError, is_manifest};
+use histories::promise::Consistency;
 use histories::{ModelName, plain};
 use nemesis_policy::{UnknownName, toml_error};
 use serde::{Deserialize, Serialize};
 
 use self::kafka::Sizes;
-use crate::config::consistency::Consistency;
 use crate::workload::mix::{self, Mix, MixGenerator};
 use crate::workload::register::REGISTER;
 use crate::workload::{Definition, Recovered, Workload};

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use contract::Object;
+use histories::promise::Consistency;
 use histories::{Checker, Function, ModelName};
 use rand_chacha::ChaCha12Rng;
 use serde_json::{Value, json};
 
-use crate::config::consistency::Consistency;
 use crate::generator::Generator;
 use crate::workload::WorkloadSettings;
+use crate::workload::checkers::for_consistency;
 use crate::workload::coverage::Situation;
 use crate::workload::criteria::Criteria;
 
@@ -82,9 +83,9 @@ impl Attempt {
 pub(super) fn of_model(criteria: &Criteria, also: Option<Box<dyn Checker>>) -> Vec<Box<dyn Checker>> {
     let second = match criteria.consistency {
         // Alone, it would allow a system to hide acknowledged writes forever from clients that have not seen them.
-        Consistency::Sequential => Some(Consistency::Eventual.checker(criteria.model())),
+        Consistency::Sequential => Some(for_consistency(Consistency::Eventual, criteria.model())),
         Consistency::Linearizable => also,
-        _ => None,
+        Consistency::Eventual | Consistency::Isolation(_) | Consistency::Between(_) => None,
     };
-    [criteria.consistency.checker(criteria.model())].into_iter().chain(second).collect()
+    [for_consistency(criteria.consistency, criteria.model())].into_iter().chain(second).collect()
 }

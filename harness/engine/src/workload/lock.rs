@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use contract::Object;
 use histories::history::PRECONDITION_FAILED;
+use histories::promise::Consistency;
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process, ProtectedCounter};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
@@ -22,7 +23,6 @@ use super::Keys;
 use super::definition::{Definition, Recovered, of_model};
 use super::protected::Counter;
 use super::register::REGISTER;
-use crate::config::consistency::Consistency;
 use crate::generator::{Generator, Next, Op};
 use crate::workload::Params;
 use crate::workload::coverage::Situation;
@@ -103,7 +103,7 @@ struct Section {
 impl LockGenerator {
     fn new(params: &Params, rng: ChaCha12Rng) -> Self {
         let Params { lease, hold, .. } = *params;
-        let seeks_contention = params.version.seeks_coverage() && 1 < params.clients;
+        let seeks_contention = 1 < params.clients;
         Self {
             keys: Keys::of(params),
             rng,

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use super::custom::CustomWorkload;
-use crate::generator::GeneratorVersion;
 
 /// Provides the parameters of a generator. A test does, so workloads need not know tests.
 pub trait WorkloadSettings {
@@ -15,7 +14,6 @@ pub trait WorkloadSettings {
 #[derive(Debug, Clone)]
 pub struct Params {
     pub seed: u64,
-    pub version: GeneratorVersion,
     pub is_simulated: bool,
     /// Number of clients at a time.
     pub clients: u64,

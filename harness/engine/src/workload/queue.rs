@@ -1,13 +1,13 @@
 //! Queues. Every element is unique, so a check can tell whether it was lost or delivered twice.
 
 use contract::Object;
+use histories::promise::Consistency;
 use histories::{Function, ModelName};
 use serde_json::Value;
 
 use super::definition::{Attempt, Definition, Recovered};
 use super::elements::{Elements, ReadOp};
 use super::register::REGISTER;
-use crate::config::consistency::Consistency;
 use crate::workload::checkers::queue_checker;
 use crate::workload::coverage::Situation;
 

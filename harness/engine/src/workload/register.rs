@@ -49,8 +49,8 @@ struct RegisterGenerator {
     seen: HashMap<Key, Value, FxBuildHasher>,
     /// For each key, the value that was seen before the last one.
     replaced: HashMap<Key, Value, FxBuildHasher>,
-    /// Number of compare-and-sets so far. `None` if none of them is meant to be refused.
-    compared: Option<u64>,
+    /// Number of compare-and-sets so far.
+    compared: u64,
 }
 
 impl RegisterGenerator {
@@ -64,7 +64,7 @@ impl RegisterGenerator {
             written: 0,
             seen: HashMap::default(),
             replaced: HashMap::default(),
-            compared: params.version.seeks_coverage().then_some(0),
+            compared: 0,
         }
     }
 
@@ -88,8 +88,8 @@ impl RegisterGenerator {
     }
 
     fn compare_and_set(&mut self, key: Key, last_seen: Value) -> Op {
-        let number = self.compared.unwrap_or(0);
-        self.compared = self.compared.map(|compared| compared + 1);
+        let number = self.compared;
+        self.compared += 1;
         let (key, expected) = if number % MISMATCH_ONE_IN == 1 {
             self.mismatch(key, number / MISMATCH_ONE_IN)
         } else {

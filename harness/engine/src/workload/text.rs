@@ -1,6 +1,7 @@
 //! Strings of a key-value store. Every text is unique, so a string shows which operations took effect, and in which order.
 
 use contract::Object;
+use histories::promise::Consistency;
 use histories::{Function, ModelName};
 use rand::RngExt;
 use rand_chacha::ChaCha12Rng;
@@ -10,7 +11,6 @@ use super::Keys;
 use super::definition::{Attempt, Definition, Recovered};
 use super::readers::Readers;
 use super::register::REGISTER;
-use crate::config::consistency::Consistency;
 use crate::generator::{Generator, Op};
 use crate::workload::Params;
 use crate::workload::coverage::Situation;

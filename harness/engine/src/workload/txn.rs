@@ -8,6 +8,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use contract::Object;
+use histories::promise::Consistency;
+use histories::transactions::Level;
 use histories::transactions::{Start, WAIT};
 use histories::{Completion, Function, Invocation, Key, ModelName, Outcome, Process};
 use rand::RngExt;
@@ -29,10 +31,13 @@ pub(super) const TXN: Definition = Definition {
     model: ModelName::MultiRegister,
     functions: &[Function::Txn],
     situations: &[Situation::ReadBack, Situation::ConcurrentTransactions],
-    can_show: |consistency| consistency.is_usual() || consistency.level().is_some(),
+    can_show: |consistency| consistency == Consistency::Linearizable || consistency.level().is_some(),
     checkers: |criteria| {
-        let level = criteria.level().expect("transactions have a level");
-        vec![Box::new(Transactions { level, start: Start::Empty })]
+        let consistency = match criteria.consistency {
+            Consistency::Linearizable => Consistency::Isolation(Level::StrictSerializable),
+            level => level,
+        };
+        vec![Box::new(Transactions { consistency, start: Start::Empty })]
     },
     generator: |settings, rng| load(&settings.params(), Length::Mixed, "append", rng),
     last_write: Some(Attempt { f: Function::Txn, value: |key, tried| json!([["append", key, tried]]) }),

@@ -241,10 +241,8 @@ impl Warming for BuiltinClient {
     }
 
     fn leave_node(&mut self) {
-        if self.shared.config.follows_leaders {
-            self.session.disconnect();
-            self.node = self.shared.servers.nodes.after(self.node);
-        }
+        self.session.disconnect();
+        self.node = self.shared.servers.nodes.after(self.node);
     }
 }
 

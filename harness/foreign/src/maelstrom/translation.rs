@@ -171,7 +171,6 @@ mod tests {
             locks,
             maelstrom_schema,
             hung_after: None,
-            follows_leaders: true,
             mixed_objects: ObjectSet::EMPTY,
         }
     }

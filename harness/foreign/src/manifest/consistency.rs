@@ -29,12 +29,6 @@ impl<'de> Deserialize<'de> for Consistencies {
         };
         let all: Vec<Consistency> =
             names.iter().map(|name| name.parse()).collect::<Result<_, _>>().map_err(Error::custom)?;
-        for consistency in &all {
-            if let Consistency::Between(level) = consistency {
-                let message = format!("a run cannot promise {}; {} is weaker", level.name, level.lower);
-                return Err(Error::custom(message));
-            }
-        }
         let levels = all.iter().filter(|consistency| consistency.level().is_some()).count();
         if all.is_empty() || 1 < levels || 1 < all.len() - levels {
             return Err(Error::custom("name one consistency, one isolation level, or one of each"));

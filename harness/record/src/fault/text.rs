@@ -1,6 +1,7 @@
 //! A fault in words. This is not in `report` because `tribunal-test` exposes these methods as part of its stable API.
 
-use nemesis_policy::{ConnectionFault, Effect, Family, Fault, Impact, Reconfiguration, Rollout};
+use nemesis_policy::listed;
+use nemesis_policy::{ConnectionFault, Effect, Fault, FaultFamily, Impact, Reconfiguration, Rollout};
 use replication::NodeId;
 
 use super::{CLIENTS, FaultRecord, NoEffect};
@@ -14,25 +15,31 @@ impl FaultRecord {
             return format!("{name} on {nodes}");
         }
         match self.family() {
-            None if self.is_upgrade() => format!("{nodes} {}", self.change_of_version()),
-            Some(Family::Partition) => {
+            Some(FaultFamily::Upgrade) => format!("{nodes} {}", self.change_of_version()),
+            Some(FaultFamily::Partition) => {
                 match self.impact.as_ref().and_then(|impact| done_to_nodes(&impact.effect)) {
                     Some(done) => format!("{nodes} {done}"),
                     None => format!("partition {}", self.fault),
                 }
             }
-            Some(Family::Pause) if self.is_thread_stall() || self.is_stall() => {
-                format!("a thread of {nodes} stalled")
-            }
-            Some(Family::Pause) => format!("{nodes} paused"),
-            Some(Family::Kill) if self.is_stop() => format!("{nodes} stopped"),
-            Some(Family::Kill) if self.is_new_address() => format!("{nodes} killed, for a new address"),
-            Some(Family::Kill) if self.is_final() => format!("{nodes} killed at the end"),
-            Some(Family::Kill) => format!("{nodes} killed"),
-            Some(Family::Power) => format!("{nodes} without power"),
-            Some(Family::Membership) => format!("members: {}", self.fault),
-            Some(Family::Clock) => format!("{nodes} clock {}", self.fault),
-            Some(Family::Packet | Family::Disk | Family::Resource) | None => {
+            Some(FaultFamily::Stall) => format!("a thread of {nodes} stalled"),
+            Some(FaultFamily::Pause) if self.is_thread_stall() => format!("a thread of {nodes} stalled"),
+            Some(FaultFamily::Pause) => format!("{nodes} paused"),
+            Some(FaultFamily::Kill) if self.is_stop() => format!("{nodes} stopped"),
+            Some(FaultFamily::Kill) if self.is_new_address() => format!("{nodes} killed, for a new address"),
+            Some(FaultFamily::Kill) if self.is_final() => format!("{nodes} killed at the end"),
+            Some(FaultFamily::Kill) => format!("{nodes} killed"),
+            Some(FaultFamily::Power) => format!("{nodes} without power"),
+            Some(FaultFamily::Membership) => format!("members: {}", self.fault),
+            Some(FaultFamily::Clock) => format!("{nodes} clock {}", self.fault),
+            Some(
+                FaultFamily::Packet
+                | FaultFamily::Disk
+                | FaultFamily::Resource
+                | FaultFamily::Connection
+                | FaultFamily::Action,
+            )
+            | None => {
                 format!("{} at {nodes}", self.fault)
             }
         }
@@ -57,42 +64,42 @@ impl FaultRecord {
             return format!("from {begin} to {end}, some connections of {nodes} {done}");
         }
         match self.family() {
-            Some(Family::Kill | Family::Power) if self.permanent => {
+            Some(FaultFamily::Kill | FaultFamily::Power) if self.permanent => {
                 format!("{nodes} {were} killed at {begin}, and never started again")
             }
-            Some(Family::Kill) if self.is_stop() => {
+            Some(FaultFamily::Kill) if self.is_stop() => {
                 format!("{nodes} {were} shut down at {begin} and started again at {end}")
             }
-            Some(Family::Kill) if self.is_new_address() => {
+            Some(FaultFamily::Kill) if self.is_new_address() => {
                 format!("{nodes} {were} killed at {begin} and started again at {end}, at a new address")
             }
-            Some(Family::Kill) if self.is_final() => {
+            Some(FaultFamily::Kill) if self.is_final() => {
                 format!("{nodes} {were} killed at {begin}, as at the end of every run")
             }
-            Some(Family::Kill) => format!("{nodes} {were} killed at {begin} and started again at {end}"),
-            Some(Family::Power) => {
+            Some(FaultFamily::Kill) => format!("{nodes} {were} killed at {begin} and started again at {end}"),
+            Some(FaultFamily::Power) => {
                 format!("{nodes} lost power at {begin}, and {were} started again at {end}")
             }
-            Some(Family::Pause) if self.is_thread_stall() => {
+            Some(FaultFamily::Pause) if self.is_thread_stall() => {
                 format!("a thread of {nodes} was stalled from {begin} to {end}")
             }
-            Some(Family::Pause) if self.is_stall() => {
+            Some(FaultFamily::Stall) => {
                 format!("a thread of {nodes} was stalled in {} from {begin} to {end}", self.resolved)
             }
-            Some(Family::Pause) if self.names() == [CLIENTS] => {
+            Some(FaultFamily::Pause) if self.names() == [CLIENTS] => {
                 format!("every second client was paused from {begin} to {end}")
             }
-            Some(Family::Pause) => format!("{nodes} {were} paused from {begin} to {end}"),
-            Some(Family::Partition) => {
+            Some(FaultFamily::Pause) => format!("{nodes} {were} paused from {begin} to {end}"),
+            Some(FaultFamily::Partition) => {
                 format!("from {begin} to {end}, {}", self.partition())
             }
-            Some(Family::Clock) => match &self.impact {
+            Some(FaultFamily::Clock) => match &self.impact {
                 Some(Impact { effect: Effect::Clock(shift), .. }) => {
                     format!("at {nodes}, {} from {begin} to {end}", shift.in_the_past())
                 }
                 _ => format!("the clock of {nodes} was wrong from {begin} to {end} ({})", self.resolved),
             },
-            Some(Family::Disk) if self.ends_with_power_loss() => {
+            Some(FaultFamily::Disk) if self.ends_with_power_loss() => {
                 let until = self.repaired_ns.map_or(end, Moment::after_begin);
                 let then = if self.repaired_ns.is_some() { format!("at {end}") } else { "then".to_owned() };
                 format!(
@@ -100,10 +107,18 @@ impl FaultRecord {
                     self.fault
                 )
             }
-            Some(Family::Membership) => {
+            Some(FaultFamily::Membership) => {
                 format!("the members were changed at {begin} and changed back at {end} ({})", self.resolved)
             }
-            Some(Family::Packet | Family::Disk | Family::Resource) | None => {
+            Some(
+                FaultFamily::Packet
+                | FaultFamily::Disk
+                | FaultFamily::Resource
+                | FaultFamily::Connection
+                | FaultFamily::Action
+                | FaultFamily::Upgrade,
+            )
+            | None => {
                 format!("from {begin} to {end}, {nodes} had the {} fault `{}`", self.family, self.fault)
             }
         }
@@ -189,14 +204,6 @@ const fn done_to_nodes(effect: &Effect) -> Option<&'static str> {
     }
 }
 
-/// `n1, n2 and n3`.
-fn listed(nodes: &[NodeId]) -> String {
-    match &Vec::from_iter(nodes.iter().map(NodeId::as_str))[..] {
-        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
-        names => names.concat(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -205,7 +212,7 @@ mod tests {
     fn a_partition_is_described_by_what_it_did() {
         let check = |nodes: &[NodeId], effect: Effect, label: &str, text: &str| {
             let fault = FaultRecord {
-                family: Family::Partition.name().to_owned(),
+                family: FaultFamily::Partition.name().to_owned(),
                 fault: "primaries".to_owned(),
                 nodes: nodes.to_vec(),
                 end_ns: 1_500_000_000,

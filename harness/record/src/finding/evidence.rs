@@ -87,7 +87,7 @@ impl Evidence {
         );
         facts.extend(self.file_systems.as_deref().map(|file_systems| match file_systems {
             [] => ("shown on", "none of ext4, XFS and btrfs alone, but POSIX allows these losses".to_owned()),
-            some => ("shown on", LinuxFileSystem::listed(some)),
+            some => ("shown on", nemesis_policy::listed(some)),
         }));
         facts.extend(self.promise.clone().map(|advice| ("promise", advice)));
         facts

@@ -3,7 +3,7 @@
 
 use histories::{Anomaly, AnomalyKind};
 use nemesis_policy::fault::{FunctionName, UNNAMED_FUNCTION};
-use nemesis_policy::{Effect, Family, Impact};
+use nemesis_policy::{Effect, FaultFamily, Impact};
 use replication::NodeId;
 use serde::Deserialize;
 
@@ -42,8 +42,10 @@ impl OlderFields {
 
 impl Results {
     pub(super) fn complete_from_sentences(&mut self) {
-        for fault in
-            self.faults.iter_mut().filter(|fault| fault.is_of(Family::Partition) && fault.impact.is_none())
+        for fault in self
+            .faults
+            .iter_mut()
+            .filter(|fault| fault.belongs_to(FaultFamily::Partition) && fault.impact.is_none())
         {
             fault.impact = impact(&fault.resolved);
         }

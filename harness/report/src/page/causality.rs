@@ -1,5 +1,6 @@
 //! When the failure became inevitable, as HTML with a curve.
 
+use nemesis_policy::FaultFamily;
 use record::Moment;
 use record::causality::{Causality, Point};
 use record::results::Results;
@@ -55,7 +56,12 @@ fn curve(causality: &Causality, results: &Results) -> String {
         "<svg viewBox=\"0 0 {WIDTH} {HEIGHT}\" role=\"img\" aria-label=\"The share of futures that fail, by the time at which they branch\">\n"
     );
     for fault in results.injected().filter(|fault| fault.begin() < last.at) {
-        let color = fault.family().map_or("other", |family| family.name());
+        let color = match fault.family() {
+            Some(FaultFamily::Stall) => FaultFamily::Pause.name(),
+            Some(FaultFamily::Connection) => FaultFamily::Packet.name(),
+            Some(FaultFamily::Action | FaultFamily::Upgrade) | None => "other",
+            Some(family) => family.name(),
+        };
         let from = x(fault.begin());
         let width = (x(fault.end()) - from).max(1.0);
         svg += &format!(

@@ -1,7 +1,7 @@
 //! Where to look for the cause of a finding. The table of anomalies has advice for a cluster that has failed over; other runs need other advice.
 
 use histories::AnomalyKind;
-use nemesis_policy::Family;
+use nemesis_policy::FaultFamily;
 use record::Moment;
 use record::fault::FaultRecord;
 use record::story::{EvidenceSource, Finding};
@@ -37,7 +37,8 @@ fn missing_write(run: &Run, finding: &Finding, suspects: &[&FaultRecord]) -> Opt
     let losses = || suspects.iter().flat_map(|fault| &fault.losses).map(|of_node| &of_node.loss);
     Some(if losses().flat_map(|loss| &loss.files).any(|file| !file.after_failed_sync.is_empty()) {
         "Check what happens after a failed fsync. Linux marks the pages clean, so a second fsync succeeds without writing them."
-    } else if suspects.iter().any(|fault| fault.is_of(Family::Power)) || losses().any(|loss| !loss.is_empty())
+    } else if suspects.iter().any(|fault| fault.belongs_to(FaultFamily::Power))
+        || losses().any(|loss| !loss.is_empty())
     {
         "Check that a write is synced to disk before it is acknowledged: the file, and its directory after a rename."
     } else if may_have_failed_over(run, finding) {

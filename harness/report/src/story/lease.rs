@@ -5,7 +5,7 @@
 
 use histories::history::Ending;
 use histories::{AnomalyKind, Function, Operation};
-use nemesis_policy::Family;
+use nemesis_policy::FaultFamily;
 use record::Moment;
 use record::fault::{CLIENTS, FaultRecord};
 use record::story::Finding;
@@ -55,7 +55,8 @@ fn pause_during_acquire<'a>(run: &'a Run, proof: &[Operation<'_>]) -> Option<&'a
 }
 
 fn pause_between(run: &Run, from: Moment, to: Moment) -> Option<&FaultRecord> {
-    let mut pauses = run.results.applied_faults().filter(|fault| fault.is_of(Family::Pause));
+    let mut pauses =
+        run.results.applied_faults().filter(|fault| fault.belongs_to(FaultFamily::Pause) || fault.is_stall());
     pauses.find(|pause| pause.hits(CLIENTS) && from <= pause.end() && pause.begin() <= to)
 }
 

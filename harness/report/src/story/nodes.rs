@@ -1,6 +1,6 @@
 //! What each node believed at a moment, by its own log.
 
-use nemesis_policy::Family;
+use nemesis_policy::FaultFamily;
 use record::Moment;
 use record::crash::is_of_backtrace;
 use record::fault::FaultRecord;
@@ -75,11 +75,11 @@ pub(crate) fn active(run: &Run, at: Moment) -> impl Iterator<Item = String> {
 }
 
 fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
-    let on = |family: Family| since(run, &log.name, |fault| fault.is_of(family), at);
-    if let Some(since) = on(Family::Kill) {
+    let on = |family: FaultFamily| since(run, &log.name, |fault| fault.belongs_to(family), at);
+    if let Some(since) = on(FaultFamily::Kill) {
         return format!("down since it was killed at {since}");
     }
-    if let Some(since) = on(Family::Power) {
+    if let Some(since) = on(FaultFamily::Power) {
         return format!("down since it lost power at {since}");
     }
     if let Some(halted) = log.notable_before(at, 1).find(|event| event.name == "halted") {
@@ -91,7 +91,7 @@ fn state(run: &Run, log: &NodeLog, at: Moment) -> String {
         return format!("exited at {exit}");
     }
     let position = log.position(at).map(describe);
-    match (on(Family::Pause), position) {
+    match (on(FaultFamily::Pause).or_else(|| on(FaultFamily::Stall)), position) {
         (Some(since), Some(position)) => format!("paused since {since}: {position}"),
         (Some(since), None) => format!("paused since {since}"),
         (None, Some(position)) => position,

@@ -188,12 +188,10 @@ impl Base for Repeater<'_> {
 
     fn repeat(&self, cell: &Cell, seed: u64) -> Option<Results> {
         match self.bases.0.get(&cell.system)? {
-            // An earlier version of tribunal would refuse the options for choices.
             Build::Program(program) => self.run(program, &cell.settings.arguments(), seed),
             Build::Manifest(system) => {
                 let settings = Settings { system: system.clone(), ..cell.settings.clone() };
-                let arguments = [settings.arguments(), cell.choice_arguments()].concat();
-                self.run(&processes::host::this_program().ok()?, &arguments, seed)
+                self.run(&processes::host::this_program().ok()?, &settings.arguments(), seed)
             }
         }
     }

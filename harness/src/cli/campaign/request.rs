@@ -11,7 +11,7 @@ use campaign::plan::{Cell, Goals, Program};
 use campaign::{CampaignDirectory, Plan, Policy, regressions};
 use engine::config::test::{SystemUnderTest, WorldKind};
 use jiff::Timestamp;
-use nemesis_policy::{FileSystem, Selection};
+use nemesis_policy::Selection;
 use record::finding::{Ledger, checkout};
 use report::terminal;
 use trials::finding::Subject;
@@ -30,7 +30,6 @@ pub(in crate::cli) struct Request {
     /// With `--flaws`, these are searched for instead of the cells.
     pub(super) canaries: Option<Vec<Canary>>,
     budget: Option<Duration>,
-    file_system: Option<FileSystem>,
     pub(super) seeds: SeedArgs,
     pub(in crate::cli) real_jobs: Option<usize>,
 }
@@ -54,12 +53,18 @@ impl Request {
         store: &Path,
         registry: &Registry,
     ) -> Result<Self, CliError> {
-        if file.cells.is_empty() && (shared.upgrade.is_given() || shared.file_system.is_some()) {
-            return Err(CliError::arguments("upgrades and --file-system need a campaign file with cells"));
+        if file.cells.is_empty()
+            && (shared.upgrade.is_given() || seeds.file_system.is_some() || seeds.without.is_some())
+        {
+            return Err(CliError::arguments(
+                "upgrades, --file-system and --without need a campaign file with cells",
+            ));
         }
         file.regressions = shared.regressions.or(file.regressions);
         for cell in &mut file.cells {
-            cell.file_system = shared.file_system.or(cell.file_system);
+            cell.options
+                .extend(seeds.file_system.map(|name| ("file-system".to_owned(), name.to_string().into())));
+            cell.options.extend(seeds.without.map(|names| ("without".to_owned(), names.to_string().into())));
             if !shared.upgrade.is_given() {
                 continue;
             }
@@ -74,14 +79,7 @@ impl Request {
         if file.cells.iter().any(|cell| cell.search) {
             file.policy = Policy::from_environment().map_err(CliError::arguments)?;
         }
-        Ok(Self {
-            file,
-            canaries: None,
-            budget: shared.budget,
-            file_system: shared.file_system,
-            seeds,
-            real_jobs: None,
-        })
+        Ok(Self { file, canaries: None, budget: shared.budget, seeds, real_jobs: None })
     }
 
     /// What the campaign is to do.
@@ -120,7 +118,7 @@ impl Request {
         // Planning reports the errors in the settings.
         let keeps_power =
             |cell: &Cell| cell.settings.template(registry).is_ok_and(|it| !has_power_losses(&it));
-        if self.file_system.is_some() && !cells.is_empty() && cells.iter().all(keeps_power) {
+        if self.seeds.file_system.is_some() && !cells.is_empty() && cells.iter().all(keeps_power) {
             warning::no_effect("file-system", WITHOUT_POWER_LOSSES);
         }
     }

@@ -102,7 +102,8 @@ impl Selection {
         if self.flaws {
             let options = [
                 ("budget", self.shared.budget.is_some()),
-                ("file-system", self.shared.file_system.is_some()),
+                ("file-system", self.seeds.file_system.is_some()),
+                ("without", self.seeds.without.is_some()),
             ];
             warning::no_effect_of(&options, "with --flaws");
             Ok(())

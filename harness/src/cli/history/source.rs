@@ -105,11 +105,11 @@ impl HistorySource {
             Err(error) if path.exists() => return Err(refuse(&error)),
             Err(_) => return Ok(None),
         };
-        let log = RunLog::parse(&text).map_err(|error| refuse(&error))?;
+        let (log, test) =
+            RunLog::read(&text, &header, criteria.own.clone()).map_err(|error| refuse(&error))?;
         if !log.belongs_to(header.seed.unwrap_or_default(), self.history()?) {
             return Ok(None);
         }
-        let test = Test::of_header(&header, criteria.own.clone()).map_err(|error| refuse(&error))?;
         Ok(Some(SourceRun { test, log }))
     }
 

@@ -28,8 +28,8 @@ pub(super) fn warn(given: &Settings, template: &CaseTemplate) {
     if given.rate.is_some() && template.test.load == Load::Idle && template.test.has_clients() {
         no_effect("rate", "with --load idle");
     }
-    if given.net.is_some() {
-        no_effect("net", "any more");
+    if given.file_system.is_some() && !has_power_losses(template) {
+        no_effect("file-system", WITHOUT_POWER_LOSSES);
     }
 }
 
@@ -77,10 +77,14 @@ fn warn_of_faults(given: &Settings, template: &CaseTemplate) {
     if let Some(schedule) = &template.schedule {
         let options = [
             ("nemesis", given.nemesis != Selection::NONE),
+            ("without", given.without.is_some()),
             ("nemesis-interval", has_interval && schedule.reactive_nemeses().is_none()),
         ];
         no_effect_of(&options, "on the faults of a --schedule");
-    } else if has_interval && template.nemeses.nemeses().is_empty() {
-        no_effect("nemesis-interval", "without --nemesis");
+    } else if template.nemeses.is_empty() {
+        no_effect_of(
+            &[("nemesis-interval", has_interval), ("without", given.without.is_some())],
+            "without --nemesis",
+        );
     }
 }

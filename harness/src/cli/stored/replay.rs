@@ -16,6 +16,7 @@ use build_info::COMMIT;
 use clap::Args;
 use contract::Recording;
 use engine::config::fail_fast::FailFast;
+use engine::config::test_file::TestFile;
 use engine::runner::progress::NoProgress;
 use engine::runner::sim::{SimRun, SimRunOptions};
 use engine::{Case, StoredRun, SystemName};
@@ -44,6 +45,9 @@ use crate::cli::findings::{entry_of, resources};
 use crate::cli::output::json::JsonArg;
 use crate::cli::warning::{no_effect, no_effect_of};
 use crate::summary;
+
+/// What a replay says of a case that an older generator has made.
+const OLDER_CASE: &str = "an older tribunal recorded this case; it runs with today's load, fault models and checks, so the run may differ";
 
 /// The most repetitions.
 const TIMES_MAX: u64 = 1_000_000;
@@ -103,6 +107,9 @@ impl ReplayArgs {
         let mut case = Case::load(&directory, registry).map_err(CliError::arguments)?;
         let recorded = case.test.execution();
 
+        if TestFile::read(&directory)?.is_of_older_generator {
+            eprintln!("note: {OLDER_CASE}");
+        }
         // Another build may be installed elsewhere.
         if self.system.is_none() {
             super::restore_environment(&directory)?;

@@ -26,9 +26,13 @@ fn case(system: &SystemUnderTest, flaw: Option<&str>, seed: u64) -> Case {
         ..Test::new(system.clone(), Workload::Append, WorldKind::Sim)
     };
     let template = CaseTemplate {
+        choices: Default::default(),
         test,
-        nemeses: Selection::within("all", &engine::config::test::families(&**system))
-            .expect("all is a selection"),
+        nemeses: Selection::within(
+            "all",
+            &engine::config::test::Execution::InProcess.promised_families(&**system),
+        )
+        .expect("all is a selection"),
         free: Some(Randomized { nodes: Choice::Given, ..Randomized::ALL }),
         schedule: None,
     };

@@ -7,7 +7,7 @@ use engine::config::test::WorldKind;
 use engine::workload::Workload;
 use engine::{Case, Test};
 use jiff::Timestamp;
-use nemesis_policy::Schedule;
+use nemesis_policy::{Schedule, Selection};
 use record::store::{RunDirectory, Store};
 use record::text::quantity::{Count, Rate};
 use trials::Registry;
@@ -15,7 +15,7 @@ use trials::Registry;
 fn case() -> Case {
     let system = tribunal::registry().look_up(&"pb".into()).expect("pb is a system");
     let test = Test {
-        nemesis: vec!["partition".to_owned(), "kill".to_owned()],
+        nemesis: "partition,kill".parse().expect("they are nemeses"),
         flaw: Some("vs-volatile".to_owned()),
         nodes: Count::new(5),
         rate: Rate::new(123.5),
@@ -37,7 +37,7 @@ fn store() -> (tempfile::TempDir, Store) {
 fn a_case_is_read_back_as_it_was_written() {
     let (_directory, store) = store();
     let mut bare = case();
-    (bare.test.flaw, bare.test.nemesis, bare.test.seed) = (None, Vec::new(), 1);
+    (bare.test.flaw, bare.test.nemesis, bare.test.seed) = (None, Selection::default(), 1);
     for case in [case(), bare] {
         assert_eq!(
             Case::load(&case.create_in(&store).unwrap(), &Registry::builtin()).expect("it was just written"),
@@ -93,7 +93,7 @@ fn a_mistake_in_a_test_is_refused_with_its_file_and_line() {
 fn latest_points_to_the_last_run_of_its_kind_and_of_all() {
     let (_directory, store) = store();
     let test = case().test;
-    let other = Test { workload: Workload::Register, nemesis: Vec::new(), ..test.clone() };
+    let other = Test { workload: Workload::Register, nemesis: Selection::default(), ..test.clone() };
     let begin = Timestamp::now();
     let later = begin + Duration::from_secs(1);
     let first = store.create(&test.name(), test.seed, begin).expect("the store can be written");

@@ -35,8 +35,8 @@ fn run(seed: u64) -> AnalyzedRun {
 
 /// The results of `run` with the `stored` log, unless that is refused.
 fn judged_again(run: &AnalyzedRun, stored: &Value) -> Option<Results> {
-    let log = RunLog::parse(&stored.to_string()).ok()?;
-    let recorded = Recorded::Run { test: &run.case.test.named(), log: &log };
+    let (log, test) = RunLog::read(&stored.to_string(), &run.case.test.header(0), None).ok()?;
+    let recorded = Recorded::Run { test: &test, log: &log };
     Some(analyze(recorded, &run.record.history, &Checking::after_run(&AtomicBool::new(false))))
 }
 

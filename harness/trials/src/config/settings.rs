@@ -3,6 +3,7 @@
 
 mod concurrency;
 mod consistency_parser;
+mod nemeses;
 mod value;
 
 use std::fmt::Display;
@@ -12,22 +13,22 @@ use std::time::Duration;
 use clap::{Args, Command, FromArgMatches, ValueEnum};
 use contract::test_commands::COMMANDS_WORKLOAD;
 use contract::{Delivery, Locks};
+use histories::promise::Consistency;
 use jiff::Timestamp;
-use nemesis_policy::profile::SelectionError;
-use nemesis_policy::{FaultFamily, FileSystem, KILL_CALLERS, Schedule, Selection};
+use nemesis_policy::schedule::ScheduleFile;
+use nemesis_policy::{Branching, Families, FileSystem, Pacing, Selection, StatedChoices};
 use record::text::duration;
 use record::text::quantity::{Count, Rate};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 pub use self::concurrency::{Concurrency, InvalidConcurrency};
-use engine::config::consistency::Consistency;
 use engine::config::fail_fast::FailFast;
 use engine::config::swarm::{self, Choice, Randomized};
 use engine::config::template::CaseTemplate;
 use engine::config::test::{
     Execution, KEYS_MAX, NODES_MAX, OPS_PER_KEY_MAX, SystemError, SystemUnderTest, TXN_LENGTH_MAX, TestError,
-    WorldKind, families,
+    WorldKind,
 };
 use engine::generator::Load;
 use engine::workload::Workload;
@@ -56,8 +57,8 @@ pub struct Settings {
     #[arg(short, long, default_value = "", hide_default_value = true, help_heading = "Workload")]
     pub workload: String,
     /// Consistency that the system has to provide [default: as its manifest says, or else linearizable]
-    #[arg(long, value_parser = ConsistencyParser, default_value = "linearizable", hide_default_value = true, help_heading = "What must hold")]
-    pub consistency: Consistency,
+    #[arg(long, value_parser = ConsistencyParser, help_heading = "What must hold")]
+    pub consistency: Option<Consistency>,
     /// What a queue promises: in-order, exactly-once (in any order), at-least-once, or at-least-once-in-order [default: as its manifest
     /// says, or else in-order]
     #[arg(long, value_name = "PROMISE", help_heading = "What must hold")]
@@ -65,6 +66,18 @@ pub struct Settings {
     /// Faults to inject: none, all, or names separated by commas (see: tribunal list nemeses)
     #[arg(long, default_value = "none", help_heading = "Faults")]
     pub nemesis: String,
+    /// Families of faults to leave out, separated by commas, such as power,disk
+    #[arg(long, value_name = "FAMILIES", help_heading = "Faults")]
+    pub without: Option<Families>,
+    /// What a power loss can lose: what ext4, xfs or btrfs can, what any of them can (linux), or all that posix allows [default: linux]
+    #[arg(long, value_name = "NAME", value_parser = FileSystem::parse, help_heading = "Faults")]
+    pub file_system: Option<FileSystem>,
+    /// Where simulated processes branch: never, always, bare-quorum or any-moment [default: odd seeds branch]
+    #[arg(long, value_name = "WHERE", value_parser = Branching::parse, help_heading = "Faults")]
+    pub branching: Option<Branching>,
+    /// All clients begin their operations at the same moments, at the same mean rate
+    #[arg(long, help_heading = "Workload")]
+    pub bursts: bool,
     /// Number of replicas [default: depends on the system]
     #[arg(short, long, help_heading = "System")]
     #[serde(deserialize_with = "value::parsed")]
@@ -145,9 +158,6 @@ pub struct Settings {
     /// Write all packets to packets.pcapng, for Wireshark
     #[arg(long, help_heading = "Output")]
     pub pcap: bool,
-    /// Ignored; earlier versions could use another network
-    #[arg(long, hide = true)]
-    pub net: Option<String>,
 }
 
 /// Whether each seed of a simulation draws its own settings.
@@ -174,9 +184,13 @@ impl Default for Settings {
         Self {
             system: SystemName::default(),
             workload: String::new(),
-            consistency: Consistency::default(),
+            consistency: None,
             delivery: None,
             nemesis: "none".to_owned(),
+            without: None,
+            file_system: None,
+            branching: None,
+            bursts: false,
             nodes: None,
             concurrency: None,
             rate: None,
@@ -199,7 +213,6 @@ impl Default for Settings {
             recovery: None,
             tcp_rto_max: None,
             pcap: false,
-            net: None,
         }
     }
 }
@@ -219,6 +232,11 @@ impl Settings {
             (false, toml::Value::String(text)) => json!(text),
             (false, toml::Value::Integer(number)) => json!(number.to_string()),
             (false, toml::Value::Float(number)) => json!(number.to_string()),
+            (false, toml::Value::Array(names)) if option == "without" => {
+                let names =
+                    names.iter().map(|name| name.as_str().map_or_else(|| name.to_string(), str::to_owned));
+                json!(Vec::from_iter(names).join(","))
+            }
             (false, toml::Value::Boolean(_)) => return refuse("needs a value other than true or false"),
             (false, _) => return refuse("must be a string or a number"),
         };
@@ -292,31 +310,36 @@ impl Settings {
             ));
         }
         let nemeses = self.nemeses(&system, execution)?;
-        if nemeses.has(KILL_CALLERS) && !execution.has_snapshots() {
+        if self.bursts && !execution.has_processes() {
             return Err(SettingsError::new(
-                "nemesis",
-                &format!("nemesis {KILL_CALLERS:?} needs --world sim, and a system with a manifest"),
+                "bursts",
+                &"--bursts needs a run of processes, real or simulated",
             ));
         }
         let mut test = self.test(system, &workload, &nemeses)?;
         test.check()?;
-        let schedule = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
+        let file = self.schedule.as_ref().map(|path| read_schedule(path, &mut test)).transpose()?;
+        let choices = self.choices().or(file.as_ref().map(|file| file.choices).unwrap_or_default());
+        let schedule = file.map(|file| file.schedule);
         let randomized =
             (!execution.has_processes() && self.draws_settings()).then(|| self.randomized(&workload));
-        Ok(CaseTemplate { test, nemeses, free: randomized, schedule })
+        Ok(CaseTemplate { test, nemeses, choices, free: randomized, schedule })
     }
 
-    /// Lets its power losses be those of `file_system`, if one is given.
-    pub fn adopt_file_system(&mut self, file_system: Option<FileSystem>) {
-        if let Some(file_system) = file_system {
-            self.nemesis = Selection::on_file_system(&self.nemesis, file_system);
+    /// The consistency that `system` has to provide: the given one, or else the one that it promises for the workload.
+    pub fn consistency_of(&self, system: &SystemUnderTest) -> Consistency {
+        let promised = || system.consistency_for(self.chosen_workload(system).ok()?.kind());
+        self.consistency.or_else(promised).unwrap_or_default()
+    }
+
+    fn choices(&self) -> StatedChoices {
+        StatedChoices {
+            file_system: self.file_system,
+            branching: self.branching,
+            without: self.without,
+            load: self.bursts.then_some(Pacing::Bursts),
+            ..StatedChoices::default()
         }
-    }
-
-    /// Takes the consistency that `system` promises for the workload, if there is one. For settings whose user has named none.
-    pub fn adopt_consistency(&mut self, system: &SystemUnderTest) {
-        let promised = self.chosen_workload(system).ok().and_then(|it| system.consistency_for(it.kind()));
-        self.consistency = promised.unwrap_or(self.consistency);
     }
 
     fn chosen_workload(&self, system: &SystemUnderTest) -> Result<WorkloadChoice, SettingsError> {
@@ -355,9 +378,10 @@ impl Settings {
         Ok(Test {
             own: custom.cloned(),
             system_commit: defaults.system.commit(),
-            consistency: self.consistency,
+            consistency: self.consistency_of(&defaults.system),
             delivery: self.delivery.unwrap_or(usual_delivery),
-            nemesis: nemeses.names().into_iter().map(str::to_owned).collect(),
+            nemesis: nemeses.clone(),
+            left_out: self.left_out(&defaults.system, nemeses),
             flaw: self.flaw.clone(),
             reads: self.reads.clone(),
             nodes,
@@ -384,9 +408,7 @@ impl Settings {
 
     fn draws_settings(&self) -> bool {
         match self.swarm {
-            Swarm::Auto => {
-                self.schedule.is_none() && self.nemesis.split(',').any(|name| name.trim() == Selection::ALL)
-            }
+            Swarm::Auto => self.schedule.is_none() && self.has_all(),
             Swarm::On => true,
             Swarm::Off => false,
         }
@@ -409,44 +431,10 @@ impl Settings {
             keys: unless(self.keys.is_some() || self.ops_per_key.is_some()),
         }
     }
-
-    fn nemeses(&self, system: &SystemUnderTest, execution: Execution) -> Result<Selection, SettingsError> {
-        let possible = execution.fault_families(&**system);
-        let roster = system.roster(self.nodes.map_or(system.claims().servers_default, Count::size));
-        let promised = Vec::from_iter(possible.iter().copied().filter(|family| roster.allows(*family)));
-        Selection::within(&self.nemesis, &promised).map_err(|error| match error {
-            SelectionError::NotHere(name) if Selection::within(name, &possible).is_ok() => SettingsError::new(
-                "nemesis",
-                &format!("nemesis {name:?} cannot be applied to {system}: `crashes` lets none of its nodes crash"),
-            ),
-            SelectionError::NotHere(name) if Selection::within(name, &families(&**system)).is_ok() => {
-                SettingsError::new(
-                    "nemesis",
-                    &format!("nemesis {name:?} cannot be simulated for {system}; use --world real"),
-                )
-            }
-            SelectionError::NotHere(name) if name == FaultFamily::Stall.name() => SettingsError::new(
-                "nemesis",
-                &format!("nemesis {name:?} needs --world sim, and a system with a manifest"),
-            ),
-            SelectionError::NotHere(name) => {
-                let lack = match name.parse::<Selection>().map(|named| named.nemeses()[0].family) {
-                    Ok(FaultFamily::Action) => "it has no `actions`",
-                    Ok(FaultFamily::Connection) => "its programs open no connections",
-                    Ok(FaultFamily::Upgrade) => "it has no `upgrade`",
-                    Ok(_) | Err(_) => "its members do not change",
-                };
-                let advice = if system.manifest().is_some() { "; see: tribunal help operate" } else { "" };
-                let reason = format!("nemesis {name:?} cannot be applied to {system}: {lack}{advice}");
-                SettingsError::new("nemesis", &reason)
-            }
-            other => SettingsError::new("nemesis", &other),
-        })
-    }
 }
 
 /// Reads the schedule in the file at `path`, and adapts the nodes in reserve to it.
-fn read_schedule(path: &Path, test: &mut Test) -> Result<Schedule, SettingsError> {
+fn read_schedule(path: &Path, test: &mut Test) -> Result<ScheduleFile, SettingsError> {
     let name = path.display().to_string();
     let text = std::fs::read_to_string(path).map_err(|error| {
         SettingsError::new("schedule", &format!("failed to read the schedule {name}: {error}"))
@@ -486,9 +474,9 @@ mod tests {
     use super::*;
 
     const EVERY_OPTION: &str = "--system kv.toml --workload lock --nemesis kill,pause --world sim --consistency eventual \
-        --delivery at-least-once --nodes 5 --concurrency 2n --rate 12.5 --load varied --time-limit 1.5s --nemesis-interval 250ms \
+        --delivery at-least-once --without power,disk --file-system xfs --branching never --bursts --nodes 5 --concurrency 2n --rate 12.5 --load varied --time-limit 1.5s --nemesis-interval 250ms \
         --seed 18446744073709551615 --keys 3 --ops-per-key 7 --max-txn-length 2 --lease 2s --hold 20ms --keep-locks --swarm off --fail-fast \
-        --flaw x --reads lease --schedule faults.toml --recovery 2592000s --tcp-rto-max 1s --pcap --net x";
+        --flaw x --reads lease --schedule faults.toml --recovery 2592000s --tcp-rto-max 1s --pcap";
 
     fn words(line: &str) -> Vec<String> {
         line.split(' ').map(str::to_owned).collect()

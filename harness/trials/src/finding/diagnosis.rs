@@ -297,10 +297,8 @@ impl<'a> Investigation<'a> {
             return Ok(None);
         }
         let test = original.case.test.clone();
-        let nemeses = test.nemesis.join(",").parse().map_err(io::Error::other)?;
-        let schedule = Schedule::reactive(&nemeses, &test.roster()).map_err(io::Error::other)?;
-        let choices = original.case.schedule.choices();
-        Ok(schedule.map(|schedule| Case { test, schedule: schedule.with_choices(choices) }))
+        let schedule = Schedule::reactive(&test.nemesis, &test.roster()).map_err(io::Error::other)?;
+        Ok(schedule.map(|schedule| Case { test, schedule }))
     }
 
     fn measure(&mut self) -> io::Result<()> {

@@ -120,14 +120,13 @@ pub(super) fn case_with(
         promised.unwrap_or_else(|| Promise::assumed_for(&test)).update(&mut test);
     }
     test.check().map_err(io::Error::other)?;
-    let schedule = test.parse_schedule(&finding.name, &finding.schedule).map_err(io::Error::other)?;
-    Ok(Case { test, schedule })
+    Case::parse(test, &finding.name, &finding.schedule).map_err(io::Error::other)
 }
 
 pub(super) fn stored_test(finding: &Finding) -> io::Result<Test<SystemName, PathBuf>> {
     let mut keys = finding.test.clone();
     keys.remove(PROMISED);
-    serde_json::from_value(keys.into()).map_err(|error| malformed_test(finding, &error))
+    serde_json::from_value(keys.into()).map(Test::migrated).map_err(|error| malformed_test(finding, &error))
 }
 
 fn malformed_test(finding: &Finding, error: &serde_json::Error) -> io::Error {

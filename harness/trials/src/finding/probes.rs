@@ -19,6 +19,7 @@ use std::time::Duration;
 use engine::Case;
 use engine::shrink::{with_each_fault, with_test};
 use nemesis_policy::{Episode, Event, Target, Trigger, Triggers};
+use nemesis_policy::{FaultPattern, Pacing};
 use record::text::quantity::Count;
 
 use super::variations::{
@@ -144,7 +145,10 @@ fn with_longer_faults(case: &Case, factor: u32, time_max: Duration) -> Option<Pr
     })?;
     longer.test.time_limit += extra_factor * total;
     if extra_factor * total > OUTAGE_MIN {
-        longer.test.nemesis.push(nemesis_policy::OUTAGE.to_owned());
+        longer.test.choices.faults = FaultPattern::Outage;
+        if longer.test.choices.load != Pacing::Bursts {
+            longer.test.choices.load = Pacing::Sparse;
+        }
     }
     Some(Probe { case: longer, change: format!("faults that last {} times as long", extra_factor + 1) })
 }
@@ -218,7 +222,7 @@ mod tests {
     fn each_probe_has_its_own_start() {
         let probes = probes_in(WorldKind::Real);
         assert_eq!(
-            BTreeSet::from_iter(probes.iter().map(|probe| probe.case.choices().start)).len(),
+            BTreeSet::from_iter(probes.iter().map(|probe| probe.case.test.choices.start)).len(),
             probes.len()
         );
     }

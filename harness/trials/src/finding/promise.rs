@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use contract::Delivery;
 use engine::Test;
-use engine::config::consistency::Consistency;
 use engine::config::test::{RECOVERY_MIN, SystemUnderTest};
+use histories::promise::Consistency;
 use record::text::quantity::seconds;
 use serde::{Deserialize, Serialize};
 

@@ -310,11 +310,10 @@ impl Retest<'_> {
 impl Plan {
     fn of_finding(finding: &Finding, case: &Case) -> io::Result<Self> {
         let exact = finding.exact_schedule.as_ref().unwrap_or(&finding.schedule);
-        let schedule = case.test.parse_schedule(&finding.name, exact).map_err(io::Error::other)?;
         let strong_needs =
             finding.needs.iter().filter(|need| need.confirmed && need.class() > FaultClass::Stall);
         Ok(Self {
-            exact: Case { test: case.test.clone(), schedule },
+            exact: Case::parse(case.test.clone(), &finding.name, exact).map_err(io::Error::other)?,
             template: Case { test: Test { shrunk: true, ..case.test.clone() }, ..case.clone() },
             symptom: Some(finding.symptom.clone()),
             standard: Standard::Rate(finding.rate),

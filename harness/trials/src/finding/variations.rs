@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use engine::Case;
-use engine::config::test::SEEDS_PER_START;
 use engine::shrink::{trimmed, with_each_fault, with_faults, with_test};
 use nemesis_policy::fault::Location;
+use nemesis_policy::run_choices::SEEDS_PER_START;
 use nemesis_policy::{Episode, Event, Fault, FaultFamily, FaultId, Target};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -218,12 +218,10 @@ pub(super) fn template_of(case: &Case, results: &Results, failure: &Failure) -> 
 
 /// `case` with the seed and the start of its variation with this `number`.
 pub(super) fn with_own_start(case: &Case, number: u64) -> Case {
-    // This step of the seed changes no other choice that follows from the seed.
-    let mut case = with_test(case, |test| test.seed = test.seed.wrapping_add(number * SEEDS_PER_START));
-    if let Some(start) = case.schedule.choices().start {
-        case.schedule = case.schedule.with_start(start.wrapping_add(number as u32));
-    }
-    case
+    with_test(case, |test| {
+        test.seed = test.seed.wrapping_add(number * SEEDS_PER_START);
+        test.choices.start = test.choices.start.wrapping_add(number);
+    })
 }
 
 fn decisive_faults(template: &Case) -> Vec<&Episode> {

@@ -9,6 +9,7 @@ use clap::ValueEnum;
 use engine::judge::analyzed_run::RunRecord;
 use engine::{AnalyzedRun, Case, Executor, StoredRun};
 use nemesis::lab::{self, EngineCommand, LabError};
+use nemesis_policy::FaultFamily;
 use processes::host::machine_time;
 use processes::judge::limit_disk_use;
 use processes::runner::Runner;
@@ -72,7 +73,15 @@ impl Executor for Lab {
     }
 }
 
-impl Runner for Lab {}
+impl Runner for Lab {
+    fn missing_families(&self) -> Vec<(&'static [FaultFamily], String)> {
+        let disks = lab::check_disks()
+            .err()
+            .map(|why| (&[FaultFamily::Power, FaultFamily::Disk][..], why.to_string()));
+        let clocks = lab::check_clocks().err().map(|why| (&[FaultFamily::Clock][..], why.to_string()));
+        disks.into_iter().chain(clocks).collect()
+    }
+}
 
 /// Runs `case`, which is in `directory` already. Its setup `started` at this time of the machine's clock.
 fn run_in(

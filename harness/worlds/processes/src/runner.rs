@@ -11,6 +11,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use engine::{Case, Executor};
+use nemesis_policy::FaultFamily;
 use nemesis_policy::Schedule;
 use record::aggregate::time_use::TimeUse;
 use record::store::{RunDirectory, Store};
@@ -30,6 +31,11 @@ static CHILDRENS_PROGRAMS_NS: AtomicU64 = AtomicU64::new(0);
 ///
 /// The defaults are those of a runner that has no snapshots and is not deterministic.
 pub trait Runner: Executor + Debug {
+    /// The families of faults that this machine cannot inject, with the reasons. The process must have only one thread.
+    fn missing_families(&self) -> Vec<(&'static [FaultFamily], String)> {
+        Vec::new()
+    }
+
     /// Runs `case` and any branches of it, and returns every outcome.
     fn explore(&mut self, case: &Case, store: &Store, options: &ExploreOptions) -> io::Result<Explored> {
         let _ = options;

@@ -7,8 +7,6 @@
 //! The handlers in `calls` stay the only place that knows what a call means. A descriptor is buffered only after a handler has passed a
 //! call on it to the kernel unchanged, and only while nothing happens that could change that decision. The wakeup of a
 //! futex is only recorded, and its handler runs at the next stop.
-//!
-//! Which calls stop decides where threads are switched. So a recorded run needs the [`Buffering`] that it had.
 
 pub(crate) mod extended;
 pub(crate) mod trampoline;
@@ -58,17 +56,6 @@ pub(crate) const FUTEX_WAKE_PRIVATE: i32 = libc::FUTEX_WAKE | libc::FUTEX_PRIVAT
 
 /// A blocking write to a TCP socket is buffered up to this size. All writes between two stops then fit in the socket's buffer.
 pub(crate) const SHORT_WRITE_BYTES_MAX: u64 = 1024;
-
-/// Which calls are made without a stop.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Buffering {
-    /// Polls, wakeups, and the reads and writes of descriptors that do not block.
-    Basic,
-    /// Also short writes to blocking sockets, common socket options, and the calls with which programs look for their files.
-    Extended,
-    /// Also the addresses of a new connection, and the options and first writes of one that the program has dialled.
-    Connections,
-}
 
 /// A thread that waits for the private futex at an address.
 #[derive(Debug, Clone, Copy)]

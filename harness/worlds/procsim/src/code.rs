@@ -209,7 +209,7 @@ impl Step<'_> {
                 None => self.thread.process != ProcessId::FIRST || self.host.first_role != Role::Observer,
             };
         self.process().code.is_under_test = is_under_test;
-        if is_under_test && self.shared.loads_jvm_agent {
+        if is_under_test {
             self.add_jvm_agent()?;
         }
         self.measure_program()

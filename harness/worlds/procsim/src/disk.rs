@@ -15,7 +15,7 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use disks::{Evidence, FileId, PowerCut, Sync, SyncScope, Volume};
-use nemesis_policy::disk::{DiskModel, Failure, Loss, PowerLoss};
+use nemesis_policy::disk::{Failure, FileSystem, Loss, PowerLoss};
 use nix::errno::Errno;
 
 use crate::clock::Clock;
@@ -253,8 +253,8 @@ impl Disk {
         Ok(self.mirror.volume.try_sync(&SyncScope::Disk, &self.failures)?)
     }
 
-    pub(crate) const fn set_model(&mut self, model: DiskModel) {
-        self.mirror.volume.model = model;
+    pub(crate) const fn set_file_system(&mut self, file_system: FileSystem) {
+        self.mirror.volume.file_system = file_system;
     }
 
     pub(crate) fn sync_all(&mut self, now: Time) -> io::Result<()> {

@@ -26,8 +26,8 @@ use nemesis_policy::disk::FileOp;
 use rand_chacha::ChaCha8Rng;
 
 use self::idle_loops::FullSpeed;
+use crate::buffered::Buffer;
 use crate::buffered::extended::MachineDevices;
-use crate::buffered::{Buffer, Buffering};
 use crate::calls::FutexQueue;
 use crate::clock::{Clock, Readings};
 use crate::code::coverage::Coverage;
@@ -44,6 +44,7 @@ use crate::inputs::Inputs;
 use crate::launch::{self, Boot, Program, Role};
 use crate::namespaces::Namespaces;
 use crate::net::Stack;
+use crate::procfs;
 use crate::profile::Profiler;
 use crate::random::{Purpose, stream};
 use crate::readiness::Change;
@@ -56,7 +57,6 @@ use crate::time::Time;
 use crate::trace::Trace;
 use crate::vdso::Vdso;
 use crate::watch::CallWatch;
-use crate::{FaultModel, procfs};
 
 pub use idle_loops::IdleLoops;
 pub(crate) use process::{AfterStop, Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
@@ -133,11 +133,6 @@ pub(crate) struct Shared {
     pub(crate) variable_under_test: Option<&'static str>,
     pub(crate) cpus_of_go: u8,
     pub(crate) has_go_counted_cpus: bool,
-    pub(crate) loads_jvm_agent: bool,
-    pub(crate) has_complete_procfs: bool,
-    /// By how much reads of the clock are slower once a thread has made many without a stop.
-    pub(crate) late_read_delay_ns: u64,
-    pub(crate) buffering: Buffering,
     pub(crate) idle_loops: IdleLoops,
 }
 
@@ -336,9 +331,6 @@ impl Host {
 
     /// Some calls fail with `EINTR` after their process was stopped, even without a signal handler (signal(7)).
     pub(crate) fn interrupt_waits(&mut self, is_stopped: impl Fn(ProcessId) -> bool) {
-        if self.network.fault_model == FaultModel::Lenient {
-            return;
-        }
         for thread in self.threads.values_mut().filter(|thread| is_stopped(thread.process)) {
             let is_waiting = self.scheduler.deadline_of(thread.id).is_some();
             if is_waiting && thread.progress.after_stop == AfterStop::Fails {
@@ -441,7 +433,6 @@ impl Host {
         let Thread { polling, tracee, .. } = thread;
         let pause = match idle_loops {
             IdleLoops::Simulated => None,
-            IdleLoops::PollingSkipped => polling.take_pause(tracee.pending_call()),
             IdleLoops::Skipped => {
                 polling.take_pause(tracee.pending_call()).or_else(|| polling.take_pause_at_end_of_stream())
             }

@@ -58,7 +58,6 @@ mod watch;
 
 pub use crate::calls::signals::Recipients;
 pub use binaries::SourceFrame;
-pub use buffered::Buffering;
 pub use clock::{MONOTONIC_AT_START, UNIX_TIME_AT_START};
 pub use code::entries::{EnteredFunction, Entries};
 pub use code::files::Binaries;
@@ -72,7 +71,7 @@ pub use launch::{Program, Role, check};
 pub use namespaces::{LAYER, STORAGE};
 pub use net::{CapturedPacket, Hold, LinkConditions, LinkProbe, PacketKind, Traffic};
 pub use profile::{Profile, ProgramCost};
-pub use simulation::{Config, FaultModel, Forked, Simulation, Surroundings};
+pub use simulation::{Config, Forked, Simulation, Surroundings};
 pub use software::{RootConfig, Software};
 pub use trace::{CallLog, Divergence, Summary};
 pub use watch::stacks::StackSamples;

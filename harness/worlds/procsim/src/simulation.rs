@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use disks::{Evidence, Filter, PowerCut, Volume};
 use nemesis_policy::clock::Shift;
-use nemesis_policy::disk::{DiskModel, Failure, Loss};
+use nemesis_policy::disk::{Failure, FileSystem, Loss};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 use crate::calls::signals::Recipients;
@@ -38,8 +38,8 @@ use crate::trace::Trace;
 use crate::tracee::WATCHDOG_PERIOD;
 use crate::watch::stacks;
 use crate::{
-    Buffering, CallLog, Error, Event, HostConfig, HostId, IdleLoops, Input, LinkConditions, LinkProbe,
-    Obstacle, Profile, Program, Summary, Traffic,
+    CallLog, Error, Event, HostConfig, HostId, IdleLoops, Input, LinkConditions, LinkProbe, Obstacle,
+    Profile, Program, Summary, Traffic,
 };
 
 pub use fork::{Forked, Surroundings};
@@ -53,14 +53,6 @@ pub struct Config {
     pub spin_limit: Duration,
     /// Ends the simulation when it is set.
     pub interrupted: Arc<AtomicBool>,
-}
-
-/// What programs notice of partitions and pauses.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum FaultModel {
-    /// For old recorded cases: a partition only delays resets and closes, a one-way cut stops no sender, and a pause interrupts no call.
-    Lenient,
-    Linux,
 }
 
 /// Hosts that run programs in virtual time. Dropping it kills all programs, and so does the death of this process.
@@ -123,10 +115,6 @@ impl Simulation {
                 variable_under_test: None,
                 cpus_of_go: 1,
                 has_go_counted_cpus: false,
-                loads_jvm_agent: false,
-                has_complete_procfs: false,
-                late_read_delay_ns: 0,
-                buffering: Buffering::Connections,
                 idle_loops: IdleLoops::Simulated,
             },
             capture: None,
@@ -291,8 +279,11 @@ impl Simulation {
         Ok(())
     }
 
-    pub fn set_disk_model(&mut self, model: DiskModel) {
-        self.hosts.iter_mut().filter_map(|host| host.disk.as_mut()).for_each(|disk| disk.set_model(model));
+    pub fn set_file_system(&mut self, file_system: FileSystem) {
+        self.hosts
+            .iter_mut()
+            .filter_map(|host| host.disk.as_mut())
+            .for_each(|disk| disk.set_file_system(file_system));
     }
 
     /// Makes everything on all disks durable.

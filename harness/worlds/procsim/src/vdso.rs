@@ -55,7 +55,8 @@ const READS_BETWEEN_CALLS: u64 = 100;
 
 /// Once only so many reads are left before a system call, a thread is probably timing a computation, which takes no virtual time.
 pub(crate) const LATE_READS: u64 = 76;
-pub(crate) const LATE_READ_DELAY_NS: u64 = 2_000;
+/// Those reads are this much slower, so that a program that doubles a loop until it takes a microsecond comes to an end, as .NET does.
+const LATE_READ_DELAY_NS: u64 = 2_000;
 
 const SONAME: &str = "linux-vdso.so.1";
 
@@ -116,12 +117,12 @@ impl Vdso {
     }
 
     /// Sets the clocks before a thread runs.
-    pub(crate) fn publish(&mut self, monotonic: Duration, time_of_day: Duration, late_read_delay_ns: u64) {
+    pub(crate) fn publish(&mut self, monotonic: Duration, time_of_day: Duration) {
         self.published_ns = nanos(monotonic);
         let words = self.page.words();
         words[MONOTONIC].store(self.published_ns, Relaxed);
         words[TIME_OF_DAY_OFFSET].store(nanos(time_of_day).wrapping_sub(self.published_ns), Relaxed);
-        words[LATE_READ_DELAY].store(late_read_delay_ns, Relaxed);
+        words[LATE_READ_DELAY].store(LATE_READ_DELAY_NS, Relaxed);
         words[READS_LEFT].store(READS_BETWEEN_CALLS, Relaxed);
     }
 

@@ -94,8 +94,13 @@ pub trait BuiltinSystem: Send + Sync + 'static {
     /// Sets the options that the user has chosen.
     fn configure(config: &mut Config<Self>, options: &NodeOptions) -> io::Result<()>;
 
-    /// Adapts the configuration to the conditions of a simulation. Options that the user has not chosen may depend on the seed.
-    fn simulated(config: Config<Self>, options: &NodeOptions, sim: &SimConfig) -> Config<Self>;
+    /// Adapts the configuration to the conditions of a simulation.
+    fn simulated(config: Config<Self>, sim: &SimConfig) -> Config<Self>;
+
+    /// See [`contract::SimulatedSystem::options_of_seed`].
+    fn options_of_seed(_seed: u64) -> NodeOptions {
+        NodeOptions::default()
+    }
 
     /// How long nodes wait for a silent node before they consider it dead.
     fn detector(config: &Config<Self>) -> Duration;

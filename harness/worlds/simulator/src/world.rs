@@ -167,7 +167,7 @@ impl<P: BuiltinSystem> SimWorld<P> {
     fn new(roster: Roster, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Self> {
         let mut nodes_config = P::config(&roster);
         P::configure(&mut nodes_config, &cluster_config.options)?;
-        let nodes_config = P::simulated(nodes_config, &cluster_config.options, &config);
+        let nodes_config = P::simulated(nodes_config, &config);
         let mut chance = stream(config.seed, Purpose::World);
         let mut rng = ChaCha8Rng::seed_from_u64(chance.next_u64());
         Ok(Self {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::sync::Arc;
 
-use nemesis_policy::disk::{DiskModel, NameChange};
+use nemesis_policy::disk::NameChange;
 
 use super::{DirEntry, FileId, Volume};
 use crate::operation::{Operation, OperationKind};
@@ -186,7 +186,7 @@ impl Volume {
             let mut required = BTreeSet::new();
             for slot in &change.slots {
                 required.extend(last_of_entry.entry(slot.directory).or_default().insert(&slot.name, index));
-                if created.contains(&slot.directory) || self.model == DiskModel::Original {
+                if created.contains(&slot.directory) {
                     required.extend(last_of_file.get(&slot.directory));
                 }
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use nemesis_policy::disk::{DiskModel, Failure, NameChange};
+use nemesis_policy::disk::{Failure, NameChange};
 use nix::errno::Errno;
 
 use super::journals::Dirty;
@@ -155,11 +155,9 @@ impl Volume {
 
     /// Makes the names of a file and of the new directories above it durable, and its entries if it is a directory.
     fn sync_path(&mut self, id: FileId) {
-        let mut path: BTreeSet<FileId> = self.ancestors(id).collect();
-        if self.model != DiskModel::Original {
-            path.retain(|other| *other == id || self.is_new(*other));
-            self.split_moves_into(id);
-        }
+        let path: BTreeSet<FileId> =
+            self.ancestors(id).filter(|other| *other == id || self.is_new(*other)).collect();
+        self.split_moves_into(id);
         self.settle(|change: &Change| {
             change.files.iter().any(|file| path.contains(file))
                 || change.slots.iter().any(|slot| slot.directory == id)

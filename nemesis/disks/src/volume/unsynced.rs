@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use nemesis_policy::disk::{DiskModel, NameChange};
+use nemesis_policy::disk::NameChange;
 
 use super::{Body, FileId, Volume};
 use crate::contents::{DurablePages, Granularity};
@@ -101,17 +101,15 @@ impl Volume {
             .pending
             .iter()
             .any(|change| change.number == renamed.op_number && change.kind != NameChange::Unlink);
-        let is_logged = !is_pending && matches!(self.model, DiskModel::Of(_));
-        (is_logged && self.contents(id).ok()?.was_rewritten_shorter(renamed.op_number, renamed.length)).then(
-            || Operation {
+        (!is_pending && self.contents(id).ok()?.was_rewritten_shorter(renamed.op_number, renamed.length))
+            .then(|| Operation {
                 file: id,
                 path: Arc::clone(path),
                 kind: OperationKind::Shrink { length: renamed.length },
                 number: renamed.op_number,
                 requires: Vec::new(),
                 sectors: 0,
-            },
-        )
+            })
     }
 }
 

@@ -3,7 +3,7 @@
 mod real;
 mod script;
 
-use nemesis_policy::disk::{DiskModel, FileSystem, LinuxFileSystem, Loss};
+use nemesis_policy::disk::{FileSystem, LinuxFileSystem, Loss};
 
 use self::script::{files_of, on_volume};
 
@@ -49,21 +49,21 @@ const PARTIAL_RESIZES: [(LinuxFileSystem, &str, &str); 3] = [
     (LinuxFileSystem::Btrfs, "put a 2; mv a d/b; fsync d", "a=+1 d/b=+1 d/f=1 log=1"),
 ];
 
-fn after(script: &str, model: DiskModel, loss: Loss) -> String {
-    let mut volume = on_volume(script, model).unwrap();
+fn after(script: &str, file_system: FileSystem, loss: Loss) -> String {
+    let mut volume = on_volume(script, file_system).unwrap();
     volume.apply_loss(loss);
     files_of(&volume)
 }
 
-fn worst(script: &str, model: DiskModel) -> String {
-    after(script, model, Loss::Whole)
+fn worst(script: &str, file_system: FileSystem) -> String {
+    after(script, file_system, Loss::Whole)
 }
 
 #[test]
 fn each_file_system_keeps_what_its_syncs_persist() {
     for (script, expected) in CASES {
         assert_eq!(
-            LinuxFileSystem::ALL.map(|file_system| worst(script, DiskModel::Of(file_system.into()))),
+            LinuxFileSystem::ALL.map(|file_system| worst(script, file_system.into())),
             expected,
             "{script}"
         );
@@ -73,9 +73,8 @@ fn each_file_system_keeps_what_its_syncs_persist() {
 #[test]
 fn only_posix_lets_the_second_of_two_synced_replacements_overtake_the_first() {
     let overtakes = |file_system| {
-        (0..300).any(|seed| {
-            after(TWO_REPLACEMENTS, DiskModel::Of(file_system), Loss::Torn { seed }) == "a=1 d/f=1 log=2 t=2"
-        })
+        (0..300)
+            .any(|seed| after(TWO_REPLACEMENTS, file_system, Loss::Torn { seed }) == "a=1 d/f=1 log=2 t=2")
     };
     assert_eq!([FileSystem::Posix, FileSystem::Linux].map(overtakes), [true, false]);
 }
@@ -83,17 +82,10 @@ fn only_posix_lets_the_second_of_two_synced_replacements_overtake_the_first() {
 #[test]
 fn only_the_file_system_that_can_leave_a_new_length_without_its_bytes_does() {
     for (file_system, script, state) in PARTIAL_RESIZES {
-        let is_drawn = |model| (0..200).any(|seed| after(script, model, Loss::Torn { seed }) == state);
+        let is_drawn =
+            |file_system| (0..200).any(|seed| after(script, file_system, Loss::Torn { seed }) == state);
         for other in LinuxFileSystem::ALL {
-            assert_eq!(is_drawn(DiskModel::Of(other.into())), other == file_system, "{other}: {script}");
+            assert_eq!(is_drawn(other.into()), other == file_system, "{other}: {script}");
         }
-        assert!(!is_drawn(DiskModel::WithoutPartialResizes(file_system.into())), "{script}");
     }
-}
-
-#[test]
-fn recorded_cases_keep_their_model() {
-    assert_eq!(worst(BELOW_RENAMED_DIRECTORY, DiskModel::Original), "a=1 log=1 n/f=1");
-    assert_eq!(worst(MOVE, DiskModel::Original), "a=1 e/f=1 log=1");
-    assert_eq!(worst(TWO_REPLACEMENTS, DiskModel::Original), "a=1 d/f=1 log=1 t=2 u=2");
 }

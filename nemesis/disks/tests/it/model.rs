@@ -29,7 +29,6 @@ impl Machine {
     fn new() -> Self {
         let attributes = Attributes::new(0o755, Owner { user: 1, group: 1 }, SystemTime::UNIX_EPOCH);
         let mut volume = Volume::new(attributes.clone(), 1 << 30);
-        volume.model = nemesis_policy::disk::DiskModel::Original;
         let directory = DirEntry { directory: ROOT, name: OsStr::new(DIRECTORIES[0].name) };
         let directory = volume.make(directory, NewFile::Directory, attributes).unwrap();
         volume.sync_all();

@@ -1,7 +1,7 @@
 //! What a disk has after a power loss, said as simply as possible: the steps that reached it are done again, in their order.
 //!
-//! This is slow, and has no state beside the list of steps. So it has nothing in common with the crate. It describes
-//! `DiskModel::Original`; `file_systems` tests the two rules in which the other models differ.
+//! This is slow, and has no state beside the list of steps. So it has nothing in common with the crate. It describes `posix`;
+//! `file_systems` tests what ext4, XFS and btrfs keep beyond that.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -90,6 +90,8 @@ struct Change {
     replaced: Option<usize>,
     entries: Vec<(Entry, Option<usize>)>,
     reached: bool,
+    /// Whether btrfs has it in its tree log.
+    is_logged: bool,
 }
 
 /// A file, as it is and as the disk has it.
@@ -101,8 +103,8 @@ struct File {
     was_cut: bool,
     /// It was marked after its last sync.
     was_marked: bool,
-    /// The name whose directories a sync takes along: the newest, or else the first that is left.
-    name: Option<Entry>,
+    /// Whether btrfs has it in its tree log, and so logs the later changes of its names.
+    is_logged: bool,
 }
 
 /// A disk, as the list of changes and the files.
@@ -110,6 +112,8 @@ struct File {
 pub(crate) struct Specification {
     changes: Vec<Change>,
     files: Vec<File>,
+    /// The directories that btrfs has in its tree log.
+    logged_directories: BTreeSet<usize>,
 }
 
 /// Everything that can be done, with writes in these ways.
@@ -128,8 +132,15 @@ impl Specification {
     /// A disk with an empty directory.
     pub(crate) fn new() -> Self {
         let entries = vec![(DIRECTORIES[0], Some(DIRECTORY))];
-        let change = Change { cause: Cause::Made, file: DIRECTORY, replaced: None, entries, reached: true };
-        Self { changes: vec![change], files: vec![File::default()] }
+        let change = Change {
+            cause: Cause::Made,
+            file: DIRECTORY,
+            replaced: None,
+            entries,
+            reached: true,
+            is_logged: false,
+        };
+        Self { changes: vec![change], files: vec![File::default()], logged_directories: BTreeSet::new() }
     }
 
     /// Does a step; returns false if it is impossible.
@@ -159,9 +170,7 @@ impl Specification {
                 return file(entry).is_some_and(|file| self.change(Cause::Moved, file, vec![(entry, None)]));
             }
             Step::SyncDirectory(directory) => {
-                let is_own = |change: &Change| directory == 1 && change.file == DIRECTORY;
-                let is_in = |change: &Change| change.entries.iter().any(|(it, _)| it.directory == directory);
-                self.reach(|change| is_own(change) || is_in(change));
+                self.sync_directory(directory);
                 return true;
             }
             Step::MoveDirectory => {
@@ -192,7 +201,8 @@ impl Specification {
                 file.now.blocks.push(block);
                 if way == Way::Synced {
                     file.sync_last_block();
-                    self.sync_path(number);
+                    self.log(number);
+                    self.reach(|change| change.file == number);
                 }
             }
             Step::Cut(_) => {
@@ -207,15 +217,17 @@ impl Specification {
             Step::Sync(_) | Step::SyncData(_) => {
                 let sync = if matches!(step, Step::Sync(_)) { Sync::Everything } else { Sync::Data };
                 let commits = file.has_changed_inode(sync);
+                let is_dirty = commits || file.now != file.synced;
                 *file = File {
                     now: file.now.clone(),
                     synced: file.now.clone(),
-                    name: file.name,
+                    is_logged: file.is_logged,
                     ..File::default()
                 };
-                if commits || self.is_new(number) {
-                    self.sync_path(number);
-                } else if sync == Sync::Everything {
+                if is_dirty || self.pending().any(|change| change.file == number) {
+                    self.log(number);
+                }
+                if commits || self.is_new(number) || sync == Sync::Everything {
                     self.reach(|change| change.file == number);
                 }
             }
@@ -250,12 +262,11 @@ impl Specification {
     fn change(&mut self, cause: Cause, file: usize, entries: Vec<(Entry, Option<usize>)>) -> bool {
         let (last, _) = entries[entries.len() - 1];
         let replaced = self.names(|_| true).get(&last).copied();
-        self.changes.push(Change { cause, file, replaced, entries, reached: false });
-        let names = self.names(|_| true);
-        for (number, file) in self.files.iter_mut().enumerate() {
-            let is_its = |entry: &Entry| names.get(entry) == Some(&number);
-            file.name = [last].into_iter().chain(file.name).chain(names.keys().copied()).find(is_its);
-        }
+        let leaves_logged_directory = entries
+            .iter()
+            .any(|(entry, file)| file.is_none() && self.logged_directories.contains(&entry.directory));
+        let is_logged = self.files[file].is_logged || leaves_logged_directory;
+        self.changes.push(Change { cause, file, replaced, entries, reached: false, is_logged });
         true
     }
 
@@ -265,14 +276,44 @@ impl Specification {
             .any(|change| change.cause == Cause::Made && change.file == file && !change.reached)
     }
 
-    /// The names of a file and of its directory reach the disk.
-    fn sync_path(&mut self, file: usize) {
-        let is_in_directory = self.files[file].name.is_some_and(|name| name.directory == 1);
-        self.reach(|change| change.file == file || (is_in_directory && change.file == DIRECTORY));
+    fn pending(&self) -> impl Iterator<Item = &Change> {
+        self.changes.iter().filter(|change| !change.reached)
     }
 
-    /// Some changes reach the disk, and every earlier one that has an entry or a file in common with one that does, or concerns the
-    /// directory of such an entry.
+    /// Puts a file that still has a name into the tree log, with the changes of its names.
+    fn log(&mut self, file: usize) {
+        self.files[file].is_logged = true;
+        self.changes
+            .iter_mut()
+            .filter(|change| change.file == file)
+            .for_each(|change| change.is_logged = true);
+    }
+
+    /// The entries of a directory reach the disk, and so does its own name.
+    fn sync_directory(&mut self, directory: usize) {
+        let is_own = |change: &Change| directory == 1 && change.file == DIRECTORY;
+        let is_in = |change: &Change| change.entries.iter().any(|(it, _)| it.directory == directory);
+        if self.pending().any(|change| is_own(change) || is_in(change)) {
+            self.logged_directories.insert(directory);
+        }
+        self.split_moves_into(directory);
+        self.reach(|change| is_own(change) || is_in(change));
+    }
+
+    /// A file that was moved here from the other directory gets its new name before it loses the old one, unless btrfs has logged the move.
+    fn split_moves_into(&mut self, directory: usize) {
+        for at in (0..self.changes.len()).rev() {
+            let change = self.changes[at].clone();
+            let [old, new] = change.entries[..] else { continue };
+            let is_move = old.0.directory != directory && new.0.directory == directory;
+            if is_move && !change.reached && !change.is_logged && !self.is_new(change.file) {
+                self.changes[at] = Change { entries: vec![old], replaced: None, ..change.clone() };
+                self.changes.insert(at, Change { entries: vec![new], ..change });
+            }
+        }
+    }
+
+    /// Some changes reach the disk, and every earlier one that has an entry or a file in common with one that does.
     fn reach(&mut self, which: impl Fn(&Change) -> bool) {
         let mut due: BTreeSet<usize> =
             (0..self.changes.len()).filter(|at| which(&self.changes[*at])).collect();
@@ -280,11 +321,9 @@ impl Specification {
             let needs = |later: &Change, earlier: &Change| {
                 let touches = |entry: &Entry| later.entries.iter().any(|(it, _)| it == entry);
                 let names = |file: usize| later.file == file || later.replaced == Some(file);
-                let is_in_directory = later.entries.iter().any(|(it, _)| it.directory == 1);
                 earlier.entries.iter().any(|(entry, _)| touches(entry))
                     || names(earlier.file)
                     || earlier.replaced.is_some_and(names)
-                    || (earlier.file == DIRECTORY && is_in_directory)
             };
             let is_needed =
                 |at: &usize| due.range(at + 1..).any(|it| needs(&self.changes[*it], &self.changes[*at]));

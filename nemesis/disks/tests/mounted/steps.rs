@@ -112,7 +112,6 @@ pub(crate) fn programs_keep_and_lose_what_the_specification_says() {
         let mut played = Vec::new();
         fs::create_dir(machine.path(DIRECTORIES[0].name)).unwrap();
         machine.disk.sync();
-        machine.disk.set_model(nemesis_policy::disk::DiskModel::Original);
         for number in 1..=length {
             let step = steps[rng.usize(..steps.len())];
             if specification.step(step, number) {

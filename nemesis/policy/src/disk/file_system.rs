@@ -31,18 +31,6 @@ pub enum LinuxFileSystem {
     Btrfs,
 }
 
-/// The rules by which a disk syncs and loses power.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DiskModel {
-    /// The model of cases before generator 8. It is that of `posix`, except that a sync persists the renames of all directories above
-    /// the file, and that a moved file never has both names.
-    Original,
-    /// The model of the generators 8 to 11. An append to the last page of a file leaves no zeros, and a file never has its old bytes
-    /// with its new length.
-    WithoutPartialResizes(FileSystem),
-    Of(FileSystem),
-}
-
 impl FileSystem {
     /// The file systems of which one must be able to produce a loss. `None` if any loss is allowed.
     pub const fn members(self) -> Option<&'static [LinuxFileSystem]> {
@@ -62,14 +50,6 @@ impl FileSystem {
 
 impl LinuxFileSystem {
     pub const ALL: [Self; 3] = [Self::Ext4, Self::Xfs, Self::Btrfs];
-
-    /// `ext4, XFS and btrfs`.
-    pub fn listed(file_systems: &[Self]) -> String {
-        match &Vec::from_iter(file_systems.iter().map(Self::to_string))[..] {
-            [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
-            names => names.concat(),
-        }
-    }
 }
 
 impl From<LinuxFileSystem> for FileSystem {

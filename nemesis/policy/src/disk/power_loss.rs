@@ -135,7 +135,7 @@ impl PowerLoss {
                 format!("POSIX allows this, but ext4, XFS and btrfs do not do it. On ext4, {reason}")
             }
             Ext4::PosixOnly { .. } | Ext4::Possible => {
-                format!("This can happen on {} with default options", LinuxFileSystem::listed(file_systems))
+                format!("This can happen on {} with default options", crate::listed(file_systems))
             }
         }
     }

@@ -2,13 +2,25 @@
 
 use std::fmt;
 
-use strum::{EnumMessage, IntoStaticStr, VariantArray};
+use strum::{EnumMessage, EnumString, IntoStaticStr, VariantArray};
 
 use super::Phase;
+use crate::UnknownName;
 
 /// A kind of fault. Random schedules draw its faults together.
 #[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Hash,
+    VariantArray,
+    IntoStaticStr,
+    EnumString,
+    EnumMessage,
 )]
 #[strum(serialize_all = "kebab-case")]
 pub enum FaultFamily {
@@ -40,32 +52,6 @@ pub enum FaultFamily {
     Connection,
 }
 
-/// The families that a protocol in Rust can get. It is part of a stable API, and so cannot grow as [`FaultFamily`] does.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, VariantArray, IntoStaticStr, EnumMessage,
-)]
-#[strum(serialize_all = "kebab-case")]
-pub enum Family {
-    /// Links drop all packets, in every shape below.
-    Partition,
-    /// Nodes are stopped and resumed, before or after a failure detector notices.
-    Pause,
-    /// Nodes are killed and started again.
-    Kill,
-    /// Messages are lost, delayed, duplicated, reordered or held, in every way below.
-    Packet,
-    /// The members of the group change while it serves clients, in every way below.
-    Membership,
-    /// Nodes lose power: they are killed, and lose everything that they had not synced.
-    Power,
-    /// The disks of nodes are slow, full or broken, in most ways below.
-    Disk,
-    /// The wall clocks of nodes are skewed, jump or drift, in every way below.
-    Clock,
-    /// Nodes are short of CPU time, memory or file descriptors, in every way below.
-    Resource,
-}
-
 impl FaultFamily {
     /// Every family.
     pub const ALL: &'static [Self] = Self::VARIANTS;
@@ -75,20 +61,15 @@ impl FaultFamily {
         self.into()
     }
 
-    /// Whether `all` means this family, too. Those that came later do not belong to it if they ask more of a system or of the
-    /// machine, so that old commands keep their meaning. A stall asks less than a pause.
-    pub const fn is_in_all(self) -> bool {
-        match self {
-            Self::Partition
-            | Self::Pause
-            | Self::Kill
-            | Self::Packet
-            | Self::Membership
-            | Self::Action
-            | Self::Upgrade
-            | Self::Stall => true,
-            Self::Power | Self::Disk | Self::Clock | Self::Resource | Self::Connection => false,
-        }
+    /// Reads a name such as `partition`.
+    pub fn parse(name: &str) -> Result<Self, UnknownName> {
+        let known = Self::ALL.iter().map(|family| family.name());
+        name.parse().map_err(|_| UnknownName::new("family of faults", name, known))
+    }
+
+    /// Whether only a system with a manifest can get its faults.
+    pub const fn needs_manifest(self) -> bool {
+        matches!(self, Self::Action | Self::Upgrade | Self::Stall)
     }
 
     /// Whether its faults are what an operator does on purpose.
@@ -129,53 +110,7 @@ impl FaultFamily {
     }
 }
 
-impl Family {
-    /// Every family.
-    pub const ALL: &'static [Self] = Self::VARIANTS;
-
-    /// `partition`.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
-
-    /// Whether `--nemesis all` includes it.
-    pub const fn is_in_all(self) -> bool {
-        self.widened().is_in_all()
-    }
-
-    /// The name of this event in the journal.
-    pub const fn event(self, phase: Phase) -> &'static str {
-        self.widened().event(phase)
-    }
-
-    const fn widened(self) -> FaultFamily {
-        match self {
-            Self::Partition => FaultFamily::Partition,
-            Self::Pause => FaultFamily::Pause,
-            Self::Kill => FaultFamily::Kill,
-            Self::Packet => FaultFamily::Packet,
-            Self::Membership => FaultFamily::Membership,
-            Self::Power => FaultFamily::Power,
-            Self::Disk => FaultFamily::Disk,
-            Self::Clock => FaultFamily::Clock,
-            Self::Resource => FaultFamily::Resource,
-        }
-    }
-}
-
-impl From<Family> for FaultFamily {
-    fn from(family: Family) -> Self {
-        family.widened()
-    }
-}
-
 impl fmt::Display for FaultFamily {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
-    }
-}
-
-impl fmt::Display for Family {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.name())
     }

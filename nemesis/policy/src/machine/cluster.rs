@@ -12,7 +12,7 @@ use super::operator::{Instruction, Situation};
 use super::{ActiveFaults, Machine, Resources, Supervisors, Threads};
 use crate::observer::Health;
 use crate::{
-    Action, ClusterState, Damage, DiskModel, Failure, FaultId, Link, Loss, NodeState, Occurrence,
+    Action, ClusterState, Damage, Failure, FaultId, FileSystem, Link, Loss, NodeState, Occurrence,
     OperatorNews, Roster, StalledThread, Trigger, Verification,
 };
 
@@ -37,8 +37,8 @@ impl<M: Machine> crate::Cluster for M {
         self.pending_timers()
     }
 
-    fn set_disk_model(&mut self, model: DiskModel) {
-        self.configure_disks(model);
+    fn set_file_system(&mut self, file_system: FileSystem) {
+        self.configure_disks(file_system);
     }
 
     fn uses_datagrams(&self) -> bool {

@@ -3,20 +3,18 @@
 use std::fmt;
 use std::str::FromStr;
 
+use serde::{Deserialize, Serialize};
+
 use super::catalogue::{Nemesis, catalogue};
-use crate::FileSystem;
-use crate::fault::{ACTION_PREFIX, Family, FaultFamily};
+use crate::fault::{ACTION_PREFIX, FaultFamily};
 use crate::unknown_name::UnknownName;
 
 /// The nemeses of a run, each once, in the order in which they were named.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(into = "Vec<&str>", try_from = "Vec<String>")]
 pub struct Selection {
     nemeses: Vec<&'static Nemesis>,
-    file_system: Option<FileSystem>,
 }
-
-/// What comes before the name of a file system, which may stand among the names of the nemeses.
-const FILE_SYSTEM_PREFIX: &str = "file-system.";
 
 /// Why a text cannot be read as a selection.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,27 +29,22 @@ pub enum SelectionError {
 impl Selection {
     /// The word for no nemesis.
     pub const NONE: &'static str = "none";
-    /// The word for every usual family that can be done to the system.
+    /// The word for every family that the system promises to survive.
     pub const ALL: &'static str = "all";
 
     /// Like [`FromStr`], for a system to which only these `families` can be done.
-    pub fn within(text: &str, families: &[impl Into<FaultFamily> + Copy]) -> Result<Self, SelectionError> {
-        let families = Vec::from_iter(families.iter().map(|family| (*family).into()));
-        Self::read(text, &families, &families)
+    pub fn within(text: &str, families: &[FaultFamily]) -> Result<Self, SelectionError> {
+        Self::read(text, families, families)
     }
 
-    /// `all` stands for those of its families that are `in_all`.
-    fn read(text: &str, families: &[FaultFamily], in_all: &[FaultFamily]) -> Result<Self, SelectionError> {
+    /// The same where `all` stands for only some of these `families`.
+    pub fn read(
+        text: &str,
+        families: &[FaultFamily],
+        in_all: &[FaultFamily],
+    ) -> Result<Self, SelectionError> {
         let mut selection = Self::default();
-        let mut names = Vec::new();
-        for name in text.split(',').map(str::trim) {
-            match name.strip_prefix(FILE_SYSTEM_PREFIX) {
-                Some(name) => {
-                    selection.file_system = Some(FileSystem::parse(name).map_err(SelectionError::Unknown)?)
-                }
-                None => names.push(name),
-            }
-        }
+        let names = Vec::from_iter(text.split(',').map(str::trim));
         match names.as_slice() {
             [Self::NONE] => {}
             names if names.contains(&Self::NONE) => return Err(SelectionError::NoneBesideOthers),
@@ -79,15 +72,13 @@ impl Selection {
         self.nemeses.iter().any(|nemesis| nemesis.name == name)
     }
 
-    /// The file system of the power losses, if one was named.
-    pub const fn file_system(&self) -> Option<FileSystem> {
-        self.file_system
+    pub fn is_empty(&self) -> bool {
+        self.nemeses.is_empty()
     }
 
-    /// The `text` of a selection whose power losses are those of `file_system`. The settings of a run are a stable type without a field for
-    /// that.
-    pub fn on_file_system(text: &str, file_system: FileSystem) -> String {
-        format!("{text},{FILE_SYSTEM_PREFIX}{file_system}")
+    /// Whether one of them belongs to `family`.
+    pub fn has_family(&self, family: FaultFamily) -> bool {
+        self.nemeses.iter().any(|nemesis| nemesis.family == family)
     }
 
     /// Their names; none for `none`, and each family for `all`.
@@ -105,9 +96,7 @@ impl Selection {
         if name == Self::ALL {
             catalogue()
                 .iter()
-                .filter(|nemesis| {
-                    nemesis.is_family() && nemesis.family.is_in_all() && families.contains(&nemesis.family)
-                })
+                .filter(|nemesis| nemesis.is_family() && families.contains(&nemesis.family))
                 .for_each(|nemesis| self.add(nemesis));
             return Ok(());
         }
@@ -137,8 +126,23 @@ impl FromStr for Selection {
     /// Reads `none`, `all`, or names separated by commas: families, faults, or `partition.one-way-in`.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         // Without a system, `all` cannot include what only a manifest describes.
-        let of_any_system = Vec::from_iter(Family::ALL.iter().copied().map(FaultFamily::from));
+        let of_any_system =
+            Vec::from_iter(FaultFamily::ALL.iter().copied().filter(|family| !family.needs_manifest()));
         Self::read(text, FaultFamily::ALL, &of_any_system)
+    }
+}
+
+impl TryFrom<Vec<String>> for Selection {
+    type Error = SelectionError;
+
+    fn try_from(names: Vec<String>) -> Result<Self, SelectionError> {
+        if names.is_empty() { Ok(Self::default()) } else { names.join(",").parse() }
+    }
+}
+
+impl From<Selection> for Vec<&str> {
+    fn from(selection: Selection) -> Self {
+        selection.names()
     }
 }
 
@@ -173,8 +177,12 @@ mod tests {
     #[test]
     fn families_faults_and_full_names_are_read_and_duplicates_are_removed() {
         assert_eq!(names("none"), [""; 0]);
-        assert_eq!(names("all"), ["partition", "pause", "kill", "packet", "membership"]);
-        assert_eq!(names("kill-all,all").len(), 6);
+        assert_eq!(
+            names("all").join(","),
+            "partition,pause,kill,packet,membership,power,disk,clock,resource,connection"
+        );
+        assert_eq!(names("kill-all,all,power").len(), 11);
+        assert_eq!(names("disk.slow-sync"), ["slow-sync"]);
         assert_eq!(names("pause, partition.one-way-in,pause"), ["pause", "one-way-in"]);
         assert_eq!(names("primary-from-service,kill-service"), ["primary-from-service", "kill-service"]);
     }
@@ -208,12 +216,6 @@ mod tests {
         assert_eq!(fixed("all").unwrap().names(), ["partition", "kill"]);
         let refused = fixed("kill,grow").unwrap_err().to_string();
         assert_eq!(refused, "nemesis \"grow\" cannot be applied to this system");
-    }
-
-    #[test]
-    fn all_does_not_mean_the_families_that_came_later() {
-        assert_eq!(names("all,power"), ["partition", "pause", "kill", "packet", "membership", "power"]);
-        assert_eq!(names("disk.slow-sync"), ["slow-sync"]);
     }
 
     #[test]

@@ -319,7 +319,8 @@ impl Churn {
         if script.percent(self.style.cuts_one_way) {
             return Vec::from_iter(script.inject(Fault::Partition(Shape::OneWayOut), nodes).await);
         }
-        if script.observed().snapshot.uses_datagrams && script.one_in(2) {
+        let can_hold = !script.choices().without.contains(FaultFamily::Packet);
+        if can_hold && script.observed().snapshot.uses_datagrams && script.one_in(2) {
             // A partition would drop datagrams, whereas TCP delivers them late.
             let hold = Fault::Packet(PacketFault::HoldLink);
             let others = script.replicas_except(nodes);

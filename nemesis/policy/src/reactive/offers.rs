@@ -83,7 +83,7 @@ impl TrunkOffers {
         is_wanted: impl FnOnce(&str) -> bool,
     ) -> Option<Interruption> {
         let ReactiveConfig { seed, time_limit, .. } = *script.config();
-        let turn = script.choices().focus_turn;
+        let turn = script.choices().turn;
         let others_down = script.down_nodes().iter().filter(|node| **node != moment.node).count();
         let is_in_focus = match script.focus()? {
             Focus::BareQuorum => 0 < others_down && moment.activity == Activity::Restarting,

@@ -33,7 +33,7 @@ pub(super) async fn run(script: Script) {
     let time_left = || end.saturating_sub(script.now());
     script.sleep(script.scaled(script.window().start, 1.0..=2.0)).await;
 
-    let turn = script.choices().outage;
+    let turn = usize::from(script.choices().outage);
     if LONGEST_TURNS <= turn && script.one_in(2) {
         let quiet_max = time_left().mul_f64(0.8);
         let before_timer = script.pick(&timers_within(&script, quiet_max)).map(|timer| timer - TIMER_MARGIN);

@@ -19,7 +19,7 @@ use super::recording::{MILLISECOND, Mark, Recording, StartCondition, whole_ms};
 use super::windows::{Focus, Windows};
 use super::{Command, ReactiveConfig, Snapshot};
 use crate::Crashes;
-use crate::ResolvedChoices;
+use crate::RunChoices;
 use crate::action::{Action, Plan};
 use crate::disk::Loss;
 use crate::episode::FaultId;
@@ -41,7 +41,7 @@ pub(super) struct Script(Rc<Shared>);
 #[derive(Debug)]
 struct Shared {
     config: ReactiveConfig,
-    choices: ResolvedChoices,
+    choices: RunChoices,
     rng: RefCell<ChaCha8Rng>,
     observed: RefCell<Observed>,
     failover: RefCell<FailoverTime>,
@@ -94,7 +94,7 @@ impl Script {
         &self.0.config
     }
 
-    pub(super) fn choices(&self) -> ResolvedChoices {
+    pub(super) fn choices(&self) -> RunChoices {
         self.0.choices
     }
 
@@ -174,8 +174,11 @@ impl Script {
         self.begin_scenario();
     }
 
-    /// What `fault` would do to `target` now. `None` if it would do nothing.
+    /// What `fault` would do to `target` now. `None` if it would do nothing, or if the run leaves its family out.
     pub(super) fn plan(&self, fault: Fault, target: &Target, seed: u64) -> Option<Plan> {
+        if self.choices().without.contains(fault.family()) {
+            return None;
+        }
         let control = self.0.control.borrow();
         let episode =
             control.recording.draft(fault, target.clone(), seed, self.mark(), control.start_condition());
@@ -198,7 +201,7 @@ impl Script {
         let seed =
             if self.0.drops_all_unsynced.get() { self.without_tear(fault, &target, seed) } else { seed };
         let Plan { action, nodes, .. } = self.plan(fault, &target, seed)?;
-        // In cases of earlier generators, the plans of these faults do not spare the last copy.
+        // A failed disk or a limit may end a process too, and their plans do not spare the last copy.
         let is_indirect = matches!(action, Action::FailDisk { .. } | Action::Limit { .. });
         let restarted = restarted_after(action);
         if is_indirect && restarted.as_ref().is_some_and(|nodes| self.are_all_copies_in(nodes)) {
@@ -348,7 +351,7 @@ impl Script {
 
 /// The interface of [`super::Reactive`].
 impl Script {
-    pub(super) fn new(config: ReactiveConfig, choices: ResolvedChoices) -> Self {
+    pub(super) fn new(config: ReactiveConfig, choices: RunChoices) -> Self {
         let Range { start: begin, end } = window(config.time_limit);
         Self(Rc::new(Shared {
             rng: RefCell::new(ChaCha8Rng::seed_from_u64(config.seed)),
@@ -356,7 +359,7 @@ impl Script {
             failover: RefCell::new(FailoverTime::new(config.detector, end - begin)),
             file_moments: RefCell::default(),
             focus: Cell::new(None),
-            drops_all_unsynced: Cell::new(false),
+            drops_all_unsynced: Cell::new(true),
             windows: RefCell::default(),
             control: RefCell::default(),
             config,
@@ -431,10 +434,6 @@ impl Script {
     /// Lets the next step come at once.
     pub(super) fn wake(&self) {
         self.0.control.borrow_mut().wakes_at = Duration::ZERO;
-    }
-
-    pub(super) fn begin_dropping_all_unsynced(&self) {
-        self.0.drops_all_unsynced.set(true);
     }
 
     pub(super) fn allow_tears(&self) {

@@ -128,7 +128,11 @@ impl Model {
     }
 
     fn run(&mut self) -> Schedule {
-        let mut reactive = Reactive::new(self.config.clone()).unwrap();
+        let mut reactive = Reactive::new(
+            self.config.clone(),
+            crate::RunChoices::of_seed(self.config.seed, &self.config.nemeses),
+        )
+        .unwrap();
         let mut now = Duration::ZERO;
         while now < self.config.time_limit {
             if self.hangs_with_upgraded == Some(self.upgraded.len()) {
@@ -380,7 +384,10 @@ fn the_record_is_a_schedule_file_with_the_events_and_roles_of_the_run() {
         let mut model = Model::new("pause,kill,packet,power,clock", nodes, seed);
         let schedule = model.run();
         let text = schedule.to_string();
-        assert_eq!(Schedule::parse("record", &text, &model.config.roster), Ok(schedule));
+        assert_eq!(
+            crate::schedule::ScheduleFile::parse("record", &text, &model.config.roster).unwrap().schedule,
+            schedule
+        );
         assert!(text.contains("acknowledgement write\"") && text.contains("primary = \"n"), "{text}");
         assert!(nodes < 3 || text.contains("on = \"new-primary\""), "{text}");
     }

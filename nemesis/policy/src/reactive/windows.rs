@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use replication::NodeId;
+use serde::{Deserialize, Serialize};
 
 use super::files::pattern;
 use super::recording::StartCondition;
@@ -38,12 +39,13 @@ const FILE_OPERATIONS_MAX: usize = 1_024;
 const NEW_STATE_LENGTH: Duration = Duration::from_millis(200);
 
 /// Which moments of a run are offered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Focus {
     /// The run lets a node catch up while others are down, so that a quorum depends on it. Only such windows count.
     BareQuorum,
-    /// All, from a time on that the seed chooses.
+    /// All, from a time on that the turn of the run chooses.
+    #[serde(rename = "any-moment")]
     Any,
 }
 

@@ -19,17 +19,11 @@ use crate::span::Span;
 use crate::target::Target;
 use crate::toml_error::TomlError;
 use crate::trigger::Trigger;
-use crate::{Branching, FileSystem, Pacing, RunChoices};
+use crate::{Branching, FileSystem, Pacing, StatedChoices};
 
 /// The version of the file format. In the first version, `kill` hits only nodes that the system claims to continue without. The third has
 /// `reactive` and `primary`, and the fourth has branches.
 const FORMAT: i64 = 4;
-
-/// The version of files that need nothing of the fourth.
-const FORMAT_WITHOUT_BRANCHES: i64 = 3;
-
-/// The version of files that need nothing of the third, so that earlier builds can read them.
-const FORMAT_WITHOUT_ROLES: i64 = 2;
 
 /// How files of the first version begin in which `kill` already means what it means now.
 const KILLS_ANY: &str = "# The faults of one run. Times are counted from the start of the load.";
@@ -46,6 +40,15 @@ const HEADER: &str = "\
 const REACTIVE_HEADER: &str = "\
 # These nemeses draw their faults during the run. When the load is over, the faults replace this file.
 ";
+
+/// All that a schedule file says.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ScheduleFile {
+    pub schedule: Schedule,
+    pub choices: StatedChoices,
+    /// Whether `kill` was read as [`Fault::KillExpendable`], which it meant in the first version of the format.
+    pub kills_expendable: bool,
+}
 
 /// The error for a file that is not a schedule.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,7 +67,7 @@ struct RawFile {
     #[serde(rename = "file-system")]
     file_system: Option<FileSystem>,
     branching: Option<Spanned<Branching>>,
-    start: Option<u32>,
+    start: Option<u64>,
     outage: Option<Spanned<u8>>,
     load: Option<Pacing>,
     #[serde(default)]
@@ -105,7 +108,7 @@ enum RawTarget {
     Nodes(Vec<String>),
 }
 
-impl Schedule {
+impl ScheduleFile {
     /// Reads the `text` of `file` as a schedule for the system of `roster`.
     ///
     /// The defaults are: for `id` the fault's position in the file, for `target` the fault's first, for `seed` the id.
@@ -122,8 +125,10 @@ impl Schedule {
         check_format(raw.format.as_ref(), &at)?;
         let branches = std::mem::take(&mut raw.branch);
         let choices = raw.choices(&at)?;
-        branches.into_iter().try_fold(
-            Self::without_branches(raw, roster, &at)?.with_choices(choices),
+        let kills_expendable = kills_expendable(raw.format.as_ref(), text);
+        let kill = if kills_expendable { Fault::KillExpendable } else { Fault::Kill };
+        let schedule = branches.into_iter().try_fold(
+            Schedule::without_branches(raw, kill, roster, &at)?,
             |schedule, raw| {
                 let start = raw.span().start;
                 let wrong = |problem| at.error(Some(start), None, format!("`branch`: {problem}"));
@@ -133,11 +138,15 @@ impl Schedule {
                 }
                 Ok(schedule.with_branch(branch))
             },
-        )
+        )?;
+        Ok(Self { schedule, choices, kills_expendable })
     }
+}
 
+impl Schedule {
     fn without_branches(
         raw: RawFile,
+        kill: Fault,
         roster: &Roster,
         at: &SourcePosition<'_>,
     ) -> Result<Self, ScheduleError> {
@@ -145,7 +154,6 @@ impl Schedule {
             let wrong = |problem| at.error(Some(names.span().start), None, format!("`reactive`: {problem}"));
             return reactive(names.get_ref(), raw.fault.len(), roster).map_err(wrong);
         }
-        let kill = if kills_expendable(at.text) { Fault::KillExpendable } else { Fault::Kill };
         let entries: Vec<Entry> = (1..)
             .zip(raw.fault)
             .map(|(number, raw)| entry(number, raw, kill, roster, at))
@@ -158,7 +166,7 @@ impl Schedule {
 }
 
 impl RawFile {
-    fn choices(&self, at: &SourcePosition<'_>) -> Result<RunChoices, ScheduleError> {
+    fn choices(&self, at: &SourcePosition<'_>) -> Result<StatedChoices, ScheduleError> {
         let keys_of_reactive = [
             ("branching", self.branching.as_ref().map(Spanned::span)),
             ("outage", self.outage.as_ref().map(Spanned::span)),
@@ -170,56 +178,27 @@ impl RawFile {
                 return Err(at.error(Some(span.start), None, format!("`{key}` needs `reactive`")));
             }
         }
-        Ok(RunChoices {
+        Ok(StatedChoices {
             file_system: self.file_system,
             branching: self.branching.clone().map(Spanned::into_inner),
             start: self.start,
             outage: self.outage.clone().map(Spanned::into_inner),
             load: self.load,
+            without: None,
         })
     }
 }
 
 impl fmt::Display for Schedule {
-    /// The file that [`Schedule::parse`] reads back.
+    /// The file that [`ScheduleFile::parse`] reads back.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let has_roles =
-            self.episodes().iter().any(|episode| matches!(episode.target, Target::Relative { .. }));
-        let format = if !self.branches.is_empty() {
-            FORMAT
-        } else if has_roles || self.reactive_nemeses().is_some() {
-            FORMAT_WITHOUT_BRANCHES
-        } else {
-            FORMAT_WITHOUT_ROLES
-        };
         match self.reactive_nemeses() {
-            Some(nemeses) => write!(f, "{REACTIVE_HEADER}\nformat = {format}\nreactive = \"{nemeses}\"\n")?,
-            None => write!(f, "{HEADER}\nformat = {format}\n")?,
+            Some(nemeses) => write!(f, "{REACTIVE_HEADER}\nformat = {FORMAT}\nreactive = \"{nemeses}\"\n")?,
+            None => write!(f, "{HEADER}\nformat = {FORMAT}\n")?,
         }
-        write_choices(self.choices, f)?;
         self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))?;
         self.branches.iter().try_for_each(|branch| write!(f, "\n{}", WrittenBranch(branch)))
     }
-}
-
-fn write_choices(choices: RunChoices, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-    let RunChoices { file_system, branching, start, outage, load } = choices;
-    if let Some(file_system) = file_system {
-        writeln!(f, "file-system = \"{file_system}\"")?;
-    }
-    if let Some(branching) = branching {
-        writeln!(f, "branching = \"{branching}\"")?;
-    }
-    if let Some(start) = start {
-        writeln!(f, "start = {start}")?;
-    }
-    if let Some(outage) = outage {
-        writeln!(f, "outage = {outage}")?;
-    }
-    if let Some(load) = load {
-        writeln!(f, "load = \"{load}\"")?;
-    }
-    Ok(())
 }
 
 struct Written<'a>(&'a Episode);
@@ -260,13 +239,8 @@ fn quoted(target: &Target) -> String {
 }
 
 /// Whether `kill` in the schedule file `text` means [`Fault::KillExpendable`], as in the first version of the format.
-pub fn kills_expendable(text: &str) -> bool {
-    #[derive(Deserialize)]
-    struct Version {
-        format: Option<i64>,
-    }
-    let version = toml::from_str::<Version>(text).ok().and_then(|file| file.format);
-    version == Some(1) && !text.starts_with(KILLS_ANY)
+fn kills_expendable(format: Option<&Spanned<i64>>, text: &str) -> bool {
+    format.is_some_and(|format| *format.get_ref() == 1) && !text.starts_with(KILLS_ANY)
 }
 
 fn check_format(format: Option<&Spanned<i64>>, at: &SourcePosition<'_>) -> Result<(), ScheduleError> {

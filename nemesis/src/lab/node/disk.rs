@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use clocks::Clock;
 use disks::{Disk, Evidence, FileEvent, Filter, PowerCut, Volume};
-use nemesis_policy::disk::{DiskModel, Failure, FileOp, Loss};
+use nemesis_policy::disk::{Failure, FileOp, FileSystem, Loss};
 use nemesis_policy::trigger::{Event, Trigger};
 use replication::NodeId;
 
@@ -65,8 +65,8 @@ impl NodeDisk {
         Ok(Self { disk, failures: Vec::new(), earlier: None })
     }
 
-    pub(crate) fn set_model(&self, model: DiskModel) {
-        self.disk.set_model(model);
+    pub(crate) fn set_file_system(&self, file_system: FileSystem) {
+        self.disk.set_file_system(file_system);
     }
 
     pub(crate) fn delayed_syncs(&self) -> u64 {

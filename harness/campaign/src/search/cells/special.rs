@@ -5,7 +5,7 @@ use std::time::Duration;
 use engine::config::test::NODES_MAX;
 use engine::workload::Workload;
 use engine::workload::custom::WorkloadChoice;
-use nemesis_policy::{CHURN, FaultFamily, OUTAGE, Pacing, Selection};
+use nemesis_policy::{CHURN, FaultFamily, OUTAGE, Selection};
 use record::text::quantity::{Count, Rate};
 use trials::Settings;
 use trials::config::settings::Concurrency;
@@ -55,7 +55,7 @@ impl Request<'_> {
             {
                 let mut bursts = Cell { weight: cell.weight * self.policy.shares.bursts, ..cell.clone() };
                 bursts.settings.concurrency = clients;
-                bursts.choices.load = Some(Pacing::Bursts);
+                bursts.settings.bursts = true;
                 cell.weight -= bursts.weight;
                 added.push(bursts);
             }
@@ -88,11 +88,12 @@ impl Request<'_> {
 
         let is_free = given.nemesis == Selection::ALL && given.time_limit.is_none() && !has_leases(workload);
         let mut kinds = Vec::new();
-        if is_named || is_free {
+        if (is_named || is_free) && !given.excludes(outage.family) {
             kinds.push((OUTAGES, outage, outage_share));
         }
         let has_own_rate = given.rate.is_some() || first.settings.rate.is_none();
-        let has_disks = self.usual_roster().is_sensitive_to(FaultFamily::Power);
+        let has_disks =
+            self.usual_roster().is_sensitive_to(FaultFamily::Power) && !given.excludes(FaultFamily::Power);
         if is_free && !has_own_rate && has_disks && self.system.has_clients() {
             kinds.push((BULK_LOADS, FaultFamily::Power.into(), shares.bulk_loads));
         }
@@ -148,7 +149,7 @@ impl Request<'_> {
         let is_replaced = |cell: &Cell| cell.workload == name && cell.faults.contains(churn);
         let is_named = cells.iter().any(is_replaced);
         let is_wanted = if given.nemesis == Selection::ALL { is_usual } else { is_named && is_replicated };
-        if !is_wanted {
+        if !is_wanted || given.excludes(churn.family) {
             return;
         }
         let weights = &self.policy.weights;

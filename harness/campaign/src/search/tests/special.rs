@@ -89,7 +89,7 @@ fn real_runs_join_a_simulated_search_only_if_no_thread_can_be_stalled() {
 #[test]
 fn the_command_of_a_cell_with_bursts_asks_for_them() {
     let plan = plan("", "");
-    let bursts = plan.goals.cells.iter().find(|cell| cell.choices.load.is_some()).expect("a cell has bursts");
+    let bursts = plan.goals.cells.iter().find(|cell| cell.settings.bursts).expect("a cell has bursts");
     let command = bursts.command(8);
     assert!(command.contains(" --bursts") && command.contains("--concurrency 6"), "{command}");
 }
@@ -127,7 +127,7 @@ fn a_mix_gets_more_actions_and_all_their_branches() {
     };
     assert!(2.0 * share_in("append") < share_in("set+lock"));
     let cells = plan.goals.cells.iter().filter(|cell| cell.settings.nemesis == "action,kill");
-    let branching = cells.filter(|cell| cell.choices.branching == Some(Branching::AnyMoment));
+    let branching = cells.filter(|cell| cell.settings.branching == Some(Branching::AnyMoment));
     assert_eq!(BTreeSet::from_iter(branching.map(|cell| cell.workload.as_str())), ["set+lock"].into());
     assert_eq!(foci(&plan, "stall,kill"), [40, 0, 0]);
 }

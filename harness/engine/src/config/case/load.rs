@@ -1,13 +1,14 @@
-//! Reads the case of a stored run.
+//! Reads a stored case.
 
 use std::io;
 
-use nemesis_policy::schedule::kills_expendable;
+use nemesis_policy::schedule::ScheduleFile;
 use record::store::RunDirectory;
 
-use crate::config::legacy_kills::KilledNodes;
+use crate::config::migrate::KilledNodes;
+use crate::config::test::TestError;
 use crate::config::test_file::{TestFile, invalid};
-use crate::{Case, SystemLookup};
+use crate::{Case, SystemLookup, Test};
 
 impl Case {
     /// Reads the case of the run in `directory`, and looks its system up in `registry`.
@@ -18,10 +19,26 @@ impl Case {
         let test = TestFile::read(directory)?.load(registry)?;
         let path = directory.schedule();
         let text = fs_err::read_to_string(&path)?;
-        let mut schedule = test.parse_schedule(&path.display().to_string(), &text).map_err(invalid)?;
-        if !test.execution().has_processes() && kills_expendable(&text) {
-            schedule = KilledNodes::read(directory)?.in_schedule(schedule, &test.roster());
+        let mut file = test.parse_schedule_file(&path.display().to_string(), &text).map_err(invalid)?;
+        if file.kills_expendable && !test.execution().has_processes() {
+            file.schedule = KilledNodes::read(directory)?.in_schedule(file.schedule, &test.roster());
         }
-        Ok(Self { test, schedule })
+        Ok(Self::of_file(test, file))
+    }
+
+    /// The case of a stored `test` and the schedule `text`, which errors call `name`.
+    ///
+    /// # Errors
+    /// As [`Test::parse_schedule_file`].
+    pub fn parse(test: Test, name: &str, text: &str) -> Result<Self, TestError> {
+        let file = test.parse_schedule_file(name, text)?;
+        Ok(Self::of_file(test, file))
+    }
+
+    /// The choices that a schedule file states replace those of the test.
+    fn of_file(mut test: Test, file: ScheduleFile) -> Self {
+        test.choices = test.choices.with(file.choices, test.seed);
+        test.draw_open_options();
+        Self { test, schedule: file.schedule }
     }
 }

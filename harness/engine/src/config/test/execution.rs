@@ -1,9 +1,9 @@
 //! How the nodes of a test are executed, which follows from its world and its system.
 
 use contract::System;
-use nemesis_policy::{Family, FaultFamily, Visibility};
+use nemesis_policy::{FaultFamily, Visibility};
 
-use super::{WorldKind, families};
+use super::WorldKind;
 
 /// How the nodes of a test are executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -51,31 +51,33 @@ impl Execution {
         if self.has_processes() { Visibility::BlackBox } else { Visibility::WhiteBox }
     }
 
-    /// The families of faults that can be injected into `system`, apart from actions, upgrades, stalls and broken connections.
-    pub fn families(self, system: &dyn System) -> Vec<Family> {
-        let mut families = families(system);
-        if self == Self::Traced {
-            families.retain(|family| *family != Family::Resource);
-        }
+    /// The families that `all` means for `system` with its usual number of nodes: those that it promises to survive, and that can show
+    /// anything.
+    pub fn promised_families(self, system: &dyn System) -> Vec<FaultFamily> {
+        let roster = system.roster(system.claims().servers_default);
+        let mut families = self.fault_families(system);
+        families.retain(|family| roster.is_sensitive_to(*family));
         families
     }
 
-    /// The same with them.
+    /// The families of faults that can be injected into `system`.
     pub fn fault_families(self, system: &dyn System) -> Vec<FaultFamily> {
         let runbook = system.roster(system.claims().servers_default).runbook;
-        let mut families = Vec::from_iter(self.families(system).into_iter().map(FaultFamily::from));
-        if !runbook.actions.is_empty() {
-            families.push(FaultFamily::Action);
-        }
-        if runbook.upgrade.is_some() {
-            families.push(FaultFamily::Upgrade);
-        }
-        if self == Self::Traced && system.is_external() {
-            families.push(FaultFamily::Stall);
-        }
-        if system.has_connections() {
-            families.push(FaultFamily::Connection);
-        }
-        families
+        let is_possible = |family: &FaultFamily| match family {
+            FaultFamily::Partition
+            | FaultFamily::Pause
+            | FaultFamily::Kill
+            | FaultFamily::Packet
+            | FaultFamily::Power
+            | FaultFamily::Disk
+            | FaultFamily::Clock => true,
+            FaultFamily::Membership => system.can_change_members(),
+            FaultFamily::Resource => self != Self::Traced,
+            FaultFamily::Action => !runbook.actions.is_empty(),
+            FaultFamily::Upgrade => runbook.upgrade.is_some(),
+            FaultFamily::Stall => self == Self::Traced && system.is_external(),
+            FaultFamily::Connection => system.has_connections(),
+        };
+        FaultFamily::ALL.iter().copied().filter(is_possible).collect()
     }
 }

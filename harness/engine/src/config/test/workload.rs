@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use contract::rng::{Purpose, stream};
 use histories::Function;
+use histories::promise::Consistency;
+use nemesis_policy::FaultPattern;
 use record::text::quantity::{Count, Rate};
 
 use super::Test;
@@ -54,7 +56,7 @@ impl Test {
         let parts = mix.parts().len() as u64;
         if !system.is_external() || system.is_embedded() {
             Some(("workload", format!("{system} has no manifest, which a mix of workloads needs")))
-        } else if !self.consistency.is_usual() {
+        } else if self.consistency != Consistency::Linearizable {
             Some(("consistency", "a mix of workloads can be judged only for linearizability".to_owned()))
         } else if system.consistency_for(Workload::Own).is_none() {
             Some((
@@ -96,16 +98,16 @@ impl<S: Display> Test<S> {
         }
     }
 
-    /// Whether its nemesis is `outage`. No final kill then cures what the outage has done.
+    /// Whether it has one long fault.
     #[must_use]
     pub fn has_outage(&self) -> bool {
-        self.nemesis.iter().any(|name| name == nemesis_policy::OUTAGE)
+        self.choices.faults == FaultPattern::Outage
     }
 
-    /// Whether `churn` is among its nemeses.
+    /// Whether its primary is removed again and again.
     #[must_use]
     pub fn has_churn(&self) -> bool {
-        self.nemesis.iter().any(|name| name == nemesis_policy::CHURN)
+        self.choices.faults == FaultPattern::Churn
     }
 
     /// The criteria by which its history is judged.
@@ -116,7 +118,7 @@ impl<S: Display> Test<S> {
             own: self.own.clone(),
             consistency: self.consistency,
             delivery: self.delivery,
-            needs_coverage: self.needs_coverage(),
+            needs_coverage: !self.shrunk,
         }
     }
 }
@@ -125,7 +127,6 @@ impl WorkloadSettings for Test {
     fn params(&self) -> Params {
         Params {
             seed: self.seed,
-            version: self.generator,
             is_simulated: !self.execution().has_processes(),
             clients: self.concurrency.get(),
             keys: self.keys.get(),

@@ -115,8 +115,6 @@ impl Faults {
         let clients = context.world.cluster().roster().clients;
         let executor = if record.nodes == [clients] { Executor::Clients } else { Executor::World };
         let use_before = if executor == Executor::World { target_use(&action, context) } else { None };
-        let use_before =
-            use_before.filter(|it| self.counts_delayed_syncs || matches!(it, TargetUse::Packets(_)));
         match executor {
             Executor::World => {
                 if let Err(error) = context.world.cluster().inject(id, &action) {

@@ -89,7 +89,7 @@ impl Faults {
 
 pub(super) fn nemesis_of(case: &Case, nemeses: &Selection) -> Reactive {
     let test = &case.test;
-    let choices = case.choices();
+    let choices = test.choices;
     let config = ReactiveConfig {
         nemeses: nemeses.clone(),
         roster: test.roster(),
@@ -101,11 +101,8 @@ pub(super) fn nemesis_of(case: &Case, nemeses: &Selection) -> Reactive {
         // A manifest with `durable = false` is promised that.
         last_copy: if test.system.manifest().is_some() { LastCopy::Spared } else { LastCopy::Risked },
     };
-    let nemesis = Reactive::with_choices(config, choices)
+    let nemesis = Reactive::new(config, choices)
         .expect("the nemeses of a reactive schedule can affect the system of its test");
-    let nemesis =
-        if test.generator.drops_unsynced_data_first() { nemesis.with_whole_losses_first() } else { nemesis };
-    let nemesis = if test.generator.branches_twice() { nemesis.with_second_branches() } else { nemesis };
     let has_scenarios = !nemeses.has(OUTAGE) && !nemeses.has(CHURN);
     match choices.focus {
         Some(focus) if test.execution().has_snapshots() && has_scenarios => nemesis.with_focus(focus),

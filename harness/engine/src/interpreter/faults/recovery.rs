@@ -36,8 +36,7 @@ struct Undisturbed {
 impl Recovery {
     pub(super) fn new(test: &Test) -> Self {
         let has_drawn_faults = !test.nemesis.is_empty();
-        let is_spared =
-            test.system.manifest().is_some() && test.generator.follows_leaders() && has_drawn_faults;
+        let is_spared = test.system.manifest().is_some() && has_drawn_faults;
         Self {
             roster: test.roster(),
             last_copy: if is_spared { LastCopy::Spared } else { LastCopy::Risked },

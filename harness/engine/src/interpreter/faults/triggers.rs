@@ -16,11 +16,7 @@ impl Faults {
     ) {
         let trigger = trigger.decided(&context.world.cluster().cluster_state().kinds, episode.seed);
         let trigger = trigger.located(&context.world.cluster().roster().all_nodes());
-        let trigger = if self.renames_triggers {
-            self.renaming.apply_to_trigger(trigger, &episode.target)
-        } else {
-            trigger
-        };
+        let trigger = self.renaming.apply_to_trigger(trigger, &episode.target);
         let left = trigger.count;
         self.waiting.push(Waiting { episode, phase, trigger, left });
         self.watch(context);

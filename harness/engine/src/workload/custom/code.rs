@@ -2,12 +2,12 @@
 
 use std::fmt::Debug;
 
+use histories::promise::Consistency;
 use histories::{Checker, History, Limits, Report, Verdict};
 use rand_chacha::ChaCha12Rng;
 use record::results::RULES;
 
 use super::CustomWorkload;
-use crate::config::consistency::Consistency;
 use crate::generator::Generator;
 
 /// Generates and judges the operations of a custom workload.

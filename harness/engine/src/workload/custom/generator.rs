@@ -203,7 +203,7 @@ impl Generator for CustomGenerator {
 
     fn session_check(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
         let Source::Watches(load) = &self.source else { return None };
-        Some(Box::new(load.polls_of_open_watches(recovery)?))
+        Some(Box::new(load.polls_of_open_watches(recovery)))
     }
 
     fn final_generator(&self, recovery: Duration) -> Option<Box<dyn Generator>> {
@@ -211,7 +211,7 @@ impl Generator for CustomGenerator {
             Source::Templates | Source::Program(_) => None,
             Source::Logs(load) => Some(Box::new(load.final_polls(recovery))),
             Source::Watches(load) => Some(Box::new(load.final_polls(recovery))),
-            Source::Leases(load) => Some(Box::new(load.final_expiry(recovery)?)),
+            Source::Leases(load) => Some(Box::new(load.final_expiry(recovery))),
         }
     }
 

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use self::final_expiry::FinalExpiry;
 use super::kafka::Sizes;
-use crate::generator::{GeneratorVersion, Op};
+use crate::generator::Op;
 
 /// A lease is renewed for a number of TTLs between these.
 const LIFETIME_TTLS_MIN: f64 = 2.0;
@@ -41,10 +41,8 @@ pub(super) struct LeaseLoad {
     renewed: VecDeque<Lease>,
     /// The keys of the other leases, the oldest first.
     abandoned: VecDeque<Value>,
-    has_seen_expiry: bool,
     /// The keys of all acknowledged grants, the oldest first.
     granted: Vec<Value>,
-    version: GeneratorVersion,
 }
 
 #[derive(Debug)]
@@ -64,9 +62,7 @@ impl LeaseLoad {
             open_grants: 0,
             renewed: VecDeque::new(),
             abandoned: VecDeque::new(),
-            has_seen_expiry: false,
             granted: Vec::new(),
-            version: sizes.version,
         }
     }
 
@@ -81,7 +77,7 @@ impl LeaseLoad {
             return Op::custom("grant", json!({"key": format!("lease/{}", self.grants), "ttl": ttl}));
         }
         if rng.random_bool(0.5) {
-            if self.version.awaits_outcomes() && rng.random_bool(REREAD_PROBABILITY) {
+            if rng.random_bool(REREAD_PROBABILITY) {
                 let first = self.granted.len().saturating_sub(RECENT_LEASES);
                 return exists(&self.granted[rng.random_range(first..self.granted.len())]);
             }
@@ -104,7 +100,7 @@ impl LeaseLoad {
         }
         match (name, outcome) {
             ("grant", Outcome::Ok(id)) => {
-                if self.version.awaits_outcomes() && self.granted.len().is_multiple_of(UNRENEWED_ONE_IN) {
+                if self.granted.len().is_multiple_of(UNRENEWED_ONE_IN) {
                     self.abandon(key.clone());
                 } else {
                     self.renewed.push_back(Lease { key: key.clone(), id: id.clone(), until: None });
@@ -118,8 +114,6 @@ impl LeaseLoad {
                 }
             }
             ("exists", Outcome::Ok(Value::Bool(false))) => {
-                let was_granted = self.keys().any(|known| known == key);
-                self.has_seen_expiry |= was_granted;
                 self.renewed.retain(|lease| lease.key != *key);
                 self.abandoned.retain(|abandoned| abandoned != key);
             }
@@ -127,19 +121,12 @@ impl LeaseLoad {
         }
     }
 
-    /// A change of primary may restart a TTL, so the leases get two TTLs to expire. `None` if there is nothing to wait for.
-    pub(super) fn final_expiry(&self, recovery: Duration) -> Option<FinalExpiry> {
-        let timeout = 2 * self.ttl + recovery;
-        if self.version.awaits_outcomes() {
-            // The expired keys come first, because a key that has returned would soon expire again.
-            let mut keys = self.granted.clone();
-            keys.sort_by_key(|key| self.keys().any(|live| live == key));
-            return Some(FinalExpiry::of_all(keys, timeout));
-        }
-        if self.has_seen_expiry {
-            return None;
-        }
-        Some(FinalExpiry::of_one(self.keys().next()?.clone(), timeout))
+    /// A change of primary may restart a TTL, so the leases get two TTLs to expire.
+    pub(super) fn final_expiry(&self, recovery: Duration) -> FinalExpiry {
+        // The expired keys come first, because a key that has returned would soon expire again.
+        let mut keys = self.granted.clone();
+        keys.sort_by_key(|key| self.keys().any(|live| live == key));
+        FinalExpiry::new(keys, 2 * self.ttl + recovery)
     }
 
     /// The keys that may still exist, beginning with the one that was abandoned first.

@@ -102,11 +102,8 @@ impl WatchLoad {
         FinalPolls::new(&self.watchers, self.sizes.clients, recovery)
     }
 
-    pub(super) fn polls_of_open_watches(&self, recovery: Duration) -> Option<FinalPolls> {
-        self.sizes
-            .version
-            .awaits_outcomes()
-            .then(|| FinalPolls::of_open_watches(&self.watchers, self.sizes.clients, recovery))
+    pub(super) fn polls_of_open_watches(&self, recovery: Duration) -> FinalPolls {
+        FinalPolls::of_open_watches(&self.watchers, self.sizes.clients, recovery)
     }
 
     /// Creates, replaces or deletes a key. The more keys there are, the likelier is a delete.

@@ -99,7 +99,6 @@ fn clients(client: &str, address: SocketAddr, object: Object, timeout: &str) -> 
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
-        follows_leaders: true,
         mixed_objects: ObjectSet::EMPTY,
     };
     BuiltinClients::new(&manifest, manifest.builtin_client().unwrap().clone(), servers, config)

@@ -110,7 +110,7 @@ impl<'a> CheckRequest<'a> {
         criteria.delivery = self.args.delivery.unwrap_or(criteria.delivery);
         let model = Subject::Objects(criteria.model());
         let names_its_model = |stated: Subject| stated.name() == model.name() && criteria.own.is_none();
-        let consistency = *self.promise.consistency.get_or_insert(criteria.consistency.into());
+        let consistency = *self.promise.consistency.get_or_insert(criteria.consistency);
         let starts_empty = self.promise.initial.get_or_insert_default().is_empty();
         if !self.promise.subject.is_none_or(names_its_model) {
             self.warn_of_unchecked_workload();

@@ -6,10 +6,10 @@ use std::str::FromStr;
 
 use contract::Delivery;
 use contract::user_file::{ManifestError, is_manifest};
-use engine::config::consistency::Consistency;
 use engine::workload::Workload;
 use engine::workload::criteria::Criteria;
 use engine::workload::custom::{CustomWorkload, Shipped};
+use histories::promise::Consistency;
 use nemesis_policy::UnknownName;
 
 /// What Maelstrom calls the built-in workloads.

@@ -101,7 +101,6 @@ pub(super) const fn clients(object: Object, nodes: usize) -> ClientsConfig {
         locks: Locks::Returned,
         maelstrom_schema: None,
         hung_after: None,
-        follows_leaders: true,
         mixed_objects: ObjectSet::EMPTY,
     }
 }

@@ -3,10 +3,10 @@
 use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
-use clap::{Arg, Command, ValueEnum};
-use engine::config::consistency::Consistency;
+use clap::{Arg, Command};
+use histories::promise::Consistency;
 
-/// Takes synonyms too, but offers only the main names in the help and in shell completions.
+/// Takes synonyms and the levels between two others too, but offers only the main names in the help and in shell completions.
 #[derive(Clone)]
 pub(super) struct ConsistencyParser;
 
@@ -24,6 +24,10 @@ impl TypedValueParser for ConsistencyParser {
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(Consistency::value_variants().iter().filter_map(ValueEnum::to_possible_value)))
+        Some(Box::new(Consistency::all().filter(is_main).map(|main| PossibleValue::new(main.name()))))
     }
+}
+
+const fn is_main(consistency: &Consistency) -> bool {
+    !matches!(consistency, Consistency::Between(_))
 }

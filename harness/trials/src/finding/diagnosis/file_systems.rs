@@ -36,7 +36,9 @@ impl Investigation<'_> {
 }
 
 fn on(file_system: LinuxFileSystem, case: &Case) -> Case {
-    Case { test: case.test.clone(), schedule: case.schedule.clone().on(Some(file_system.into())) }
+    let mut case = case.clone();
+    case.test.choices.file_system = file_system.into();
+    case
 }
 
 /// The file systems that can produce all losses of data in a run. `None` if there was no such loss.

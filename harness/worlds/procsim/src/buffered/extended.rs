@@ -1,4 +1,4 @@
-//! The second and third shared page, which [`Buffering::Basic`](super::Buffering) does not use.
+//! The second and third shared page, for the calls with which programs look for their files and set up connections.
 
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
@@ -25,9 +25,8 @@ pub(crate) const ARGUMENTS: usize = STATUS + size_of::<libc::stat>() / 8;
 pub(crate) const ARGUMENT_WORDS: usize = (SHARED_BYTES / 8 - ARGUMENTS) / CALLS_MAX;
 
 // The words after the arguments.
-pub(crate) const BUFFERS_CONNECTIONS: usize = ARGUMENTS + CALLS_MAX * ARGUMENT_WORDS;
 /// The descriptor of a [`NewConnection`] plus 1, or 0.
-pub(crate) const NEW_CONNECTION: usize = BUFFERS_CONNECTIONS + 1;
+pub(crate) const NEW_CONNECTION: usize = ARGUMENTS + CALLS_MAX * ARGUMENT_WORDS;
 pub(crate) const NAME_BYTES: usize = NEW_CONNECTION + 1;
 /// Its own address, followed by that of its peer.
 pub(crate) const LOCAL_NAME: usize = NAME_BYTES + 1;
@@ -56,7 +55,6 @@ pub(crate) struct Allowed {
     pub(crate) changes_protection: bool,
     pub(crate) machine_devices: MachineDevices,
     pub(crate) system_information: [u64; SYSINFO_WORDS],
-    pub(crate) buffers_connections: bool,
     pub(crate) new_connection: Option<NewConnection>,
 }
 
@@ -83,7 +81,6 @@ impl Allowed {
         {
             page[start..].iter().zip(values).for_each(|(word, value)| word.store(*value, Relaxed));
         }
-        page[BUFFERS_CONNECTIONS].store(self.buffers_connections.into(), Relaxed);
         match &self.new_connection {
             Some(connection) => connection.publish(page),
             None => page[NEW_CONNECTION].store(0, Relaxed),

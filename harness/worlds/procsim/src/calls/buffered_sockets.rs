@@ -1,4 +1,4 @@
-//! The calls on TCP connections that [`Buffering::Basic`](crate::Buffering) does not make without a stop.
+//! The calls on TCP connections that are made without a stop.
 //!
 //! A short write to a blocking socket cannot block if the socket's buffer was nearly empty at the last stop. The stack empties it after
 //! every step, as long as the peer's window is open. So short writes end when the window narrows, and before any other write.
@@ -21,7 +21,7 @@ impl Step<'_> {
         let descriptor = self.descriptor(number)?;
         let is_connected =
             matches!(&descriptor.kind, Kind::Internet(socket) if socket.phase() == Phase::Connected);
-        if !self.has_extended_buffering() || !is_connected {
+        if !is_connected {
             return Ok(());
         }
         self.buffer_from_now(number, Operation::Options);
@@ -34,7 +34,7 @@ impl Step<'_> {
 
     /// After a call that may have shown the thread that `socket`, its descriptor `number`, is connected.
     pub(super) fn buffer_new_connection(&mut self, number: i32, socket: &SocketRef) -> Result<(), StepError> {
-        if !self.buffers_connections() || socket.is_udp() || socket.phase() != Phase::Connected {
+        if socket.is_udp() || socket.phase() != Phase::Connected {
             return Ok(());
         }
         self.buffer_connection(number)?;
@@ -51,7 +51,6 @@ impl Step<'_> {
         let is_short = matches!(call.kind(), Some(Sysno::write | Sysno::sendto))
             && call.args[2] <= SHORT_WRITE_BYTES_MAX;
         if let Kind::Internet(socket) = &descriptor.kind
-            && self.has_extended_buffering()
             && is_short
             && socket.has_wide_window()
         {

@@ -109,9 +109,7 @@ impl Step<'_> {
 
     /// The thread is about to wait. If another thread closes its descriptor, that must stop, so that the call gets a duplicate.
     pub(crate) fn keep_awaited_descriptor(&mut self) {
-        if self.has_extended_buffering()
-            && let Some(number) = awaited_descriptor(self.thread)
-        {
+        if let Some(number) = awaited_descriptor(self.thread) {
             self.process().buffered.revoke(number, Operation::Close);
         }
     }
@@ -159,7 +157,7 @@ impl Step<'_> {
         let process = &self.host.processes[&self.thread.process];
         match process.descriptors.get(&number) {
             Some(descriptor) => matches!(descriptor.kind, Kind::File),
-            None => self.has_extended_buffering() && process.buffered.has(number, Operation::Close),
+            None => process.buffered.has(number, Operation::Close),
         }
     }
 }

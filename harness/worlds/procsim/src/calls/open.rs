@@ -103,13 +103,10 @@ impl Step<'_> {
     fn buffer_file(&mut self, number: i32, inode: Inode) {
         let is_of_machine = self.host.devices.find(inode.device).is_none();
         let is_corrupted = self.host.disk.as_ref().is_some_and(Disk::corrupts_reads);
-        let is_extended = self.has_extended_buffering();
-        if is_of_machine || inode.device == LAYER_DEVICE || is_extended && !is_corrupted {
+        if is_of_machine || inode.device == LAYER_DEVICE || !is_corrupted {
             self.buffer_from_now(number, Operation::Read);
         }
-        if is_of_machine || is_extended {
-            self.buffer_from_now(number, Operation::Close);
-        }
+        self.buffer_from_now(number, Operation::Close);
         // The other hosts must run alike on machines whose files are on other devices.
         if is_of_machine && self.host.software == Software::Machine {
             self.host.machine_devices.add(inode.device);

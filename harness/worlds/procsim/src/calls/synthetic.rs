@@ -59,9 +59,7 @@ impl Step<'_> {
             _ => Contents::Real,
         };
         Ok(match (contents, &parts[..]) {
-            (Contents::Missing, ["proc", rest @ ..]) if self.shared.has_complete_procfs => {
-                self.placeholder(rest)
-            }
+            (Contents::Missing, ["proc", rest @ ..]) => self.placeholder(rest),
             (contents, _) => contents,
         })
     }

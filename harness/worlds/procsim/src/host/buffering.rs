@@ -8,9 +8,7 @@ use syscalls::Sysno;
 use super::{Host, Step};
 use crate::buffered::extended::{self, Allowed};
 use crate::buffered::trampoline::{self, MAPPING_BYTES, Site};
-use crate::buffered::{
-    Buffering, FUTEX_WAKE_PRIVATE, HAS_HAD_CHILDREN, Operation, Record, Waiter, publish_waiters,
-};
+use crate::buffered::{FUTEX_WAKE_PRIVATE, HAS_HAD_CHILDREN, Operation, Record, Waiter, publish_waiters};
 use crate::calls::machine::system_information;
 use crate::descriptor::Inode;
 use crate::error::StepError;
@@ -18,15 +16,8 @@ use crate::procfs;
 use crate::trace::Entry;
 use crate::tracee::Call;
 
-impl Buffering {
-    /// A site is rewritten at this stop. That costs as much as several, and many sites are not reached again.
-    const fn stops_before_rewriting(self) -> u32 {
-        match self {
-            Self::Basic => 24,
-            Self::Extended | Self::Connections => 8,
-        }
-    }
-}
+/// A site is rewritten at its eighth stop. That costs as much as several stops, and many sites are not reached again.
+const STOPS_BEFORE_REWRITING: u32 = 8;
 
 impl Host {
     /// The next call on each descriptor stops.
@@ -52,24 +43,11 @@ impl Step<'_> {
         self.process().buffered.add(number, operation, version);
     }
 
-    pub(crate) fn has_extended_buffering(&self) -> bool {
-        self.shared.buffering != Buffering::Basic
-    }
-
-    pub(crate) fn buffers_connections(&self) -> bool {
-        self.shared.buffering == Buffering::Connections
-    }
-
     /// Before a call that may make this descriptor and its duplicates block.
     pub(crate) fn note_new_flags(&mut self, number: i32) -> Result<(), StepError> {
         self.host.flags_version.advance();
-        match self.shared.buffering {
-            Buffering::Basic => self.host.end_buffering(),
-            Buffering::Extended | Buffering::Connections => {
-                let inode = self.descriptor(number)?.inode;
-                self.host.revoke(inode, &[Operation::Read, Operation::Write]);
-            }
-        }
+        let inode = self.descriptor(number)?.inode;
+        self.host.revoke(inode, &[Operation::Read, Operation::Write]);
         Ok(())
     }
 
@@ -79,10 +57,9 @@ impl Step<'_> {
             return Ok(false);
         }
         let after_call = self.thread.tracee.return_address();
-        let stops_needed = self.shared.buffering.stops_before_rewriting();
         let stops = self.process().stops_by_site.entry(after_call).or_default();
         *stops = stops.saturating_add(1);
-        if *stops != stops_needed {
+        if *stops != STOPS_BEFORE_REWRITING {
             return Ok(false);
         }
         let code = &self.host.processes[&self.thread.process].code;
@@ -101,16 +78,13 @@ impl Step<'_> {
 
     /// Before the thread is resumed. Its monotonic clock shows `uptime`.
     pub(super) fn allow_buffered_calls(&mut self, count: usize, uptime: Duration) {
-        if self.has_extended_buffering() {
-            let allowed = Allowed {
-                changes_protection: !self.process().has_read_only_mapping,
-                machine_devices: self.host.machine_devices,
-                system_information: system_information(uptime),
-                buffers_connections: self.buffers_connections(),
-                new_connection: self.new_connection.take(),
-            };
-            allowed.publish(self.host.vdso.page());
-        }
+        let allowed = Allowed {
+            changes_protection: !self.process().has_read_only_mapping,
+            machine_devices: self.host.machine_devices,
+            system_information: system_information(uptime),
+            new_connection: self.new_connection.take(),
+        };
+        allowed.publish(self.host.vdso.page());
         let version = self.host.descriptors_version();
         let id = self.thread.process;
         let process = self.host.processes.get_mut(&id).expect("a thread belongs to a process");
@@ -197,14 +171,12 @@ impl Step<'_> {
             Some(Sysno::futex) => call.int(1) == FUTEX_WAKE_PRIVATE,
             Some(Sysno::sched_yield) => true,
             Some(close) => self.process().buffered.has(call.int(0), Operation::Close),
-            Some(Sysno::newfstatat | Sysno::statx | Sysno::sysinfo | Sysno::mprotect) => {
-                self.has_extended_buffering()
-            }
-            Some(Sysno::openat) => self.has_extended_buffering() && call.int(2) & !extended::OPEN_FLAGS == 0,
+            Some(Sysno::newfstatat | Sysno::statx | Sysno::sysinfo | Sysno::mprotect) => true,
+            Some(Sysno::openat) => call.int(2) & !extended::OPEN_FLAGS == 0,
             Some(Sysno::getsockopt | Sysno::setsockopt) => {
                 self.process().buffered.has(call.int(0), Operation::Options)
             }
-            Some(Sysno::getsockname | Sysno::getpeername) => self.buffers_connections(),
+            Some(Sysno::getsockname | Sysno::getpeername) => true,
             _ => self.is_poll_without_children(call),
         }
     }

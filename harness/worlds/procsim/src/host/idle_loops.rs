@@ -39,9 +39,8 @@ const FULL_SPEED_ROUNDS: u32 = 20_000;
 pub enum IdleLoops {
     /// Every round is simulated.
     Simulated,
-    /// A thread that only polls is parked, and a host that keeps dialling a closed port is slowed down.
-    PollingSkipped,
-    /// So is a thread that keeps reading at the end of a stream.
+    /// A thread that only polls or keeps reading at the end of a stream is parked, and a host that keeps dialling a closed port is slowed
+    /// down.
     Skipped,
 }
 

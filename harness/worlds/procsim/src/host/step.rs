@@ -378,7 +378,7 @@ impl<'a> Step<'a> {
     fn publish(&mut self, buffered_calls: usize) {
         let clock = self.own_clock();
         let monotonic = clock.monotonic(self.host.now);
-        self.host.vdso.publish(monotonic, clock.time_of_day(self.host.now), self.shared.late_read_delay_ns);
+        self.host.vdso.publish(monotonic, clock.time_of_day(self.host.now));
         self.allow_buffered_calls(buffered_calls, monotonic);
     }
 

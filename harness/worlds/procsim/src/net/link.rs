@@ -17,9 +17,9 @@ use rand_chacha::ChaCha8Rng;
 use self::broken::Broken;
 use self::unacknowledged::{Flights, Orphans};
 use super::packet::{Body, Datagram, Endpoint, Header, Packet, Segment};
+use crate::HostId;
 use crate::random::{Purpose, stream};
 use crate::time::{Time, nanos};
-use crate::{FaultModel, HostId};
 
 /// The latency between two hosts. No host runs ahead of another by more than the minimum, so no packet arrives in a host's past.
 pub(crate) const LATENCY_MIN: Duration = Duration::from_micros(200);
@@ -102,7 +102,6 @@ pub(crate) struct Network {
     /// For each host, the packets on their way to it.
     inboxes: Vec<BTreeMap<Arrival, InFlight>>,
     has_power: Vec<bool>,
-    pub(crate) fault_model: FaultModel,
 }
 
 #[derive(Debug)]
@@ -162,7 +161,6 @@ impl Network {
             links: ids().map(|from| ids().map(|to| link(from, to)).collect()).collect(),
             inboxes: ids().map(|_| BTreeMap::new()).collect(),
             has_power: vec![true; hosts.into()],
-            fault_model: FaultModel::Linux,
         }
     }
 
@@ -269,7 +267,7 @@ impl Network {
 
     /// A program has closed its end of a connection. The kernel goes on retransmitting for a while.
     pub(crate) fn note_close(&mut self, now: Time, from: HostId, to: HostId, sender: Endpoint) {
-        if self.fault_model == FaultModel::Linux && !self.connects(from, to) {
+        if !self.connects(from, to) {
             self.link_mut(from, to).orphans.add(sender, now);
         }
     }
@@ -335,7 +333,7 @@ impl Network {
         if self.is_blocked(from, to) {
             return self.block(from, to, body);
         }
-        let lacks_acknowledgements = self.fault_model == FaultModel::Linux && self.is_blocked(to, from);
+        let lacks_acknowledgements = self.is_blocked(to, from);
         let link = &mut self.links[usize::from(from.0)][usize::from(to.0)];
         if lacks_acknowledgements {
             let fits_window = link.flights.try_add(&body, now);
@@ -371,11 +369,10 @@ impl Network {
     }
 
     fn block(&mut self, from: HostId, to: HostId, body: Body) {
-        let loses_aborts = self.fault_model == FaultModel::Linux;
         let link = self.link_mut(from, to);
         let is_dropped = link.conditions.hold.is_none() || link.is_cut;
         match body {
-            Body::Abort { to } if is_dropped && loses_aborts => link.held.push(Body::LostAbort { to }),
+            Body::Abort { to } if is_dropped => link.held.push(Body::LostAbort { to }),
             body if body.is_tcp() || !is_dropped => link.held.push(body),
             _ => {}
         }
@@ -388,7 +385,7 @@ impl Network {
         self.retransmit(now, from, to);
         // Acknowledgements get through again.
         self.link_mut(to, from).flights = Flights::default();
-        if self.fault_model == FaultModel::Linux && !self.is_blocked(to, from) {
+        if !self.is_blocked(to, from) {
             self.link_mut(from, to).flights = Flights::default();
             self.retransmit(now, to, from);
             self.link_mut(from, to).orphans = Orphans::default();

@@ -32,7 +32,7 @@ use super::stream::{Extent, SEGMENT_BYTES_MAX};
 use crate::descriptor::{Descriptor, Inode};
 use crate::snapshot::Translation;
 use crate::time::Time;
-use crate::{FaultModel, HostId, IdleLoops};
+use crate::{HostId, IdleLoops};
 
 /// How often connections are checked for timeouts.
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -82,7 +82,6 @@ pub(crate) struct Stack {
     pub(crate) abandoned: Vec<(HostId, Endpoint)>,
     /// The same for the ends that programs have closed.
     pub(crate) orphaned: Vec<(HostId, Endpoint)>,
-    pub(crate) fault_model: FaultModel,
 }
 
 impl Stack {
@@ -112,7 +111,6 @@ impl Stack {
             outbox: Vec::new(),
             abandoned: Vec::new(),
             orphaned: Vec::new(),
-            fault_model: FaultModel::Linux,
         })
     }
 
@@ -207,7 +205,7 @@ impl Stack {
                 unreachable!("only streams have endpoints")
             };
             let path = if connects(stream.remote, stream.endpoint) { Path::Open } else { Path::Blocked };
-            match stream.check_liveness(now, path, socket.options.timeouts(), self.fault_model) {
+            match stream.check_liveness(now, path, socket.options.timeouts()) {
                 Action::None => {}
                 Action::SendProbe => {
                     self.outbox.push(Packet {

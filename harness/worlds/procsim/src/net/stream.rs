@@ -10,8 +10,8 @@ use super::end::End;
 use super::liveness::{Action, Activity, Liveness, Path, Timeouts};
 use super::packet::{Body, Endpoint, Packet, Segment};
 use super::status::TcpState;
+use crate::HostId;
 use crate::time::Time;
-use crate::{FaultModel, HostId};
 
 /// So many bytes may be on their way or unread. Then the sender's socket fills up.
 const WINDOW_BYTES: usize = 4 << 20;
@@ -107,19 +107,13 @@ impl Stream {
         self.has_closed_first
     }
 
-    pub(super) fn check_liveness(
-        &mut self,
-        now: Time,
-        path: Path,
-        timeouts: Timeouts,
-        model: FaultModel,
-    ) -> Action {
+    pub(super) fn check_liveness(&mut self, now: Time, path: Path, timeouts: Timeouts) -> Action {
         if path == Path::Open {
             self.unacknowledged_bytes = 0;
         }
         let activity = Activity {
             is_connecting: self.is_connecting(),
-            is_window_closed: self.window == 0 && model == FaultModel::Linux,
+            is_window_closed: self.window == 0,
             segments_sent: self.sent,
             segments_received: self.received,
         };

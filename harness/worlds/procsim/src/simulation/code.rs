@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
-use crate::{Binaries, Buffering, FaultModel, HostId, IdleLoops, Site, StallId, StalledThread};
+use crate::{Binaries, HostId, IdleLoops, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -29,36 +29,10 @@ impl Simulation {
         &mut self.shared.binaries
     }
 
-    /// Every file that `stat` finds in `/proc` can be opened. A file without synthetic contents is empty.
-    pub const fn complete_procfs(&mut self) {
-        self.shared.has_complete_procfs = true;
-    }
-
-    /// A program that doubles a loop until the loop takes a microsecond comes to an end. .NET does that at its start.
-    pub const fn slow_down_timing_loops(&mut self) {
-        self.shared.late_read_delay_ns = crate::vdso::LATE_READ_DELAY_NS;
-    }
-
-    /// It is [`Buffering::Connections`] by default. No program may have been started yet.
-    pub const fn set_buffering(&mut self, buffering: Buffering) {
-        self.shared.buffering = buffering;
-    }
-
     /// It is [`IdleLoops::Simulated`] by default.
     pub fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
         self.shared.idle_loops = idle_loops;
         self.hosts.iter_mut().for_each(|host| host.network.set_idle_loops(idle_loops));
-    }
-
-    /// It is [`FaultModel::Linux`] by default.
-    pub fn set_fault_model(&mut self, model: FaultModel) {
-        self.network.fault_model = model;
-        self.hosts.iter_mut().for_each(|host| host.network.fault_model = model);
-    }
-
-    /// JVMs under test that start from now on load an agent, so that their threads can be stalled.
-    pub const fn load_jvm_agent(&mut self) {
-        self.shared.loads_jvm_agent = true;
     }
 
     /// The programs under test that start from now on note the functions that they enter in `directory`, for [`binaries::coverage`].

@@ -80,6 +80,10 @@ impl<S: BuiltinSystem> System for Builtin<S> {
 }
 
 impl<S: BuiltinSystem> SimulatedSystem for Builtin<S> {
+    fn options_of_seed(&self, seed: u64) -> contract::NodeOptions {
+        S::options_of_seed(seed)
+    }
+
     fn simulate(&self, cluster_config: &ClusterConfig, config: SimConfig) -> io::Result<Box<dyn Simulation>> {
         description::simulate(
             &self.0,

@@ -25,7 +25,7 @@ use nemesis::lab::{
 use nemesis_policy::machine::{DesiredState, LinkState, Machine, Membership, Resources, Supervisors};
 use nemesis_policy::observer::ClusterObserver;
 use nemesis_policy::{
-    Damage, DiskModel, Disturbance, Event, Failure, FaultId, Limit, Limits, Link, Loss, NodeState, Roster,
+    Damage, Disturbance, Event, Failure, FaultId, FileSystem, Limit, Limits, Link, Loss, NodeState, Roster,
     Shift,
 };
 use processes::cluster::operations::Roots;
@@ -584,8 +584,8 @@ impl Machine for RealCluster {
         self.disk_states.take_damage()
     }
 
-    fn configure_disks(&mut self, model: DiskModel) {
-        self.lab.set_disk_model(model);
+    fn configure_disks(&mut self, file_system: FileSystem) {
+        self.lab.set_file_system(file_system);
     }
 
     fn has_repairable_disks(&self) -> bool {

@@ -52,7 +52,7 @@ pub(super) struct Offers {
 impl Goal {
     pub(super) fn of(case: &Case, options: &ExploreOptions) -> Self {
         let ExploreOptions { early_stop, search, branching_time, .. } = options;
-        let has_actions = case.test.nemesis.iter().any(|name| name == FaultFamily::Action.name());
+        let has_actions = case.test.nemesis.has_family(FaultFamily::Action);
         Self {
             early_stop: early_stop.clone(),
             search: search.clone(),

@@ -10,7 +10,7 @@ use contract::observations::Observations;
 use engine::commands::TestCommands;
 use engine::config::fail_fast::FailFast;
 use engine::config::test_file;
-use engine::generator::{Generator, GeneratorVersion};
+use engine::generator::Generator;
 use engine::interpreter::faults::FaultContext;
 use engine::runner::size_limit::SizeLimited;
 use engine::runner::{Aborted, execute_with_commands};
@@ -20,7 +20,7 @@ use nemesis_policy::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};
-use procsim::{Buffering, FaultModel, IdleLoops};
+use procsim::IdleLoops;
 use record::aggregate::time_use::Activity;
 use record::store::RunDirectory;
 use record::store::files::optional;
@@ -31,9 +31,6 @@ use super::output::Outputs;
 use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
 use crate::world::{Trace, TracedConfig, TracedWorld};
-
-/// In the generators 5 to 7.
-const ONE_CPU_FOR_GO_ONE_IN: u64 = 3;
 
 /// A world, and what it has written so far.
 pub(crate) struct Simulator {
@@ -79,11 +76,13 @@ impl StartSettings {
         Self {
             skips_old_version: case.skips_old_version(),
             test: Test {
-                seed: case.choices().start,
+                seed: case.test.choices.start,
                 // Where the system came from is nothing that a program may see.
                 origin: Some(PathBuf::new()),
                 system_commit: None,
                 nemesis: usual.nemesis,
+                left_out: usual.left_out,
+                choices: usual.choices,
                 rate: usual.rate,
                 load: usual.load,
                 keys: usual.keys,
@@ -119,25 +118,7 @@ impl Simulator {
         };
         let mut world = TracedWorld::new(test.system.processes()?, &config)?;
         world.simulation().set_cpus_of_go(cpus_of_go(case));
-        if GeneratorVersion::STALLS <= test.generator {
-            world.simulation().load_jvm_agent();
-        }
-        if GeneratorVersion::AWAITS_OUTCOMES <= test.generator {
-            world.simulation().complete_procfs();
-            world.simulation().slow_down_timing_loops();
-        }
-        if test.generator < GeneratorVersion::FEWER_STOPS {
-            world.simulation().set_buffering(Buffering::Basic);
-        } else if test.generator < GeneratorVersion::SKIPS_IDLE_LOOPS {
-            world.simulation().set_buffering(Buffering::Extended);
-        } else if test.generator < GeneratorVersion::TIMES_RECOVERY {
-            world.simulation().set_idle_loops(IdleLoops::PollingSkipped);
-        } else {
-            world.simulation().set_idle_loops(IdleLoops::Skipped);
-        }
-        if test.generator < GeneratorVersion::TIMES_RECOVERY {
-            world.simulation().set_fault_model(FaultModel::Lenient);
-        }
+        world.simulation().set_idle_loops(IdleLoops::Skipped);
         let outputs = Outputs::default();
         world.simulation().record_checksums(Box::new(outputs.checksums.clone()));
         Ok(Self {
@@ -239,16 +220,8 @@ impl Simulator {
 }
 
 /// With two CPUs, other goroutines run while one is stalled. With one, a program makes far fewer system calls.
-fn cpus_of_go(case @ Case { test, schedule }: &Case) -> u8 {
-    let has_two = if GeneratorVersion::LINUX_LOSSES <= test.generator {
-        // The names keep the number the same while a case is shrunk.
-        test.nemesis.iter().any(|name| name == FaultFamily::Stall.name())
-            || schedule.families().contains(&FaultFamily::Stall)
-    } else {
-        GeneratorVersion::STALLS <= test.generator
-            && !(case.choices().start + 1).is_multiple_of(ONE_CPU_FOR_GO_ONE_IN)
-    };
-    if has_two { 2 } else { 1 }
+fn cpus_of_go(case: &Case) -> u8 {
+    if case.asks_for(FaultFamily::Stall) { 2 } else { 1 }
 }
 
 /// Without the paths of this run's files and its reason to stop, so that the journal of a replay has the same bytes.

@@ -20,7 +20,7 @@ use nemesis_policy::machine::{DesiredState, LinkState, Machine, Supervisors, Thr
 use nemesis_policy::observer::ClusterObserver;
 use nemesis_policy::trigger::COMMIT;
 use nemesis_policy::{
-    Damage, DiskModel, Disturbance, Event, Failure, FaultId, Link, Loss, NodeState, Release, Roster, Shift,
+    Damage, Disturbance, Event, Failure, FaultId, FileSystem, Link, Loss, NodeState, Release, Roster, Shift,
 };
 use processes::cluster::{
     AddressChanges, DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line,
@@ -474,8 +474,8 @@ impl Machine for TracedCluster {
         self.disk_states.take_damage()
     }
 
-    fn configure_disks(&mut self, model: DiskModel) {
-        self.simulation.set_disk_model(model);
+    fn configure_disks(&mut self, file_system: FileSystem) {
+        self.simulation.set_file_system(file_system);
     }
 
     fn pending_timers(&self) -> Vec<Duration> {

@@ -5,14 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use nemesis_policy::disk::{DiskModel, NameChange};
+use nemesis_policy::disk::NameChange;
 use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
 use super::{Choice, Unsynced};
 use crate::operation::{Fate, OperationKind};
-use crate::page::PAGE;
 use crate::volume::FileId;
 
 /// Which operations of a group reach the disk.
@@ -84,25 +83,11 @@ impl Unsynced {
         }
         for growth in growths {
             if rng.random_range(0..GROWN_ONE_IN) == 0 {
-                let group = data.get(&self.operations[growth].file);
-                self.grow(&mut choice, growth, group.map_or(&[], Vec::as_slice));
+                // The length of the appends survives. Those whose data is lost leave zeros.
+                self.set(&mut choice, growth, Fate::Kept);
             }
         }
         choice
-    }
-
-    /// Keeps the length of a file's appends. Those whose data is lost leave zeros.
-    fn grow(&self, choice: &mut Choice, growth: usize, data: &[usize]) {
-        self.set(choice, growth, Fate::Kept);
-        if matches!(self.volume.model, DiskModel::Of(_)) {
-            return;
-        }
-        for index in data {
-            if matches!(&self.operations[*index].kind, OperationKind::Append { range } if range.start % PAGE != 0)
-            {
-                self.set(choice, *index, Fate::Kept);
-            }
-        }
     }
 
     fn draw_group(&self, choice: &mut Choice, group: &[usize], patterns: &[Pattern], rng: &mut ChaCha8Rng) {

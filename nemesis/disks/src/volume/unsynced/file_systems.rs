@@ -11,7 +11,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use nemesis_policy::disk::{DiskModel, Ext4, LinuxFileSystem};
+use nemesis_policy::disk::{Ext4, LinuxFileSystem};
 
 use super::{Choice, Unsynced};
 use crate::operation::{Fate, Operation, OperationKind};
@@ -39,10 +39,7 @@ impl Unsynced {
 
     /// `choice` if the model of the volume allows it, and otherwise the most similar choice that the model allows.
     pub(crate) fn within_model(&self, choice: Choice) -> Choice {
-        let (DiskModel::Of(model) | DiskModel::WithoutPartialResizes(model)) = self.volume.model else {
-            return choice;
-        };
-        let Some(members) = model.members() else { return choice };
+        let Some(members) = self.volume.file_system.members() else { return choice };
         if members.iter().any(|member| self.is_possible_on(*member, &choice)) {
             return choice;
         }

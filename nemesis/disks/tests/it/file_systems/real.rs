@@ -8,7 +8,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use disks::Fate;
-use nemesis_policy::disk::{DiskModel, LinuxFileSystem};
+use nemesis_policy::disk::{FileSystem, LinuxFileSystem};
 use tempfile::TempDir;
 
 use super::script::{SETUP, files_in, files_of, in_directory, on_volume};
@@ -48,7 +48,7 @@ fn real_file_systems_lose_what_the_model_does() {
         let mut same = 0;
         for script in &scripts {
             let measured = image.after_power_loss(script);
-            let modelled = worst(script, DiskModel::Of(file_system.into()));
+            let modelled = worst(script, file_system.into());
             let difference =
                 format!("{file_system}: {script} leaves {measured}, and in the model at worst {modelled}");
             if measured == modelled {
@@ -82,7 +82,7 @@ fn random_script(rng: &mut fastrand::Rng) -> String {
             8 => format!("rm {file}"),
             _ => rng.choice(["mv d n", "mkdir n"]).unwrap().to_owned(),
         });
-        if on_volume(&steps.join("; "), DiskModel::Original).is_none() {
+        if on_volume(&steps.join("; "), FileSystem::Posix).is_none() {
             steps.pop();
         }
     }
@@ -91,7 +91,7 @@ fn random_script(rng: &mut fastrand::Rng) -> String {
 
 /// All states without a torn page that the model allows.
 fn possible(script: &str, file_system: LinuxFileSystem) -> BTreeSet<String> {
-    let unsynced = on_volume(script, DiskModel::Of(file_system.into())).unwrap().unsynced();
+    let unsynced = on_volume(script, file_system.into()).unwrap().unsynced();
     let mut choices = BTreeSet::from([unsynced.all_lost()]);
     for index in 0..unsynced.operations().len() {
         for mut choice in choices.clone() {

@@ -20,9 +20,9 @@ const LINE_BYTES: usize = 128;
 pub(super) const SETUP: &str = "mkdir d; mkdir d/s; mkdir e; append a 1; append log 1; append d/f 1";
 
 /// The volume after [`SETUP`] and `script`. `None` if a step is impossible.
-pub(super) fn on_volume(script: &str, model: nemesis_policy::disk::DiskModel) -> Option<Volume> {
+pub(super) fn on_volume(script: &str, file_system: nemesis_policy::disk::FileSystem) -> Option<Volume> {
     let mut volume = Volume::new(attributes(), 1 << 30);
-    volume.model = model;
+    volume.file_system = file_system;
     steps(SETUP).try_for_each(|step| perform(&mut volume, &step)).unwrap();
     volume.sync_all();
     steps(script).try_for_each(|step| perform(&mut volume, &step)).ok()?;

@@ -8,7 +8,7 @@ use strum::VariantArray;
 
 use super::{draw, profile, roster};
 use crate::episode::Episode;
-use crate::fault::{Family, Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
+use crate::fault::{Fault, FaultFamily, PacketFault, Reconfiguration, Shape};
 use crate::profile::{Profile, ProfileError, catalogue};
 use crate::roster::Roster;
 use crate::schedule::Schedule;
@@ -59,7 +59,7 @@ fn the_schedule_of_a_seed_has_not_changed() {
 
 /// The families that `all` means.
 fn usual_families() -> Vec<FaultFamily> {
-    Family::ALL.iter().copied().map(FaultFamily::from).filter(|family| family.is_in_all()).collect()
+    FaultFamily::ALL.iter().copied().filter(|family| !family.needs_manifest()).collect()
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn power_also_fails_everywhere_while_a_primary_is_replaced() {
             it.target == Target::All && matches!(event, Some(Event::ViewChange | Event::NewPrimary))
         };
         assert!(schedule.episodes().iter().any(|it| waits(&it)), "{schedule}");
-        assert!(schedule.needs_disks() && !draw("all", 30, seed).needs_disks());
+        assert!(schedule.needs_disks() && !draw("partition,kill", 30, seed).needs_disks());
     }
 }
 

@@ -8,15 +8,19 @@ use proptest::sample::select;
 use super::{draw, roster};
 use crate::episode::{Episode, FaultId, Triggers};
 use crate::fault::{Fault, Shape};
+use crate::schedule::ScheduleFile;
 use crate::schedule::{Branch, Interruption, Schedule};
 use crate::target::Target;
 use crate::trigger::Trigger;
+use crate::{Branching, FileSystem, Pacing, StatedChoices};
 
 /// The guide shows a schedule file. It must be correct.
 const GUIDE: &str = include_str!("../../../../../docs/reference/nemesis.md");
 
 fn parse(text: &str) -> Result<Schedule, String> {
-    Schedule::parse("faults.toml", text, &roster()).map_err(|error| error.to_string())
+    ScheduleFile::parse("faults.toml", text, &roster())
+        .map(|file| file.schedule)
+        .map_err(|error| error.to_string())
 }
 
 /// A correct file with one fault, in which `line` replaces the line of the same field, or is added.
@@ -169,18 +173,20 @@ fn fields_that_are_left_out_have_defaults() {
 }
 
 #[test]
-fn choices_are_written_only_if_they_are_stated() {
-    let keys =
-        "file-system = \"xfs\"\nbranching = \"any-moment\"\nstart = 7\noutage = 2\nload = \"sparse\"\n";
-    let reactive = parse(&format!("reactive = \"outage\"\n{keys}")).unwrap();
-    assert!(reactive.to_string().ends_with(keys), "{reactive}");
-    let listed = Schedule::default().with_choices(reactive.choices());
-    assert!(
-        listed.to_string().ends_with("format = 2\nfile-system = \"xfs\"\nstart = 7\nload = \"sparse\"\n")
-    );
-    assert_eq!(parse(&listed.to_string()), Ok(listed));
-    assert!(Schedule::default().to_string().ends_with("format = 2\n"));
-    let error = Schedule::parse("faults.toml", keys, &roster()).unwrap_err();
+fn a_file_may_state_the_choices_of_its_run() {
+    let keys = "file-system = 'xfs'\nbranching = 'any-moment'\nstart = 7\noutage = 2\nload = 'sparse'\n";
+    let file =
+        ScheduleFile::parse("faults.toml", &format!("reactive = 'outage'\n{keys}"), &roster()).unwrap();
+    let expected = StatedChoices {
+        file_system: Some(FileSystem::Xfs),
+        start: Some(7),
+        load: Some(Pacing::Sparse),
+        outage: Some(2),
+        branching: Some(Branching::AnyMoment),
+        without: None,
+    };
+    assert_eq!(file.choices, expected);
+    let error = ScheduleFile::parse("faults.toml", keys, &roster()).unwrap_err();
     assert_eq!(error.to_string(), "faults.toml, line 2: `branching` needs `reactive`");
 }
 
@@ -385,7 +391,9 @@ fn the_guide_names_every_nemesis() {
 
 #[test]
 fn reactive_nemeses_and_roles_are_read_back_and_their_mistakes_are_named() {
-    let parse = |text: &str| Schedule::parse("f", text, &roster()).map_err(|error| error.to_string());
+    let parse = |text: &str| {
+        ScheduleFile::parse("f", text, &roster()).map(|file| file.schedule).map_err(|error| error.to_string())
+    };
     let kill = "[[fault]]\nfrom = '1s'\nuntil = '2s'\nfault = 'kill'\n";
     for text in ["reactive = 'kill,power'".to_owned(), format!("{kill}target = ['n1', 'n2']\nprimary = 'n2'")]
     {

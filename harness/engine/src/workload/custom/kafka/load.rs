@@ -14,7 +14,6 @@ use serde_json::Value;
 
 use super::final_polls::{FinalPolls, Log};
 use super::requests::{self, Offsets, Seek};
-use crate::generator::GeneratorVersion;
 use crate::generator::Op;
 use crate::workload::Params;
 use crate::workload::custom::file::LogOperations;
@@ -43,7 +42,6 @@ pub(in crate::workload::custom) struct Sizes {
     pub(in crate::workload::custom) clients: u64,
     /// Also the number of keys or leases.
     pub(in crate::workload::custom) logs_in_use: u64,
-    pub(in crate::workload::custom) version: GeneratorVersion,
     sends_per_log: u64,
     txn_length_max: usize,
 }
@@ -150,19 +148,13 @@ impl LogLoad {
 
 impl Sizes {
     /// For a generator that belongs to no run. Every process is a client of its own.
-    pub(in crate::workload::custom) const DEFAULT: Self = Self {
-        clients: u64::MAX,
-        logs_in_use: 3,
-        version: GeneratorVersion::CURRENT,
-        sends_per_log: 200,
-        txn_length_max: 4,
-    };
+    pub(in crate::workload::custom) const DEFAULT: Self =
+        Self { clients: u64::MAX, logs_in_use: 3, sends_per_log: 200, txn_length_max: 4 };
 
     pub(in crate::workload::custom) fn of(params: &Params) -> Self {
         Self {
             clients: params.clients,
             logs_in_use: params.keys,
-            version: params.version,
             sends_per_log: params.ops_per_key,
             txn_length_max: params.max_txn_length.unwrap_or(Self::DEFAULT.txn_length_max),
         }

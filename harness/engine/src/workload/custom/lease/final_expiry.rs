@@ -19,21 +19,14 @@ pub(in crate::workload::custom) struct FinalExpiry {
     /// The keys that may still exist. The first one is being read.
     keys: VecDeque<Value>,
     timeout: Duration,
-    /// For how long after the deadline an overdue read is tried.
-    overtime: Duration,
     begin: Option<Duration>,
     due: Duration,
 }
 
 impl FinalExpiry {
-    /// All `keys` must be gone after `timeout`.
-    pub(super) fn of_all(keys: Vec<Value>, timeout: Duration) -> Self {
-        Self { keys: keys.into(), timeout, overtime: timeout, begin: None, due: Duration::ZERO }
-    }
-
-    /// Older generators only wait for one `key`, to show that leases expire at all.
-    pub(super) fn of_one(key: Value, timeout: Duration) -> Self {
-        Self { overtime: Duration::ZERO, ..Self::of_all(vec![key], timeout) }
+    /// All `keys` must be gone after `timeout`. An overdue read is tried for as long again.
+    pub(super) fn new(keys: Vec<Value>, timeout: Duration) -> Self {
+        Self { keys: keys.into(), timeout, begin: None, due: Duration::ZERO }
     }
 }
 
@@ -42,7 +35,7 @@ impl Generator for FinalExpiry {
         let deadline = *self.begin.get_or_insert(now) + self.timeout;
         match self.keys.front() {
             None => Next::Done,
-            Some(_) if deadline + self.overtime < now => Next::Done,
+            Some(_) if deadline + self.timeout < now => Next::Done,
             Some(_) if now < self.due => Next::Rest(self.due),
             Some(key) => {
                 self.due = now + READ_INTERVAL;

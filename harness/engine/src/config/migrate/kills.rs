@@ -27,8 +27,7 @@ impl KilledNodes {
     pub(crate) fn in_schedule(&self, schedule: Schedule, roster: &Roster) -> Schedule {
         let episodes = schedule.episodes().iter().filter_map(|episode| self.in_episode(episode)).collect();
         // Nodes that are recorded but do not exist here cannot be hit: then the schedule stays as it is.
-        let choices = schedule.choices();
-        Schedule::new(episodes, roster).unwrap_or(schedule).with_choices(choices)
+        Schedule::new(episodes, roster).unwrap_or(schedule)
     }
 
     /// `None` if the fault was skipped.
