@@ -37,24 +37,9 @@ use utf16::{ByteOrder, Utf16};
 
 pub use crate::history::builder::pairs::Pairs;
 pub use directory::{Found, history_in};
-pub use options::{Answers, ReadOptions, ReadSettings, Ties, Vocabulary};
-pub use parallel::read_file_in;
+pub use options::{Answers, ReadOptions, Ties, Vocabulary};
 pub(crate) use parallel::read_plain_file;
 pub use write::{CannotHold, write, write_under};
-
-/// How a file is read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Options {
-    pub format: Format,
-    /// What `[3 5]` means in Jepsen's formats.
-    pub pairs: Pairs,
-}
-
-impl Default for Options {
-    fn default() -> Self {
-        Self { format: Format::Auto, pairs: Pairs::Recognised }
-    }
-}
 
 /// The format of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
@@ -114,23 +99,15 @@ impl fmt::Display for Format {
 /// # Errors
 /// The first problem, with its line, or why there is no history in the archive.
 pub fn read_file(path: &Path, format: Format) -> Result<Parsed, HistoryError> {
-    read_file_with(path, Options { format, ..Options::default() })
-}
-
-/// Like [`read_file`], with more options.
-///
-/// # Errors
-/// The first problem, with its line, or why there is no history in the archive.
-pub fn read_file_with(path: &Path, options: Options) -> Result<Parsed, HistoryError> {
     if path.is_dir() {
         let Found { path, reason } = history_in(path)?;
-        let mut parsed = read_file_with(&path, options)?;
+        let mut parsed = read_file(&path, format)?;
         let file = path.display().to_string();
         parsed.warnings.splice(..0, reason.map(|text| Warning { file, line: 1, text }));
         return Ok(parsed);
     }
     let (file, name, member) = open(path)?;
-    archive::read(file, &name, member.as_deref(), options)
+    archive::read(file, &name, member.as_deref(), &ReadOptions { format, ..ReadOptions::default() })
 }
 
 /// Gives the text of the file at `path` to `reader`, decompressed as by [`read_file`] and as UTF-8. For formats that this crate does not know.
@@ -172,14 +149,14 @@ pub fn archive_of(path: &Path) -> Option<&Path> {
     path.ancestors().skip(1).find(|parent| parent.is_file())
 }
 
-/// Reads the history in `file` like [`read_file_with`]; `file_name` is used in errors.
+/// Reads the history in `file` like [`read_file`]; `file_name` is used in errors.
 ///
 /// # Errors
 /// The first problem, with its line, or why there is no history in the archive.
 pub fn read_packed(
     file: impl Read + Seek,
     file_name: &str,
-    options: Options,
+    options: &ReadOptions,
 ) -> Result<Parsed, HistoryError> {
     archive::read(file, file_name, None, options)
 }
@@ -189,16 +166,20 @@ pub fn read_packed(
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str, format: Format) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, Options { format, ..Options::default() })
+    read_with(input, file_name, &ReadOptions { format, ..ReadOptions::default() })
 }
 
 /// Like [`read`], with more options.
 ///
 /// # Errors
 /// The first problem, with its line.
-pub fn read_with(mut input: impl BufRead, file_name: &str, options: Options) -> Result<Parsed, HistoryError> {
+pub fn read_with(
+    mut input: impl BufRead,
+    file_name: &str,
+    options: &ReadOptions,
+) -> Result<Parsed, HistoryError> {
     let (head, mut rest) = decoded(&mut input).map_err(|error| unreadable(file_name, &error))?;
-    read_decoded(head, &mut *rest, file_name, &options.into())
+    read_decoded(head, &mut *rest, file_name, options)
 }
 
 /// The beginning of `input` and the rest of it, as UTF-8 with line feeds and without a byte order mark.
@@ -253,9 +234,9 @@ pub(crate) fn read_decoded(
     mut head: Vec<u8>,
     input: &mut dyn BufRead,
     file_name: &str,
-    settings: &ReadSettings,
+    options: &ReadOptions,
 ) -> Result<Parsed, HistoryError> {
-    let shown = match (settings.options.format, Head::of(&head)) {
+    let shown = match (options.format, Head::of(&head)) {
         (Format::Auto, None) => return Err(sniff::refuse(&head, file_name)),
         (Format::Auto, Some(shown)) => shown,
         (Format::Jsonl, shown) if is_other_json(&head) => {
@@ -265,10 +246,10 @@ pub(crate) fn read_decoded(
     };
     if shown.is_fenced {
         let mut text = Fenced::new(Cursor::new(head).chain(input));
-        return read_events(&mut text as &mut dyn BufRead, file_name, shown, settings);
+        return read_events(&mut text as &mut dyn BufRead, file_name, shown, options);
     }
     let title = blank_out(&mut head[..shown.title_bytes]);
-    let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, settings)?;
+    let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, options)?;
     let text = "ignored, because it is not an event".to_owned();
     let warning = title.map(|line| Warning { file: file_name.to_owned(), line, text });
     parsed.warnings.splice(..0, warning);
@@ -279,9 +260,8 @@ fn read_events(
     input: impl BufRead,
     file_name: &str,
     shown: Head,
-    settings: &ReadSettings,
+    options: &ReadOptions,
 ) -> Result<Parsed, HistoryError> {
-    let options = settings.options;
     let parsed = match shown.format {
         Format::Auto | Format::Jsonl if shown.has_elements => {
             Reader::open(Elements::new(input), file_name).and_then(|reader| reader.history(options.answers))
@@ -289,8 +269,8 @@ fn read_events(
         Format::Auto | Format::Jsonl => {
             Reader::open(input, file_name).and_then(|reader| reader.history(options.answers))
         }
-        Format::Edn => edn::read_with(input, file_name, settings),
-        Format::Porcupine => log::read_with(input, file_name, settings),
+        Format::Edn => edn::read_with(input, file_name, options),
+        Format::Porcupine => log::read_with(input, file_name, options),
     };
     parsed.map_err(sniff::explain)
 }

@@ -14,7 +14,6 @@ mod annotations;
 pub mod builder;
 pub mod error;
 mod failures;
-mod initial;
 mod objects;
 pub mod operation;
 mod row;

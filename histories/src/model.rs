@@ -22,7 +22,7 @@ use crate::history::{Ending, History, Operation, PRECONDITION_FAILED};
 use crate::journal::Index;
 use crate::op::Function;
 use crate::values::{Datum, one_line};
-use searchable::Reading as JepsenEvent;
+use searchable::Reading;
 
 /// The models.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -193,11 +193,11 @@ fn is_refusal(operation: &Operation) -> bool {
 }
 
 /// The information in an operation that changes the object, depending on its outcome.
-fn change<Op>(operation: &Operation, op: Op) -> JepsenEvent<Op> {
+fn change<Op>(operation: &Operation, op: Op) -> Reading<Op> {
     match operation.ending {
-        Ending::Ok(_) => JepsenEvent::Must(op),
-        Ending::Fail { .. } => JepsenEvent::Nothing,
-        Ending::Info { .. } | Ending::Unfinished => JepsenEvent::May(op),
+        Ending::Ok(_) => Reading::Must(op),
+        Ending::Fail { .. } => Reading::Nothing,
+        Ending::Info { .. } | Ending::Unfinished => Reading::May(op),
     }
 }
 

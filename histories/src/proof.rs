@@ -27,8 +27,8 @@ pub struct Proof(Form);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Form {
-    /// An order of the operations of each object, and the objects that started with values of their own.
-    Orders(Certified, certificate::Starts),
+    /// An order of the operations of each object.
+    Orders(Certified),
     Commits {
         certificate: transactions::Certificate,
         /// `None` if values that were never written may have been there.
@@ -76,9 +76,10 @@ struct Extras {
 /// The first contradiction.
 pub fn verify(recording: &Recording, proof: &Proof, limits: &Limits<'_>) -> Result<(), VerifyError> {
     match (&proof.0, &recording.content) {
-        (Form::Orders(certified, starts), Content::Operations(history)) => {
+        (Form::Orders(certified), Content::Operations(history)) => {
             let history = as_certified(history, certified);
-            let history = history.starting_as(certified.initial.clone()).starting_with(starts.clone());
+            let history =
+                history.starting_as(certified.initial.clone()).starting_with(certified.starts.clone());
             Ok(crate::verify::verify(&history, certified.model, &certified.certificates)?)
         }
         (Form::Commits { certificate, initial, sources }, content) => {
@@ -115,11 +116,7 @@ fn as_certified(history: &History, certified: &Certified) -> History {
 
 impl Proof {
     pub(crate) fn of_orders(model: ModelName, history: &History, certificates: Vec<Certificate>) -> Self {
-        let values = history.values();
-        let operations = history.operations().len() as u64;
-        let certified = Certified { model, operations, initial: values.get(history.initial()), certificates };
-        let starts = history.starts().map(|(key, start)| (key.clone(), values.get(start))).collect();
-        Self(Form::Orders(certified, starts))
+        Self(Form::Orders(Certified::of(model, history, certificates)))
     }
 
     pub(crate) const fn of_commits(
@@ -134,7 +131,7 @@ impl Proof {
     #[must_use]
     pub const fn claim(&self) -> Claim {
         match &self.0 {
-            Form::Orders(Certified { model, operations, certificates, .. }, _) => {
+            Form::Orders(Certified { model, operations, certificates, .. }) => {
                 Claim::Linearizable { model: *model, operations: *operations, objects: certificates.len() }
             }
             Form::Commits { certificate, .. } => Claim::Isolation(certificate.level),
@@ -145,8 +142,8 @@ impl Proof {
     #[must_use]
     pub fn states_initial_values(&self) -> bool {
         match &self.0 {
-            Form::Orders(certified, starts) => {
-                !(certified.initial.is_null() && starts.values().all(Value::is_null))
+            Form::Orders(certified) => {
+                !(certified.initial.is_null() && certified.starts.values().all(Value::is_null))
             }
             Form::Commits { initial, .. } => initial.as_ref().is_some_and(|initial| !initial.is_empty()),
         }
@@ -155,7 +152,7 @@ impl Proof {
     /// The same as [`verify`], with the history in the form that the judge has prepared.
     pub(crate) fn check_against(&self, evidence: &Evidence, limits: &Limits<'_>) -> Result<(), VerifyError> {
         match (&self.0, evidence) {
-            (Form::Orders(certified, _), Evidence::Operations(history)) => {
+            (Form::Orders(certified), Evidence::Operations(history)) => {
                 Ok(crate::verify::verify(history, certified.model, &certified.certificates)?)
             }
             (Form::Commits { certificate, .. }, Evidence::Transactions(cycles)) => {
@@ -171,8 +168,8 @@ impl Proof {
     /// If writing fails.
     pub fn write(&self, mut out: impl Write) -> io::Result<()> {
         let (certificate, initial, Choices(sources)) = match &self.0 {
-            Form::Orders(certified, starts) => {
-                return certificate::write_with_starts(out, certified, starts.clone());
+            Form::Orders(certified) => {
+                return certificate::write(out, certified);
             }
             Form::Commits { certificate, initial, sources } => (certificate, initial, sources),
         };
@@ -191,8 +188,8 @@ impl Proof {
         let mut head = Vec::new();
         input.read_until(b'\n', &mut head).map_err(|error| unreadable(name, &error))?;
         if !transactions::Certificate::begins(&String::from_utf8_lossy(&head)) {
-            let (certified, starts) = certificate::read_with_starts(Cursor::new(head).chain(input), name)?;
-            return Ok(Self(Form::Orders(certified, starts)));
+            let certified = certificate::read(Cursor::new(head).chain(input), name)?;
+            return Ok(Self(Form::Orders(certified)));
         }
         let refused = |problem: String| HistoryError {
             file: name.to_owned(),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::checker::executor::Executor;
 use crate::etcd::Reports;
-use crate::format::{self, Format, Found, ReadOptions, ReadSettings, sessions, unreadable};
+use crate::format::{self, Format, Found, ReadOptions, sessions, unreadable};
 use crate::history::{History, HistoryError, Parsed, Warning};
 use crate::journal::Header;
 use crate::transactions;
@@ -43,26 +43,18 @@ pub enum Content {
 /// # Errors
 /// The first problem, with its line, or why there is no history.
 pub fn read(path: &Path, options: ReadOptions, executor: &dyn Executor) -> Result<Recording, HistoryError> {
-    read_with(path, &options.into(), executor)
+    read_with(path, &options, executor)
 }
 
-/// Like [`read`], with all settings.
-///
-/// # Errors
-/// The first problem, with its line, or why there is no history.
-pub fn read_with(
-    path: &Path,
-    settings: &ReadSettings,
-    executor: &dyn Executor,
-) -> Result<Recording, HistoryError> {
+fn read_with(path: &Path, options: &ReadOptions, executor: &dyn Executor) -> Result<Recording, HistoryError> {
     if path.is_dir() {
-        return read_directory(path, settings, executor);
+        return read_directory(path, options, executor);
     }
-    if let Some(parsed) = format::read_plain_file(path, settings, executor)? {
+    if let Some(parsed) = format::read_plain_file(path, options, executor)? {
         return Ok(Recording::of_parsed(parsed, path));
     }
     let (mut recording, choice) =
-        format::unpack(path, &|text: &mut dyn BufRead, name: &str| read_from_with(text, name, settings))?;
+        format::unpack(path, &|text: &mut dyn BufRead, name: &str| read_from_with(text, name, options))?;
     recording.warnings.splice(..0, choice);
     Ok(recording)
 }
@@ -72,20 +64,16 @@ pub fn read_with(
 /// # Errors
 /// The first problem, with its line.
 pub fn read_from(input: impl BufRead, name: &str, options: ReadOptions) -> Result<Recording, HistoryError> {
-    read_from_with(input, name, &options.into())
+    read_from_with(input, name, &options)
 }
 
-/// Like [`read_from`], with all settings.
-///
-/// # Errors
-/// The first problem, with its line.
-pub fn read_from_with(
+fn read_from_with(
     mut input: impl BufRead,
     name: &str,
-    settings: &ReadSettings,
+    options: &ReadOptions,
 ) -> Result<Recording, HistoryError> {
     let (head, mut rest) = format::decoded(&mut input).map_err(|error| unreadable(name, &error))?;
-    let is_auto = settings.options.format == Format::Auto;
+    let is_auto = options.format == Format::Auto;
     let content = if is_auto && sessions::recognises(&head) {
         let text = format::whole_text(Cursor::new(head).chain(rest), name)?;
         Content::Sessions(Arc::new(sessions::read(&text, name)?))
@@ -94,7 +82,7 @@ pub fn read_from_with(
         reports.add(&format::whole_text(Cursor::new(head).chain(rest), name)?, name)?;
         Content::Etcd(Arc::new(reports))
     } else {
-        let parsed = format::read_decoded(head, &mut *rest, name, settings)?;
+        let parsed = format::read_decoded(head, &mut *rest, name, options)?;
         return Ok(Recording::of_parsed(parsed, Path::new(name)));
     };
     Ok(Recording { content, path: name.into(), warnings: Vec::new(), header: None })
@@ -102,13 +90,13 @@ pub fn read_from_with(
 
 fn read_directory(
     path: &Path,
-    settings: &ReadSettings,
+    options: &ReadOptions,
     executor: &dyn Executor,
 ) -> Result<Recording, HistoryError> {
     let clients = etcd_files(path);
     if clients.is_empty() {
         let Found { path, reason } = format::history_in(path)?;
-        let mut recording = read_with(&path, settings, executor)?;
+        let mut recording = read_with(&path, options, executor)?;
         let file = path.display().to_string();
         recording.warnings.splice(..0, reason.map(|text| Warning { file, line: 1, text }));
         return Ok(recording);
@@ -142,6 +130,16 @@ impl Recording {
         match &self.content {
             Content::Operations(history) => Some(history),
             Content::Sessions(_) | Content::Etcd(_) => None,
+        }
+    }
+
+    /// The history in the form that [`transactions::judge()`] takes. `None` if its operations are not transactions.
+    #[must_use]
+    pub fn transactions(&self) -> Option<transactions::History> {
+        match &self.content {
+            Content::Operations(history) => transactions::History::of(history).ok(),
+            Content::Sessions(sessions) => Some(transactions::History::clone(sessions)),
+            Content::Etcd(_) => None,
         }
     }
 }

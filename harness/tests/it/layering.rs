@@ -9,7 +9,6 @@ use crate::files::ending_in;
 /// before it.
 const PURE: &[(&str, &str)] = &[
     ("histories", "histories"),
-    ("isolation", "histories/isolation"),
     ("replication", "systems/replication"),
     ("nemesis_policy", "nemesis/policy"),
     ("record", "harness/record"),
@@ -219,7 +218,7 @@ fn undocumented(text: &str) -> Vec<String> {
 
 #[test]
 fn every_public_item_of_a_stable_api_is_documented() {
-    for directory in ["histories", "histories/isolation", "harness/embedding"] {
+    for directory in ["histories", "harness/embedding"] {
         for (path, text) in texts(directory) {
             assert_eq!(undocumented(&text), Vec::<String>::new(), "in {}", path.display());
         }

@@ -247,7 +247,9 @@ fn draw(shape: Shape) -> History {
 
 fn ask(builder: &mut Builder, time: u64, live: &Open) {
     let key = format!("k{}", live.key);
-    builder.invoke_with(Time(time), live.process, live.f, &key, live.argument.clone()).expect("clients take turns");
+    builder
+        .invoke_with(Time(time), live.process, live.f, &key, live.argument.clone())
+        .expect("clients take turns");
 }
 
 fn answer(builder: &mut Builder, time: u64, process: u64, outcome: Outcome) {

@@ -7,8 +7,8 @@ use histories::History;
 use histories::journal::Index;
 use porcupine_rs::{CheckResult, check_operations, check_operations_timeout};
 
-use crate::generate::{End, Shape, Sort, history, random};
 use crate::cross_check::{self, Expected, Found};
+use crate::generate::{End, Shape, Sort, history, random};
 use crate::peer;
 use crate::tally::Tally;
 
@@ -57,7 +57,13 @@ pub fn long(count: u64) {
                     let loosened = peer::loosened(&history, sort.model(), named);
                     check_operations_timeout(&loosened, PEER_MAX) != CheckResult::Ok
                 };
-                cross_check::compare(&history, sort, Expected::from(peer_verdict == CheckResult::Ok), is_proof).map(Some)
+                cross_check::compare(
+                    &history,
+                    sort,
+                    Expected::from(peer_verdict == CheckResult::Ok),
+                    is_proof,
+                )
+                .map(Some)
             }
         };
         (history, judged)

@@ -4,7 +4,7 @@
 //!   is its own process, which is killed if it takes too much time or memory.
 //! * `duel fuzz [COUNT]` compares both, and a search through every order, on random small histories.
 //! * `duel fuzz-long COUNT` compares both on random histories of up to a hundred operations.
-//! * `duel mutants [WORD..]` applies mutations to a copy of the checker and checks that the fuzz finds each.
+//! * `duel mutants [WORD..]` applies mutations to a copy of the checkers, and confirms that the fuzz or the tests find each.
 //! * `duel limits` measures how well the limits on memory and time are kept; `duel limits long` only the limit on time, for a million
 //!   operations on one object.
 //!
@@ -14,26 +14,26 @@
 #![expect(clippy::disallowed_methods, reason = "it measures time, which is what clocks are for")]
 
 mod bounded;
-mod families;
-mod fuzz;
-#[path = "../../tests/it/generate.rs"]
-mod generate;
 #[path = "../../tests/it/claims.rs"]
 mod claims;
 #[path = "../../tests/it/cross_check.rs"]
 mod cross_check;
+mod families;
+mod fuzz;
+#[path = "../../tests/it/generate.rs"]
+mod generate;
 mod limits;
 #[expect(dead_code, reason = "only registers are measured")]
 #[path = "../../tests/it/long_history.rs"]
 mod long_history;
 mod measure;
 mod mutants;
+#[path = "../../tests/it/mutations.rs"]
+mod mutations;
 #[path = "../../tests/it/oracle.rs"]
 mod oracle;
 mod parsers;
 mod peer;
-#[path = "../../tests/it/mutations.rs"]
-mod mutations;
 mod table;
 #[path = "../../tests/it/tally.rs"]
 mod tally;

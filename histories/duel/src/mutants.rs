@@ -1,76 +1,17 @@
-//! Applies mutations to a copy of the checker, one at a time, and checks that fuzzing finds each.
+//! Applies mutations to a copy of the checkers, and confirms that their tests find each.
 //!
 //! A mutant that does not compile, or whose text is not in the file exactly once, is an error: an outdated list proves nothing.
 
-use std::fmt;
+mod linearizability;
+mod transactions;
+
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Duration;
 
-use crate::bounded::{self, End};
-use crate::mutations;
+use crate::mutations::{self, Mutation};
 
-/// A mutant that survives this many histories counts as not found.
-const HISTORIES: u64 = 200_000;
-
-/// Number of histories that the unchanged checker must survive, to show that the fuzz finds the mutants and nothing else.
-const HISTORIES_FIRST: u64 = 20_000;
-
-/// A mutant that takes longer counts as endless.
-const FUZZ_MAX: Duration = Duration::from_secs(600);
-
-/// The result of fuzzing a mutant.
-enum Finding {
-    /// The fuzz found a disagreement on this history, counted from 1.
-    Caught(u64),
-    /// It did not finish.
-    Endless,
-    Unnoticed,
-}
-
-/// Runs the mutants whose description contains one of `wanted`, or all. True if every one was found.
-pub fn run(wanted: &[&str]) -> bool {
-    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let copy = copied(&directory);
-    let all = mutations::all(&directory);
-    let mutants: Vec<_> = all
-        .iter()
-        .filter(|mutant| wanted.is_empty() || wanted.iter().any(|word| mutant.description.contains(word)))
-        .collect();
-    assert!(
-        matches!(fuzzed(&copy, HISTORIES_FIRST), Finding::Unnoticed),
-        "the checker as it is must survive"
-    );
-    println!("| file | mutation | found at history |\n|---|---|---|");
-    let mut caught = 0;
-    for mutant in &mutants {
-        let path = copy.join(&mutant.file);
-        let source = std::fs::read_to_string(&path).expect("the file is there");
-        std::fs::write(&path, mutant.replace(&source, &mutant.mutated)).expect("the copy is ours");
-        let finding = fuzzed(&copy, HISTORIES);
-        std::fs::write(&path, source).expect("the copy is ours");
-        caught += usize::from(!matches!(finding, Finding::Unnoticed));
-        let file = mutant.file.strip_prefix("src").unwrap_or(&mutant.file).display();
-        println!("| `{file}` | {} | {finding} |", mutant.description);
-    }
-    println!("\n{caught} of {} mutations caught", mutants.len());
-    std::fs::remove_dir_all(&copy).expect("the copy is ours");
-    !mutants.is_empty() && caught == mutants.len()
-}
-
-/// A copy of the crate to mutate.
-fn copied(directory: &Path) -> PathBuf {
-    let copy = std::env::temp_dir().join(format!("histories-mutants-{}", std::process::id()));
-    std::fs::create_dir_all(&copy).expect("the directory for temporary files is writable");
-    for part in ["src", "tests", "examples"] {
-        let done = Command::new("cp").arg("-r").arg(directory.join(part)).arg(&copy).status();
-        assert!(done.is_ok_and(|status| status.success()), "failed to copy {part}");
-    }
-    std::fs::write(copy.join("Cargo.toml"), MANIFEST).expect("the copy is ours");
-    copy
-}
-
-/// The manifest of the copy, with only the dependencies that the fuzz needs.
+/// The manifest of the copy, with only the dependencies that the fuzz and the tests of transactions need.
 const MANIFEST: &str = r#"[package]
 name = "histories"
 version = "0.1.0"
@@ -87,6 +28,7 @@ thiserror = "2"
 
 [dev-dependencies]
 fastrand = "2"
+skipped = { path = "SKIPPED" }
 
 [profile.dev]
 debug = false
@@ -96,33 +38,47 @@ debug = false
 opt-level = 2
 "#;
 
-/// Fuzzes the copy in its current state. If it does not compile, everything stops.
-fn fuzzed(copy: &Path, histories: u64) -> Finding {
-    let mut build = Command::new("cargo");
-    build.current_dir(copy).args(["build", "--quiet", "--example", "agree"]);
-    let built = build.output().expect("cargo starts");
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-    let target = std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| copy.join("target"), PathBuf::from);
-    let mut fuzz = Command::new(target.join("debug/examples/agree"));
-    fuzz.arg(histories.to_string());
-    let (end, out) = bounded::run(fuzz, FUZZ_MAX);
-    match end {
-        End::OutOfTime => Finding::Endless,
-        End::Ended(status) if status.success() => Finding::Unnoticed,
-        End::Ended(status) => {
-            let number =
-                out.lines().find_map(|line| line.strip_prefix("history ")?.split(':').next()?.parse().ok());
-            Finding::Caught(number.unwrap_or_else(|| panic!("the fuzz ended with {status}: {out}")))
-        }
+/// Runs the mutants whose description contains one of `wanted`, or all. True if every one was found.
+pub fn run(wanted: &[&str]) -> bool {
+    let of_linearizability = selected("linearizability", wanted);
+    let of_transactions = selected("transactions", wanted);
+    let copy = copy_crate();
+    let mut caught = 0;
+    if !of_linearizability.is_empty() {
+        caught += linearizability::count_caught(&copy, &of_linearizability);
     }
+    // These come last, because they stay in the copy.
+    if !of_transactions.is_empty() {
+        caught += transactions::count_caught(&copy, &of_transactions);
+    }
+    fs::remove_dir_all(&copy).expect("the copy is ours");
+    let total = of_linearizability.len() + of_transactions.len();
+    println!("\n{caught} of {total} mutations caught");
+    0 < total && caught == total
 }
 
-impl fmt::Display for Finding {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Caught(number) => write!(f, "{number}"),
-            Self::Endless => write!(f, "does not end"),
-            Self::Unnoticed => write!(f, "NOT CAUGHT in {HISTORIES}"),
-        }
+fn selected(checker: &str, wanted: &[&str]) -> Vec<Mutation> {
+    let mut mutations = mutations::all(&crate_root(), checker);
+    if !wanted.is_empty() {
+        mutations.retain(|mutation| wanted.iter().any(|word| mutation.description.contains(word)));
     }
+    mutations
+}
+
+/// Copies `histories` to a temporary directory, and returns that.
+fn copy_crate() -> PathBuf {
+    let copy = std::env::temp_dir().join(format!("histories-mutants-{}", std::process::id()));
+    fs::create_dir_all(&copy).expect("the directory for temporary files is writable");
+    for part in ["src", "tests", "examples", "README.md"] {
+        let done = Command::new("cp").arg("-r").arg(crate_root().join(part)).arg(&copy).status();
+        assert!(done.is_ok_and(|status| status.success()), "failed to copy {part}");
+    }
+    let skipped = crate_root().join("../harness/support/skipped");
+    let manifest = MANIFEST.replace("SKIPPED", &skipped.to_string_lossy());
+    fs::write(copy.join("Cargo.toml"), manifest).expect("the copy is ours");
+    copy
+}
+
+fn crate_root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }

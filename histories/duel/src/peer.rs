@@ -329,7 +329,9 @@ fn translate_call(operation: &Operation, model: ModelName, values: &Values) -> O
         (Function::Enqueue, _) => Asked::Enqueue(one(operation.value)),
         (Function::Dequeue, _) if refused => Asked::Dequeue(Some(0)),
         (Function::Dequeue, _) => Asked::Dequeue(answer.map(one)),
-        (Function::Add, _) => Asked::Add(one(operation.value), answer.and_then(|answer| truth(answer, values))),
+        (Function::Add, _) => {
+            Asked::Add(one(operation.value), answer.and_then(|answer| truth(answer, values)))
+        }
         (Function::Remove, _) => {
             Asked::Remove(one(operation.value), answer.and_then(|answer| truth(answer, values)))
         }

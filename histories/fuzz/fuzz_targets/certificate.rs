@@ -31,14 +31,7 @@ fuzz_target!(|bytes: &[u8]| {
         }
     };
     let mut written = Vec::new();
-    certificate::write(
-        &mut written,
-        certified.model,
-        certified.operations,
-        &certified.initial,
-        &certified.certificates,
-    )
-        .expect("writing to memory cannot fail");
+    certificate::write(&mut written, &certified).expect("writing to memory cannot fail");
     assert_eq!(certificate::read(&written[..], "written").as_ref(), Ok(&certified));
     let history = History::parse(JOURNAL.as_bytes(), "journal").expect("it is well formed").history;
     if verify(&history, certified.model, &certified.certificates).is_ok() {

@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use histories::checker::executor::SingleThread;
-use histories::format::{Format, Options, ReadOptions, edn, read, read_packed, write};
+use histories::format::{Format, ReadOptions, edn, read, read_packed, write};
 use histories::history::Ending;
 use histories::verify::verify;
 use histories::{
@@ -77,7 +77,7 @@ pub fn is_the_same_as_file_and_stream(bytes: &[u8]) {
 
 /// The bytes are decompressed and parsed, or refused in one sentence with the file's name.
 pub fn unpacks(bytes: &[u8]) {
-    if let Err(error) = read_packed(Cursor::new(bytes), "bytes", Options::default()) {
+    if let Err(error) = read_packed(Cursor::new(bytes), "bytes", &ReadOptions::default()) {
         let sentence = error.to_string();
         assert!(sentence.starts_with("bytes"), "{sentence}");
         assert!(!sentence.contains(char::is_control), "{sentence:?}");
@@ -121,9 +121,9 @@ fn operations(history: &History, form: Format) -> Vec<String> {
 /// Judges a short history, and checks that its certificate is valid.
 fn is_judged(history: &History) {
     if OPERATIONS_MAX < history.operations().len() {
-return;
-}
-let Some(model) = ModelName::of(history) else {
+        return;
+    }
+    let Some(model) = ModelName::of(history) else {
         return;
     };
     let report = Linearizable::new(model).check(history, &Limits::default());

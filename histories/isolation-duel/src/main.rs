@@ -2,22 +2,16 @@
 //!
 //! `cargo run --release` prints the table; `cargo run --release -- 100000` does it for this many transactions.
 //! `lists FILE COUNT` and `registers FILE COUNT` write a history, and `ours FILE [LEVEL]` measures a single one.
-//!
-//! `mutants [WORD..]` applies mutations to a copy of the checker and checks that its tests find each.
-#![expect(clippy::disallowed_methods, reason = "it waits for other processes with a time limit")]
 
-#[path = "../../duel/src/bounded.rs"]
-mod bounded;
 mod load;
-mod mutants;
-#[path = "../../tests/it/mutations.rs"]
-mod mutations;
 
 use std::error::Error;
 use std::path::Path;
 use std::process::Command;
 
-use isolation::Level;
+use histories::checker::executor::SingleThread;
+use histories::format::ReadOptions;
+use histories::transactions::{Level, judge_to};
 
 /// As the program has it.
 #[global_allocator]
@@ -37,10 +31,9 @@ fn main() -> Result<(), Box<dyn Error>> {
         ["adya", path] => adya(path),
         ["lists", path, count] => Ok(load::lists(Path::new(path), count.parse()?)?),
         ["registers", path, count] => Ok(load::registers(Path::new(path), count.parse()?)?),
-        ["mutants", wanted @ ..] => mutants::run(wanted),
         [] => table(TRANSACTIONS),
         [count] => table(count.parse()?),
-        _ => Err("isolation-duel [TRANSACTIONS] | mutants [WORD..]".into()),
+        _ => Err("isolation-duel [TRANSACTIONS]".into()),
     }
 }
 
@@ -74,13 +67,15 @@ fn table(count: usize) -> Result<(), Box<dyn Error>> {
 
 fn ours(path: &str, level: Level) -> Result<(), Box<dyn Error>> {
     let begin = processor_s();
-    let history = isolation::read_from(std::fs::File::open(path)?)?.ok_or("no history of transactions")?;
+    let recording = histories::read(Path::new(path), ReadOptions::default(), &SingleThread)?;
+    let history = recording.transactions().ok_or("no history of transactions")?;
+    drop(recording);
     let read = processor_s();
     let mut judged = f64::INFINITY;
     let mut answer = "";
     while processor_s() - read < JUDGED_S {
         let begin = processor_s();
-        let judgement = isolation::judge_to(&history, level)?;
+        let judgement = judge_to(&history, level)?;
         judged = judged.min(processor_s() - begin);
         let is_undecided = judgement.undecided.iter().any(|undecided| level.implies(*undecided));
         answer = match judgement.keeps(level) {

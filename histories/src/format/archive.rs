@@ -7,7 +7,7 @@ use std::cell::Cell;
 use std::io::{BufRead, BufReader, Read, Seek};
 
 use super::decompress::{Count, Counted};
-use super::{BUFFER_BYTES, Options, unreadable};
+use super::{BUFFER_BYTES, ReadOptions, unreadable};
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 
 /// How a file is compressed.
@@ -41,7 +41,7 @@ pub(super) fn read(
     file: impl Read + Seek,
     name: &str,
     member: Option<&str>,
-    options: Options,
+    options: &ReadOptions,
 ) -> Result<Parsed, HistoryError> {
     let (mut parsed, choice) = unpack(file, name, member, &|text: &mut dyn BufRead, name: &str| {
         super::read_with(text, name, options)

@@ -33,6 +33,8 @@ pub struct Certified {
     pub operations: u64,
     /// The initial value of the objects; null for the default.
     pub initial: Value,
+    /// The registers that started with a value of their own.
+    pub starts: Starts,
     /// One for each object.
     pub certificates: Vec<Certificate>,
 }
@@ -56,56 +58,43 @@ struct Line {
     left_out: Vec<u32>,
 }
 
-/// Writes the `certificates` of a history with this many `operations`, whose objects started with `initial`.
+impl Certified {
+    /// The `certificates` of `history`, with the initial values of its objects.
+    #[must_use]
+    pub fn of(model: ModelName, history: &History, certificates: Vec<Certificate>) -> Self {
+        let values = history.values();
+        Self {
+            model,
+            operations: history.operations().len() as u64,
+            initial: values.get(history.initial()),
+            starts: history.starts().map(|(key, start)| (key.clone(), values.get(start))).collect(),
+            certificates,
+        }
+    }
+}
+
+/// Writes what [`read`] reads.
 ///
 /// # Errors
 /// If writing fails.
-pub fn write(
-    out: impl Write,
-    model: ModelName,
-    operations: u64,
-    initial: &Value,
-    certificates: &[Certificate],
-) -> io::Result<()> {
-    let head = Head { format: FORMAT, model: model.name().to_owned(), operations, initial: initial.clone() };
-    write_lines(out, &head, certificates.iter().map(Line::from))
-}
-
-/// Writes the `certificates` of `history`, with the initial values of its objects.
-///
-/// # Errors
-/// If writing fails.
-pub fn write_for(
-    out: impl Write,
-    model: ModelName,
-    history: &History,
-    certificates: &[Certificate],
-) -> io::Result<()> {
-    let operations = history.operations().len() as u64;
-    let initial = history.values().get(history.initial());
-    let head = Head { format: FORMAT, model: model.name().to_owned(), operations, initial };
-    let starts = history.starts().map(|(key, start)| (key.clone(), history.values().get(start))).collect();
-    write_started(out, &head, certificates, starts)
-}
-
-/// Writes what [`read_with_starts`] reads.
-pub(crate) fn write_with_starts(out: impl Write, certified: &Certified, starts: Starts) -> io::Result<()> {
-    let Certified { model, operations, initial, certificates } = certified;
+pub fn write(mut out: impl Write, certified: &Certified) -> io::Result<()> {
     let head = Head {
         format: FORMAT,
-        model: model.name().to_owned(),
-        operations: *operations,
-        initial: initial.clone(),
+        model: certified.model.name().to_owned(),
+        operations: certified.operations,
+        initial: certified.initial.clone(),
     };
-    write_started(out, &head, certificates, starts)
+    serde_json::to_writer(&mut out, &head)?;
+    for line in lines(certified) {
+        out.write_all(b"\n")?;
+        serde_json::to_writer(&mut out, &line)?;
+    }
+    out.write_all(b"\n")?;
+    out.flush()
 }
 
-fn write_started(
-    out: impl Write,
-    head: &Head,
-    certificates: &[Certificate],
-    mut starts: Starts,
-) -> io::Result<()> {
+fn lines(Certified { starts, certificates, .. }: &Certified) -> Vec<Line> {
+    let mut starts = starts.clone();
     let mut lines: Vec<Line> = Vec::with_capacity(certificates.len());
     for certificate in certificates {
         let own = certificate.key.as_ref().and_then(|key| starts.remove_entry(key));
@@ -115,35 +104,14 @@ fn write_started(
     if let Some(first) = lines.first_mut() {
         first.starts.append(&mut starts);
     }
-    write_lines(out, head, lines.into_iter())
-}
-
-fn write_lines(mut out: impl Write, head: &Head, lines: impl Iterator<Item = Line>) -> io::Result<()> {
-    serde_json::to_writer(&mut out, head)?;
-    for line in lines {
-        out.write_all(b"\n")?;
-        serde_json::to_writer(&mut out, &line)?;
-    }
-    out.write_all(b"\n")?;
-    out.flush()
+    lines
 }
 
 /// Reads certificates from `input`; `file_name` is used in errors. [`crate::verify()`] checks whether they are valid.
 ///
 /// # Errors
 /// The first problem, with its line.
-pub fn read(input: impl BufRead, file_name: &str) -> Result<Certified, HistoryError> {
-    read_with_starts(input, file_name).map(|(certified, _)| certified)
-}
-
-/// As [`read`], with the registers that started with a value of their own. [`History::starting_with`] takes them.
-///
-/// # Errors
-/// The first problem, with its line.
-pub fn read_with_starts(
-    mut input: impl BufRead,
-    file_name: &str,
-) -> Result<(Certified, Starts), HistoryError> {
+pub fn read(mut input: impl BufRead, file_name: &str) -> Result<Certified, HistoryError> {
     let mut text = Vec::new();
     let mut number = 0;
     let mut next = |text: &mut Vec<u8>| {
@@ -156,14 +124,13 @@ pub fn read_with_starts(
     };
     let line = next(&mut text)?;
     let mut certified = head(&text).map_err(|defect| error(file_name, line.max(1), defect))?;
-    let mut starts = Starts::new();
     loop {
         let line = next(&mut text)?;
         if line == 0 {
-            return Ok((certified, starts));
+            return Ok(certified);
         }
         let mut parsed: Line = parse(&text).map_err(|defect| error(file_name, line, defect))?;
-        starts.append(&mut parsed.starts);
+        certified.starts.append(&mut parsed.starts);
         certified.certificates.push(parsed.into());
     }
 }
@@ -175,7 +142,7 @@ fn head(text: &[u8]) -> Result<Certified, Defect> {
     }
     let model =
         model.parse().map_err(|unknown: crate::model::UnknownModel| Defect::Syntax(unknown.to_string()))?;
-    Ok(Certified { model, operations, initial, certificates: Vec::new() })
+    Ok(Certified { model, operations, initial, starts: Starts::new(), certificates: Vec::new() })
 }
 
 fn parse<'a, T: Deserialize<'a>>(text: &'a [u8]) -> Result<T, Defect> {

@@ -27,7 +27,7 @@ mod whole;
 use std::io::{BufRead, Read};
 
 use crate::checker::executor::Executor;
-use crate::format::ReadSettings;
+use crate::format::ReadOptions;
 use crate::history::{HistoryError, Parsed};
 use crate::parts::{self, Texts};
 use whole::Whole;
@@ -40,16 +40,16 @@ pub use export::{ExportError, export};
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, &ReadSettings::default())
+    read_with(input, file_name, &ReadOptions::default())
 }
 
-/// Like [`read`], with settings.
+/// Like [`read`], with options.
 pub(super) fn read_with(
     input: impl BufRead,
     file_name: &str,
-    settings: &ReadSettings,
+    options: &ReadOptions,
 ) -> Result<Parsed, HistoryError> {
-    let mut whole = Whole::new(file_name, settings);
+    let mut whole = Whole::new(file_name, options);
     parts::read(Texts::new(Vec::new(), input), &mut whole)?;
     whole.finish()
 }
@@ -58,10 +58,10 @@ pub(super) fn read_with(
 pub(super) fn read_in(
     input: impl Read + Send,
     (file_name, length): (&str, u64),
-    settings: &ReadSettings,
+    options: &ReadOptions,
     executor: &dyn Executor,
 ) -> Result<Parsed, HistoryError> {
-    let mut whole = Whole::new(file_name, settings);
+    let mut whole = Whole::new(file_name, options);
     whole.expect(length);
     parts::read_with(Texts::new(Vec::new(), input), &mut whole, executor)?;
     whole.finish()

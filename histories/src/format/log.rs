@@ -12,7 +12,7 @@ use std::io::{BufRead, Read};
 
 use super::edn::Events;
 use super::edn::form::Balance;
-use crate::format::ReadSettings;
+use crate::format::ReadOptions;
 use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::journal::reader::LINE_BYTES_MAX;
@@ -34,19 +34,19 @@ struct Ignored {
 /// # Errors
 /// The first problem, with its line.
 pub fn read(input: impl BufRead, file_name: &str) -> Result<Parsed, HistoryError> {
-    read_with(input, file_name, &ReadSettings::default())
+    read_with(input, file_name, &ReadOptions::default())
 }
 
-/// Like [`read`], with settings.
+/// Like [`read`], with options.
 pub(super) fn read_with(
     mut input: impl BufRead,
     file_name: &str,
-    settings: &ReadSettings,
+    options: &ReadOptions,
 ) -> Result<Parsed, HistoryError> {
-    let mut log = Log::new(file_name, settings);
+    let mut log = Log::new(file_name, options);
     let head = input.fill_buf().map_err(|problem| log.unreadable(&problem))?;
     if head.trim_ascii_start().starts_with(b"{") {
-        return super::edn::read_with(input, file_name, settings);
+        return super::edn::read_with(input, file_name, options);
     }
     let mut line = Vec::new();
     loop {
@@ -104,12 +104,12 @@ struct Open {
 }
 
 impl<'a> Log<'a> {
-    fn new(file: &'a str, settings: &ReadSettings) -> Self {
+    fn new(file: &'a str, options: &ReadOptions) -> Self {
         Self {
             file,
             line: 0,
             has_end: true,
-            events: Events::new(settings),
+            events: Events::new(options),
             open: None,
             may_continue: false,
             is_in_message: false,

@@ -2,16 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Format, Options, Pairs};
+use super::{Format, Pairs};
 
-/// Everything that a caller can say about a file. The settings about names apply to Jepsen's formats.
+/// Everything that a caller can say about a file.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-#[non_exhaustive]
-pub struct ReadSettings {
-    pub options: ReadOptions,
-    /// The names of operations that are left out.
+pub struct ReadOptions {
+    pub format: Format,
+    /// What `[3 5]` means in Jepsen's formats.
+    pub pairs: Pairs,
+    pub ties: Ties,
+    pub answers: Answers,
+    /// The names of operations that are left out of a file in one of Jepsen's formats.
     pub skipped: BTreeSet<String>,
-    /// The names that operations get in place of those in the file.
+    /// The names that operations get in place of those in such a file.
     pub renamed: BTreeMap<String, String>,
     pub vocabulary: Vocabulary,
 }
@@ -27,15 +30,6 @@ pub enum Vocabulary {
     Custom,
     /// Custom if the first operation other than a read has one of these names, or is a transaction that begins with one. Otherwise objects.
     CustomIfAny(BTreeSet<String>),
-}
-
-/// The format of a file, and what its values mean.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct ReadOptions {
-    pub format: Format,
-    pub pairs: Pairs,
-    pub ties: Ties,
-    pub answers: Answers,
 }
 
 /// What events of the same time are in Jepsen's formats.
@@ -60,22 +54,4 @@ pub enum Answers {
     Values,
     /// Something else, such as a version, a count or `true`.
     Replies,
-}
-
-impl From<ReadOptions> for ReadSettings {
-    fn from(options: ReadOptions) -> Self {
-        Self { options, ..Self::default() }
-    }
-}
-
-impl From<Options> for ReadSettings {
-    fn from(options: Options) -> Self {
-        ReadOptions::from(options).into()
-    }
-}
-
-impl From<Options> for ReadOptions {
-    fn from(Options { format, pairs }: Options) -> Self {
-        Self { format, pairs, ..Self::default() }
-    }
 }

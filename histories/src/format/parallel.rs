@@ -6,29 +6,17 @@ use std::path::Path;
 
 use super::head::{Head, is_other_json};
 use super::{
-    BUFFER_BYTES, BYTE_ORDER_MARK, Format, HEAD_BYTES, Options, ReadSettings, edn, read_file_with, sessions,
-    sniff, unreadable,
+    BUFFER_BYTES, BYTE_ORDER_MARK, Format, HEAD_BYTES, ReadOptions, edn, sessions, sniff, unreadable,
 };
 use crate::checker::executor::Executor;
 use crate::etcd::Reports;
 use crate::history::{HistoryError, Parsed};
 use crate::journal::Reader;
 
-/// Like [`read_file_with`], in the threads of `executor`. The result does not depend on their number.
-///
-/// # Errors
-/// The first problem, with its line.
-pub fn read_file_in(path: &Path, options: Options, executor: &dyn Executor) -> Result<Parsed, HistoryError> {
-    match read_plain_file(path, &options.into(), executor)? {
-        Some(parsed) => Ok(parsed),
-        None => read_file_with(path, options),
-    }
-}
-
 /// `None` if the file has to be read in one thread.
 pub(crate) fn read_plain_file(
     path: &Path,
-    settings: &ReadSettings,
+    options: &ReadOptions,
     executor: &dyn Executor,
 ) -> Result<Option<Parsed>, HistoryError> {
     // What was read from a pipe cannot be read again.
@@ -40,13 +28,13 @@ pub(crate) fn read_plain_file(
     let mut head = Vec::new();
     let filled = file.by_ref().take(HEAD_BYTES).read_to_end(&mut head);
     filled.map_err(|error| unreadable(&name, &error))?;
-    let format = plain_format(&head, settings.options.format);
+    let format = plain_format(&head, options.format);
     let length = file.metadata().map_or(0, |file| file.len());
     let input = BufReader::with_capacity(BUFFER_BYTES, Cursor::new(head).chain(file));
     let parsed = match format {
         Some(Format::Jsonl) => Reader::open(input, &name)
-            .and_then(|reader| reader.history_with(length, settings.options.answers, executor)),
-        Some(Format::Edn) => edn::read_in(input, (&name, length), settings, executor),
+            .and_then(|reader| reader.history_with(length, options.answers, executor)),
+        Some(Format::Edn) => edn::read_in(input, (&name, length), options, executor),
         Some(Format::Auto | Format::Porcupine) | None => return Ok(None),
     };
     parsed.map(Some).map_err(sniff::explain)

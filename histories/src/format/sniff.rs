@@ -1,15 +1,16 @@
 //! Files that are not histories: a sentence says what they look like.
 
 use super::HEAD_BYTES;
-use crate::history::error::NO_HISTORY;
 use crate::history::{Defect, HistoryError};
 
 /// The refusal of a file that begins with `head`, in which no event was found.
 pub(super) fn refuse(head: &[u8], file_name: &str) -> HistoryError {
     let line =
         1 + head.iter().take_while(|byte| byte.is_ascii_whitespace()).filter(|&&byte| byte == b'\n').count();
-    let defect =
-        Defect::Syntax(format!("{}, {NO_HISTORY}, which has events such as {EVENT}", look(head, file_name)));
+    let defect = Defect::Syntax(format!(
+        "{}, and not a history, which has events such as {EVENT}",
+        look(head, file_name)
+    ));
     HistoryError { file: file_name.to_owned(), line: Some(line as u64), defect }
 }
 
@@ -24,7 +25,8 @@ pub(super) fn explain(error: HistoryError) -> HistoryError {
     } else {
         return error;
     };
-    let defect = Defect::Syntax(format!("this is {look}, {NO_HISTORY}, which has events such as {EVENT}"));
+    let defect =
+        Defect::Syntax(format!("this is {look}, and not a history, which has events such as {EVENT}"));
     HistoryError { defect, ..error }
 }
 

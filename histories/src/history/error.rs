@@ -28,17 +28,6 @@ impl fmt::Display for HistoryError {
     }
 }
 
-/// What a refusal says about a file that is something else.
-pub(crate) const NO_HISTORY: &str = "and not a history";
-
-impl HistoryError {
-    /// Whether the file is something else than a history, and no damaged one.
-    #[must_use]
-    pub fn is_no_history(&self) -> bool {
-        matches!(&self.defect, Defect::Syntax(text) if text.contains(NO_HISTORY))
-    }
-}
-
 /// A defect of a history.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Defect {
@@ -138,14 +127,6 @@ pub struct Warning {
 
 /// How the warning about an incomplete last event ends.
 pub(crate) const TORN: &str = "is torn; everything before it is used";
-
-impl Warning {
-    /// Whether it says that the file ends within an event.
-    #[must_use]
-    pub fn is_about_torn_end(&self) -> bool {
-        self.text.ends_with(TORN)
-    }
-}
 
 impl fmt::Display for Warning {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

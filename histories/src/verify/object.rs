@@ -9,7 +9,7 @@ use crate::check::Model;
 use crate::history::{Ending, Operation, PRECONDITION_FAILED};
 use crate::model::Mismatch;
 use crate::model::from_history::FromHistory;
-use crate::model::searchable::{Reading, ReadsHistory};
+use crate::model::searchable::Reading;
 use crate::op::Function;
 use crate::values::{Datum, Symbol, Values};
 

@@ -44,13 +44,12 @@ const fn archive(_: &str, _: u64) -> Option<Vec<u8>> {
 
 /// `text` as a stream, and in `directory` as a file and as the archive that `seed` chooses.
 fn read_in_every_way(text: &str, seed: u64, directory: &Path) -> Vec<Recording> {
-    let options = ReadOptions::default();
-    let mut recordings = vec![histories::read_from(text.as_bytes(), "stream", options)];
+    let mut recordings = vec![histories::read_from(text.as_bytes(), "stream", ReadOptions::default())];
     let archive = archive(text, seed).map(|bytes| ("archive", bytes));
     for (name, bytes) in [("plain", text.into())].into_iter().chain(archive) {
         let path = directory.join(name);
         fs::write(&path, bytes).expect("it can be written");
-        recordings.push(histories::read(&path, options, &SingleThread));
+        recordings.push(histories::read(&path, ReadOptions::default(), &SingleThread));
     }
     recordings.into_iter().map(|read| read.unwrap_or_else(|error| panic!("{error}\n{text}"))).collect()
 }

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use histories::format::{Format, Options, history_in, read_file, read_packed};
+use histories::format::{Format, ReadOptions, history_in, read_file, read_packed};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
@@ -40,7 +40,7 @@ pub(crate) fn zip(files: &[(&str, &str)]) -> Vec<u8> {
 
 /// The number of operations with the warnings, or the error.
 fn render(bytes: &[u8]) -> String {
-    match read_packed(Cursor::new(bytes), "file", Options::default()) {
+    match read_packed(Cursor::new(bytes), "file", &ReadOptions::default()) {
         Err(error) => error.to_string(),
         Ok(parsed) => {
             let warnings = parsed.warnings.iter().map(|warning| format!("; {warning}"));
@@ -207,6 +207,6 @@ fn a_damaged_archive_gives_the_same_history_or_one_sentence() {
 fn a_word_at_the_place_of_the_mark_of_tar_makes_no_archive() {
     let begin = r#"{:type :invoke, :process 0, :f :write, :value ""#;
     let text = format!("{begin}{}ustard\"}}\n", "m".repeat(257 - begin.len()));
-    let parsed = histories::format::read_packed(std::io::Cursor::new(text), "pipe", Default::default());
+    let parsed = histories::format::read_packed(std::io::Cursor::new(text), "pipe", &ReadOptions::default());
     assert_eq!(parsed.expect("it is a history").history.operations().len(), 1);
 }

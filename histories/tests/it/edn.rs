@@ -308,17 +308,9 @@ fn a_client_is_not_taken_for_the_nemesis() {
 }
 
 #[test]
-fn the_initial_value_of_registers_is_derived_from_reads() {
-    let initial =
-        |text: &str| read(text.as_bytes(), "history.edn", Format::Auto).unwrap().history.observed_initial();
+fn registers_start_with_the_value_that_the_caller_states() {
     let read_0 = op(0, ":read", "nil", "0");
     let write_1 = op(0, ":write", "1", "1");
-    assert_eq!(initial(&(read_0.clone() + &write_1)), Some(0.into()));
-    assert_eq!(initial(&(write_1.clone() + &read_0)), None, "it was not held at first");
-    let write_0 = op(0, ":write", "0", "0");
-    assert_eq!(initial(&(read_0.clone() + &write_0)), None, "it may have been read too early");
-    assert_eq!(initial(&(op(0, ":cas", "[0 1]", "[0 1]") + &read_0)), Some(0.into()));
-    assert_eq!(initial(&(read_0.clone() + &op(1, ":read", "nil", "2"))), None, "they differ");
     let history = read((read_0 + &write_1).as_bytes(), "history.edn", Format::Auto).unwrap().history;
     let verdict = |history: &History| {
         Linearizable::new(ModelName::Register).check(history, &Limits::default()).verdict.name()

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use fastrand::Rng;
 use histories::format::jepsen_run::{JepsenRun, Source, WeakChecker};
-use histories::format::{ReadSettings, Vocabulary};
+use histories::format::{ReadOptions, Vocabulary};
 use histories::promise::Consistency;
-use histories::recording::read_from_with;
+use histories::read_from;
 use histories::{HistoryError, Limits, Promise, Recording, Verdict, judge};
 use serde_json::json;
 
@@ -26,13 +26,13 @@ fn edn(operations: &str) -> String {
     operations.split(';').filter(|operation| !operation.trim().is_empty()).map(events).collect()
 }
 
-fn read(text: &str, settings: &ReadSettings) -> Result<Recording, HistoryError> {
-    read_from_with(text.as_bytes(), "file", settings)
+fn read(text: &str, options: &ReadOptions) -> Result<Recording, HistoryError> {
+    read_from(text.as_bytes(), "file", options.clone())
 }
 
 /// The verdict with its reason or its first anomaly, the model, and the assumptions.
 fn outcome(text: &str, consistency: Option<Consistency>) -> String {
-    let recording = match read(text, &ReadSettings::default()) {
+    let recording = match read(text, &ReadOptions::default()) {
         Ok(recording) => recording,
         Err(error) => return format!("refused: {error}"),
     };
@@ -250,11 +250,10 @@ fn etcds_ranges_may_leave_out_values_and_keys() {
     check(&[r#""MinModRevision": 3 > "KVs": []"#], "refused: line 3: the option `MinModRevision`");
 }
 
-fn custom_if(names: &[&str]) -> ReadSettings {
-    let mut settings = ReadSettings::default();
-    settings.vocabulary =
+fn custom_if(names: &[&str]) -> ReadOptions {
+    let vocabulary =
         Vocabulary::CustomIfAny(names.iter().map(|name| (*name).to_owned()).collect::<BTreeSet<_>>());
-    settings
+    ReadOptions { vocabulary, ..ReadOptions::default() }
 }
 
 #[test]

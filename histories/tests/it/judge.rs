@@ -71,8 +71,8 @@ fn stream(text: &str, options: ReadOptions) -> Recording {
 
 /// The history of `script`, read in every way.
 fn recordings(script: &str) -> Vec<Recording> {
-    let options = ReadOptions::default();
-    let mut recordings: Vec<Recording> = texts(script).iter().map(|text| stream(text, options)).collect();
+    let mut recordings: Vec<Recording> =
+        texts(script).iter().map(|text| stream(text, ReadOptions::default())).collect();
     let directory = tempfile::tempdir().expect("there is room for temporary files");
     let text = edn(script);
     let files = [
@@ -87,14 +87,14 @@ fn recordings(script: &str) -> Vec<Recording> {
     for (name, bytes) in files {
         let path = directory.path().join(name);
         fs::write(&path, bytes).expect("it can be written");
-        recordings.push(read(&path, options, &SingleThread).expect("it can be read"));
+        recordings.push(read(&path, ReadOptions::default(), &SingleThread).expect("it can be read"));
     }
     let history = recordings[0].history().expect("it has operations").clone();
     for format in [Format::Jsonl, Format::Edn] {
         let mut converted = Vec::new();
         write_under(&Header::of_unknown_start(), &mut converted, &history, format)
             .expect("it can be converted");
-        recordings.push(stream(&String::from_utf8_lossy(&converted), options));
+        recordings.push(stream(&String::from_utf8_lossy(&converted), ReadOptions::default()));
     }
     recordings
 }

@@ -5,11 +5,11 @@ mod watches;
 
 use std::time::Duration;
 
-use histories::format::{ReadSettings, Vocabulary};
+use histories::format::{ReadOptions, Vocabulary};
 use histories::history::Time;
 use histories::journal::Index;
 use histories::kafka::{self, Extent, Judgement, Options, Phenomenon};
-use histories::recording::read_from_with;
+use histories::read_from;
 use histories::{Function, History, Limits, Outcome, Verdict};
 use serde_json::{Value, json};
 
@@ -458,9 +458,8 @@ fn check_edn(events: &[&str], expected: &[&str]) {
         format!("{{:process {process}, :type {kind}, :f {f}, :value {rest}}}\n")
     };
     let text: String = first.iter().chain(events).map(line).collect();
-    let mut settings = ReadSettings::default();
-    settings.vocabulary = Vocabulary::Custom;
-    let recording = read_from_with(text.as_bytes(), "history.edn", &settings).expect("it is EDN");
+    let custom = ReadOptions { vocabulary: Vocabulary::Custom, ..ReadOptions::default() };
+    let recording = read_from(text.as_bytes(), "history.edn", custom).expect("it is EDN");
     let judgement = kafka::check(recording.history().expect("it has calls"), &options(), &Limits::default());
     assert_eq!(names(&judgement), expected, "{judgement:#?}");
     assert!(!expected.is_empty() || judgement.doubt.is_none(), "{judgement:#?}");

@@ -1,6 +1,6 @@
 //! Values and keys that only the answers have, and unknown values.
 
-use histories::format::{Format, Options, Pairs, read_with};
+use histories::format::{Format, Pairs, ReadOptions, read_with};
 use histories::history::Parsed;
 use histories::verify::verify;
 use histories::{Limits, Linearizable, ModelName, Verdict};
@@ -20,9 +20,9 @@ fn history(events: &str) -> String {
 }
 
 fn judged(text: &str, pairs: Pairs) -> (&'static str, Vec<String>) {
-    let options = Options { format: Format::Edn, pairs };
+    let options = ReadOptions { format: Format::Edn, pairs, ..ReadOptions::default() };
     let Parsed { history, warnings, .. } =
-        read_with(text.as_bytes(), "history.edn", options).unwrap_or_else(|error| panic!("{error}\n{text}"));
+        read_with(text.as_bytes(), "history.edn", &options).unwrap_or_else(|error| panic!("{error}\n{text}"));
     let model = ModelName::of(&history).expect("a model knows them all");
     let (report, starts) =
         Linearizable::new(model).judge_from_any_start(&history, &Limits::default()).expect("the model fits");

@@ -32,5 +32,6 @@ mod script;
 mod seconds;
 mod sequential;
 mod tally;
+mod transactions;
 mod verify;
 mod work_list;

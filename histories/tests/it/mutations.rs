@@ -1,5 +1,5 @@
-//! The lists of mutations with which the two `duel` crates test the checkers' tests. Each entry of `mutants/mutations.txt` has a description,
-//! a file, the original text, and the mutated text.
+//! The lists of mutations with which `duel` tests the checkers' tests. Each entry of a list in `mutants` has a description, a file, the
+//! original text, and the mutated text.
 
 use std::path::{Path, PathBuf};
 
@@ -12,10 +12,10 @@ pub(crate) struct Mutation {
     pub(crate) mutated: String,
 }
 
-/// The mutations of the crate in `directory`.
-pub(crate) fn all(directory: &Path) -> Vec<Mutation> {
-    let text =
-        std::fs::read_to_string(directory.join("mutants/mutations.txt")).expect("the list is readable");
+/// The mutations of `checker` in the crate at `root`.
+pub(crate) fn all(root: &Path, checker: &str) -> Vec<Mutation> {
+    let list = root.join(format!("mutants/{checker}.txt"));
+    let text = std::fs::read_to_string(list).expect("the list is readable");
     text.split("\n====\n").map(Mutation::parse).collect()
 }
 
@@ -46,11 +46,11 @@ impl Mutation {
 #[test]
 fn every_mutation_still_applies() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    for directory in [root.to_owned(), root.join("isolation")] {
-        let all = all(&directory);
-        assert!(20 <= all.len(), "{} has only {} mutations", directory.display(), all.len());
+    for checker in ["linearizability", "transactions"] {
+        let all = all(root, checker);
+        assert!(20 <= all.len(), "{checker} has only {} mutations", all.len());
         for mutation in all {
-            let source = std::fs::read_to_string(directory.join(&mutation.file)).expect("the file exists");
+            let source = std::fs::read_to_string(root.join(&mutation.file)).expect("the file exists");
             assert_ne!(mutation.replace(&source, &mutation.mutated), source, "{}", mutation.description);
         }
     }

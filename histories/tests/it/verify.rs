@@ -2,7 +2,7 @@
 
 use fastrand::Rng;
 use histories::checker::certificate::Certificate;
-use histories::format::certificate::{self, Certified};
+use histories::format::certificate::{self, Certified, Starts};
 use histories::history::{History, OperationId, Time};
 use histories::verify::{VerifyError, verify};
 use histories::{Function, Key, Limits, Linearizable, ModelName, Outcome};
@@ -155,18 +155,21 @@ fn an_order_that_contradicts_the_times_is_refused() {
 fn certificates_are_written_and_read_back() {
     let certificates = certified(&history(SCRIPT), ModelName::Register);
     let mut bytes = Vec::new();
-    certificate::write(&mut bytes, ModelName::Register, 5, &Value::Null, &certificates)
-        .expect("writing to memory cannot fail");
+    let certified = Certified {
+        model: ModelName::Register,
+        operations: 5,
+        initial: Value::Null,
+        starts: Starts::new(),
+        certificates,
+    };
+    certificate::write(&mut bytes, &certified).expect("writing to memory cannot fail");
     let text = String::from_utf8(bytes).expect("JSON is UTF-8");
     assert_eq!(
         text,
         "{\"format\":1,\"model\":\"register\",\"operations\":5}\n{\"key\":\"k1\",\"order\":[0,1,3],\"left_out\":[2]}\n"
     );
     let read = certificate::read(text.as_bytes(), "certificate").unwrap();
-    assert_eq!(
-        read,
-        Certified { model: ModelName::Register, operations: 5, initial: Value::Null, certificates }
-    );
+    assert_eq!(read, certified);
 }
 
 #[test]

@@ -10,7 +10,8 @@ use std::time::Duration;
 
 use contract::observations::Observations;
 use contract::{BrokenProgram, NotSimulated, Object};
-use histories::format::{certificate, edn};
+use histories::format::certificate::{self, Certified};
+use histories::format::edn;
 use histories::promise::Consistency;
 use histories::{Certificate, History};
 use record::clues::{Clues, Comparison};
@@ -22,7 +23,6 @@ use record::store::{ORIGINAL, RunDirectory, SHRUNK, Store, files};
 use record::text::quoting::shell;
 use record::{Message, NodeOutput, OperationNaming, Story};
 use report::Run;
-use serde_json::Value;
 
 use crate::config::case::Case;
 use crate::judge::run_log::RunLog;
@@ -237,10 +237,8 @@ impl AnalyzedRun {
                 None => (directory.certificate(), Cow::Borrowed(&all[..])),
             };
             if !certificates.is_empty() {
-                let operations = history.operations().len() as u64;
-                files::write_with(&path, |out| {
-                    certificate::write(out, criteria.model(), operations, &Value::Null, &certificates)
-                })?;
+                let certified = Certified::of(criteria.model(), &history, certificates.into_owned());
+                files::write_with(&path, |out| certificate::write(out, &certified))?;
             }
         }
         Ok(())

@@ -16,7 +16,7 @@ use std::time::{Duration, Instant};
 
 use clap::Args;
 use contract::{Delivery, Object};
-use histories::format::Vocabulary;
+use histories::format::{ReadOptions, Vocabulary};
 use histories::promise::{Consistency, Initial, Subject};
 use processes::interrupt;
 use record::exit_code::{BAD_ARGUMENTS, INVALID, UNKNOWN, VALID, worse};
@@ -84,7 +84,7 @@ pub struct CheckArgs {
     #[arg(long, value_parser = memory::parse, help_heading = "Limits")]
     memory: Option<u64>,
     /// How long each history may be checked
-    #[arg(long, default_value = "60s", value_parser = duration::parse, alias = "timeout", help_heading = "Limits")]
+    #[arg(long, default_value = "60s", value_parser = duration::parse, help_heading = "Limits")]
     budget: Duration,
     /// Where to write the certificate of a valid history, or none [default: beside the history; with --expect none]
     #[arg(long, value_name = "FILE", help_heading = "Output")]
@@ -260,9 +260,8 @@ impl CheckArgs {
     fn read(&self, path: &Path) -> Result<Input, CliError> {
         let begin = Instant::now();
         let read = |path, vocabulary| {
-            let mut settings = self.read.settings();
-            settings.vocabulary = vocabulary;
-            source::read(self.read.locate(path), settings, &self.interrupted)
+            let options = ReadOptions { vocabulary, ..self.read.options() };
+            source::read(self.read.locate(path), options, &self.interrupted)
         };
         let mut found = read(path, plan::vocabulary(self))?;
         let mut plan = Plan::of(self, &found)?;

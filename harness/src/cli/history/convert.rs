@@ -36,7 +36,7 @@ impl ConvertArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         // No handler is installed, so Ctrl-C ends the program at once.
         let found =
-            source::read(self.read.locate(&self.history), self.read.settings(), &AtomicBool::new(false))?;
+            source::read(self.read.locate(&self.history), self.read.options(), &AtomicBool::new(false))?;
         let history = found.history()?;
         let ignored = found.recording.warnings.iter().map(ToString::to_string);
         let assumed = history.assumptions().iter().map(ToString::to_string);

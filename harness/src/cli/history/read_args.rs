@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use histories::format::{Answers, Format, Pairs, ReadOptions, ReadSettings, Ties};
+use histories::format::{Answers, Format, Pairs, ReadOptions, Ties};
 use record::store::Store;
 use record::text::quoting;
 
@@ -80,15 +80,6 @@ impl ReadArgs {
         Store::at(&self.store).journal_of(path)
     }
 
-    /// The settings for the reader.
-    pub(crate) fn settings(&self) -> ReadSettings {
-        let mut settings = ReadSettings::from(self.options());
-        settings.skipped = self.skip.iter().cloned().collect();
-        settings.renamed =
-            self.rename.iter().map(|Renaming { old, new }| (old.clone(), new.clone())).collect();
-        settings
-    }
-
     /// A sentence for each of these options that was given, and does not apply to `found`.
     pub(crate) fn unused(&self, found: &HistorySource) -> Vec<String> {
         let has_operations = found.recording.history().is_some();
@@ -131,7 +122,8 @@ impl ReadArgs {
         skipped.chain(renamed).collect()
     }
 
-    fn options(&self) -> ReadOptions {
+    /// The options for the reader.
+    pub(crate) fn options(&self) -> ReadOptions {
         let Self { format, pairs, ties, answers, .. } = *self;
         let pairs = match pairs {
             PairsArg::Auto => Pairs::Recognised,
@@ -148,7 +140,9 @@ impl ReadArgs {
             AnswersArg::Values => Answers::Values,
             AnswersArg::Replies => Answers::Replies,
         };
-        ReadOptions { format, pairs, ties, answers }
+        let skipped = self.skip.iter().cloned().collect();
+        let renamed = self.rename.iter().map(|Renaming { old, new }| (old.clone(), new.clone())).collect();
+        ReadOptions { format, pairs, ties, answers, skipped, renamed, ..ReadOptions::default() }
     }
 }
 

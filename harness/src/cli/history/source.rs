@@ -12,7 +12,7 @@ use std::time::Duration;
 use engine::judge::run_log::RunLog;
 use engine::workload::criteria::Criteria;
 use engine::{SystemName, Test};
-use histories::format::{ReadSettings, archive_of, read_text};
+use histories::format::{ReadOptions, archive_of, read_text};
 use histories::history::Defect;
 use histories::journal::{Header, Reader};
 use histories::{History, HistoryError, Recording, kafka};
@@ -43,16 +43,14 @@ pub(crate) struct SourceRun {
 /// Ctrl-C does not have to wait for the end of a large file. They then end with the program.
 pub(crate) fn read(
     path: PathBuf,
-    settings: ReadSettings,
+    options: ReadOptions,
     interrupted: &AtomicBool,
 ) -> Result<HistorySource, CliError> {
     memory::limit_to_machine();
     let (done, read) = sync_channel(1);
     let file = path.clone();
     // After an interruption nobody receives the result.
-    thread::spawn(move || {
-        drop(done.send(histories::recording::read_with(&file, &settings, &Threads::of_machine())))
-    });
+    thread::spawn(move || drop(done.send(histories::read(&file, options, &Threads::of_machine()))));
     let recording = loop {
         if interrupted.load(Ordering::Relaxed) {
             return Err(CliError::interrupted(format!(

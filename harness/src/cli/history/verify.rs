@@ -53,7 +53,7 @@ impl VerifyArgs {
     pub fn execute(self) -> Result<u8, CliError> {
         self.json.reserve_stdout();
         let interrupted = interrupt::flag()?;
-        let found = source::read(self.read.locate(&self.history), self.read.settings(), &interrupted)?;
+        let found = source::read(self.read.locate(&self.history), self.read.options(), &interrupted)?;
         self.read.warn_of_unused(&found);
         let criteria = found.criteria()?;
         let should_continue = || !interrupted.load(Ordering::Relaxed);

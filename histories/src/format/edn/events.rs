@@ -9,7 +9,7 @@ use super::form::Form;
 use super::line::is_our_first_line;
 use super::names::{Names, Treatment};
 use crate::assumption::Assumption;
-use crate::format::{ReadOptions, ReadSettings, Ties, Vocabulary};
+use crate::format::{ReadOptions, Ties, Vocabulary};
 use crate::history::builder::part::Numbers;
 use crate::history::time_unit::{TimeUnit, WrittenTime};
 use crate::history::{Builder, Clock, Defect, HistoryError, Parsed, Time, Warning};
@@ -51,12 +51,11 @@ struct Stamp {
 }
 
 impl Events {
-    pub(in crate::format) fn new(settings: &ReadSettings) -> Self {
-        let options = settings.options;
+    pub(in crate::format) fn new(options: &ReadOptions) -> Self {
         Self {
-            options,
-            names: Names::new(settings),
-            vocabulary: settings.vocabulary.clone(),
+            options: options.clone(),
+            names: Names::new(options),
+            vocabulary: options.vocabulary.clone(),
             builder: None,
             clients: Clients::default(),
             count: 0,

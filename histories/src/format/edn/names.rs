@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::format::ReadSettings;
+use crate::format::ReadOptions;
 use crate::history::Warning;
 use crate::op::Function;
 use crate::values::one_line;
@@ -28,9 +28,9 @@ struct Entry {
 }
 
 impl Names {
-    pub(super) fn new(settings: &ReadSettings) -> Self {
-        let renamed = settings.renamed.iter().map(|(old, new)| (old, Treatment::Rename(new.clone())));
-        let skipped = settings.skipped.iter().map(|name| (name, Treatment::Skip));
+    pub(super) fn new(options: &ReadOptions) -> Self {
+        let renamed = options.renamed.iter().map(|(old, new)| (old, Treatment::Rename(new.clone())));
+        let skipped = options.skipped.iter().map(|name| (name, Treatment::Skip));
         let entry = |(name, treatment): (&String, _)| {
             (name.clone(), Entry { treatment, events: 0, first_line: None })
         };

@@ -4,7 +4,7 @@ use super::events::Events;
 use super::piece::Piece;
 use super::scan::scan;
 use crate::cursor::Cursor;
-use crate::format::ReadSettings;
+use crate::format::ReadOptions;
 use crate::history::error::TORN;
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::parts::{JepsenEvent, PartConsumer, Tables, Text};
@@ -66,11 +66,11 @@ impl Part {
 }
 
 impl Whole {
-    pub(super) fn new(file: &str, settings: &ReadSettings) -> Self {
+    pub(super) fn new(file: &str, options: &ReadOptions) -> Self {
         Self {
             file: file.to_owned(),
             lines: 0,
-            events: Events::new(settings),
+            events: Events::new(options),
             piece: Piece::default(),
             length: None,
         }
@@ -224,12 +224,12 @@ mod tests {
     #[test]
     fn parts_threads_and_parsers_do_not_change_a_history() {
         let general = |text: &[u8]| {
-            let mut whole = General(Whole::new("file", &ReadSettings::default()));
+            let mut whole = General(Whole::new("file", &ReadOptions::default()));
             read(Texts::new(Vec::new(), text), &mut whole)?;
             whole.0.finish()
         };
         check(Syntax::Edn, general, |text, cut, executor| {
-            let mut whole = Whole::new("file", &ReadSettings::default());
+            let mut whole = Whole::new("file", &ReadOptions::default());
             read_with(Texts::new(Vec::new(), text).cut_after(cut), &mut whole, executor)?;
             whole.finish()
         });

@@ -3,13 +3,13 @@
 use fastrand::Rng;
 use histories::format::ReadOptions;
 use histories::promise::{Consistency, Initial};
+use histories::transactions::{Clock, Level, Status, judge};
 use histories::{Limits, Linearizable, ModelName, Promise, Recording};
-use isolation::{Clock, Level, Status, judge};
 use serde_json::{Value, json};
 
-use crate::history::history;
-use crate::schedules::{Op, Respects, Txn, for_some_outcome, is_serializable, is_snapshot_isolated};
-use crate::{lists, registers};
+use super::history::history;
+use super::schedules::{Op, Respects, Txn, for_some_outcome, is_serializable, is_snapshot_isolated};
+use super::{lists, registers};
 
 /// A way to write an event, from its number, type, process and value.
 type Format = fn(usize, &str, u32, &Value) -> String;

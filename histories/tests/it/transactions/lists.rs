@@ -1,12 +1,12 @@
 //! Random histories of lists.
 
 use fastrand::Rng;
-use isolation::{Clock, Explanation, Finding, Level, Phenomenon, judge};
+use histories::transactions::{Clock, Explanation, Finding, Level, Phenomenon, judge};
 
-use crate::axioms::{self, Sees};
-use crate::history::history;
-use crate::reading::in_turn;
-use crate::schedules::{
+use super::axioms::{self, Sees};
+use super::history::history;
+use super::reading::{in_turn, read};
+use super::schedules::{
     Op, Respects, Txn, count_of_ops, ending, for_some_outcome, is_serializable, is_snapshot_isolated,
     put_in_order,
 };
@@ -145,7 +145,7 @@ fn an_element_that_is_in_a_list_twice_is_found() {
 {:type :ok, :process 0, :value [[:append 1 5]]}
 {:type :invoke, :process 0, :value [[:r 1 nil]]}
 {:type :ok, :process 0, :value [[:r 1 [5 5]]]}";
-    let history = isolation::read(text).expect("it can be read").expect("it has transactions");
+    let history = read(text);
     let judgement = judge(&history).expect("it was appended once");
     assert!(judgement.findings.iter().any(|finding| finding.phenomenon == Phenomenon::Duplicate));
     assert!(!judgement.keeps(Level::ReadUncommitted));
@@ -154,8 +154,7 @@ fn an_element_that_is_in_a_list_twice_is_found() {
 /// What is found in transactions that different clients make one after the other.
 fn findings(txns: &[&str]) -> Vec<Finding> {
     let operations: Vec<_> = (0..).zip(txns).map(|(process, txn)| (process, "txn", *txn)).collect();
-    let history =
-        isolation::read(&in_turn(&operations)).expect("it can be read").expect("it has transactions");
+    let history = read(&in_turn(&operations));
     judge(&history).expect("elements are unique").findings
 }
 
@@ -174,7 +173,7 @@ fn a_stale_read_is_proved_by_two_transactions_however_many_lie_between() {
 #[test]
 fn a_wrong_read_is_explained_by_a_sentence() {
     let text = in_turn(&[(0, "txn", "[[:append 1 5] [:append 1 6]]"), (1, "txn", "[[:r 1 [5]]]")]);
-    let history = isolation::read(&text).expect("it can be read").expect("it has transactions");
+    let history = read(&text);
     let finding = &judge(&history).expect("elements are unique").findings[0];
     assert_eq!(
         Explanation::of(&history, finding).reasons,

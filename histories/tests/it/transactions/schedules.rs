@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fastrand::Rng;
-use isolation::Status;
+use histories::transactions::Status;
 
 /// An operation on a list, or on a register, which is a list of at most one element.
 #[derive(Debug, Clone, PartialEq, Eq)]

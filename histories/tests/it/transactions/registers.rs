@@ -1,11 +1,11 @@
 //! Random histories of registers.
 
 use fastrand::Rng;
-use isolation::{Clock, Level, judge, judge_to};
+use histories::transactions::{Clock, Level, judge, judge_to};
 
-use crate::axioms_of_registers::{self, Sees};
-use crate::history::history;
-use crate::schedules::{
+use super::axioms_of_registers::{self, Sees};
+use super::history::history;
+use super::schedules::{
     Op, Respects, Txn, count_of_ops, ending, for_some_outcome, is_serializable, is_snapshot_isolated,
     put_in_order,
 };

@@ -1,7 +1,9 @@
 //! Many clients that overwrite a few registers without reading them first.
 
 use fastrand::Rng;
-use isolation::{History, Level, certify, judge, judge_while, read, verify};
+use histories::transactions::{History, Level, certify, judge, judge_while, verify};
+
+use super::reading::read;
 
 const TXNS: usize = 10_000;
 const CLIENTS: usize = 40;
@@ -13,7 +15,7 @@ fn crowd(seed: u64, last: &str) -> History {
 }
 
 fn history(events: &str) -> History {
-    read(events).expect("it is EDN").expect("it has transactions")
+    read(events)
 }
 
 /// Each transaction takes effect at some moment between its call and its end. The keys in use move from the first `values` to the last.

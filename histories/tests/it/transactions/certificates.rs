@@ -1,10 +1,13 @@
 //! A certificate holds if, and only if, the history keeps its level.
 
 use fastrand::Rng;
-use isolation::{Certificate, Clock, History, Level, Status, TxnId, VerifyError, certify, judge, verify};
+use histories::transactions::{
+    Certificate, Clock, History, Level, Status, TxnId, VerifyError, certify, judge, verify,
+};
 
-use crate::history::history;
-use crate::{lists, registers};
+use super::history::history;
+use super::reading::read;
+use super::{lists, registers};
 
 /// Whether any certificate at all shows that `history` keeps `level`.
 fn some_holds(history: &History, level: Level) -> bool {
@@ -96,7 +99,7 @@ fn a_changed_certificate_is_refused() {
 {:type :ok, :f :txn, :process 0, :value [[:r 1 [1]] [:append 1 2]]}
 {:type :invoke, :f :txn, :process 0, :value [[:r 1 nil] [:append 1 3]]}
 {:type :ok, :f :txn, :process 0, :value [[:r 1 [1 2]] [:append 1 3]]}";
-    let history = isolation::read(text).expect("it can be read").expect("it has transactions");
+    let history = read(text);
     let all = [TxnId(0), TxnId(1), TxnId(2)];
     let check = |level, commits: &[TxnId], snapshots: &[u32]| {
         verify(&history, &Certificate { level, commits: commits.to_vec(), snapshots: snapshots.to_vec() })
@@ -120,7 +123,7 @@ fn a_transaction_that_was_rolled_back_is_in_no_certificate() {
 {:type :fail, :process 0, :value [[:append 1 1]]}
 {:type :invoke, :process 0, :value [[:append 2 1]]}
 {:type :ok, :process 0, :value [[:append 2 1]]}";
-    let history = isolation::read(text).expect("it can be read").expect("it has transactions");
+    let history = read(text);
     let check = |commits: &[TxnId]| {
         let level = Level::Serializable;
         verify(&history, &Certificate { level, commits: commits.to_vec(), snapshots: Vec::new() })

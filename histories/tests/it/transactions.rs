@@ -1,4 +1,4 @@
-//! Compares the judge with searches through every order, over small random histories.
+//! Compares the checker of transactions with searches through every order, over small random histories.
 
 mod axioms;
 mod axioms_of_registers;

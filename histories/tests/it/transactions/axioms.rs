@@ -1,7 +1,7 @@
 //! The weaker levels, decided by trying every order in which the transactions could have committed. (After Biswas and Enea, *On the
 //! complexity of checking transactional consistency*, 2019.)
 
-use crate::schedules::{Op, Txn};
+use super::schedules::{Op, Txn};
 
 /// What a transaction must have seen of another one, if it saw something of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

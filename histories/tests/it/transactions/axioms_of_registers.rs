@@ -1,9 +1,9 @@
 //! The weaker levels of registers, by the same axioms.
 
-use isolation::Clock;
+use histories::transactions::Clock;
 
-use crate::axioms::any_order;
-use crate::schedules::{Op, Txn};
+use super::axioms::any_order;
+use super::schedules::{Op, Txn};
 
 /// What must be older than what a transaction reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,12 @@
 //! Prints which isolation levels the histories in the given files keep, and how long that took.
 #![expect(clippy::disallowed_methods, reason = "it measures time")]
 
+use std::path::Path;
 use std::time::Instant;
 
-use isolation::{Explanation, Level};
+use histories::checker::executor::SingleThread;
+use histories::format::ReadOptions;
+use histories::transactions::{Explanation, Level, judge};
 
 fn main() {
     for path in std::env::args().skip(1) {
@@ -14,12 +17,12 @@ fn main() {
 }
 
 fn show(path: &str) -> Result<(), Box<dyn std::error::Error>> {
-    let text = std::fs::read_to_string(path)?;
     let begin = Instant::now();
-    let history = isolation::read(&text)?.ok_or("no history of transactions")?;
+    let recording = histories::read(Path::new(path), ReadOptions::default(), &SingleThread)?;
+    let history = recording.transactions().ok_or("no history of transactions")?;
     let read = begin.elapsed();
     let begin = Instant::now();
-    let judgement = isolation::judge(&history)?;
+    let judgement = judge(&history)?;
     let took = begin.elapsed();
     let names = |levels: &[Level]| levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ");
     println!("{path}: {} transactions, read in {read:?}, judged in {took:?}", history.len());

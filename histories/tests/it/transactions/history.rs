@@ -1,8 +1,8 @@
 //! Builds the history of a few transactions.
 
-use isolation::{Access, Builder, Clock, History, Status, Version};
+use histories::transactions::{Access, Builder, Clock, History, Status, Version};
 
-use crate::schedules::{Op, Txn};
+use super::schedules::{Op, Txn};
 
 /// The history of `txns`, which are in the order of their calls.
 pub(crate) fn history(txns: &[Txn], clock: Clock) -> History {

@@ -2,7 +2,31 @@
 
 use std::fmt::Write as _;
 
-use isolation::{Access, Level, Status, TxnId, Unjudgeable, judge, read, recognises};
+use histories::format::ReadOptions;
+use histories::transactions::{Access, Level, Status, TxnId, Unjudgeable, judge};
+use histories::{HistoryError, Recording, transactions};
+
+/// The transactions in `text`, whatever its format is.
+pub(super) fn read(text: &str) -> transactions::History {
+    let recording = recording(text).unwrap_or_else(|error| panic!("{error}"));
+    recording.transactions().expect("it has transactions")
+}
+
+fn recording(text: &str) -> Result<Recording, HistoryError> {
+    histories::read_from(text.as_bytes(), "file", ReadOptions::default())
+}
+
+/// The line and the text of the error in `text`, or of the warning that its last event is incomplete.
+fn complaint(text: &str) -> (Option<u64>, String) {
+    match recording(text) {
+        Ok(recording) => {
+            let warning = recording.warnings.iter().find(|warning| warning.text.contains("is torn"));
+            let warning = warning.unwrap_or_else(|| panic!("this was read without a complaint: {text}"));
+            (Some(warning.line), warning.text.clone())
+        }
+        Err(error) => (error.line, error.defect.to_string()),
+    }
+}
 
 #[test]
 #[ignore = "long"]
@@ -18,7 +42,7 @@ fn events_may_lie_across_the_parts_of_a_file() {
         }
     }
     assert!(4 << 20 < text.len());
-    let history = read(&text).expect("it can be read").expect("it has transactions");
+    let history = read(&text);
     assert_eq!((history.len(), history.key_count()), (count, 1));
     for txn in [TxnId(0), TxnId(31_111), TxnId(count as u32 - 1)] {
         let [Access::Append(_, version), Access::List(key, list)] = *history.accesses(txn) else {
@@ -30,11 +54,11 @@ fn events_may_lie_across_the_parts_of_a_file() {
 }
 
 #[test]
-fn a_file_that_ends_within_an_event_is_refused() {
+fn a_file_that_ends_within_an_event_is_reported() {
     let whole = "{:type :invoke, :f :txn, :process 0, :value [[:append 1 2] [:r 1 nil]]}\n";
     for end in [20, whole.len() - 10, whole.len() - 3] {
         let text = format!("{whole}{}", &whole[..end]);
-        assert_eq!(read(&text).expect_err("its last event is not complete").line, 2, "{text}");
+        assert_eq!(complaint(&text).0, Some(2), "{text}");
     }
 }
 
@@ -57,8 +81,8 @@ fn an_event_that_cannot_be_right_is_named_by_its_line() {
         (r#"{"type":"ok","process":0,"f":"txn","value":[["append",1,1]]"#, "does not end"),
         (r#"{"type":"invoke","process":0,"f":"txn","value":[["append",1,2]]}"#, "second invocation"),
     ] {
-        let error = read(&with(event)).expect_err(event);
-        assert!(error.line == 2 && error.message.contains(message), "{event}: {error}");
+        let (line, text) = complaint(&with(event));
+        assert!(line == Some(2) && text.contains(message), "{event}: {line:?}: {text}");
     }
 }
 
@@ -66,17 +90,17 @@ fn an_event_that_cannot_be_right_is_named_by_its_line() {
 fn a_file_from_another_system_is_read_as_it_is() {
     let event = r#"{"type":"ok","process":0,"f":"txn","value":[["append",1,1],["r",2,[]]]}"#;
     for text in [with(event), format!("\u{feff}{}", with(event)), with(event).replace('\n', "\r\n")] {
-        let history = read(&text).expect("it can be read").expect("it has transactions");
+        let history = read(&text);
         assert_eq!((history.len(), history.accesses(TxnId(0)).len()), (1, 2), "{text:?}");
     }
     for empty in ["", "\n\r\n", "\u{feff}"] {
-        assert!(read(empty).expect("it can be read").is_none(), "{empty:?}");
+        let (_, text) = complaint(empty);
+        assert!(text.contains("not a history"), "{empty:?}: {text}");
     }
 }
 
 fn keeps(text: &str, level: Level) -> Result<bool, Unjudgeable> {
-    assert!(recognises(text), "{text}");
-    Ok(judge(&read(text).expect("it can be read").expect("it has transactions"))?.keeps(level))
+    Ok(judge(&read(text))?.keeps(level))
 }
 
 /// Operations one after the other: process, function and value.
