@@ -171,13 +171,8 @@ impl Drop for LineProtocol {
     }
 }
 
-/// What `command` prints when it gets `input`.
-pub fn stdout_of(command: &str, directory: &Path, input: &[u8]) -> Result<String, JudgeError> {
-    stdout_of_while(command, directory, input, &|| true)
-}
-
-/// The same, but the program is ended when `should_continue` returns false.
-pub fn stdout_of_while(
+/// What `command` prints when it gets `input`. The program is ended when `should_continue` returns false.
+pub fn stdout_of(
     command: &str,
     directory: &Path,
     input: &[u8],
@@ -265,13 +260,13 @@ mod tests {
                 .ask_while(&json!(1), &|| false)
                 .is_err_and(|error| error.to_string().contains("interrupted"))
         );
-        let judged = stdout_of_while("sleep 1000", Path::new("/"), b"", &|| false);
+        let judged = stdout_of("sleep 1000", Path::new("/"), b"", &|| false);
         assert!(judged.is_err_and(|error| error.to_string().contains("was killed")));
     }
 
     #[test]
     fn a_judge_that_fails_gives_no_judgement() {
-        let run = |command| stdout_of(command, Path::new("/"), b"3\n4\n");
+        let run = |command| stdout_of(command, Path::new("/"), b"3\n4\n", &|| true);
         assert_eq!(run("wc -l").unwrap().trim(), "2");
         assert!(run("exit 3").is_err_and(|error| error.to_string().contains("failed")));
         assert!(

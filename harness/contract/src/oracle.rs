@@ -144,11 +144,6 @@ impl Findings {
         }
     }
 
-    /// Adds a violation at time `t` of the event logs.
-    pub fn add_at(&mut self, t: u64, kind: AnomalyKind, sentence: String) {
-        self.add_involving(t, kind, [], sentence);
-    }
-
     /// Adds a violation at time `t` of the event logs, in which `nodes` took part.
     pub fn add_involving(
         &mut self,

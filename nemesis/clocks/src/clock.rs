@@ -142,11 +142,6 @@ impl Clock {
         SystemTime::UNIX_EPOCH + Duration::from_nanos(u64::try_from(nanos).unwrap_or(0))
     }
 
-    /// The current offset of its wall clock in nanoseconds.
-    pub fn nanos_ahead(&self) -> i64 {
-        self.nanos_ahead_at(monotonic_nanos())
-    }
-
     /// The offset of its wall clock in nanoseconds, when the machine's monotonic clock shows this time.
     pub fn nanos_ahead_at(&self, monotonic_nanos: i64) -> i64 {
         self.snapshot().setting.ahead(NodeClockId::REALTIME, monotonic_nanos)

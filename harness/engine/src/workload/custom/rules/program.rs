@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use contract::line_protocol::stdout_of_while;
+use contract::line_protocol::stdout_of;
 use histories::journal::Index;
 use histories::{Anomaly, AnomalyKind, History, Limits, Verdict, plain};
 use record::OperationNaming;
@@ -72,7 +72,7 @@ fn run(
     let operations = history.operations().iter();
     let lines: String =
         operations.map(|it| operation_json(history, &it, OperationNaming::Key).to_string() + "\n").collect();
-    let printed = stdout_of_while(command, directory, lines.as_bytes(), limits.may_go_on)
+    let printed = stdout_of(command, directory, lines.as_bytes(), limits.may_go_on)
         .map_err(|error| error.to_string())?;
     let last = printed.lines().rfind(|line| !line.trim().is_empty()).unwrap_or_default();
     // Without the map, a list such as `[true]` would pass for a judgement.
