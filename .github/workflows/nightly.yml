@@ -22,7 +22,7 @@ jobs:
           restore-keys: history-
       - run: target/release/tribunal campaign .ci/nightly.toml --junit junit.xml
       - if: always()
-        run: target/release/tribunal campaign --flaws --starts 5
+        run: target/release/tribunal campaign --flaws --repetitions 5
       - if: always()
         run: target/release/tribunal campaign .ci/kills.toml
       - if: always()

@@ -3,7 +3,6 @@
 pub mod campaign;
 #[cfg(target_os = "linux")]
 pub mod crash;
-pub mod detect;
 pub mod error;
 mod findings;
 pub mod history;
@@ -99,9 +98,6 @@ enum Command {
     Completions(manual::completions::CompletionsArgs),
     /// Writes manual pages
     Man(manual::man::ManArgs),
-    /// Searches for flaws; the former name of `campaign --flaws`
-    #[command(hide = true)]
-    Detect(detect::DetectArgs),
     /// Tries a system inside the lab
     #[command(hide = true)]
     #[cfg(target_os = "linux")]
@@ -119,7 +115,6 @@ enum Node {
     #[command(flatten)]
     OfSystem(NodeCommand),
     /// A node of a Paxos log without clients, which proposes values of its own
-    #[command(alias = "paxos")]
     #[cfg(feature = "builtin")]
     Instances(instances::InstanceArgs),
 }
@@ -160,7 +155,6 @@ impl Cli {
             Command::Help(args) => args.execute(),
             Command::Completions(args) => args.execute(),
             Command::Man(args) => args.execute(),
-            Command::Detect(args) => args.execute(registry),
             #[cfg(target_os = "linux")]
             Command::TryInside(args) => args.execute(registry),
             Command::Node(Node::OfSystem(node)) => Ok(trials::runner::entry::node(node, registry)),

@@ -17,7 +17,6 @@ use campaign::plan::Program;
 use campaign::pool::processors;
 use campaign::{CampaignDirectory, Plan, work};
 use clap::{Args, Subcommand};
-use engine::SystemName;
 use record::exit_code::{UNKNOWN, VALID};
 use record::finding::Ledger;
 use record::text::quantity::Count;
@@ -33,7 +32,6 @@ pub(super) use self::results::ResultArgs;
 #[cfg(feature = "schedulers")]
 use self::scheduler::SchedulerArgs;
 pub(super) use self::search::SearchArgs;
-pub(super) use self::selection::STARTS_MAX;
 use self::selection::Selection;
 use super::CliError;
 use super::output::console::{Console, Form};
@@ -109,7 +107,7 @@ struct PlanArgs {
     #[arg(long, help_heading = "Shards")]
     shards: Count<SHARDS_MAX>,
     /// New directory for the campaign, which all machines can reach
-    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", help_heading = "Shards")]
+    #[arg(long = "directory", value_name = "DIRECTORY", help_heading = "Shards")]
     directory: PathBuf,
 }
 
@@ -129,7 +127,7 @@ struct WorkArgs {
 #[derive(Debug, Args)]
 pub(super) struct WorkOptions {
     /// Number of runs at a time [default: one simulated run for each CPU]
-    #[arg(long, short, alias = "processors", value_name = "N", help_heading = "Runs")]
+    #[arg(long, short, value_name = "N", help_heading = "Runs")]
     pub(super) jobs: Option<Count<JOBS_MAX>>,
     /// How progress is shown
     #[arg(long, value_enum, default_value = "auto", help_heading = "Output")]
@@ -137,21 +135,6 @@ pub(super) struct WorkOptions {
 }
 
 impl CampaignArgs {
-    /// A campaign on this machine that searches for the flaws of `system`, or only for `flaw`.
-    pub(super) fn for_flaws(
-        system: &SystemName,
-        flaw: Option<String>,
-        repetitions: Count<STARTS_MAX>,
-    ) -> Self {
-        Self {
-            step: None,
-            what: Selection::for_flaws(system, flaw, repetitions),
-            how: WorkOptions { jobs: None, progress: ProgressMode::Auto },
-            store: STORE.into(),
-            results: ResultArgs::default(),
-        }
-    }
-
     /// Runs the campaign, or a part of it.
     pub fn execute(self, registry: &Registry) -> Result<u8, CliError> {
         match self.step {

@@ -55,7 +55,7 @@ pub(super) struct InstanceArgs {
     #[arg(long, default_value_t = INSTANCE_BYTES)]
     bytes: usize,
     /// Directory of the logs and of the nodes' data
-    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = ".")]
+    #[arg(long = "directory", value_name = "DIRECTORY", default_value = ".")]
     directory: PathBuf,
 }
 

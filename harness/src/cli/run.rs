@@ -44,7 +44,7 @@ pub struct RunArgs {
     pub(super) settings: Settings,
     #[command(flatten)]
     pub(super) shared: SharedArgs,
-    /// Number of runs, each with the next seed [default: 1, or as many as fit --budget]
+    /// Number of runs, each with the next seed. Jepsen's --test-count means the same [default: 1, or as many as fit --budget]
     #[arg(long, alias = "test-count", value_name = "N", help_heading = "Runs")]
     pub(super) runs: Option<Count<RUNS_MAX>>,
     #[command(flatten)]

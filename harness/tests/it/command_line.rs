@@ -28,9 +28,8 @@ fn refused(options: &str, words: &[&str]) {
 #[ignore = "long"]
 fn one_known_bug_is_searched_for_by_its_name() {
     let home = Home::new();
-    for command in ["campaign --flaws --system pb", "detect --system pb"] {
-        home.run(&format!("{command} --flaw pb-append-dedup-not-atomic")).prints(0, &["1 of 1 flaws caught"]);
-    }
+    let found = home.run("campaign --flaws --system pb --flaw pb-append-dedup-not-atomic");
+    found.prints(0, &["1 of 1 flaws caught"]);
     let unknown = home.run("campaign --flaws --system pb --flaw pb-nothing");
     unknown.complains(BAD_ARGUMENTS, &["--flaw pb-nothing"]);
 }

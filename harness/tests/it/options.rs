@@ -1,4 +1,4 @@
-//! Each idea has one option in all commands, earlier spellings still work, and long lists of options have headings.
+//! Each idea has one option in all commands, and long lists of options have headings.
 
 use clap::{Command, CommandFactory, Parser};
 use tribunal::cli::Cli;
@@ -7,30 +7,6 @@ use crate::home::{Ended, Home};
 
 /// The most options that a command lists without headings.
 const UNGROUPED_MAX: usize = 7;
-
-/// A command line, an earlier spelling of an option, the current one, and a value.
-const RENAMED: &[[&str; 4]] = &[
-    ["run --system pb --workload append", "test-count", "runs", "7"],
-    ["replay latest", "times", "runs", "7"],
-    ["shrink latest", "tries", "runs", "7"],
-    ["shrink latest", "within", "budget", "7s"],
-    ["check a.edn", "timeout", "budget", "7s"],
-    ["campaign", "systems", "system", "pb,vr"],
-    ["campaign", "workloads", "workload", "append,set"],
-    ["campaign", "nemeses", "nemesis", "kill,pause"],
-    ["campaign", "processors", "jobs", "7"],
-    ["campaign", "real-runs", "real-jobs", "7"],
-    ["campaign --flaws", "starts", "repetitions", "7"],
-    ["campaign plan --shards 1", "folder", "directory", "here"],
-    ["campaign plan --shards 1 --directory here", "systems", "system", "pb"],
-    ["campaign work here --shard 0", "processors", "jobs", "7"],
-    ["campaign submit slurm here", "processors", "jobs", "7"],
-    ["campaign emit kubernetes here", "processors", "jobs", "7"],
-    ["detect --system pb", "starts", "repetitions", "7"],
-    ["init", "folder", "directory", "here"],
-    ["try pb", "folder", "directory", "here"],
-    ["node instances -i 0", "folder", "directory", "here"],
-];
 
 fn parsed(line: &str) -> String {
     let words = ["tribunal"].into_iter().chain(line.split(' '));
@@ -44,22 +20,9 @@ fn visible(command: &Command) -> Vec<&Command> {
 }
 
 #[test]
-fn an_earlier_spelling_means_the_same_as_the_current_one() {
-    let of_maelstrom = ["maelstrom test --bin b", "test-count", "runs", "7"];
-    for [line, earlier, current, value] in RENAMED.iter().chain([&of_maelstrom]) {
-        assert_eq!(
-            parsed(&format!("{line} --{earlier} {value}")),
-            parsed(&format!("{line} --{current} {value}"))
-        );
-    }
-}
-
-#[test]
-fn no_command_lists_an_earlier_spelling() {
-    for command in visible(&Cli::command()) {
-        for option in command.get_arguments().filter_map(clap::Arg::get_long) {
-            assert!(RENAMED.iter().all(|[_, earlier, ..]| *earlier != option), "{command} --{option}");
-        }
+fn jepsens_test_count_is_the_number_of_runs() {
+    for line in ["run --system pb --workload append", "maelstrom test --bin b"] {
+        assert_eq!(parsed(&format!("{line} --test-count 7")), parsed(&format!("{line} --runs 7")));
     }
 }
 

@@ -51,14 +51,7 @@ pub(super) struct SchedulerArgs {
     /// Directory of the campaign, which all machines can reach
     directory: PathBuf,
     /// Number of simulated runs at a time in each shard, which gets as many CPUs
-    #[arg(
-        long,
-        default_value = "2",
-        short,
-        alias = "processors",
-        value_name = "N",
-        help_heading = "Scheduler"
-    )]
+    #[arg(long, default_value = "2", short, value_name = "N", help_heading = "Scheduler")]
     jobs: Count<JOBS_MAX>,
     /// Further options for the scheduler, such as "--partition=test" [Slurm and HyperQueue]
     #[arg(long, default_value = "", allow_hyphen_values = true, help_heading = "Scheduler")]

@@ -6,7 +6,6 @@ use std::time::Duration;
 use campaign::canary::Canary;
 use campaign::file::{CampaignFile, CellEntry, Names};
 use clap::Args;
-use engine::SystemName;
 use engine::config::test::WorldKind;
 use record::text::quantity::Count;
 use trials::Registry;
@@ -17,7 +16,7 @@ use crate::cli::shared_args::{SeedArgs, SharedArgs};
 use crate::cli::{CliError, duration, warning};
 
 /// The most searches for a flaw.
-pub(in crate::cli) const STARTS_MAX: u64 = 1_000;
+const STARTS_MAX: u64 = 1_000;
 
 /// The most runs of a cell.
 const RUNS_MAX: u64 = 1_000_000_000;
@@ -29,13 +28,13 @@ pub(super) struct Selection {
     #[arg(value_name = "FILE OR SYSTEM", conflicts_with = "system")]
     target: Option<PathBuf>,
     /// Systems to test: names or manifests, separated by commas [default: all built-in systems]
-    #[arg(short, long, alias = "systems", value_name = "NAMES", help_heading = "What to test")]
+    #[arg(short, long, value_name = "NAMES", help_heading = "What to test")]
     system: Option<String>,
     /// Workloads, separated by commas [default: all that a system offers]
-    #[arg(short, long, alias = "workloads", value_name = "NAMES", help_heading = "What to test")]
+    #[arg(short, long, value_name = "NAMES", help_heading = "What to test")]
     workload: Option<String>,
     /// Faults to inject, separated by commas [default: all]
-    #[arg(long, alias = "nemeses", value_name = "NAMES", help_heading = "What to test")]
+    #[arg(long, value_name = "NAMES", help_heading = "What to test")]
     nemesis: Option<String>,
     /// Real processes or a simulation
     #[arg(long, value_enum, help_heading = "What to test")]
@@ -53,10 +52,10 @@ pub(super) struct Selection {
     #[arg(long, help_heading = "Search for flaws")]
     flaw: Option<String>,
     /// Number of searches for each flaw, each from a different seed [default: 1]
-    #[arg(long, alias = "starts", value_name = "N", help_heading = "Search for flaws")]
+    #[arg(long, value_name = "N", help_heading = "Search for flaws")]
     repetitions: Option<Count<STARTS_MAX>>,
     /// Number of real runs at a time on each machine [default: as many as keep its timers punctual]
-    #[arg(long, value_name = "N", alias = "real-runs", help_heading = "Runs")]
+    #[arg(long, value_name = "N", help_heading = "Runs")]
     real_jobs: Option<Count<{ campaign::file::REAL_RUNS_MAX }>>,
     #[command(flatten)]
     seeds: SeedArgs,
@@ -65,21 +64,6 @@ pub(super) struct Selection {
 }
 
 impl Selection {
-    /// Searches for the flaws of `system`, or only for `flaw`.
-    pub(super) fn for_flaws(
-        system: &SystemName,
-        flaw: Option<String>,
-        repetitions: Count<STARTS_MAX>,
-    ) -> Self {
-        Self {
-            system: Some(system.to_string()),
-            flaws: true,
-            flaw,
-            repetitions: Some(repetitions),
-            ..Self::default()
-        }
-    }
-
     pub(super) fn request(self, store: &Path, registry: &Registry) -> Result<Request, CliError> {
         self.check_search_for_flaws()?;
         let file = match self.target.as_deref().map(Target::of).transpose()? {

@@ -49,13 +49,7 @@ pub struct InitArgs {
     #[arg(long, conflicts_with_all = ["name", "run", "nodes", "language", "storage", "crashes", "from"], help_heading = "Other files")]
     workload: Option<String>,
     /// Directory for the files
-    #[arg(
-        long = "directory",
-        alias = "folder",
-        value_name = "DIRECTORY",
-        default_value = ".",
-        help_heading = "Output"
-    )]
+    #[arg(long = "directory", value_name = "DIRECTORY", default_value = ".", help_heading = "Output")]
     directory: PathBuf,
 }
 

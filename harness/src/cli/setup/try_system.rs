@@ -55,7 +55,7 @@ pub struct TryArgs {
     #[arg(short, long, value_name = "FILE")]
     workload: Option<PathBuf>,
     /// Where the logs are kept
-    #[arg(long = "directory", alias = "folder", value_name = "DIRECTORY", default_value = "store/try")]
+    #[arg(long = "directory", value_name = "DIRECTORY", default_value = "store/try")]
     directory: PathBuf,
     #[command(flatten)]
     json: JsonArg,

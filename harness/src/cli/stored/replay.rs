@@ -63,7 +63,7 @@ pub struct ReplayArgs {
     #[arg(default_value = "latest")]
     run: String,
     /// Number of runs of the case
-    #[arg(long, default_value = "1", alias = "times", value_name = "N", help_heading = "Runs")]
+    #[arg(long, default_value = "1", value_name = "N", help_heading = "Runs")]
     runs: Count<TIMES_MAX>,
     /// Manifest of another build of the system, for runs of processes [default: the one of the run, as it is now]
     #[arg(long, help_heading = "System")]

@@ -77,13 +77,13 @@ pub struct ShrinkArgs {
     #[arg(short, long)]
     jobs: Option<Count<JOBS_MAX>>,
     /// Maximum number of smaller cases to run [default: 4000 simulated ones, 400 real ones]
-    #[arg(long, alias = "tries", value_name = "N")]
+    #[arg(long, value_name = "N")]
     runs: Option<u64>,
     /// How often a real case must pass until it counts as one that does not fail [default: 3]
     #[arg(long)]
     repetitions: Option<Count<REPETITIONS_MAX>>,
     /// How long smaller cases are tried [default: 10m for real ones, no limit for simulated ones]
-    #[arg(long, value_parser = duration::parse, alias = "within")]
+    #[arg(long, value_parser = duration::parse)]
     budget: Option<Duration>,
     /// Directory in which runs are kept
     #[arg(long, default_value = "store")]

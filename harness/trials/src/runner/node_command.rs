@@ -24,16 +24,12 @@ pub enum NodeCommand {
         #[command(flatten)]
         config: NodeConfigArgs,
     },
-    /// The earlier name of `own vr`
-    #[command(hide = true)]
-    Vr(NodeConfigArgs),
 }
 
 impl NodeCommand {
     /// Runs the node until it receives a signal to stop. Returns the exit code.
     pub fn run(self, registry: &Registry) -> Result<u8, NodeError> {
         match self {
-            Self::Vr(config) => Self::Own { system: "vr".to_owned(), config }.run(registry),
             Self::Own { system: name, config } => {
                 let system = registry.compiled(&name).ok_or(NodeError::System(name))?;
                 log_to_stderr();
