@@ -45,7 +45,12 @@ pub fn count_run(shard: &mut Shard, plan: &Plan, cell: usize, outcome: &Outcome)
 pub(crate) fn add(buckets: &mut Vec<Bucket>, run: Group, plan: &Plan) {
     let identity = identity_of(&run, buckets, plan);
     match (Candidate { identity: &identity, run: &run, plan }).position_among(buckets) {
-        Some(position) => buckets[position].group.absorb(&run),
+        Some(position) => {
+            buckets[position].group.absorb(&run);
+            if plan.goals.is_series {
+                buckets[position].group.seeds.extend(run.seeds);
+            }
+        }
         None => open(buckets, identity, run, None),
     }
 }

@@ -1,16 +1,12 @@
 //! The summary of a campaign in each output format. Untrusted text is escaped by the function of [`record::text::quoting`] for that format.
 
 mod junit;
-pub(crate) mod page;
-pub(crate) mod terminal;
+mod page;
+mod terminal;
 
-use histories::plain;
-use record::store::layout::UNREACHED;
 use record::text::quoting::{annotation, code, code_block, markdown};
 
-use self::terminal::{TerminalSummary, rows};
 use crate::summary::{Failure, Summary};
-use crate::unreached;
 
 pub use self::page::page;
 
@@ -29,40 +25,12 @@ impl Format {
     pub fn of(self, summary: &Summary) -> String {
         let error = |failure: &Failure| annotation(&failure.name(), failure.reason_of_run());
         match self {
-            Self::Terminal => for_terminals(summary),
+            Self::Terminal => terminal::text(summary),
             Self::Markdown => in_markdown(summary),
             Self::JUnit => junit::junit(summary),
             Self::Annotations => summary.new_failures().map(error).collect(),
         }
     }
-}
-
-fn for_terminals(summary: &Summary) -> String {
-    let mut text = String::new();
-    for failure in summary.notable_failures() {
-        text += &format!("\n{}\n  {}\n", plain(&failure.heading()), plain(failure.sentence()));
-        text.extend(failure.proof().iter().map(|line| format!("    {}\n", plain(line))));
-        text.extend(failure.facts().iter().map(|(name, fact)| format!("  {name:<10}{}\n", plain(fact))));
-    }
-    for check in summary.notable_checks() {
-        text += &format!("  {}: {}\n", plain(&check.name), plain(&check.result));
-    }
-    text.extend(summary.tables().iter().map(|table| format!("\n{}", table.text())));
-    let unreached = Vec::from_iter(summary.total.unreached.iter().map(|line| plain(line)));
-    let mut text = TerminalSummary {
-        verdict: summary.verdict,
-        reasons: &summary.reasons,
-        paragraphs: text,
-        runs: summary.verdicts_of_runs(),
-        counts: &summary.total.sum(),
-        notes: rows("flaw", summary.flaws_of_cells().as_deref().map(plain))
-            + &unreached::paragraph(&unreached, Some(&format!("{UNREACHED} of the results"))),
-        seconds: summary.total.seconds,
-        cpu_s: summary.total.cpu_s(),
-    }
-    .text();
-    text.extend(summary.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
-    text
 }
 
 fn in_markdown(summary: &Summary) -> String {

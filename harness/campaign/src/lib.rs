@@ -4,7 +4,7 @@
 //! ([`work`]). Its results are written every few seconds, so that it can be continued after its process was killed. A [`summary`] merges
 //! the shards and gives the verdict.
 //!
-//! The runs are done by worker processes. A [`series`] uses the same [`pool`] for one cell, with one seed after another. A
+//! The runs are done by worker processes. A [`series`] is a campaign of one cell whose plan and shard stay in memory. A
 //! search is a campaign whose cells are generated, and get their time by what they have shown.
 
 pub mod base;
@@ -32,7 +32,6 @@ mod seed;
 pub mod series;
 pub mod summary;
 mod table;
-mod totals;
 mod unreached;
 pub mod work;
 pub mod worker_main;

@@ -64,8 +64,9 @@ impl Part {
         }
     }
 
-    pub(crate) const fn thresholds(&self) -> Thresholds {
+    pub(crate) const fn thresholds(&self, plan: &Plan) -> Thresholds {
         match self {
+            Self::Cell(_) if plan.goals.is_series => Thresholds::SERIES,
             Self::Cell(_) => Thresholds::CAMPAIGN,
             Self::Search(_) => Thresholds::SEARCH,
         }

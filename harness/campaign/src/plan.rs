@@ -60,6 +60,9 @@ pub struct Goals {
     /// Whether the diagnoses go on after the budget. An excuse must not cover a run whose cause is not known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub completes_diagnoses: bool,
+    /// Whether its only cell is a [series](crate::series). Such a plan is never stored.
+    #[serde(skip)]
+    pub is_series: bool,
     /// The policy of its searches.
     #[serde(default, skip_serializing_if = "Policy::is_default")]
     pub policy: Policy,

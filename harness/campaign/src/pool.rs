@@ -32,7 +32,9 @@ pub(crate) trait Scheduler {
     type Purpose;
 
     /// Whether it wants the failures that runs have found when they are interrupted. Otherwise their workers are killed at once.
-    const TAKES_INTERRUPTED_RUNS: bool = false;
+    fn takes_interrupted_runs(&self) -> bool {
+        false
+    }
 
     /// The next job. `None` if there is nothing to do until another job is done; if none is in progress, the work is over.
     fn next(&mut self) -> Option<(Self::Purpose, Job)>;
@@ -45,12 +47,10 @@ pub(crate) trait Scheduler {
     }
 
     /// Where the time of the workers is added up.
-    fn time_use(&mut self) -> Option<&mut TimeUse> {
-        None
-    }
+    fn time_use(&mut self) -> &mut TimeUse;
 
     /// Gets the CPU time of every job, also of those that are interrupted.
-    fn add_cpu_time(&mut self, _time: Duration) {}
+    fn add_cpu_time(&mut self, time: Duration);
 
     /// Called several times a second.
     fn tick(&mut self) -> io::Result<()>;
@@ -104,19 +104,18 @@ pub(crate) fn run<S: Scheduler>(
         let mut activities = Vec::from_iter(tasks.jobs().flat_map(|(task, _)| task.activities.clone()));
         activities.resize(activities.len().max(cpus), Activity::Idle);
         let finished = next_answer(&mut tasks, scheduler)?.map(|answered| finish(answered, &mut idle));
-        if let Some(time) = scheduler.time_use() {
-            let elapsed = machine_time().saturating_sub(accounted);
-            accounted += elapsed;
-            activities.into_iter().for_each(|activity| time.add(activity, elapsed));
-            if let Some((_, Answer::Ran(outcome))) = &finished {
-                time.itemize(&outcome.time);
-            }
+        let time = scheduler.time_use();
+        let elapsed = machine_time().saturating_sub(accounted);
+        accounted += elapsed;
+        activities.into_iter().for_each(|activity| time.add(activity, elapsed));
+        if let Some((_, Answer::Ran(outcome))) = &finished {
+            time.itemize(&outcome.time);
         }
         if let Some((purpose, answer)) = finished {
             scheduler.done(purpose, answer)?;
         }
         if interrupted.load(Ordering::Relaxed) {
-            if S::TAKES_INTERRUPTED_RUNS {
+            if scheduler.takes_interrupted_runs() {
                 collect_failures(tasks, scheduler)?;
             }
             return Ok(End::Interrupted);

@@ -1,14 +1,13 @@
-//! How far a series or a shard has got, in words. `rate` is the number of runs a second.
+//! How far a shard has got, in words. `rate` is the number of runs a second.
 
 use std::cmp::Reverse;
 use std::time::Duration;
 
 use histories::plain;
-use record::aggregate::shard::{Bucket, Counts, Shard};
+use record::aggregate::shard::{Bucket, Shard};
 use record::counted;
 
 use crate::Plan;
-use crate::series::Totals;
 use crate::table::Table;
 
 /// More signatures than this are only counted.
@@ -19,14 +18,6 @@ struct SignatureTally {
     signature: String,
     runs: u64,
     seed: u64,
-}
-
-/// The line of a series after it `took` this long.
-pub fn of_series(totals: &Totals, took: Duration) -> String {
-    let Counts { runs, valid, unknown, invalid, .. } = totals.counts;
-    let asked = totals.asked;
-    let rate = runs as f64 / took.as_secs_f64().max(1e-9);
-    format!("{runs} of {asked} runs  {rate:.1} runs/s  {valid} valid  {unknown} unknown  {invalid} invalid")
 }
 
 /// A shard in one line, for logs.
@@ -61,7 +52,11 @@ fn pace(plan: &Plan, shard: &Shard, rate: f64) -> String {
         0 => String::new(),
         all => format!("   searches for flaws {} of {all}", shard.canaries.len()),
     };
-    format!("{clock}   runs {}, {rate:.1} per second{searches}", shard.runs())
+    let planned = match plan.goals.cells.first().and_then(|cell| cell.runs) {
+        Some(runs) if plan.goals.is_series => format!(" of {runs}"),
+        Some(_) | None => String::new(),
+    };
+    format!("{clock}   runs {}{planned}, {rate:.1} per second{searches}", shard.runs())
 }
 
 /// `3:07`.

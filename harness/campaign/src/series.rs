@@ -1,28 +1,24 @@
-//! The runs of `tribunal run`: one cell, one seed after another.
+//! The runs of `tribunal run`: a campaign of one cell, with consecutive seeds.
 //!
-//! A series uses the same workers as a campaign. Its seeds are consecutive and it names every failing one, because scripts rely on both.
-//! By default its real runs go one at a time, and each prints its verdict.
+//! Its plan and its shard stay in memory, and its runs go directly into the store. It diagnoses nothing, tolerates no unknown run, and
+//! names every failing seed, because scripts rely on that.
 
-mod sweep;
+mod runs;
 
+use std::collections::BTreeMap;
 use std::io;
 
-use contract::Recording;
-use engine::Case;
+use build_info::COMMIT;
 use engine::config::template::CaseTemplate;
-use engine::runner::sim::SimRunOptions;
-use processes::interrupt;
-use processes::progress::ProgressLine;
-use processes::runner::ExploredRun;
-use record::aggregate::outcome::Outcome;
-use record::results::Cause;
-use record::store::Store;
+use record::store::layout::{self, SERIES_PAGE};
+use record::store::{RunDirectory, Store, files};
 use trials::{RunOptions, Settings};
 
+pub(crate) use self::runs::SeriesRuns;
 use crate::event::{Event, Reporter};
-use crate::pool::processors;
-use crate::seed::{self, REDRAWN_MAX, SeedRun};
-pub use crate::totals::Totals;
+use crate::findings::EarlierFindings;
+use crate::plan::{Cell, Goals, Plan, Program};
+use crate::{Summary, format, work};
 
 /// Runs that differ in their seed only. The first has the seed of the template.
 #[derive(Debug)]
@@ -39,82 +35,50 @@ pub struct Series {
 
 impl Series {
     /// Executes all runs, unless the user interrupts them.
-    pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Totals> {
-        let mut totals = Totals::new(self.template.test.seed, self.count);
-        let execution = self.template.test.execution();
-        let is_real = !execution.is_deterministic();
-        let jobs = self.jobs.unwrap_or_else(|| if is_real { 1 } else { processors() });
-        if 1 < self.count && !(is_real && jobs == 1) {
-            trials::check(&[self.template.case(totals.seed(0), 0)?], self.options)?;
-            sweep::run(self, jobs, &mut totals, reporter)?;
-        } else if execution.has_processes() {
-            self.one_by_one(&mut totals, reporter)?;
-        } else {
-            self.single(&mut totals, reporter)?;
-        }
+    pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Summary> {
+        let plan = self.plan();
+        let (shard, runs) = work::series::execute(self, &plan, reporter)?;
+        let summary = Summary::of_series(plan, shard, runs);
         if 1 < self.count
-            && let Err(error) = totals.write(&self.template.test)
+            && let Err(error) = write_files(&summary)
         {
             reporter.report(Event::Problem(&format!("the page of the series was not written: {error}")))?;
         }
-        Ok(totals)
+        Ok(summary)
     }
 
-    /// Runs of processes take turns, and each is kept.
-    fn one_by_one(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
-        let cases = (0..self.count).map(|number| self.template.case(totals.seed(number), 0));
-        let cases: Vec<Case> = cases.collect::<Result<_, _>>()?;
-        trials::check(&cases, self.options)?;
-        // Whoever asks for one seed wants to see the run of that seed.
-        let redrawn_max = if self.count == 1 { 0 } else { REDRAWN_MAX };
-        for case in &cases {
-            if interrupt::came_during_a_real_run() {
-                totals.interrupt();
-                break;
-            }
-            let execute = |case: &Case| trials::run(case, &self.store, self.options).map(Into::into);
-            match seed::run(&self.template, case.test.seed, redrawn_max, execute) {
-                Ok(SeedRun { case, explored, outcome }) => {
-                    let ExploredRun { results, directory } =
-                        explored.trunk.expect("a run without branches has a trunk");
-                    reporter.report(Event::Ran {
-                        test: &case.test,
-                        results: &results,
-                        directory: directory.as_ref(),
-                    })?;
-                    totals.add(&outcome);
-                    directory
-                        .iter()
-                        .for_each(|directory| totals.keep(results.seed, directory.path().to_owned()));
-                    if results.cause == Some(Cause::Interrupted) {
-                        totals.interrupt();
-                        break;
-                    }
-                }
-                Err(error) => {
-                    totals.add_failed(error.to_string());
-                    reporter.report(Event::Problem(&error.to_string()))?;
-                }
-            }
-            if totals.ends_by(&case.test.fail_fast) {
-                break;
-            }
+    fn plan(&self) -> Plan {
+        let test = &self.template.test;
+        let system = test.system.name().to_owned();
+        let settings = Settings { seed: None, ..self.settings.clone() };
+        let cell = Cell::new(system.clone(), test.workload_name(), 1.0, Some(self.count), settings);
+        let goals = Goals {
+            cells: vec![cell],
+            fail_fast: self.settings.fail_fast.then_some(1),
+            real_runs: Some(self.jobs.unwrap_or(1)),
+            is_series: true,
+            ..Goals::default()
+        };
+        Plan {
+            id: None,
+            goals,
+            regressions: Vec::new(),
+            findings: EarlierFindings::default(),
+            first_seed: test.seed,
+            shards: 1,
+            // No other program works on it.
+            program: Program { commit: COMMIT.to_owned(), digest: String::new() },
+            commits: BTreeMap::from_iter(test.system_commit.clone().map(|commit| (system, commit))),
         }
-        Ok(())
     }
+}
 
-    /// A directory that cannot be written does not hide the verdict. An interrupted run has no directory: its seed gives it again.
-    fn single(&self, totals: &mut Totals, reporter: &mut dyn Reporter) -> io::Result<()> {
-        let options = SimRunOptions { recording: Recording::Events, interrupted: interrupt::flag()? };
-        let progress =
-            || ProgressLine::new(self.options.progress.on_terminals(), self.template.test.time_limit);
-        let run = self.template.run(totals.seed(0), &options, &mut progress())?.trial;
-        let test = &run.judgement.case.test;
-        let results = &run.judgement.results;
-        totals.add(&Outcome::of(results, None));
-        let kept = (results.cause != Some(Cause::Interrupted)).then(|| run.keep(&self.store));
-        reporter.report(Event::Ran { test, results, directory: kept.iter().flatten().next() })?;
-        let Some(Err(error)) = kept else { return Ok(()) };
-        reporter.report(Event::Problem(&totals.lose(test.seed, &error)))
-    }
+/// A series has no directory of its own, so its page, its counts and its unreached code are in that of its latest run.
+fn write_files(summary: &Summary) -> io::Result<()> {
+    let Some(runs) = &summary.series else { return Ok(()) };
+    let Some(run) = runs.latest() else { return Ok(()) };
+    runs.unreached.iter().try_for_each(|unreached| unreached.write(run))?;
+    files::write(&run.join(SERIES_PAGE), format::page(summary, run))?;
+    summary.total.cells[0].write_series(&RunDirectory::open(run))?;
+    layout::list(run)
 }

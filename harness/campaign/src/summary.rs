@@ -7,6 +7,7 @@ mod failure;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::path::Path;
 
 use record::aggregate::identity::Identity;
@@ -16,12 +17,14 @@ use record::counted;
 use record::exit_code::{HARNESS_FAILURE, UNKNOWN, VALID};
 use record::finding::{Entry, Finding, RetestVerdict, Retested};
 use record::results::{Cause, VerdictKind};
+use record::store::files;
 use record::text::pace::pace;
 use record::text::quoting::shell;
 use serde::Serialize;
+use serde_json::Value;
 
+pub(crate) use self::failure::frequency;
 pub use self::failure::{Detail, Failure, NamedFinding};
-pub(crate) use self::failure::{frequency, headline};
 use crate::base::Base;
 use crate::directory::CampaignDirectory;
 use crate::excuse::unexcused;
@@ -29,13 +32,14 @@ use crate::findings;
 use crate::flaw_stats::FlawStats;
 use crate::plan::Plan;
 use crate::search::Search;
+use crate::series::SeriesRuns;
 use crate::table::{Table, distinct};
 
 /// The most details of a failure that are printed.
 const DETAILS_MAX: usize = 10;
 
 /// The result of a campaign.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Serialize)]
 pub struct Summary {
     /// `valid`, `invalid` or `unknown`.
     pub verdict: VerdictKind,
@@ -63,6 +67,8 @@ pub struct Summary {
     pub plan: Plan,
     #[serde(skip)]
     pub(crate) flaws: Vec<FlawStats>,
+    #[serde(skip)]
+    pub(crate) series: Option<SeriesRuns>,
     /// Why each unfinished shard is so.
     #[serde(skip)]
     shard_problems: BTreeMap<u64, String>,
@@ -102,7 +108,7 @@ pub struct Check {
 
 impl Summary {
     /// Merges the shards of the campaign in `directory`.
-    pub fn of(directory: &CampaignDirectory) -> std::io::Result<Self> {
+    pub fn of(directory: &CampaignDirectory) -> io::Result<Self> {
         let plan = directory.plan()?;
         let mut total = Shard { finished: true, ..Shard::new(plan.goals.cells.len()) };
         let mut problems = BTreeMap::new();
@@ -140,7 +146,13 @@ impl Summary {
         Ok(summary)
     }
 
-    #[cfg(test)]
+    /// The result of a series, whose only `shard` has these `runs`.
+    pub(crate) fn of_series(plan: Plan, shard: Shard, runs: SeriesRuns) -> Self {
+        let problems = BTreeMap::from_iter((!shard.finished).then(|| (0, "it is not finished".to_owned())));
+        Self { series: Some(runs), ..Self::new(plan, shard, problems) }
+    }
+
+    /// The result of a campaign whose failures have no names.
     pub(crate) fn new(plan: Plan, total: Shard, shard_problems: BTreeMap<u64, String>) -> Self {
         let entries = vec![None; total.buckets.len()];
         Self::with_entries(plan, total, &entries, shard_problems)
@@ -201,6 +213,7 @@ impl Summary {
             total,
             plan,
             flaws,
+            series: None,
         };
         summary.judge();
         summary
@@ -213,6 +226,19 @@ impl Summary {
         }
         self.failures.sort_by_key(|failure| failure.status != Status::New);
         self.judge();
+    }
+
+    /// The text of `summary.json`, and the output of `--json`.
+    pub fn json(&self) -> io::Result<String> {
+        #[derive(Serialize)]
+        struct Document<'a> {
+            #[serde(flatten)]
+            summary: &'a Summary,
+            #[serde(flatten)]
+            series: Option<Value>,
+        }
+        let series = self.series.as_ref().map(|runs| runs.json(&self.plan, &self.total)).transpose()?;
+        files::json(&Document { summary: self, series })
     }
 
     /// The failures that make the campaign fail.
@@ -262,8 +288,13 @@ impl Summary {
         if self.total.cells.is_empty() {
             return self.runs();
         }
-        let Counts { valid, unknown, invalid, .. } = self.total.sum();
-        format!("{}: {valid} valid, {unknown} unknown, {invalid} invalid", self.runs_by_world())
+        let Counts { runs, valid, unknown, invalid, .. } = self.total.sum();
+        let runs = match self.series.as_ref().map(|series| series.last_seed(&self.plan)) {
+            None => self.runs_by_world(),
+            Some(last) if last == self.first_seed => format!("{runs} with seed {last}"),
+            Some(last) => format!("{runs} with seeds {} to {last}", self.first_seed),
+        };
+        format!("{runs}: {valid} valid, {unknown} unknown, {invalid} invalid")
     }
 
     /// `4 real runs and 200 simulated runs`.
@@ -293,13 +324,17 @@ impl Summary {
     /// All regressions, the canaries that were missed, and what was not carried out.
     pub(crate) fn notable_checks(&self) -> impl Iterator<Item = &Check> {
         let missed = self.canaries.iter().filter(|check| check.exit_code != VALID);
-        // An interruption explains all that is missing.
-        let unfulfilled = if self.is_interrupted() { &[][..] } else { &self.unfulfilled };
+        // An interruption explains all that is missing, and so do the reasons of a series.
+        let unfulfilled =
+            if self.is_interrupted() || self.plan.goals.is_series { &[][..] } else { &self.unfulfilled };
         self.regressions.iter().chain(&self.retests).chain(missed).chain(unfulfilled)
     }
 
     /// The runs, and the flaws of each system.
     pub(crate) fn tables(&self) -> Vec<Table> {
+        if self.plan.goals.is_series {
+            return Vec::new();
+        }
         Table::of_runs(&self.plan, &self.total).into_iter().chain(Table::of_flaws(&self.flaws)).collect()
     }
 }

@@ -10,8 +10,6 @@ use record::store::layout::{COVERAGE, UNREACHED};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::format::terminal::rows;
-
 /// The summary names so many parts of a server, and so many functions of each.
 const SHOWN_PARTS: usize = 5;
 const SHOWN_FUNCTIONS: usize = 2;
@@ -94,14 +92,6 @@ impl UnreachedCode {
     fn servers(&self) -> impl Iterator<Item = &Unreached> {
         self.0.iter().filter(|server| 0 < server.count())
     }
-}
-
-/// The `lines` for a terminal. `list` names the file that has all functions.
-pub(crate) fn paragraph(lines: &[String], list: Option<&str>) -> String {
-    if lines.is_empty() {
-        return String::new();
-    }
-    rows("unreached", lines.iter().cloned().chain(list.map(|list| format!("all are in {list}"))))
 }
 
 fn parts(server: &Unreached) -> impl Iterator<Item = &Part> {

@@ -8,20 +8,22 @@ mod cells;
 mod checks;
 mod failures;
 mod open_findings;
+pub(crate) mod series;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
-use engine::config::test::WorldKind::{self, Real, Sim};
+use engine::config::test::WorldKind::{Real, Sim};
 use processes::host::machine_time;
 use processes::interrupt;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Group, Shard};
 use record::store::tidy::remove_run;
 use record::store::{RunDirectory, Store};
+use tempfile::TempDir;
 
 use self::cells::Cells;
 use self::checks::Checks;
@@ -33,6 +35,7 @@ use crate::event::{Event, Reporter};
 use crate::job::Setup;
 use crate::plan::Plan;
 use crate::pool::{self, End};
+use crate::series::SeriesRuns;
 use crate::unreached::UnreachedCode;
 
 /// Time between two writes of the shard's file.
@@ -52,10 +55,11 @@ const SHRINK_TIME_MIN: Duration = Duration::from_millis(500);
 
 /// The work on a shard. All phases share it.
 struct Work<'a> {
-    directory: &'a CampaignDirectory,
     plan: &'a Plan,
     number: u64,
-    lock: Lock,
+    /// Where the shard is stored. That of a series is not.
+    stored: Option<(&'a CampaignDirectory, Lock)>,
+    series: Option<SeriesRuns>,
     shard: Shard,
     /// Directories of runs that are deleted unless the shard's file still names them.
     unneeded: Vec<PathBuf>,
@@ -91,96 +95,110 @@ pub fn execute(
     if shard.finished {
         return Ok(true);
     }
-    let began = machine_time().saturating_sub(Duration::from_secs_f64(shard.seconds));
-    let mut work = Work {
-        directory,
-        plan,
-        number,
-        lock,
-        cpu_s: shard.cpu_s(),
-        shard,
-        unneeded: Vec::new(),
-        failures: Failures::default(),
-        began,
-        written: Duration::ZERO,
-        renewed: Duration::ZERO,
-        reporter,
-    };
-    work.shard.finished = work.all_phases(workers, &interrupted)?;
+    let mut work = Work { stored: Some((directory, lock)), ..Work::new(plan, number, shard, reporter) };
+    work.shard.finished = work.all_phases(directory, workers, &interrupted)?;
     work.write()?;
     Store::at(directory.runs(number)).repair_latest()?;
     Ok(work.shard.finished)
 }
 
-impl Work<'_> {
+impl<'a> Work<'a> {
+    fn new(plan: &'a Plan, number: u64, shard: Shard, reporter: &'a mut dyn Reporter) -> Self {
+        Self {
+            plan,
+            number,
+            stored: None,
+            series: None,
+            began: machine_time().saturating_sub(Duration::from_secs_f64(shard.seconds)),
+            cpu_s: shard.cpu_s(),
+            shard,
+            unneeded: Vec::new(),
+            failures: Failures::default(),
+            written: Duration::ZERO,
+            renewed: Duration::ZERO,
+            reporter,
+        }
+    }
+
     /// Whether all phases came to their end.
-    fn all_phases(&mut self, workers: usize, interrupted: &AtomicBool) -> io::Result<bool> {
-        let cells = self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect();
-        let known = self.plan.goals.known_failures();
+    fn all_phases(
+        &mut self,
+        directory: &CampaignDirectory,
+        workers: usize,
+        interrupted: &AtomicBool,
+    ) -> io::Result<bool> {
         // What the runs of another process have entered is not known here.
         let has_all_runs = self.plan.shards == 1 && self.shard.runs() == 0;
         let entered =
             (self.plan.goals.has_search() && has_all_runs).then(UnreachedCode::directory).transpose()?;
-        let coverage = entered.as_ref().map(|directory| directory.path().to_owned());
-        let setup = &Setup {
-            cells,
-            origins: self.directory.origins(self.plan)?,
-            known,
-            store: self.directory.runs(self.number),
-            coverage,
-        };
-        let is_serial = workers == 1 && self.plan.goals.has_search();
-        let real = self.plan.goals.real_runs.unwrap_or(if is_serial {
-            1
-        } else {
-            workers * REAL_RUNS_PER_PROCESSOR
-        });
-        let is_done = self.run_checks(workers, setup, interrupted)? == End::Done
+        let origins = directory.origins(self.plan)?;
+        let setup = &Setup { origins, ..self.setup(directory.runs(self.number), entered.as_ref()) };
+        let is_done = self.run_checks(directory, workers, setup, interrupted)? == End::Done
             && pool::run(workers, setup, interrupted, &mut OpenFindings::new(workers, self))? == End::Done
-            && self.run_cells(Sim, workers, setup, interrupted)? == End::Done
-            && self.run_cells(Real, real, setup, interrupted)? == End::Done
-            && pool::run(workers, setup, interrupted, &mut LastFailures::new(workers, self))? == End::Done;
+            && self.run_cells_and_failures(workers, setup, interrupted)? == End::Done;
         if let Some(entered) = &entered
             && is_done
             && self.new_failures() == 0
         {
-            self.note_unreached_code(entered.path())?;
+            self.note_unreached_code(entered.path(), directory)?;
         }
         Ok(is_done)
     }
 
+    /// Workers keep their runs in `store`, and note in `entered` which functions those enter.
+    fn setup(&self, store: PathBuf, entered: Option<&TempDir>) -> Setup {
+        Setup {
+            cells: self.plan.goals.cells.iter().map(|cell| cell.settings.clone()).collect(),
+            origins: BTreeMap::new(),
+            known: self.plan.goals.known_failures(),
+            store,
+            coverage: entered.map(|directory| directory.path().to_owned()),
+        }
+    }
+
+    fn run_cells_and_failures(
+        &mut self,
+        workers: usize,
+        setup: &Setup,
+        interrupted: &AtomicBool,
+    ) -> io::Result<End> {
+        let is_serial = workers == 1 && self.plan.goals.has_search();
+        let real_runs_max = if is_serial { 1 } else { workers * REAL_RUNS_PER_PROCESSOR };
+        for (world, runs_max) in [(Sim, workers), (Real, self.plan.goals.real_runs.unwrap_or(real_runs_max))]
+        {
+            let mut cells = Cells::new(world, runs_max, self);
+            let end = pool::run(runs_max, setup, interrupted, &mut cells)?;
+            cells.count_waiting(end)?;
+            if end == End::Interrupted {
+                return Ok(end);
+            }
+        }
+        pool::run(workers, setup, interrupted, &mut LastFailures::new(workers, self))
+    }
+
     /// Real runs do not note what they enter, so nothing is known after one.
-    fn note_unreached_code(&mut self, entered: &Path) -> io::Result<()> {
+    fn note_unreached_code(&mut self, entered: &Path, directory: &CampaignDirectory) -> io::Result<()> {
         let mut cells = self.plan.goals.cells.iter().zip(&self.shard.cells);
         if cells.any(|(cell, counts)| cell.settings.world == Real && 0 < counts.runs) {
             return Ok(());
         }
         let unreached = UnreachedCode::read(entered)?;
         self.shard.unreached = unreached.lines();
-        unreached.write(self.directory.path())
+        unreached.write(directory.path())
     }
 
     /// The rates of the regressions decide how long they take, so the budget of the cells begins after them.
-    fn run_checks(&mut self, workers: usize, setup: &Setup, interrupted: &AtomicBool) -> io::Result<End> {
-        let began = machine_time();
-        let end = pool::run(workers, setup, interrupted, &mut Checks::new(self))?;
-        if !self.plan.regressions.is_empty() && !self.plan.goals.cells.is_empty() {
-            self.began += machine_time().saturating_sub(began);
-        }
-        Ok(end)
-    }
-
-    fn run_cells(
+    fn run_checks(
         &mut self,
-        world: WorldKind,
+        directory: &CampaignDirectory,
         workers: usize,
         setup: &Setup,
         interrupted: &AtomicBool,
     ) -> io::Result<End> {
-        let mut cells = Cells::new(world, workers, self);
-        let end = pool::run(workers, setup, interrupted, &mut cells)?;
-        if end == End::Done {
-            cells.count_waiting();
+        let began = machine_time();
+        let end = pool::run(workers, setup, interrupted, &mut Checks::new(directory, self))?;
+        if !self.plan.regressions.is_empty() && !self.plan.goals.cells.is_empty() {
+            self.began += machine_time().saturating_sub(began);
         }
         Ok(end)
     }
@@ -233,15 +251,22 @@ impl Work<'_> {
     fn count(&mut self, cell: usize, outcome: &Outcome) {
         buckets::count_run(&mut self.shard, self.plan, cell, outcome);
         self.unneeded.extend(outcome.records().cloned());
+        if let Some(series) = &mut self.series {
+            series.add(outcome);
+        }
     }
 
     fn write(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
         self.shard.other_work.cpu_s = (self.cpu_s - self.shard.sum().cpu_s).max(0.0);
-        self.directory.write_shard(self.plan, self.number, &self.shard)?;
+        if let Some((directory, _)) = &self.stored {
+            directory.write_shard(self.plan, self.number, &self.shard)?;
+        }
         let needed = BTreeSet::from_iter(self.shard.groups().flat_map(Group::records));
-        for directory in self.unneeded.drain(..).filter(|run| !needed.contains(run)) {
-            remove_run(&RunDirectory::open(directory));
+        for run in self.unneeded.drain(..).filter(|run| !needed.contains(run)) {
+            if self.series.as_ref().is_none_or(|series| !series.keeps(&run)) {
+                remove_run(&RunDirectory::open(run));
+            }
         }
         self.written = machine_time();
         Ok(())
@@ -252,8 +277,10 @@ impl Work<'_> {
         if self.shard.runs() != 0 && self.written + SAVE_INTERVAL <= machine_time() {
             self.write()?;
         }
-        if self.renewed + SAVE_INTERVAL <= machine_time() {
-            self.lock.renew()?;
+        if let Some((_, lock)) = &mut self.stored
+            && self.renewed + SAVE_INTERVAL <= machine_time()
+        {
+            lock.renew()?;
             self.renewed = machine_time();
         }
         self.reporter.report(Event::Worked { plan: self.plan, shard: &self.shard })

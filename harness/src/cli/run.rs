@@ -6,15 +6,17 @@ pub(super) mod unused_options;
 use std::path::PathBuf;
 
 use campaign::file::{CampaignFile, CellEntry};
+use campaign::format::Format;
 use campaign::series::Series;
 use clap::Args;
 use engine::SystemName;
 use engine::config::template::CaseTemplate;
 use engine::config::test::WorldKind;
 use nemesis_policy::Branching;
-use record::store::{CAMPAIGNS, Store};
+use record::store::{CAMPAIGNS, Store, files};
 use record::text::quantity::Count;
 use report::progress_bar::{ProgressDisplay, ProgressMode};
+use report::terminal;
 use trials::config::settings::{NO_PACKETS, SettingsError};
 use trials::{Registry, RunOptions, Settings};
 
@@ -33,7 +35,7 @@ pub(super) const JOBS_MAX: u64 = 4_096;
 #[derive(Debug, Args)]
 #[command(
     mut_arg("system", |system| system.required(false).default_value("").hide_default_value(true)),
-    after_help = "With --budget, --junit, --regressions or --base, the runs form a campaign, and have its summary.\n\n\
+    after_help = "With --budget, --regressions or --base, failures are diagnosed and stored as in a campaign.\n\n\
                   Example: tribunal run pb --workload append --nemesis partition,pause,kill"
 )]
 pub struct RunArgs {
@@ -99,23 +101,30 @@ impl RunArgs {
     }
 
     pub(super) fn run(mut self, template: CaseTemplate, registry: &Registry) -> Result<u8, CliError> {
-        if self.shared.budget.is_some() || self.shared.regressions.is_some() || self.results.needs_campaign()
-        {
+        if self.shared.budget.is_some() || self.shared.regressions.is_some() || self.results.has_base() {
             // A cell has another default.
             self.settings.time_limit = Some(template.test.time_limit);
             return self.into_campaign(registry)?.execute(registry);
         }
+        let junit = self.results.junit()?;
         let count = self.runs.map_or(1, Count::get);
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
-        let mut console = Console::new(ProgressDisplay::new(options.progress), self.form(count));
+        let form = self.form(count);
+        let mut console = Console::new(ProgressDisplay::new(options.progress), form);
         let jobs = self.how.jobs.map(Count::size);
         let series =
             Series { template, settings: self.settings, count, jobs, store: Store::at(self.store), options };
-        let totals = series.run(&mut console).map_err(|error| simulation_hint::add_to(error, &series))?;
-        if 1 < count {
-            console.conclude(&totals)?;
+        let summary = series.run(&mut console).map_err(|error| simulation_hint::add_to(error, &series))?;
+        drop(console);
+        match form {
+            Form::Text if 1 < count => terminal::print(&format!("{}\n", Format::Terminal.of(&summary)))?,
+            Form::JsonOfSeries => terminal::print_exactly(&summary.json()?)?,
+            Form::Text | Form::JsonOfRun => {}
         }
-        Ok(totals.exit_code())
+        if let Some(path) = junit {
+            files::write(path, Format::JUnit.of(&summary))?;
+        }
+        Ok(summary.exit_code)
     }
 
     fn into_campaign(self, registry: &Registry) -> Result<LocalCampaign, CliError> {

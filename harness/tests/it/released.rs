@@ -76,7 +76,7 @@ fn a_run_with_a_log_gets_its_verdict_again() {
 fn the_other_files_of_old_runs_open() {
     let run = |name| RunDirectory::open(stored(name));
     assert!(!Clues::of(&run("da9d6559/runs/sim")).is_empty());
-    assert!(!Results::read(&run("da9d6559/runs/sim").results()).unwrap().details.is_empty());
+    assert!(Results::read(&run("da9d6559/runs/sim").results()).unwrap().otherwise_unknown.is_some());
     assert!(Causality::read(&run("2ac11c35/runs/sim-vr")).unwrap().jump.is_some());
     assert_eq!(Counts::read_series(&run("14461556/runs/series")).unwrap().valid, 2);
     assert_eq!(ServiceSummary::read_all(&run("14461556/operated")).len(), 2);

@@ -1,7 +1,5 @@
 //! Series of simulated runs: they name every run that is not valid, lose no result, and end on Ctrl-C.
 
-use std::collections::BTreeSet;
-
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::home::{Ended, Home, contains, items, text};
@@ -24,16 +22,15 @@ fn a_series_names_every_run_that_is_not_valid_and_keeps_some_of_each_kind() {
     let failure: Vec<_> = items(&summary["not_valid"]).collect();
     assert!(summary["runs"] == runs && summary["valid"] == runs - failure.len(), "{summary}");
     assert!(items(&summary["results"]).any(|run| run["verdict"] == "invalid" && run["ops"]["invoked"] != 0));
-    let kinds: BTreeSet<&str> = failure.iter().map(|run| text(&run["failure"])).collect();
-    for kind in kinds {
-        let of_kind = failure.iter().filter(|run| run["failure"] == kind);
-        let records = of_kind.clone().filter_map(|run| run["record"].as_str());
-        assert!(records.clone().count() >= of_kind.count().min(5), "{kind} crowded out");
-        assert!(records.clone().count() <= 6, "too many runs with {kind} are kept");
-        for record in records {
-            assert!(home.path().join(record).join("results.json").is_file(), "{record}");
-        }
+    for kind in items(&summary["failures"]) {
+        let first = failure.iter().find(|run| run["seed"] == kind["seed"]).expect("its seed is named");
+        assert_eq!(first["record"], text(&kind["record"]));
     }
+    let records = Vec::from_iter(failure.iter().filter_map(|run| run["record"].as_str()));
+    assert!(records.iter().all(|run| home.path().join(run).join("results.json").is_file()), "{records:?}");
+    let buckets = items(&summary["total"]["buckets"]).count();
+    assert!(records.len() <= buckets + 1, "only the first run of each bucket is kept, and the last one");
+    assert!(items(&summary["results"]).any(|run| run["seed"] == runs));
 
     let Ended { out: text, .. } = home.run(&series(runs));
     let last = String::from_iter(text.lines().filter(|line| line.starts_with("  seed")));
@@ -49,6 +46,18 @@ fn fail_fast_ends_a_series_with_its_first_invalid_run() {
     let summary = Home::new().run(&format!("{} --json --fail-fast", series(40))).prints(1, &[]).json();
     let last = items(&summary["not_valid"]).last().expect("a run was invalid");
     assert!(summary["invalid"] == 1 && summary["runs"] == last["seed"], "{summary}");
+}
+
+#[test]
+fn junit_changes_neither_the_files_nor_the_output_of_a_series() {
+    let home = Home::new();
+    let line = "run pb --world sim -w register --flaw pb-get-local-read --nemesis primaries --time-limit 4s --rate 30 --seed 1";
+    let summary =
+        home.run(&format!("{line} --runs 20 --fail-fast --junit junit.xml --json")).prints(1, &[]).json();
+    assert!(summary["asked"] == 20 && summary["verdict"] == "invalid", "{summary}");
+    assert!(text(&summary["not_valid"][0]["record"]).starts_with("store/pb-register-"), "{summary}");
+    assert!(!home.path().join("store/campaigns").exists());
+    contains(&home.read("junit.xml"), &["<failure message=\"pb/", "tribunal replay store/pb-register-"]);
 }
 
 #[test]
@@ -118,5 +127,8 @@ fn a_series_has_a_page_with_its_failures_and_the_index_counts_its_valid_runs() {
         serde_json::from_slice(&index.read(std::time::SystemTime::now()).unwrap().text).unwrap();
     let series = &all["campaigns"][0];
     assert_eq!(series["valid"], 3);
-    contains(&home.read(&format!("store/{}", text(&series["page"]))), &["3 runs of pb with append"]);
+    contains(
+        &home.read(&format!("store/{}", text(&series["page"]))),
+        &["series of pb append", "3 simulated runs"],
+    );
 }

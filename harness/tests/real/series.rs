@@ -95,7 +95,7 @@ fn excuses() {
 fn never_starts() {
     let workdir = recovering("exit 1");
     let options = "--system kv.toml --world sim --nemesis none --runs 100 --jobs 1";
-    workdir.call(&format!("run {options}")).exits(2).says(&["stopped after 3 of 100 runs"]);
+    workdir.call(&format!("run {options}")).exits(2).says(&["given up after 3 runs"]);
     workdir.call(&format!("campaign {options}")).exits(2).says(&["given up after 3 runs"]);
 }
 

@@ -57,6 +57,9 @@ pub struct Failure {
     pub reason: String,
     pub record: Option<PathBuf>,
     pub shrunk: Option<Shrunk>,
+    /// In a series, the seeds of all its runs.
+    #[serde(skip)]
+    seeds: BTreeSet<u64>,
     /// The number of all runs and branches of its system.
     #[serde(skip)]
     runs_of_system: u64,
@@ -207,7 +210,9 @@ impl Failure {
         let group = groups[0];
         let first = group.first();
         let cells: BTreeSet<usize> = groups.iter().flat_map(|group| group.runs.keys().copied()).collect();
+        let seeds = groups.iter().flat_map(|group| &group.seeds).map(|run| run.seed);
         Self {
+            seeds: if plan.goals.is_series { seeds.collect() } else { BTreeSet::new() },
             headline: headline(&group.failure),
             suspects: Vec::new(),
             runs_of_system: 0,
@@ -412,6 +417,10 @@ impl Failure {
     fn occurrences(&self) -> Vec<(&'static str, String)> {
         let mut facts = Vec::new();
         match &self.cells[..] {
+            _ if !self.seeds.is_empty() => {
+                let label = if self.seeds.len() == 1 { "seed" } else { "seeds" };
+                facts.push((label, Vec::from_iter(self.seeds.iter().map(u64::to_string)).join(", ")));
+            }
             [] => {}
             [cell] => facts.push(("found in", cell.clone())),
             [cell, rest @ ..] => {
@@ -526,7 +535,7 @@ pub(crate) fn frequency(runs: u64, all: u64) -> String {
     }
 }
 
-pub(crate) fn headline(failure: &FailureInfo) -> String {
+fn headline(failure: &FailureInfo) -> String {
     let own = failure.symptoms.iter().find(|symptom| symptom.identity.signature == failure.signature);
     let headline = match own {
         Some(symptom) => symptom.kind.meaning().headline,

@@ -52,7 +52,7 @@ impl Summary {
 
     fn conclusion_of(&self, part: &Part) -> Conclusion {
         let planned = part.first_cell(&self.plan).runs.unwrap_or(1);
-        let conclusion = self.tally(part).conclusion(planned, part.thresholds());
+        let conclusion = self.tally(part).conclusion(planned, part.thresholds(&self.plan));
         let Part::Search(search) = part else { return conclusion };
         let subjects = search.subjects(&self.plan).len();
         let tested = subjects - search.untested(&self.plan, &self.total).len();
@@ -223,10 +223,14 @@ impl Summary {
 
     fn what_is_wrong(&self) -> Vec<String> {
         let mut reasons = self.what_has_failed();
-        if self.is_interrupted() {
-            reasons.push("interrupted".to_owned());
-        } else {
-            reasons.extend(self.what_is_missing());
+        match (self.plan.goals.is_series, self.is_interrupted()) {
+            (true, true) => {
+                let planned = self.plan.goals.cells[0].runs.unwrap_or(1);
+                reasons.push(format!("interrupted after {} of {planned} runs", self.total.runs()));
+            }
+            (true, false) => reasons.extend(self.problem_of(&Part::Cell(0))),
+            (false, true) => reasons.push("interrupted".to_owned()),
+            (false, false) => reasons.extend(self.what_is_missing()),
         }
         reasons
     }
@@ -236,8 +240,10 @@ impl Summary {
             |checks: &[Check], code: u8| checks.iter().filter(|check| check.exit_code == code).count();
         let cases = |code| count(&self.regressions, code);
         let with = |status: &Status| self.failures.iter().filter(|failure| failure.status == *status).count();
+        let [one, several] =
+            if self.plan.goals.is_series { ["failure", "failures"] } else { ["finding", "findings"] };
         in_words(&[
-            (with(&Status::New), "finding", "findings"),
+            (with(&Status::New), one, several),
             (
                 count(&self.retests, UNKNOWN),
                 "open finding without a verdict",

@@ -22,7 +22,7 @@ use super::failures::{Allowance, Pace, Task};
 use crate::job::{Answer, Job, SeedOptions};
 use crate::part::Part;
 use crate::plan::{Cell, Goals};
-use crate::pool::Scheduler;
+use crate::pool::{End, Scheduler};
 use crate::search::Search;
 use crate::search::choice::{self, Progress};
 
@@ -124,9 +124,12 @@ impl<'a, 'b> Cells<'a, 'b> {
         longest
     }
 
-    /// A search diagnoses its failures while it goes on.
+    /// A search diagnoses its failures while it goes on, and a series keeps their runs.
     fn next_failure(&mut self) -> Option<(Task, Job)> {
         let goals = &self.work.plan.goals;
+        if goals.is_series {
+            return self.work.failures.next(self.work.plan, &self.work.shard, None);
+        }
         if !goals.has_search() || self.work.shard.buckets.is_empty() {
             return None;
         }
@@ -160,7 +163,10 @@ impl<'a, 'b> Cells<'a, 'b> {
     }
 
     fn next_run(&mut self) -> Option<(Run, Job)> {
-        let Work { plan, shard, number, .. } = &*self.work;
+        if let Some(index) = self.work.series.as_mut().and_then(|series| series.to_repeat.pop_front()) {
+            return Some(self.begin(0, index));
+        }
+        let Work { plan, shard, .. } = &*self.work;
         let parts = Part::all(plan, shard).into_iter();
         let own = parts.filter(|part| part.first_cell(plan).settings.world == self.world);
         let open = own.filter_map(|part| self.offer_of(&part));
@@ -172,15 +178,23 @@ impl<'a, 'b> Cells<'a, 'b> {
         let queue = self.queues.get_mut(&cell)?;
         let index = queue.runs.begin()?;
         queue.begun += 1;
-        self.under_way += 1;
-        let seed = plan.seed_in(cell, *number, index);
-        let job = Job::Run { cell, seed, options: self.options_of(FailingRun { cell, seed }) };
-        Some((Run { cell, index, began: machine_time() }, job))
+        Some(self.begin(cell, index))
     }
 
-    fn options_of(&self, run: FailingRun) -> SeedOptions {
-        let Work { plan, shard, .. } = &*self.work;
+    fn begin(&mut self, cell: usize, index: u64) -> (Run, Job) {
+        self.under_way += 1;
+        let seed = self.work.plan.seed_in(cell, self.work.number, index);
+        let job = Job::Run { cell, seed, options: self.options_of(FailingRun { cell, seed }, index) };
+        (Run { cell, index, began: machine_time() }, job)
+    }
+
+    fn options_of(&self, run: FailingRun, index: u64) -> SeedOptions {
+        let Work { plan, shard, series, .. } = &*self.work;
         let cell = &plan.goals.cells[run.cell];
+        if let Some(series) = series {
+            let explore = series.explore_options(index);
+            return SeedOptions { explore, is_kept: cell.runs == Some(index + 1), may_be_vacuous: false };
+        }
         let explore = ExploreOptions {
             // A search reports the run that failed first, and another campaign the one that comes first in its plan.
             known: if cell.is_of_search { shard.failures_shown() } else { shard.failures_before(run) },
@@ -260,39 +274,69 @@ impl<'a, 'b> Cells<'a, 'b> {
                 <= self.work.limit(self.share).as_secs_f64()
     }
 
-    fn count(&mut self, Run { cell, index, began }: Run, answer: Answer) {
+    fn receive(&mut self, Run { cell, index, began }: Run, answer: Answer) -> io::Result<()> {
+        self.under_way -= 1;
         let is_over = self.is_over();
-        let Work { plan, number, .. } = *self.work;
+        let Work { plan, number, series, unneeded, reporter, .. } = &mut *self.work;
         let system = &plan.goals.cells[cell].system;
-        let seed = plan.seed_in(cell, number, index);
+        let seed = plan.seed_in(cell, *number, index);
         let Queue { runs, lost, branches, .. } =
             self.queues.get_mut(&cell).expect("the run is of these cells");
-        if matches!(answer, Answer::Failed(_)) {
-            *lost += machine_time().saturating_sub(began);
+        match (&answer, &mut *series) {
+            (Answer::Failed(_), _) => *lost += machine_time().saturating_sub(began),
+            (Answer::RanAndKept(outcome, run), Some(series)) => series.keep(outcome.seed, run),
+            _ => {}
         }
         let mut outcome = answer.outcome().unwrap_or_else(|reason| Outcome::failed(system, seed, reason));
         for kind in outcome.branch_kinds.drain(..) {
             *branches.entry(kind).or_default() += 1;
         }
         outcome.failures_mut().for_each(|failure| failure.nemeses = plan.goals.cells[cell].faults.names());
-        runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
-        while let Some(outcome) = runs.take() {
-            self.work.count(cell, &outcome);
+        // With `fail-fast`, only the first invalid seed counts, so no run is reported before its turn.
+        if let Some(series) = series
+            && plan.goals.fail_fast.is_none()
+        {
+            let Some(whole) = series.receive(index, outcome, unneeded, *reporter)? else { return Ok(()) };
+            outcome = whole;
         }
-        self.under_way -= 1;
+        runs.end(index, if is_over { without_interruptions(outcome) } else { outcome });
+        while !self.work.has_series_ended()
+            && let Some(outcome) = runs.take()
+        {
+            self.work.count_and_report(cell, &outcome)?;
+        }
         // A search that has left the simulation takes its share of the time along.
         if self.work.plan.goals.has_search() {
             self.share = share_of(self.world, self.work);
         }
+        Ok(())
     }
 
-    /// Counts the runs that wait for an earlier one of their cell, which the end of the budget has interrupted.
-    pub(super) fn count_waiting(mut self) {
+    /// Deals with the runs that wait for an earlier one of their cell, which will never end.
+    ///
+    /// They count at the end of a budget. An interrupted campaign makes them again when it is continued. An interrupted series counts
+    /// those that it has reported or can show, and one that has ended by itself counts none.
+    pub(super) fn count_waiting(mut self, end: End) -> io::Result<()> {
         for (cell, queue) in &mut self.queues {
-            for outcome in queue.runs.take_waiting().into_values() {
-                self.work.count(*cell, &outcome);
+            let mut waiting = queue.runs.take_waiting();
+            if let Some(series) = &mut self.work.series {
+                waiting.append(&mut series.cut_short);
+            }
+            for (index, outcome) in waiting {
+                let is_invalid = outcome.worst_verdict() == VerdictKind::Invalid;
+                match (&mut self.work.series, end) {
+                    (None, End::Done) => self.work.count(*cell, &outcome),
+                    (Some(series), End::Interrupted)
+                        if outcome.records().any(|run| is_invalid || series.keeps(run)) =>
+                    {
+                        series.seeds = index;
+                        self.work.count_and_report(*cell, &outcome)?;
+                    }
+                    _ => self.work.unneeded.extend(outcome.records().cloned()),
+                }
             }
         }
+        Ok(())
     }
 }
 
@@ -312,10 +356,13 @@ impl Scheduler for Cells<'_, '_> {
 
     fn done(&mut self, purpose: Purpose, answer: Answer) -> io::Result<()> {
         match purpose {
-            Purpose::Run(run) => self.count(run, answer),
-            Purpose::Failure(task) => self.work.finish_task(task, answer)?,
+            Purpose::Run(run) => self.receive(run, answer),
+            Purpose::Failure(task) => self.work.finish_task(task, answer),
         }
-        Ok(())
+    }
+
+    fn takes_interrupted_runs(&self) -> bool {
+        self.work.series.is_some()
     }
 
     /// A search keeps its budget. Other campaigns let their last runs end, because each cell needs one.
@@ -323,8 +370,8 @@ impl Scheduler for Cells<'_, '_> {
         self.is_stuck || (self.work.plan.goals.has_search() && self.work.limit(1.0) <= self.work.spent())
     }
 
-    fn time_use(&mut self) -> Option<&mut TimeUse> {
-        Some(&mut self.work.shard.time)
+    fn time_use(&mut self) -> &mut TimeUse {
+        &mut self.work.shard.time
     }
 
     fn add_cpu_time(&mut self, time: Duration) {
@@ -414,7 +461,12 @@ fn cost_s(counts: &Counts, lost: Duration) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use record::results::Results;
+
     use super::*;
+    use crate::event::{Event, Reporter};
+    use crate::series::SeriesRuns;
+    use crate::{Plan, Summary};
 
     fn goals_of(campaign: &str) -> Goals {
         let directory = tempfile::tempdir().expect("there is room for temporary files");
@@ -449,6 +501,38 @@ mod tests {
             of(&goals),
             EarlyStop::AtViolationBeyond([goals.known[0].signature.clone().unwrap()].into())
         );
+    }
+
+    struct Silent;
+
+    impl Reporter for Silent {
+        fn report(&mut self, _: Event<'_>) -> io::Result<()> {
+            Ok(())
+        }
+    }
+
+    #[test]
+    fn an_interrupted_series_counts_a_failure_that_came_before_its_turn() {
+        let goals = goals_of("[[cells]]\nsystem = 'pb'\nworkload = 'append'\nruns = 100");
+        let plan = Plan::of_goals(Goals { is_series: true, ..goals });
+        let results = Results {
+            seed: 2,
+            verdict: VerdictKind::Invalid,
+            cause: Some(Cause::Violation),
+            ..Results::default()
+        };
+        let mut outcome = Outcome::of(&results, None);
+        outcome.failure.as_mut().unwrap().record = Some("run".into());
+        let mut reporter = Silent;
+        let mut work =
+            Work { series: Some(SeriesRuns::default()), ..Work::new(&plan, 0, Shard::new(1), &mut reporter) };
+        let mut cells = Cells::new(WorldKind::Sim, 3, &mut work);
+        let (third, _) = cells.begin(0, 2);
+        cells.receive(third, Answer::Ran(Box::new(outcome))).unwrap();
+        cells.count_waiting(End::Interrupted).unwrap();
+        let summary = Summary::of_series(plan.clone(), work.shard, work.series.unwrap());
+        assert_eq!(summary.verdict, VerdictKind::Invalid);
+        assert_eq!(summary.verdicts_of_runs(), "1 with seeds 0 to 2: 0 valid, 0 unknown, 1 invalid");
     }
 
     #[test]

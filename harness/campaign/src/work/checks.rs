@@ -10,6 +10,7 @@ use record::aggregate::time_use::TimeUse;
 use trials::finding::RETEST_TIME;
 
 use super::Work;
+use crate::directory::CampaignDirectory;
 use crate::job::{Answer, Job, RetestTarget};
 use crate::pool::Scheduler;
 
@@ -25,11 +26,11 @@ pub(super) enum Check {
 }
 
 impl<'a, 'b> Checks<'a, 'b> {
-    pub(super) fn new(work: &'a mut Work<'b>) -> Self {
+    pub(super) fn new(directory: &CampaignDirectory, work: &'a mut Work<'b>) -> Self {
         let plan = work.plan;
         let shard = &work.shard;
         let regressions = plan.regressions.iter().map(|name| {
-            let case = work.directory.regression(name).path().to_owned();
+            let case = directory.regression(name).path().to_owned();
             let others = plan.findings.excused.clone();
             (
                 Check::Regression(name.clone()),
@@ -74,8 +75,8 @@ impl Scheduler for Checks<'_, '_> {
         self.work.write()
     }
 
-    fn time_use(&mut self) -> Option<&mut TimeUse> {
-        Some(&mut self.work.shard.time)
+    fn time_use(&mut self) -> &mut TimeUse {
+        &mut self.work.shard.time
     }
 
     fn add_cpu_time(&mut self, time: Duration) {

@@ -20,6 +20,7 @@ use record::store::RunDirectory;
 
 use super::Work;
 use crate::directory::is_copy_of_workload;
+use crate::event::Event;
 use crate::job::{Answer, DiagnoseOptions, Diagnosed, Job};
 use crate::plan::{Cell, Plan};
 use crate::pool::Scheduler;
@@ -176,6 +177,9 @@ impl Failures {
     }
 
     fn next_diagnosis(&self, plan: &Plan, shard: &Shard, allowance: Allowance) -> Option<(Step, Job)> {
+        if plan.goals.is_series {
+            return None;
+        }
         let novelty = |bucket: &Bucket| Novelty::of(bucket, shard);
         let is_open = |bucket: &&Bucket| {
             let awaits_relative = shard.buckets.iter().any(|other| {
@@ -232,6 +236,9 @@ impl Work<'_> {
             (Step::Diagnose { bucket }, Answer::Diagnosed(diagnosed)) => {
                 self.note_diagnosis(bucket, *diagnosed)
             }
+            (Step::Keep(run), Answer::Failed(reason)) if self.series.is_some() => {
+                self.lose_run(run.seed, &reason)
+            }
             // The verdict stands; there is a command to repeat the run.
             (step, Answer::Failed(reason)) => {
                 let run = match step {
@@ -253,6 +260,12 @@ impl Work<'_> {
                 group.failure.reason.clone_from(&failure.reason);
             }
             group.note_record(&record);
+        }
+        if let Some(series) = &mut self.series {
+            series.keep(run.seed, &record);
+            for Group { verdict, failure, .. } in self.shard.groups().filter(|group| group.first() == run) {
+                self.reporter.report(Event::Failed { seed: run.seed, verdict: *verdict, failure })?;
+            }
         }
         // Another run may have taken its place meanwhile.
         self.unneeded.push(record);
@@ -277,7 +290,8 @@ impl Work<'_> {
         }
         self.write()?;
         // The summary tries this again, and reports any error.
-        drop(findings::register(self.plan, &self.shard, self.directory.ledger.as_ref()));
+        let ledger = self.stored.as_ref().and_then(|(directory, _)| directory.ledger.as_ref());
+        drop(findings::register(self.plan, &self.shard, ledger));
         Ok(())
     }
 
@@ -333,8 +347,8 @@ impl Scheduler for LastFailures<'_, '_> {
         self.work.finish_task(task, answer)
     }
 
-    fn time_use(&mut self) -> Option<&mut TimeUse> {
-        Some(&mut self.work.shard.time)
+    fn time_use(&mut self) -> &mut TimeUse {
+        &mut self.work.shard.time
     }
 
     fn add_cpu_time(&mut self, time: Duration) {

@@ -82,8 +82,8 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
         self.work.write()
     }
 
-    fn time_use(&mut self) -> Option<&mut TimeUse> {
-        Some(&mut self.work.shard.time)
+    fn time_use(&mut self) -> &mut TimeUse {
+        &mut self.work.shard.time
     }
 
     fn add_cpu_time(&mut self, time: Duration) {

@@ -43,21 +43,27 @@ pub(super) struct Output<'a> {
 }
 
 impl ResultArgs {
-    pub(in crate::cli) const fn needs_campaign(&self) -> bool {
-        self.junit.is_some() || !self.base.is_empty()
+    pub(in crate::cli) const fn has_base(&self) -> bool {
+        !self.base.is_empty()
+    }
+
+    #[cfg(feature = "schedulers")]
+    pub(super) const fn has_junit_or_base(&self) -> bool {
+        self.junit.is_some() || self.has_base()
+    }
+
+    /// The file of `--junit`, once it is known to be writable.
+    pub(in crate::cli) fn junit(&self) -> Result<Option<&Path>, CliError> {
+        if let Some(junit) = &self.junit {
+            files::check_writable(junit).map_err(|error| CliError::arguments(format!("--junit: {error}")))?;
+        }
+        Ok(self.junit.as_deref())
     }
 
     /// Checks the options against what the campaign is to do.
     pub(super) fn check(&self, goals: &Goals, registry: &Registry) -> Result<Output<'_>, CliError> {
         self.json.reserve_stdout();
-        if let Some(junit) = &self.junit {
-            files::check_writable(junit).map_err(|error| CliError::arguments(format!("--junit: {error}")))?;
-        }
-        Ok(Output {
-            junit: self.junit.as_deref(),
-            bases: Bases::of(&self.base, goals, registry)?,
-            json: self.json,
-        })
+        Ok(Output { junit: self.junit()?, bases: Bases::of(&self.base, goals, registry)?, json: self.json })
     }
 
     /// The same for the campaign that was planned in `directory`.
@@ -85,7 +91,8 @@ impl Output<'_> {
         }
         let markdown = Format::Markdown.of(&summary);
         let xml = Format::JUnit.of(&summary);
-        directory.write("summary.json", &serde_json::to_string_pretty(&summary).map_err(io::Error::from)?)?;
+        let json = summary.json()?;
+        directory.write("summary.json", &json)?;
         directory.write("summary.md", &markdown)?;
         directory.write("junit.xml", &xml)?;
         directory.write("report.html", &page(&summary, directory.path()))?;
@@ -101,7 +108,9 @@ impl Output<'_> {
             Format::Terminal.of(&summary),
             path(directory.path())
         ))?;
-        self.json.print(&summary)?;
+        if self.json.is_given() {
+            terminal::print_exactly(&json)?;
+        }
         // These come after the verdict, because their files may have become unwritable.
         if let Some(path) = self.junit {
             files::write(path, &xml)?;

@@ -74,7 +74,7 @@ impl SchedulerArgs {
     pub(super) fn emit(&self) -> Result<u8, CliError> {
         let (path, shards) = self.campaign()?;
         self.warn_of_other_schedulers();
-        if self.results.needs_campaign() {
+        if self.results.has_junit_or_base() {
             warn("--junit and --base have no effect on emit; give them to `campaign merge`");
         }
         if self.results.json.is_given() {

@@ -2,12 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::io::{self, Write};
-use std::path::Path;
 use std::time::Duration;
 
 use build_info::COMMIT;
 use campaign::event::{Event, Reporter};
-use campaign::series::Totals;
 use campaign::{Plan, progress};
 use processes::host::machine_time;
 use record::aggregate::identity::Identity;
@@ -15,7 +13,7 @@ use record::aggregate::outcome::FailureInfo;
 use record::aggregate::shard::Shard;
 use record::results::VerdictKind;
 use report::progress_bar::ProgressDisplay;
-use report::terminal::{fitted, print, print_json};
+use report::terminal::{fitted, print, print_exactly};
 
 use super::next_steps;
 use crate::cli::CliError;
@@ -47,12 +45,6 @@ pub(crate) struct Console {
 impl Console {
     pub(crate) fn new(display: ProgressDisplay, form: Form) -> Self {
         Self { display, form, began: machine_time(), runs_before: None, printed: BTreeSet::new() }
-    }
-
-    /// Prints the summary of several runs.
-    pub(crate) fn conclude(mut self, totals: &Totals) -> io::Result<()> {
-        self.display = ProgressDisplay::None;
-        if self.form == Form::Text { print(&totals.text(self.took())) } else { print_json(&totals.json()?) }
     }
 
     fn took(&self) -> Duration {
@@ -92,13 +84,12 @@ impl Console {
 
 impl Reporter for Console {
     fn report(&mut self, event: Event<'_>) -> io::Result<()> {
-        let took = self.took();
         match (event, self.form) {
             (Event::Ran { test, results, directory }, Form::Text) => {
                 summary::verdict(test, results, directory, Some(&next_steps::after(results, directory)))?
             }
-            (Event::Ran { results, .. }, Form::JsonOfRun) => print_json(results)?,
-            (Event::Failed { seed, verdict, failure: failed, record }, Form::Text) => {
+            (Event::Ran { results, .. }, Form::JsonOfRun) => print_exactly(&results.json()?)?,
+            (Event::Failed { seed, verdict, failure: failed }, Form::Text) => {
                 let mut identities = failed.symptoms.identities();
                 // One wrong answer leads to others, but an alarm or an exit may hide one.
                 if failed.symptoms.iter().next().is_some_and(|first| first.identity.detail.is_none()) {
@@ -107,12 +98,11 @@ impl Reporter for Console {
                 identities.insert(failed.signature.clone().into());
                 if !identities.is_subset(&self.printed) {
                     self.printed.extend(identities);
-                    self.display.beside(|| print(&failure(seed, verdict, failed, record)))?;
+                    self.display.beside(|| print(&failure(seed, verdict, failed)))?;
                 }
             }
             (Event::Ran { .. } | Event::Failed { .. }, _) => {}
             (Event::Problem(sentence), _) => drop(CliError::harness(sentence).report()),
-            (Event::Counted(totals), _) => self.display.show(took, || progress::of_series(totals, took)),
             (Event::Worked { plan, shard }, _) => {
                 self.announce(plan, shard)?;
                 self.show(plan, shard);
@@ -125,20 +115,13 @@ impl Reporter for Console {
 fn failure(
     seed: u64,
     verdict: VerdictKind,
-    FailureInfo { cause, reason, is_of_branch, .. }: &FailureInfo,
-    record: Option<&Path>,
+    FailureInfo { cause, reason, is_of_branch, record, .. }: &FailureInfo,
 ) -> String {
     let verdict = verdict.name().to_uppercase();
+    let which = if *is_of_branch { "in a branch of" } else { "with" };
     let replay =
-        record.map_or_else(String::new, |path| format!("\n  replay     {}", next_steps::replay(path)));
-    let (again, which) = if *is_of_branch {
-        (next_steps::same_with_branches(seed), "in a branch of")
-    } else {
-        (next_steps::same_with_seed(seed), "with")
-    };
-    format!(
-        "{verdict} ({cause}) {which} seed {seed}, commit {COMMIT}: {reason}{replay}\n  run again  {again}\n"
-    )
+        record.as_ref().map_or_else(String::new, |run| format!("  replay     {}\n", next_steps::replay(run)));
+    format!("{verdict} ({cause}) {which} seed {seed}, commit {COMMIT}: {reason}\n{replay}")
 }
 
 #[cfg(test)]
@@ -154,7 +137,7 @@ mod tests {
             cause: Cause::Unavailable,
             ..Outcome::failed("pb", 1, String::new()).failure.unwrap()
         };
-        assert!(failure(1, VerdictKind::Unknown, &failed, None).starts_with("UNKNOWN (unavailable)"));
-        assert!(failure(1, VerdictKind::Invalid, &failed, None).starts_with("INVALID (unavailable)"));
+        assert!(failure(1, VerdictKind::Unknown, &failed).starts_with("UNKNOWN (unavailable)"));
+        assert!(failure(1, VerdictKind::Invalid, &failed).starts_with("INVALID (unavailable)"));
     }
 }

@@ -34,11 +34,6 @@ pub(crate) fn same_with_seed(seed: u64) -> String {
     with_options(&format!("--seed {seed}"), std::env::args().skip(1))
 }
 
-/// The same for the shortest series from `seed` on. A single run has no branches.
-pub(crate) fn same_with_branches(seed: u64) -> String {
-    with_options(&format!("--seed {seed} --runs 2"), std::env::args().skip(1))
-}
-
 /// The command with these `arguments`, and with other options for seed and count.
 fn with_options(options: &str, arguments: impl Iterator<Item = String>) -> String {
     let mut words: Vec<String> = without_seed(arguments).iter().map(shell).collect();
