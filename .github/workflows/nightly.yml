@@ -13,7 +13,6 @@ jobs:
       - run: cargo build --release --locked
         env:
           CARGO_PROFILE_RELEASE_LTO: fat
-          CARGO_PROFILE_RELEASE_CODEGEN_UNITS: 1
       # history.jsonl grows with every night; the page is made from it.
       - uses: actions/cache@v4
         with:

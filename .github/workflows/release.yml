@@ -20,7 +20,6 @@ jobs:
       RUSTFLAGS: ${{ matrix.flags }}
       # A seventh less CPU time for simulated runs, and some more minutes for the build.
       CARGO_PROFILE_RELEASE_LTO: fat
-      CARGO_PROFILE_RELEASE_CODEGEN_UNITS: 1
     steps:
       - uses: actions/checkout@v5
       # The action and cargo binstall derive the tag from the version in Cargo.toml.
