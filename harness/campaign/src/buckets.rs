@@ -199,10 +199,14 @@ mod tests {
 
     use crate::plan::{Cell, Goals, Plan};
 
+    fn plan() -> Plan {
+        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
+        Plan::of_goals(Goals { cells: vec![cell; 2], ..Goals::default() })
+    }
+
     /// The number of runs in each bucket, after runs with these faults.
     fn check(runs: &[&str], expected: &[u64]) {
-        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
-        let plan = Plan::of_goals(Goals { cells: vec![cell], ..Goals::default() });
+        let plan = plan();
         let mut buckets = Vec::new();
         for (seed, faults) in (0..).zip(runs) {
             let mut failure = Outcome::failed("kv", seed, String::new()).failure.unwrap();
@@ -236,8 +240,7 @@ mod tests {
 
     /// A shard of two cells after these `runs`. Each is kept in a directory that is named after its seed.
     fn shard_after(runs: &[(FailingRun, &[AnomalyKind])]) -> Shard {
-        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
-        let plan = Plan::of_goals(Goals { cells: vec![cell; 2], ..Goals::default() });
+        let plan = plan();
         let mut shard = Shard::new(2);
         for &(FailingRun { cell, seed }, kinds) in runs {
             let mut outcome = Outcome::failed("kv", seed, String::new());
@@ -308,8 +311,7 @@ mod tests {
 
     #[test]
     fn a_run_in_which_clients_saw_the_bug_does_not_wait_behind_one_in_which_they_did_not() {
-        let cell = Cell::new("kv".to_owned(), "append".to_owned(), 1.0, None, Settings::default());
-        let plan = Plan::of_goals(Goals { cells: vec![cell], ..Goals::default() });
+        let plan = plan();
         let unseen = &[AnomalyKind::BrokenSuccession][..];
         let seen = &[AnomalyKind::BrokenSuccession, AnomalyKind::LostAppend][..];
         let mut buckets = Vec::new();

@@ -159,8 +159,7 @@ fn note(plan: &Plan, shard: &Shard, catalog: &mut Catalog) -> Vec<Option<Entry>>
     for (index, mut diagnosis) in diagnoses {
         localize(&mut diagnosis.finding);
         let observation = observation(plan, &diagnosis.finding);
-        entries[index] =
-            Some(catalog.note_failure_beside(&diagnosis, &earlier, excused, &observation).clone());
+        entries[index] = Some(catalog.note_failure(&diagnosis, &earlier, excused, &observation).clone());
     }
     entries
 }
@@ -222,20 +221,4 @@ fn has_family(cell: &Cell, family: FaultFamily) -> bool {
     let selection = Selection::read(&cell.settings.nemesis, FaultFamily::ALL, &[]).unwrap_or_default();
     let mut families = selection.nemeses().iter().map(|nemesis| nemesis.family);
     is_in_all || families.any(|own| own == family || (own, family) == (FaultFamily::Power, FaultFamily::Kill))
-}
-
-#[cfg(test)]
-impl Plan {
-    pub(crate) fn of_goals(goals: Goals) -> Self {
-        Self {
-            goals,
-            regressions: Vec::new(),
-            findings: EarlierFindings::default(),
-            id: None,
-            first_seed: 0,
-            shards: 1,
-            program: crate::plan::Program { commit: String::new(), digest: String::new() },
-            commits: BTreeMap::new(),
-        }
-    }
 }

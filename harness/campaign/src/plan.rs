@@ -182,6 +182,20 @@ impl Goals {
 }
 
 impl Plan {
+    /// A plan that is not stored, of one shard and without earlier findings.
+    pub(crate) fn of_goals(goals: Goals) -> Self {
+        Self {
+            id: None,
+            goals,
+            regressions: Vec::new(),
+            findings: EarlierFindings::default(),
+            first_seed: 0,
+            shards: 1,
+            program: Program { commit: COMMIT.to_owned(), digest: String::new() },
+            commits: BTreeMap::new(),
+        }
+    }
+
     /// Reads `plan.json`.
     pub(crate) fn read(path: &Path) -> io::Result<Self> {
         let stored = files::read_json(path)?;
@@ -311,20 +325,7 @@ mod tests {
     use super::*;
 
     fn plan(shards: u64) -> Plan {
-        let goals = Goals::default();
-        let program = Program { commit: "c".to_owned(), digest: "d".to_owned() };
-        let regressions = Vec::new();
-        let commits = BTreeMap::new();
-        Plan {
-            findings: EarlierFindings::default(),
-            id: None,
-            goals,
-            regressions,
-            first_seed: u64::MAX - 100,
-            shards,
-            program,
-            commits,
-        }
+        Plan { first_seed: u64::MAX - 100, shards, ..Plan::of_goals(Goals::default()) }
     }
 
     #[test]

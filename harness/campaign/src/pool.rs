@@ -1,6 +1,6 @@
 //! Gives jobs to worker processes. One is started only when there is a job for it, and then kept for further jobs.
 //!
-//! This knows nothing about campaigns: a [`Scheduler`] chooses the jobs and receives their results.
+//! A [`Scheduler`] chooses the jobs and receives their results. The time of the workers is added to its shard.
 
 use std::num::NonZero;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,12 +10,13 @@ use std::{io, thread};
 use processes::host::machine_time;
 use processes::pool::{Answered, Pool, Worker};
 use record::aggregate::outcome::Outcome;
-use record::aggregate::time_use::{Activity, TimeUse};
+use record::aggregate::time_use::Activity;
 use record::results::VerdictKind;
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
 
 use crate::job::{Answer, Job, Reply, Setup};
+use crate::work::Work;
 
 /// Time between two calls of [`Scheduler::tick`].
 const TICK: Duration = Duration::from_millis(100);
@@ -27,7 +28,7 @@ const DELAY_MAX: Duration = Duration::from_mins(30);
 const GRACE_PERIOD: Duration = Duration::from_secs(3);
 
 /// Chooses the jobs and receives their results. An error ends the work.
-pub(crate) trait Scheduler {
+pub(crate) trait Scheduler<'w> {
     /// What a job is done for. It comes back with the answer.
     type Purpose;
 
@@ -46,14 +47,12 @@ pub(crate) trait Scheduler {
         false
     }
 
-    /// Where the time of the workers is added up.
-    fn time_use(&mut self) -> &mut TimeUse;
-
-    /// Gets the CPU time of every job, also of those that are interrupted.
-    fn add_cpu_time(&mut self, time: Duration);
+    fn work(&mut self) -> &mut Work<'w>;
 
     /// Called several times a second.
-    fn tick(&mut self) -> io::Result<()>;
+    fn tick(&mut self) -> io::Result<()> {
+        self.work().tick()
+    }
 }
 
 /// Why the work ended.
@@ -78,7 +77,7 @@ pub fn processors() -> usize {
 }
 
 /// Does the jobs of `scheduler` with at most this number of worker processes, until none is left or `interrupted` is set.
-pub(crate) fn run<S: Scheduler>(
+pub(crate) fn run<'w, S: Scheduler<'w>>(
     workers: usize,
     setup: &Setup,
     interrupted: &AtomicBool,
@@ -104,7 +103,7 @@ pub(crate) fn run<S: Scheduler>(
         let mut activities = Vec::from_iter(tasks.jobs().flat_map(|(task, _)| task.activities.clone()));
         activities.resize(activities.len().max(cpus), Activity::Idle);
         let finished = next_answer(&mut tasks, scheduler)?.map(|answered| finish(answered, &mut idle));
-        let time = scheduler.time_use();
+        let time = &mut scheduler.work().shard.time;
         let elapsed = machine_time().saturating_sub(accounted);
         accounted += elapsed;
         activities.into_iter().for_each(|activity| time.add(activity, elapsed));
@@ -134,7 +133,7 @@ pub(crate) fn run<S: Scheduler>(
 }
 
 /// Waits for a tick at most.
-fn next_answer<S: Scheduler>(
+fn next_answer<'w, S: Scheduler<'w>>(
     tasks: &mut Pool<Task<S::Purpose>>,
     scheduler: &mut S,
 ) -> io::Result<Option<Answered<Task<S::Purpose>, Answer>>> {
@@ -142,13 +141,16 @@ fn next_answer<S: Scheduler>(
         return Ok(None);
     };
     if let Ok(reply) = &reply {
-        scheduler.add_cpu_time(reply.cpu_time);
+        scheduler.work().cpu_s += reply.cpu_time.as_secs_f64();
     }
     Ok(Some(Answered { purpose, answer: reply.map(|reply| reply.answer), worker }))
 }
 
 /// Interrupts the `tasks`. Their invalid runs go to `scheduler`, and the others are removed.
-fn collect_failures<S: Scheduler>(mut tasks: Pool<Task<S::Purpose>>, scheduler: &mut S) -> io::Result<()> {
+fn collect_failures<'w, S: Scheduler<'w>>(
+    mut tasks: Pool<Task<S::Purpose>>,
+    scheduler: &mut S,
+) -> io::Result<()> {
     tasks.interrupt();
     let deadline = machine_time() + GRACE_PERIOD;
     while !tasks.is_empty() && machine_time() < deadline {

@@ -8,7 +8,6 @@ mod runs;
 use std::collections::BTreeMap;
 use std::io;
 
-use build_info::COMMIT;
 use engine::config::template::CaseTemplate;
 use record::store::layout::{self, SERIES_PAGE};
 use record::store::{RunDirectory, Store, files};
@@ -16,8 +15,7 @@ use trials::{RunOptions, Settings};
 
 pub(crate) use self::runs::SeriesRuns;
 use crate::event::{Event, Reporter};
-use crate::findings::EarlierFindings;
-use crate::plan::{Cell, Goals, Plan, Program};
+use crate::plan::{Cell, Goals, Plan};
 use crate::{Summary, format, work};
 
 /// Runs that differ in their seed only. The first has the seed of the template.
@@ -38,7 +36,8 @@ impl Series {
     pub fn run(&self, reporter: &mut dyn Reporter) -> io::Result<Summary> {
         let plan = self.plan();
         let (shard, runs) = work::series::execute(self, &plan, reporter)?;
-        let summary = Summary::of_series(plan, shard, runs);
+        let mut summary = Summary::of_series(plan, shard, runs);
+        summary.warnings.extend_from_slice(&self.template.test.left_out);
         if 1 < self.count
             && let Err(error) = write_files(&summary)
         {
@@ -59,17 +58,8 @@ impl Series {
             is_series: true,
             ..Goals::default()
         };
-        Plan {
-            id: None,
-            goals,
-            regressions: Vec::new(),
-            findings: EarlierFindings::default(),
-            first_seed: test.seed,
-            shards: 1,
-            // No other program works on it.
-            program: Program { commit: COMMIT.to_owned(), digest: String::new() },
-            commits: BTreeMap::from_iter(test.system_commit.clone().map(|commit| (system, commit))),
-        }
+        let commits = BTreeMap::from_iter(test.system_commit.clone().map(|commit| (system, commit)));
+        Plan { first_seed: test.seed, commits, ..Plan::of_goals(goals) }
     }
 }
 

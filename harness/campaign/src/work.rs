@@ -54,20 +54,20 @@ const FOR_THE_END: f64 = 0.02;
 const SHRINK_TIME_MIN: Duration = Duration::from_millis(500);
 
 /// The work on a shard. All phases share it.
-struct Work<'a> {
+pub(crate) struct Work<'a> {
     plan: &'a Plan,
     number: u64,
     /// Where the shard is stored. That of a series is not.
     stored: Option<(&'a CampaignDirectory, Lock)>,
     series: Option<SeriesRuns>,
-    shard: Shard,
+    pub(crate) shard: Shard,
     /// Directories of runs that are deleted unless the shard's file still names them.
     unneeded: Vec<PathBuf>,
     failures: Failures,
     /// The time of the machine's clock at which nothing would have been done yet.
     began: Duration,
     /// The CPU time of all jobs so far.
-    cpu_s: f64,
+    pub(crate) cpu_s: f64,
     written: Duration,
     /// When the lock was renewed.
     renewed: Duration,
@@ -272,7 +272,7 @@ impl<'a> Work<'a> {
         Ok(())
     }
 
-    fn tick(&mut self) -> io::Result<()> {
+    pub(crate) fn tick(&mut self) -> io::Result<()> {
         self.shard.seconds = self.spent().as_secs_f64();
         if self.shard.runs() != 0 && self.written + SAVE_INTERVAL <= machine_time() {
             self.write()?;

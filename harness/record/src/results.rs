@@ -344,11 +344,6 @@ impl CheckerResult {
     pub fn name_of(checker: &str, workload: Option<&str>) -> String {
         workload.map_or_else(|| checker.to_owned(), |workload| format!("{workload}/{checker}"))
     }
-
-    /// The workload that it has judged, if the run is of a mix.
-    pub fn workload(&self) -> Option<&str> {
-        self.workload.as_deref()
-    }
 }
 
 impl fmt::Display for CheckerResult {
@@ -356,7 +351,7 @@ impl fmt::Display for CheckerResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let unit = if self.name == ORACLES {
             "event"
-        } else if self.name == Self::name_of(RULES, self.workload()) {
+        } else if self.name == Self::name_of(RULES, self.workload.as_deref()) {
             "rule"
         } else {
             "key"

@@ -16,8 +16,6 @@ use trials::Registry;
 use super::*;
 use crate::buckets::count_run;
 use crate::file::CampaignFile;
-use crate::findings::EarlierFindings;
-use crate::plan::Program;
 use crate::{Policy, Summary};
 
 /// The plan of a search of a system with these `keys` in its manifest, and these `options` in its cell.
@@ -35,18 +33,7 @@ fn plan_with_policy(keys: &str, options: &str, policy: &str) -> Plan {
     let mut file = CampaignFile::read(&file).unwrap();
     file.policy = Policy::parse(policy).unwrap();
     let goals = file.goals(&Registry::standard()).unwrap();
-    let program = Program { commit: String::new(), digest: String::new() };
-    let commits = BTreeMap::new();
-    Plan {
-        id: None,
-        goals,
-        regressions: Vec::new(),
-        findings: EarlierFindings::default(),
-        first_seed: 1,
-        shards: 1,
-        program,
-        commits,
-    }
+    Plan { first_seed: 1, ..Plan::of_goals(goals) }
 }
 
 /// The same with only its ordinary cells.

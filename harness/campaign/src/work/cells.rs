@@ -11,7 +11,6 @@ use processes::runner::{EarlyStop, ExploreOptions, SearchMemory};
 use record::aggregate::outcome::Outcome;
 use record::aggregate::run_queue::RunQueue;
 use record::aggregate::shard::{Counts, FailingRun, Shard};
-use record::aggregate::time_use::TimeUse;
 use record::results::{Cause, VerdictKind};
 use record::store::RunDirectory;
 use record::store::tidy::remove_run;
@@ -340,7 +339,7 @@ impl<'a, 'b> Cells<'a, 'b> {
     }
 }
 
-impl Scheduler for Cells<'_, '_> {
+impl<'b> Scheduler<'b> for Cells<'_, 'b> {
     type Purpose = Purpose;
 
     fn next(&mut self) -> Option<(Purpose, Job)> {
@@ -370,12 +369,8 @@ impl Scheduler for Cells<'_, '_> {
         self.is_stuck || (self.work.plan.goals.has_search() && self.work.limit(1.0) <= self.work.spent())
     }
 
-    fn time_use(&mut self) -> &mut TimeUse {
-        &mut self.work.shard.time
-    }
-
-    fn add_cpu_time(&mut self, time: Duration) {
-        self.work.cpu_s += time.as_secs_f64();
+    fn work(&mut self) -> &mut Work<'b> {
+        self.work
     }
 
     fn tick(&mut self) -> io::Result<()> {

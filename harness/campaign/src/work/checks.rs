@@ -2,11 +2,9 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::time::Duration;
 
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Finding, Shard};
-use record::aggregate::time_use::TimeUse;
 use trials::finding::RETEST_TIME;
 
 use super::Work;
@@ -50,7 +48,7 @@ impl<'a, 'b> Checks<'a, 'b> {
     }
 }
 
-impl Scheduler for Checks<'_, '_> {
+impl<'b> Scheduler<'b> for Checks<'_, 'b> {
     type Purpose = Check;
 
     fn next(&mut self) -> Option<(Check, Job)> {
@@ -75,15 +73,7 @@ impl Scheduler for Checks<'_, '_> {
         self.work.write()
     }
 
-    fn time_use(&mut self) -> &mut TimeUse {
-        &mut self.work.shard.time
-    }
-
-    fn add_cpu_time(&mut self, time: Duration) {
-        self.work.cpu_s += time.as_secs_f64();
-    }
-
-    fn tick(&mut self) -> io::Result<()> {
-        self.work.tick()
+    fn work(&mut self) -> &mut Work<'b> {
+        self.work
     }
 }

@@ -13,7 +13,6 @@ use std::time::Duration;
 use processes::host::machine_time;
 use record::aggregate::outcome::Outcome;
 use record::aggregate::shard::{Bucket, FailingRun, Group, Shard};
-use record::aggregate::time_use::TimeUse;
 use record::finding::{FaultClass, Finding, Needs, may_have_one_cause};
 use record::results::{Cause, Results};
 use record::store::RunDirectory;
@@ -324,7 +323,7 @@ impl<'a, 'b> LastFailures<'a, 'b> {
     }
 }
 
-impl Scheduler for LastFailures<'_, '_> {
+impl<'b> Scheduler<'b> for LastFailures<'_, 'b> {
     type Purpose = Task;
 
     /// A diagnosis without any time still gives the failure a name.
@@ -347,16 +346,8 @@ impl Scheduler for LastFailures<'_, '_> {
         self.work.finish_task(task, answer)
     }
 
-    fn time_use(&mut self) -> &mut TimeUse {
-        &mut self.work.shard.time
-    }
-
-    fn add_cpu_time(&mut self, time: Duration) {
-        self.work.cpu_s += time.as_secs_f64();
-    }
-
-    fn tick(&mut self) -> io::Result<()> {
-        self.work.tick()
+    fn work(&mut self) -> &mut Work<'b> {
+        self.work
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
-use record::aggregate::time_use::TimeUse;
 use record::finding::{Diagnosis, Rate, RetestVerdict, Retested};
 
 use super::Work;
@@ -33,7 +32,7 @@ impl<'a, 'b> OpenFindings<'a, 'b> {
     }
 }
 
-impl<'b> Scheduler for OpenFindings<'_, 'b> {
+impl<'b> Scheduler<'b> for OpenFindings<'_, 'b> {
     type Purpose = &'b OpenFinding;
 
     fn next(&mut self) -> Option<(&'b OpenFinding, Job)> {
@@ -82,15 +81,7 @@ impl<'b> Scheduler for OpenFindings<'_, 'b> {
         self.work.write()
     }
 
-    fn time_use(&mut self) -> &mut TimeUse {
-        &mut self.work.shard.time
-    }
-
-    fn add_cpu_time(&mut self, time: Duration) {
-        self.work.cpu_s += time.as_secs_f64();
-    }
-
-    fn tick(&mut self) -> io::Result<()> {
-        self.work.tick()
+    fn work(&mut self) -> &mut Work<'b> {
+        self.work
     }
 }

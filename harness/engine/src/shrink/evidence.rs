@@ -62,7 +62,7 @@ impl Evidence<'_> {
         let Some(mix) = case.test.mix() else { return Vec::new() };
         let is_invalid = |name: &String| {
             let mut invalid = self.results.checkers.iter().filter(|it| it.verdict == VerdictKind::Invalid);
-            invalid.any(|checker| checker.workload() == Some(name))
+            invalid.any(|checker| checker.workload.as_deref() == Some(name))
         };
         let (invalid, others): (Vec<String>, Vec<String>) = mix.names().into_iter().partition(is_invalid);
         if invalid.is_empty() { others } else { invalid }

@@ -74,7 +74,8 @@ fn a_mix_of_all_workloads_is_valid_with_a_correct_store_and_exercises_each() {
     let results = mix.run(None, Spelling::Plain);
     assert_eq!(results.verdict, VerdictKind::Valid, "{:?}", results.reason);
     assert_eq!(Vec::from_iter(results.not_exercised.iter().map(ToString::to_string)), [""; 0]);
-    let judged = BTreeSet::from_iter(results.checkers.iter().filter_map(|checker| checker.workload()));
+    let judged =
+        BTreeSet::from_iter(results.checkers.iter().filter_map(|checker| checker.workload.as_deref()));
     assert_eq!(judged.len(), 9, "{judged:?}");
 }
 
@@ -98,7 +99,7 @@ fn a_lie_that_a_workload_notices_alone_is_noticed_in_a_mix_and_blamed_on_that_wo
             }
             let invalid = results.checkers.iter().filter(|checker| checker.verdict == VerdictKind::Invalid);
             let name = alone.test.workload_name();
-            let blames_another = invalid.clone().any(|checker| checker.workload() != Some(&name));
+            let blames_another = invalid.clone().any(|checker| checker.workload.as_deref() != Some(&name));
             if [expected, VerdictKind::Invalid].contains(&results.verdict) && !blames_another {
                 noticed += 1;
             } else {

@@ -149,44 +149,15 @@ impl Outcome {
 
     /// The outcome of a run that could not be judged because of `reason`.
     pub fn failed(system: &str, seed: u64, reason: String) -> Self {
-        let failure = FailureInfo {
-            signature: Signature::new(system, Cause::Harness.into()),
-            shows: BTreeSet::new(),
-            symptoms: Symptoms::default(),
-            is_known: false,
-            otherwise_unknown: None,
-            cause: Cause::Harness,
-            failure: Cause::Harness.to_string(),
-            reason,
-            digest: None,
-            faults: Needs::default(),
-            record: None,
-            is_of_branch: false,
-            nemeses: BTreeSet::new(),
-        };
-        let verdict = VerdictKind::Unknown;
-        let failure = Some(failure);
-        let not_exercised = BTreeSet::new();
-        Self {
+        let results = Results {
+            system: system.to_owned(),
             seed,
-            verdict,
-            operations: 0,
-            faults: 0,
-            effective_nemeses: BTreeSet::new(),
-            branches: 0,
-            branch_outcomes: Vec::new(),
-            branch_kinds: Vec::new(),
-            skipped_branches: 0,
-            is_cut_short: false,
-            snapshot_refusal: None,
-            redrawn: 0,
-            length_s: 0.0,
-            cpu_s: 0.0,
-            time: TimeUse::default(),
-            failure,
-            not_exercised,
-            exercised: BTreeSet::new(),
-        }
+            verdict: VerdictKind::Unknown,
+            cause: Some(Cause::Harness),
+            reason: Some(reason),
+            ..Results::default()
+        };
+        Self::of(&results, None)
     }
 
     /// The run, and the branches that count against its seed if they are not valid.

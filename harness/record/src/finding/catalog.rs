@@ -57,19 +57,9 @@ impl Catalog {
         self.0.get(name).filter(|entry| entry.finding.system() == system)
     }
 
-    /// [`Self::note_failure_beside`] no known finding.
-    pub fn note_failure(
-        &mut self,
-        diagnosis: &Diagnosis,
-        committed: &[Finding],
-        observation: &Observation,
-    ) -> &Entry {
-        self.note_failure_beside(diagnosis, committed, &[], observation)
-    }
-
     /// Notes that a bug has shown. The bug gets the name of a related finding in the catalog or among the
     /// `committed` ones, or else a new name. The `known` findings excuse failures, so they never change.
-    pub fn note_failure_beside(
+    pub fn note_failure(
         &mut self,
         diagnosis: &Diagnosis,
         committed: &[Finding],
@@ -115,14 +105,9 @@ impl Catalog {
         entry
     }
 
-    /// [`Self::describe_beside`] no committed finding.
-    pub fn describe(&mut self, diagnosis: &Diagnosis, observation: &Observation) -> &str {
-        self.describe_beside(diagnosis, &[], observation)
-    }
-
     /// Adds the `diagnosis` of a recorded run, and returns its name. Such a run does not change the state of a
     /// finding.
-    pub fn describe_beside(
+    pub fn describe(
         &mut self,
         diagnosis: &Diagnosis,
         committed: &[Finding],
@@ -130,7 +115,7 @@ impl Catalog {
     ) -> &str {
         let name = self.name_of(&diagnosis.finding, committed, &[]);
         let before = self.0.get(&name).cloned();
-        self.note_failure(diagnosis, committed, observation);
+        self.note_failure(diagnosis, committed, &[], observation);
         let entry = self.0.get_mut(&name).expect("it has just been noted");
         if let Some(Entry { state, since, .. }) = before {
             entry.state = state;
@@ -168,7 +153,7 @@ impl Catalog {
                 evidence: Evidence::default(),
                 run: run.clone(),
             });
-            self.note_failure(&diagnosis, std::slice::from_ref(finding), observation);
+            self.note_failure(&diagnosis, std::slice::from_ref(finding), &[], observation);
         }
         if let Some(measured) = &retested.measured {
             self.note_measurement(finding, measured);

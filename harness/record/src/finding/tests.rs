@@ -67,7 +67,7 @@ fn two_failures_are_one_finding_unless_their_needs_differ() {
         for order in [[one, other], [other, one]] {
             let mut catalog = Catalog::default();
             for needs in order {
-                catalog.note_failure(&lost_append(needs), &[], &night(1));
+                catalog.note_failure(&lost_append(needs), &[], &[], &night(1));
             }
             assert_eq!(catalog.entries().count(), count, "{order:?}");
         }
@@ -147,12 +147,13 @@ fn a_finding_is_the_same_as_itself_and_a_difference_has_no_direction() {
 #[test]
 fn a_known_finding_takes_no_doubtful_failure_and_never_changes() {
     let mut catalog = Catalog::default();
-    let known = catalog.note_failure(&lost_append("kill at file-rename log"), &[], &night(1)).finding.clone();
+    let known =
+        catalog.note_failure(&lost_append("kill at file-rename log"), &[], &[], &night(1)).finding.clone();
     let other_symptom =
         with_symptom("lost-element", &["lost-append"], lost_append("kill at file-rename log"));
     for doubtful in [lost_append("kill?"), other_symptom] {
-        assert_eq!(catalog.clone().note_failure(&doubtful, &[], &night(2)).finding, known);
-        let entry = catalog.note_failure_beside(&doubtful, &[], std::slice::from_ref(&known), &night(2));
+        assert_eq!(catalog.clone().note_failure(&doubtful, &[], &[], &night(2)).finding, known);
+        let entry = catalog.note_failure(&doubtful, &[], std::slice::from_ref(&known), &night(2));
         assert_ne!(entry.finding.name, known.name);
     }
     assert_eq!(catalog.get(&known.name).unwrap().finding, known);
@@ -178,10 +179,10 @@ fn two_manifests_with_one_name_have_their_own_findings_unless_one_has_moved() {
 #[test]
 fn fresh_stores_name_other_actions_differently_and_a_fix_closes_no_namesake() {
     let [compact, vacuum] = ["action.compact", "action.vacuum"]
-        .map(|needs| Catalog::default().note_failure(&reliable(needs), &[], &night(1)).finding.clone());
+        .map(|needs| Catalog::default().note_failure(&reliable(needs), &[], &[], &night(1)).finding.clone());
     assert_ne!(compact.name, vacuum.name);
     let mut catalog = Catalog::default();
-    catalog.note_failure(&reliable("action.vacuum"), &[], &night(1));
+    catalog.note_failure(&reliable("action.vacuum"), &[], &[], &night(1));
     let rate = Rate::default();
     let fixed = Retested {
         verdict: RetestVerdict::Fixed,
@@ -209,7 +210,7 @@ fn a_need_without_a_confirmation_says_so() {
 fn a_finding_is_new_then_ongoing_then_fixed_then_back() {
     let mut catalog = Catalog::default();
     let fail = |catalog: &mut Catalog, number| {
-        catalog.note_failure(&lost_append("kill"), &[], &night(number)).clone()
+        catalog.note_failure(&lost_append("kill"), &[], &[], &night(number)).clone()
     };
     let name = fail(&mut catalog, 1).finding.name;
     assert_eq!(fail(&mut catalog, 1).state, State::New);
@@ -225,7 +226,7 @@ fn a_finding_is_new_then_ongoing_then_fixed_then_back() {
 fn a_committed_finding_keeps_its_name_in_a_fresh_store() {
     let committed = [Finding { name: "issue-12".to_owned(), ..lost_append("kill").finding }];
     let name = |needs| {
-        Catalog::default().note_failure(&lost_append(needs), &committed, &night(1)).finding.name.clone()
+        Catalog::default().note_failure(&lost_append(needs), &committed, &[], &night(1)).finding.name.clone()
     };
     assert_eq!(name("kill"), "issue-12");
     assert_ne!(name("power"), "issue-12");
@@ -239,7 +240,7 @@ fn simultaneous_writers_lose_no_finding() {
         let ledger = Ledger::of(&store.path().join("campaigns"));
         let diagnosis = lost_append(&format!("stall at f{number}"));
         std::thread::spawn(move || {
-            ledger.update(|catalog| catalog.note_failure(&diagnosis, &[], &night(1)).state)
+            ledger.update(|catalog| catalog.note_failure(&diagnosis, &[], &[], &night(1)).state)
         })
     };
     for thread in Vec::from_iter((0..8).map(writer)) {
@@ -266,7 +267,7 @@ fn a_run_in_which_clients_saw_the_bug_represents_its_finding() {
     seen.finding.schedule += " again";
     for order in [[&unseen, &seen], [&seen, &unseen]] {
         let mut catalog = Catalog::default();
-        catalog.note_failure(order[0], &[], &night(1));
-        assert_eq!(catalog.note_failure(order[1], &[], &night(2)).run, Some("seen".into()));
+        catalog.note_failure(order[0], &[], &[], &night(1));
+        assert_eq!(catalog.note_failure(order[1], &[], &[], &night(2)).run, Some("seen".into()));
     }
 }

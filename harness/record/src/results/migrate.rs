@@ -58,6 +58,7 @@ impl Results {
             self.exits = departed.filter_map(|anomaly| exit(&anomaly.sentence, anomaly.at_ns?)).collect();
         }
         if self.involved_nodes.is_none() {
+            self.anomalies.iter_mut().for_each(rename_stale_answer);
             let in_logs = self.anomalies.iter().filter(|anomaly| anomaly.kind.is_inside());
             let involved: Vec<InvolvedNodes> =
                 in_logs.filter_map(|anomaly| self.nodes_named_in(anomaly)).collect();
@@ -87,6 +88,13 @@ impl FaultRecord {
         {
             self.function = FunctionName::of(function).map(|function| function.as_str().to_owned());
         }
+    }
+}
+
+/// An answer from an old state used to count as `two-primaries`.
+fn rename_stale_answer(anomaly: &mut Anomaly) {
+    if anomaly.kind == AnomalyKind::TwoPrimaries && anomaly.sentence.contains(" answered a read ") {
+        anomaly.kind = AnomalyKind::StaleAnswer;
     }
 }
 
@@ -160,7 +168,7 @@ mod tests {
         let results = Results::parse(text.as_bytes()).unwrap();
         let functions = Vec::from_iter(results.faults.iter().map(|fault| fault.function.as_deref()));
         assert_eq!(functions, [Some("main.Store.add"), None, Some("append"), None]);
-        assert_eq!([0, 1].map(|index| results.checkers[index].workload()), [Some("lock"), None]);
+        assert_eq!([0, 1].map(|index| results.checkers[index].workload.as_deref()), [Some("lock"), None]);
     }
 
     #[test]

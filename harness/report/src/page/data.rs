@@ -337,7 +337,7 @@ fn sample(run: &Run) -> Vec<OperationId> {
 
 /// How far the answers about the first keys with findings can be explained. The keys that the story is about come first.
 fn explanations<'a>(run: &'a Run, story: &Story, shown: &[OperationId]) -> BTreeMap<&'a str, Explained> {
-    let is_mix = run.results.checkers.iter().any(|checker| checker.workload().is_some());
+    let is_mix = run.results.checkers.iter().any(|checker| checker.workload.is_some());
     let model_of = |key: &str| {
         if is_mix {
             ModelName::of(&run.history.only(|operation| operation.key.is_some_and(|own| *own.0 == *key)))

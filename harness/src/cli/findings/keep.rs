@@ -114,9 +114,8 @@ impl KeepArgs {
         diagnosis.finding.name = known.map(|finding| finding.name.clone()).unwrap_or_default();
         finding::localize(&mut diagnosis.finding);
         let kept = Vec::from_iter(regressions::findings_in(&project::regressions()?).into_values());
-        let name = Ledger::of(&self.store).update(|catalog| {
-            catalog.describe_beside(&diagnosis, &kept, &observation(&case.test)).to_owned()
-        })?;
+        let name = Ledger::of(&self.store)
+            .update(|catalog| catalog.describe(&diagnosis, &kept, &observation(&case.test)).to_owned())?;
         // The program may have been fixed since, or the budget may be shorter than that of the search.
         let better = known.filter(|known| known.quality() > diagnosis.finding.quality());
         Ok(better.cloned().unwrap_or(Finding { name, ..diagnosis.finding }))

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use build_info::COMMIT;
 use histories::AnomalyKind;
 use record::aggregate::failure::Failure;
 use record::aggregate::symptoms::Symptoms;
@@ -63,8 +62,7 @@ impl<'a> Outcomes<'a> {
         let symptoms = Symptoms::of(results);
         let mut is_alike = self.by_kind.is_empty() && before.cause == results.cause;
         for (kind, count) in &mut self.by_kind {
-            let is_renamed = results.anomalies.iter().any(|anomaly| was_called(before, *kind, anomaly.kind));
-            if is_renamed || recorded.recurs_in(*kind, &symptoms) {
+            if recorded.recurs_in(*kind, &symptoms) {
                 *count += 1;
                 is_alike = true;
             }
@@ -94,11 +92,6 @@ pub(super) fn ending(results: &Results) -> String {
     let kinds = results.anomalies.iter().map(|anomaly| anomaly.kind).collect();
     let failure = results.cause.map_or_else(String::new, |cause| format!(" ({})", Failure { cause, kinds }));
     format!("{}{failure}", results.verdict)
-}
-
-/// Whether the version of `before` gave `kind` the `recorded` name. Earlier versions called an answer from an old state `two-primaries`.
-fn was_called(before: &Results, recorded: AnomalyKind, kind: AnomalyKind) -> bool {
-    before.commit != COMMIT && (recorded, kind) == (AnomalyKind::TwoPrimaries, AnomalyKind::StaleAnswer)
 }
 
 #[cfg(test)]
