@@ -84,7 +84,7 @@ pub struct Cell {
     #[serde(default, rename = "search", skip_serializing_if = "std::ops::Not::not")]
     pub is_of_search: bool,
     /// The nemeses that its search must test. Empty for any other cell.
-    #[serde(default, skip_serializing_if = "FaultSet::is_empty")]
+    #[serde(default)]
     pub(crate) faults: FaultSet,
     /// The number of the entry of the campaign file that asks for its search.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -204,11 +204,14 @@ impl Plan {
             .map_err(|error| files::malformed(path, &error))
     }
 
-    /// For scripts, each cell also gets its settings as options of `tribunal run`.
+    /// For scripts, each cell also gets its world, its nemeses, and its settings as options of `tribunal run`.
     pub(crate) fn write(&self, path: &Path) -> io::Result<()> {
         let mut stored = serde_json::to_value(self)?;
         for (index, cell) in self.goals.cells.iter().enumerate() {
-            stored["goals"]["cells"][index]["options"] = cell.settings.arguments().into();
+            let stored = &mut stored["goals"]["cells"][index];
+            stored["world"] = cell.settings.world.name().into();
+            stored["nemesis"] = cell.settings.nemesis.as_str().into();
+            stored["options"] = cell.settings.arguments().into();
         }
         files::write(path, files::json(&stored)?)
     }

@@ -18,10 +18,6 @@ pub(crate) struct Member {
 }
 
 impl FaultSet {
-    pub(crate) const fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     pub(crate) fn members(&self) -> impl ExactSizeIterator<Item = Member> + Clone {
         self.0.iter().copied()
     }

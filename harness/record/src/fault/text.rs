@@ -55,13 +55,7 @@ impl FaultRecord {
             return sentence;
         }
         if let Ok(Fault::Connection(how)) = self.fault.parse() {
-            let done = match how {
-                ConnectionFault::Reset => "were reset just before a reply",
-                ConnectionFault::PartialReply => "were reset in the middle of a reply",
-                ConnectionFault::Silence => "went silent just before a reply",
-                ConnectionFault::Hold => "were held, so that their messages arrived only at the end",
-            };
-            return format!("from {begin} to {end}, some connections of {nodes} {done}");
+            return format!("from {begin} to {end}, some connections of {nodes} {}", broken(how));
         }
         match self.family() {
             Some(FaultFamily::Kill | FaultFamily::Power) if self.permanent => {
@@ -201,6 +195,16 @@ const fn done_to_nodes(effect: &Effect) -> Option<&'static str> {
         Effect::Deaf(_) => Some("cannot receive"),
         Effect::Unheard(_) => Some("cannot send"),
         Effect::Ring(_) | Effect::Bridge { .. } | Effect::Link { .. } | Effect::Clock(_) => None,
+    }
+}
+
+/// What happened to some connections.
+const fn broken(how: ConnectionFault) -> &'static str {
+    match how {
+        ConnectionFault::Reset => "were reset just before a reply",
+        ConnectionFault::PartialReply => "were reset in the middle of a reply",
+        ConnectionFault::Silence => "went silent just before a reply",
+        ConnectionFault::Hold => "were held, so that their messages arrived only at the end",
     }
 }
 
