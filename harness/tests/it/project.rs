@@ -24,15 +24,17 @@ fn the_system_can_be_the_first_argument() {
 }
 
 #[test]
-fn a_run_with_junit_is_the_same_run_with_the_summary_of_a_campaign() {
+fn a_run_is_the_same_with_junit_and_gets_the_summary_of_a_campaign_with_a_budget() {
     let home = Home::new();
     let line = format!("run pb {SMALL} --rate 50 -c 2n --json");
     let results = home.run(&line).json();
-    let summary = home.run(&format!("{line} --junit junit.xml")).complains(0, &["VALID"]).json();
+    assert_eq!(home.run(&format!("{line} --junit junit.xml")).json(), results);
+    contains(&home.read("junit.xml"), &["1 simulated run, 1 valid"]);
+
+    let summary = home.run(&format!("{line} --runs 1 --budget 1h")).complains(0, &["VALID"]).json();
     assert_eq!(summary, home.json("store/campaigns/latest/summary.json"));
     assert_eq!(summary["total"]["cells"][0]["operations"], results["ops"]["invoked"]);
     assert!(Some(0.0) < summary["total"]["time"]["runs"].as_f64(), "{summary}");
-    contains(&home.read("junit.xml"), &["1 simulated run, 1 valid"]);
     contains(&home.read("store/campaigns/latest/report.html"), &["campaign of pb", "time of all workers"]);
 }
 
