@@ -2,13 +2,11 @@
 #![cfg_attr(not(feature = "archives"), expect(dead_code, reason = "some of it is only for archives"))]
 
 mod archive;
-mod carriage_returns;
 pub mod certificate;
 mod decompress;
 mod directory;
 pub mod edn;
 mod elements;
-mod fenced;
 mod head;
 pub mod jepsen_run;
 pub mod log;
@@ -29,9 +27,7 @@ use std::str::FromStr;
 
 use crate::history::{Defect, HistoryError, Parsed, Warning};
 use crate::journal::Reader;
-use carriage_returns::LineFeeds;
 use elements::Elements;
-use fenced::Fenced;
 use head::{Head, is_other_json};
 use utf16::{ByteOrder, Utf16};
 
@@ -116,22 +112,14 @@ pub fn read_file(path: &Path, format: Format) -> Result<Parsed, HistoryError> {
 /// Why there is no text, or the error of `reader`.
 pub fn read_text<T>(path: &Path, reader: impl Fn(&mut dyn Read) -> io::Result<T>) -> Result<T, HistoryError> {
     let read = |text: &mut dyn BufRead| {
-        let (head, rest) = decoded(text)?;
-        reader(&mut without_frame(head, rest))
+        let (mut head, rest) = decoded(text)?;
+        let title_bytes = Head::of(&head).unwrap_or_default().title_bytes;
+        blank_out(&mut head[..title_bytes]);
+        reader(&mut Cursor::new(head).chain(rest))
     };
     let named = |text: &mut dyn BufRead, name: &str| read(text).map_err(|error| unreadable(name, &error));
     let (file, name, member) = open(path)?;
     Ok(archive::unpack(file, &name, member.as_deref(), &named)?.0)
-}
-
-/// The text that has this `head` and `rest`, without a title and Markdown's fences.
-fn without_frame<'t>(mut head: Vec<u8>, rest: impl BufRead + 't) -> Box<dyn Read + 't> {
-    let shown = Head::of(&head).unwrap_or_default();
-    if shown.is_fenced {
-        return Box::new(Fenced::new(Cursor::new(head).chain(rest)));
-    }
-    blank_out(&mut head[..shown.title_bytes]);
-    Box::new(Cursor::new(head).chain(rest))
 }
 
 /// The file that `path` names or leads into, its name, and the rest of the path.
@@ -161,7 +149,7 @@ pub fn read_packed(
     archive::read(file, file_name, None, options)
 }
 
-/// Reads the history in `input`, which may begin with a title, or stand between Markdown's fences; `file_name` is used in errors.
+/// Reads the history in `input`, which may begin with a title; `file_name` is used in errors.
 ///
 /// # Errors
 /// The first problem, with its line.
@@ -182,7 +170,7 @@ pub fn read_with(
     read_decoded(head, &mut *rest, file_name, options)
 }
 
-/// The beginning of `input` and the rest of it, as UTF-8 with line feeds and without a byte order mark.
+/// The beginning of `input` and the rest of it, as UTF-8 without a byte order mark.
 pub(crate) fn decoded<'a>(input: &'a mut dyn BufRead) -> io::Result<(Vec<u8>, Box<dyn BufRead + 'a>)> {
     let mut head = Vec::new();
     input.take(HEAD_BYTES).read_to_end(&mut head)?;
@@ -195,9 +183,8 @@ pub(crate) fn decoded<'a>(input: &'a mut dyn BufRead) -> io::Result<(Vec<u8>, Bo
     if head.starts_with(BYTE_ORDER_MARK) {
         head.drain(..BYTE_ORDER_MARK.len());
     }
-    if carriage_returns::end_the_lines_of(&head) {
-        carriage_returns::replace(&mut head);
-        rest = Box::new(BufReader::with_capacity(BUFFER_BYTES, LineFeeds(rest)));
+    if sniff::has_lone_carriage_returns(&head) {
+        return Err(io::Error::other("its lines end with lone carriage returns; save it with line feeds"));
     }
     Ok((head, rest))
 }
@@ -244,10 +231,6 @@ pub(crate) fn read_decoded(
         }
         (format, shown) => Head { format, ..shown.unwrap_or_default() },
     };
-    if shown.is_fenced {
-        let mut text = Fenced::new(Cursor::new(head).chain(input));
-        return read_events(&mut text as &mut dyn BufRead, file_name, shown, options);
-    }
     let title = blank_out(&mut head[..shown.title_bytes]);
     let mut parsed = read_events(Cursor::new(head).chain(input), file_name, shown, options)?;
     let text = "ignored, because it is not an event".to_owned();

@@ -150,15 +150,14 @@ fn strings_that_stand_for_numbers_get_a_warning() {
 }
 
 #[test]
-fn a_lone_carriage_return_ends_a_line_and_a_log_without_a_model_is_named() {
+fn lone_carriage_returns_and_a_log_without_a_model_are_named() {
     let history = "0\t:invoke\t:txn\t[[:append 1 7]]\r0\t:ok\t:txn\t[[:append 1 7]]\r\
         1\t:invoke\t:txn\t[[:r 1 nil]]\r1\t:ok\t:txn\t[[:r 1 []]]\r";
     let home = Home::with(&[
         ("cr/history.txt", history),
-        ("cr/jepsen.log", &log("--consistency-models serializable").replace('\n', "\r")),
-        ("empty/history.txt", history),
+        ("empty/history.txt", &history.replace('\r', "\n")),
         ("empty/jepsen.log", ""),
     ]);
-    home.run("check cr/history.txt").prints(0, &["2 transactions", "the consistency is serializable"]);
+    home.run("check cr/history.txt").complains(254, &["its lines end with lone carriage returns"]);
     home.run("check empty/history.txt").prints(1, &["jepsen.log names no consistency model"]);
 }

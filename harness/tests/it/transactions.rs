@@ -145,8 +145,8 @@ fn transactions_that_all_failed_show_nothing() {
 
 #[test]
 fn transactions_of_one_access_may_stand_beside_others_in_a_file_that_is_not_plain() {
-    let fenced = format!("```\n{WRITE_SKEW}{}```\n", done(3, "txn", "[[:append 3 9]]"));
-    assert_eq!(check(&fenced, "history.edn", "--consistency serializable").code, 1);
+    let titled = format!("Write skew\n{WRITE_SKEW}{}", done(3, "txn", "[[:append 3 9]]"));
+    assert_eq!(check(&titled, "history.edn", "--consistency serializable").code, 1);
 }
 
 #[test]

@@ -6,15 +6,12 @@ use serde::de::IgnoredAny;
 use serde_json::Deserializer;
 
 use super::Format;
-use super::fenced::FENCE;
 use super::{log, sniff};
 
 /// What the beginning of a file shows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct Head {
     pub(super) format: Format,
-    /// Whether the events stand between Markdown's fences.
-    pub(super) is_fenced: bool,
     /// Whether the objects of a journal are in an array, separated by commas, or on several lines.
     pub(super) has_elements: bool,
     /// The length of the title before them.
@@ -34,19 +31,16 @@ impl Head {
             return None;
         }
         let mut begin = 0;
-        let mut is_fenced = false;
         let mut titles = 0;
         for line in text.split_inclusive(|&byte| byte == b'\n') {
             if let Some(format) = format_of(&text[begin..], line) {
                 let has_elements = format == Format::Jsonl && has_elements(&text[begin..]);
-                return Some(Self { format, is_fenced, has_elements, title_bytes: begin });
+                return Some(Self { format, has_elements, title_bytes: begin });
             }
-            let is_fence = line.trim_ascii_start().starts_with(FENCE);
-            let is_title = !is_fence && !line.trim_ascii().is_empty();
-            is_fenced |= is_fence;
+            let is_title = !line.trim_ascii().is_empty();
             titles += usize::from(is_title);
             // A line with a brace may be a damaged event.
-            if titles > TITLE_LINES_MAX || (is_title && line.contains(&b'{')) {
+            if titles > TITLE_LINES_MAX || (is_title && line.contains(&b'{')) || sniff::is_fence(line) {
                 return None;
             }
             begin += line.len();
@@ -147,11 +141,11 @@ mod tests {
     }
 
     #[test]
-    fn a_title_and_a_fence_may_stand_before_the_events() {
-        let head = |text: &str| Head::of(text.as_bytes()).map(|head| (head.title_bytes, head.is_fenced));
-        assert_eq!(head("# Run 7\n\n{:index 0"), Some((8, false)));
-        assert_eq!(head("It fails:\n```clojure\n{:index 0"), Some((21, true)));
-        assert_eq!(head("process\ttype\n0 :invoke :read nil"), Some((13, false)));
+    fn a_title_may_stand_before_the_events() {
+        let head = |text: &str| Head::of(text.as_bytes()).map(|head| head.title_bytes);
+        assert_eq!(head("# Run 7\n\n{:index 0"), Some(8));
+        assert_eq!(head("It fails:\n```clojure\n{:index 0"), None);
+        assert_eq!(head("process\ttype\n0 :invoke :read nil"), Some(13));
         assert_eq!(head("x {:index 0}\n{:index 1}\n"), None);
         assert_eq!(head(&("a\n".repeat(6) + "{:index 0")), None);
     }

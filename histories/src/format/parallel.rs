@@ -44,12 +44,13 @@ pub(crate) fn read_plain_file(
 fn plain_format(head: &[u8], wanted: Format) -> Option<Format> {
     if head.contains(&0)
         || head.starts_with(BYTE_ORDER_MARK)
+        || sniff::has_lone_carriage_returns(head)
         || Reports::recognises(head)
         || sessions::recognises(head)
     {
         return None;
     }
-    let is_plain = |shown: &Head| !shown.is_fenced && !shown.has_elements && shown.title_bytes == 0;
+    let is_plain = |shown: &Head| !shown.has_elements && shown.title_bytes == 0;
     let shown = Head::of(head).filter(is_plain)?;
     match wanted {
         Format::Auto => Some(shown.format),

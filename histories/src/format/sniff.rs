@@ -52,6 +52,21 @@ pub(super) fn has_mark(head: &[u8]) -> bool {
     MARKS.iter().any(|(mark, _)| head.starts_with(mark))
 }
 
+/// Whether the lines of a text end as on classic Mac OS. The last byte may be the first half of CRLF.
+pub(super) fn has_lone_carriage_returns(head: &[u8]) -> bool {
+    let Some((_, before)) = head.split_last() else { return false };
+    !head.contains(&b'\n') && before.contains(&b'\r') && !has_mark(head) && !is_binary(head)
+}
+
+/// Whether `line` begins or ends a block of code in Markdown.
+pub(super) fn is_fence(line: &[u8]) -> bool {
+    line.trim_ascii_start().starts_with(b"```")
+}
+
+fn is_binary(head: &[u8]) -> bool {
+    head.iter().any(|&byte| byte < b'\t')
+}
+
 /// What the file looks like, as the beginning of a sentence.
 fn look(head: &[u8], file_name: &str) -> String {
     let text = head.trim_ascii();
@@ -67,8 +82,10 @@ fn look(head: &[u8], file_name: &str) -> String {
         "an HTML page"
     } else if begins(b"<") {
         "an XML file"
-    } else if head.iter().any(|&byte| byte < b'\t') {
+    } else if is_binary(head) {
         "a binary file"
+    } else if head.split(|&byte| byte == b'\n').any(is_fence) {
+        "Markdown, whose block of code has to be saved without its fences"
     } else {
         "text without an event"
     };

@@ -57,18 +57,22 @@ fn a_file_that_is_not_a_history_is_refused_with_what_it_looks_like() {
 }
 
 #[test]
-fn a_title_or_a_fence_may_stand_around_the_events() {
+fn a_title_may_stand_before_the_events() {
     for line in [ASK, EDN] {
         check(
             format!("It fails:\n\n{line}\n"),
             "1 operations; file line 1: ignored, because it is not an event",
         );
     }
+}
+
+#[test]
+fn the_fences_of_markdown_and_lone_carriage_returns_are_named() {
     for line in [ASK, EDN, LOG] {
-        check(format!("It fails:\n```json\n{line}\n```\nWhy?\n"), "1 operations");
-        let other = line.replace('3', "4");
-        check(format!("```\n{line}\n```\nand {{\n```\n{other}\n```"), "2 operations");
-        check(format!("```\n{line}\n{line}"), &result_of(format!("\n{line}\n{line}").as_bytes()));
+        let fenced = result_of(format!("It fails:\n```json\n{line}\n```\nWhy?\n").as_bytes());
+        assert!(fenced.contains("this is Markdown, whose block of code has to be saved"), "{fenced}");
+        let classic = result_of(format!("{line}\r{line}\r").as_bytes());
+        assert!(classic.contains("its lines end with lone carriage returns"), "{classic}");
     }
 }
 
