@@ -12,12 +12,12 @@
 mod capture;
 mod content;
 mod decoded;
-pub mod hpack;
 mod needle;
 mod payload;
 mod pcap;
-pub mod protobuf;
+mod protobuf;
 mod protocols;
+pub mod resp;
 mod secrets;
 mod streams;
 

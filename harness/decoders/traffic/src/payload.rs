@@ -167,6 +167,6 @@ fn printable(bytes: &[u8]) -> String {
     if !text.is_empty() {
         return text;
     }
-    let digits: String = bytes.iter().take(HEX_BYTES_MAX).map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(&bytes[..bytes.len().min(HEX_BYTES_MAX)]);
     format!("0x{digits}{}", if HEX_BYTES_MAX < bytes.len() { "..." } else { "" })
 }

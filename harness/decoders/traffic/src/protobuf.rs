@@ -1,7 +1,7 @@
 //! Protocol Buffers. Fields have their numbers, or their names if a [`Schema`](schema::Schema) has the type of their message.
 
 pub(crate) mod schema;
-pub mod wire;
+pub(crate) mod wire;
 
 use serde_json::{Map, Value};
 

@@ -75,7 +75,6 @@ struct Shared {
     timeout: Duration,
     starts_within: Duration,
     progress: Mutex<Progress>,
-    scram_keys: postgres::ScramKeys,
     /// Whether a server has answered the Redis command `ROLE`. Then the servers are no proxies that lack the command.
     knows_role: AtomicBool,
 }
@@ -125,7 +124,6 @@ impl BuiltinClients {
             starts_within: manifest.starts_within.0,
             progress: Mutex::default(),
             knows_role: AtomicBool::new(false),
-            scram_keys: postgres::ScramKeys::default(),
         };
         Self { shared: Arc::new(shared) }
     }

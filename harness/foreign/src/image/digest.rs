@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io::{self, Read};
 
+use hex::FromHex;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
@@ -25,16 +26,12 @@ impl Digest {
         Self(Sha256::digest(bytes).into())
     }
 
-    pub(super) fn from_hex(hex: &str) -> Option<Self> {
-        let byte = |pair: &[u8; 2]| {
-            Some((char::from(pair[0]).to_digit(16)? << 4 | char::from(pair[1]).to_digit(16)?) as u8)
-        };
-        let (pairs, []) = hex.as_bytes().as_chunks() else { return None };
-        pairs.iter().map(byte).collect::<Option<Vec<u8>>>()?.try_into().ok().map(Self)
+    pub(super) fn from_hex(digits: &str) -> Option<Self> {
+        FromHex::from_hex(digits).ok().map(Self)
     }
 
     pub(super) fn hex(self) -> String {
-        self.0.map(|byte| format!("{byte:02x}")).concat()
+        hex::encode(self.0)
     }
 
     /// Fails unless `found` is this digest.

@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
+
 #[derive(Debug, Default)]
 pub(super) struct Daemons {
     /// The one that was found last. While it lives, no other process is looked at.
@@ -23,10 +26,5 @@ fn find() -> Option<u32> {
 }
 
 fn is_adopted(pid: u32) -> bool {
-    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    // The name is in parentheses and may contain any character; state and parent follow it.
-    let mut fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
-    let state = fields.next();
-    let parent = fields.next();
-    state != Some("Z") && parent == Some("1")
+    Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| stat.state != 'Z' && stat.ppid == 1)
 }

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use httparse::{EMPTY_HEADER, Header, Request, Response, Status};
+use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
 
 use super::{Conversation, Frame, Side, reply_to};
@@ -182,15 +183,6 @@ fn form(text: &str) -> impl Iterator<Item = (String, Value)> {
     })
 }
 
-/// Undoes percent-encoding.
 fn unescape(text: &str) -> String {
-    let mut parts = text.split('%');
-    let mut bytes = Vec::from(parts.next().unwrap_or_default());
-    for part in parts {
-        match part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(byte) => bytes.extend([byte].iter().chain(&part.as_bytes()[2..])),
-            None => bytes.extend(b"%".iter().chain(part.as_bytes())),
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use loona_hpack::Decoder;
 use serde_json::{Value, json};
 
 use super::{Conversation, Frame, Side, reply_to};
-use crate::hpack::{self, Header};
 use crate::secrets::HIDDEN;
 
 const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
@@ -27,6 +27,17 @@ const PRIORITY_BYTES: usize = 5;
 /// A message of gRPC begins with a flag for compression, and its length.
 const GRPC_HEADER_BYTES: usize = 5;
 
+/// The largest table of HPACK that a sender may use. It is that of browsers; gRPC keeps to 4 KiB.
+const HEADER_TABLE_BYTES_MAX: usize = 64 << 10;
+
+/// The headers that name a call and its outcome.
+#[derive(Default)]
+struct CallHeaders {
+    path: Option<String>,
+    status: Option<String>,
+    message: Option<String>,
+}
+
 struct Http2Frame<'a> {
     kind: u8,
     flags: u8,
@@ -39,7 +50,7 @@ struct Http2Frame<'a> {
 struct Direction<'a, 'b> {
     conversation: &'a mut Conversation<'b>,
     frames: &'a mut Vec<Frame>,
-    headers: hpack::Decoder,
+    decoder: Decoder<'static>,
     /// The fragments of a block of headers that has not ended.
     block: Vec<u8>,
     /// For each stream, the beginning of a message that has not ended.
@@ -56,9 +67,10 @@ pub(super) fn decode(bytes: &[u8], conversation: &mut Conversation<'_>, frames: 
     };
     // Stream 0 has no path. The entry says that the server will answer in HTTP/2.
     conversation.paths.entry(0).or_default();
-    let headers = hpack::Decoder::default();
+    let mut decoder = Decoder::new();
+    decoder.set_max_allowed_table_size(HEADER_TABLE_BYTES_MAX);
     let mut direction =
-        Direction { conversation, frames, headers, block: Vec::new(), unfinished: BTreeMap::new() };
+        Direction { conversation, frames, decoder, block: Vec::new(), unfinished: BTreeMap::new() };
     while let Some(frame) = frame_at(bytes, end) {
         end = frame.bytes.end;
         match frame.kind {
@@ -92,13 +104,28 @@ impl Direction<'_, '_> {
         if frame.flags & END_HEADERS == 0 {
             return;
         }
-        let headers = self.headers.decode(&std::mem::take(&mut self.block)).unwrap_or_default();
-        if let Some(path) = value_of(&headers, hpack::PATH) {
-            self.conversation.paths.insert(frame.stream, path.to_owned());
+        let CallHeaders { path, status, message } = self.decode_block().unwrap_or_default();
+        if let Some(path) = path {
+            self.conversation.paths.insert(frame.stream, path);
         }
-        if let Some(status) = value_of(&headers, hpack::STATUS).filter(|status| *status != "0") {
-            self.add(frame, &json!({ "grpc-status": status, "error": value_of(&headers, hpack::MESSAGE) }));
+        if let Some(status) = status.filter(|status| status != "0") {
+            self.add(frame, &json!({ "grpc-status": status, "error": message }));
         }
+    }
+
+    /// `None` if the block is malformed.
+    fn decode_block(&mut self) -> Option<CallHeaders> {
+        let mut headers = CallHeaders::default();
+        let decoded = self.decoder.decode_with_cb(&std::mem::take(&mut self.block), |name, value| {
+            let header = match &*name {
+                b":path" => &mut headers.path,
+                b"grpc-status" => &mut headers.status,
+                b"grpc-message" => &mut headers.message,
+                _ => return,
+            };
+            header.get_or_insert_with(|| String::from_utf8_lossy(&value).into_owned());
+        });
+        decoded.is_ok().then_some(headers)
     }
 
     fn read_data(&mut self, frame: &Http2Frame<'_>) {
@@ -151,8 +178,4 @@ impl Direction<'_, '_> {
 fn grpc_message(data: &[u8]) -> Option<&[u8]> {
     let (&[_, length @ ..], rest) = data.split_first_chunk::<GRPC_HEADER_BYTES>()?;
     rest.get(..u32::from_be_bytes(length) as usize)
-}
-
-fn value_of<'a>(headers: &'a [Header], name: &str) -> Option<&'a str> {
-    headers.iter().find(|header| header.name == name).map(|header| header.value.as_str())
 }

@@ -1,10 +1,10 @@
 //! RESP, the protocol of Redis, in its versions 2 and 3.
 
-use memchr::memchr;
 use serde_json::Value;
 
 use super::{Conversation, Frame, Side};
-use crate::payload::{DECODED_BYTES_MAX, DEPTH_MAX, Payloads};
+use crate::payload::Payloads;
+use crate::resp::{self, Item, Version};
 use crate::secrets::HIDDEN;
 
 /// The arguments after one of these words may have a password.
@@ -16,7 +16,8 @@ pub(super) fn decode(bytes: &[u8], conversation: &mut Conversation<'_>, frames: 
     // A client sends only arrays.
     while conversation.side == Side::Server || bytes.get(start) == Some(&b'*') {
         let mut rest = &bytes[start..];
-        let Some(value) = take_value(&mut rest, conversation.payloads, 0) else { break };
+        let Ok(item) = resp::take_item(&mut rest, Version::Three) else { break };
+        let Some(value) = value_of(item, conversation.payloads) else { break };
         let end = bytes.len() - rest.len();
         frames.push(match command(&value, conversation.side) {
             Some((name, arguments)) => Frame::named(start..end, &name, &arguments),
@@ -44,26 +45,14 @@ fn command(value: &Value, side: Side) -> Option<(String, Value)> {
     Some((name.to_uppercase(), Value::Array(arguments)))
 }
 
-fn take_value(rest: &mut &[u8], payloads: Payloads<'_>, depth: usize) -> Option<Value> {
-    let kind = *rest.split_off_first().filter(|kind| b"+-:$*_#,(!=%~>".contains(kind))?;
-    let end = memchr(b'\n', &rest[..rest.len().min(DECODED_BYTES_MAX)])?;
-    let line = str::from_utf8(rest.split_off(..=end)?.strip_suffix(b"\r\n")?).ok()?;
-    match kind {
-        b'+' | b',' | b'(' | b'#' => Some(line.into()),
-        b'-' => Some(format!("error: {line}").into()),
-        b':' => line.parse::<i64>().ok().map(Value::from),
-        b'_' => Some(Value::Null),
-        _ if line == "-1" => Some(Value::Null),
-        b'$' | b'!' | b'=' => {
-            let length = line.parse::<usize>().ok()?.checked_add(2)?;
-            let string = rest.split_off(..length)?.strip_suffix(b"\r\n")?;
-            Some(if string.is_empty() { "".into() } else { payloads.nested(string) })
-        }
-        _ if DEPTH_MAX <= depth => None,
-        _ => {
-            let count = line.parse::<usize>().ok().filter(|count| *count <= DECODED_BYTES_MAX)?;
-            let items = if kind == b'%' { 2 * count } else { count };
-            (0..items).map(|_| take_value(rest, payloads, depth + 1)).collect()
-        }
+/// `None` if a line is not text, which suggests another protocol.
+fn value_of(item: Item<'_>, payloads: Payloads<'_>) -> Option<Value> {
+    match item {
+        Item::Null => Some(Value::Null),
+        Item::Integer(number) => Some(number.into()),
+        Item::Simple(text) | Item::Bulk(text @ []) => Some(str::from_utf8(text).ok()?.into()),
+        Item::Bulk(bytes) => Some(payloads.nested(bytes)),
+        Item::Error(text) => Some(format!("error: {}", str::from_utf8(text).ok()?).into()),
+        Item::Array(items) => items.into_iter().map(|item| value_of(item, payloads)).collect(),
     }
 }

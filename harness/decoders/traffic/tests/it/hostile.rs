@@ -1,5 +1,6 @@
 //! A system on trial may send anything.
 
+use prost::Message;
 use traffic::{Needle, Schema};
 
 use crate::protocols::{Example, examples, schema};
@@ -41,7 +42,8 @@ fn damaged_conversations_give_printable_messages() {
 fn deep_nesting_ends_at_a_limit() {
     let mut protobuf = b"x".to_vec();
     for _ in 0..2_000 {
-        protobuf = traffic::protobuf::wire::Message::default().bytes(2, protobuf).0;
+        // The bytes become the only field of a message.
+        protobuf = protobuf.encode_to_vec();
     }
     for bytes in [b"[".repeat(20_000), b"*1\r\n".repeat(5_000), vec![0x91; 20_000], protobuf] {
         check(&bytes, &bytes, 60_000, &schema());

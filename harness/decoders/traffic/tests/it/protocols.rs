@@ -1,7 +1,7 @@
 //! Each protocol, in whole messages and byte by byte.
 
-use traffic::protobuf::wire::Message;
-use traffic::{Schema, hpack};
+use loona_hpack::Encoder;
+use traffic::Schema;
 
 use crate::wire::{conversation, decode, lines};
 
@@ -69,38 +69,51 @@ fn http_has_its_route_as_its_kind_and_no_credentials() {
     check(&http(), &Schema::default(), &expected);
 }
 
-fn append_request() -> Message {
-    let entry = Message::default().bytes(1, "k1").bytes(2, "t14");
-    Message::default().integer(1, 6).bytes(2, entry).integer(3, 1)
+/// The fields 1 = 6, 2 = {1 = "k1", 2 = "t14"} and 3 = 1.
+const APPEND_REQUEST: &[u8] = b"\x08\x06\x12\x09\x0a\x02k1\x12\x03t14\x18\x01";
+
+/// The field 7 = 1.
+const ACK: &[u8] = b"\x38\x01";
+
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
+
+fn frame(kind: u8, flags: u8, stream: u8, payload: &[u8]) -> Vec<u8> {
+    [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, stream], payload].concat()
+}
+
+fn header(name: &str, value: &str) -> Vec<u8> {
+    frame(1, 4, 1, &Encoder::new().encode([(name.as_bytes(), value.as_bytes())]))
+}
+
+fn prefixed(message: &[u8]) -> Vec<u8> {
+    [&[0, 0, 0, 0, message.len() as u8], message].concat()
 }
 
 fn grpc() -> Example {
-    let frame = |kind: u8, flags: u8, stream: u8, payload: &[u8]| {
-        [&[0, 0, payload.len() as u8, kind, flags, 0, 0, 0, stream], payload].concat()
-    };
-    let headers = |name, value| {
-        let mut block = Vec::new();
-        hpack::encode(name, value, &mut block);
-        frame(1, 4, 1, &block)
-    };
-    let data = |Message(message)| [vec![0, 0, 0, 0, message.len() as u8], message].concat();
-    let request = data(append_request());
-    let preface = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec();
-    example(
-        [
-            preface,
-            headers(hpack::PATH, "/raft.Raft/Append"),
-            frame(0, 0, 1, &request[..9]),
-            frame(0, 1, 1, &request[9..]),
-        ]
-        .concat(),
-        [
-            frame(4, 0, 0, &[]),
-            frame(0, 0, 1, &data(Message::default().integer(7, 1))),
-            headers(hpack::STATUS, "14"),
-        ]
-        .concat(),
-    )
+    let request = prefixed(APPEND_REQUEST);
+    let of_client = [
+        PREFACE.to_vec(),
+        header(":path", "/raft.Raft/Append"),
+        frame(0, 0, 1, &request[..9]),
+        frame(0, 1, 1, &request[9..]),
+    ];
+    let of_server = [frame(4, 0, 0, &[]), frame(0, 0, 1, &prefixed(ACK)), header("grpc-status", "14")];
+    example(of_client.concat(), of_server.concat())
+}
+
+#[test]
+fn a_header_may_be_compressed_or_refer_to_that_of_an_earlier_call() {
+    // It adds `:path` to the table, with a value from RFC 7541.
+    let compressed = b"\x44\x89\x25\xa8\x49\xe9\x5b\xb8\xe8\xb4\xbf".as_slice();
+    let mut of_client = PREFACE.to_vec();
+    for (stream, block) in [(1, compressed), (3, b"\xbe"), (5, b"\xc1")] {
+        of_client.extend([frame(1, 4, stream, block), frame(0, 1, stream, &prefixed(ACK))].concat());
+    }
+    check(
+        &example(of_client, ""),
+        &Schema::default(),
+        &["custom-value: 7=1", "custom-value: 7=1", "HTTP/2: 7=1"],
+    );
 }
 
 #[test]
@@ -116,8 +129,7 @@ fn grpc_has_numbers_or_the_names_of_its_schema() {
 }
 
 fn framed_protobuf() -> Example {
-    let Message(message) = append_request();
-    example([(message.len() as u64).to_be_bytes().to_vec(), message].concat(), "")
+    example([&(APPEND_REQUEST.len() as u64).to_be_bytes(), APPEND_REQUEST].concat(), "")
 }
 
 #[test]
@@ -143,8 +155,7 @@ fn a_schema_that_is_cut_off_within_a_declaration_is_refused() {
 }
 
 fn net_rpc() -> Example {
-    let digits = NET_RPC.as_bytes().chunks(2).map(|pair| str::from_utf8(pair).expect("it is ASCII"));
-    let bytes = digits.map(|pair| u8::from_str_radix(pair, 16).expect("it is hexadecimal"));
+    let bytes = hex::decode(NET_RPC).expect("it is hexadecimal");
     example(Vec::from_iter(b"CONNECT /_goRPC_ HTTP/1.0\n\n".iter().copied().chain(bytes)), "")
 }
 

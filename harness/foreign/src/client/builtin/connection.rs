@@ -35,15 +35,7 @@ pub(super) struct Connection {
 
 impl Connection {
     pub(super) async fn open(server: Server, servers: &Servers) -> Result<Self, Failure> {
-        let socket = match TcpStream::connect(servers.address(server.node, server.port)).await {
-            Ok(socket) => socket,
-            Err(error) if error.kind() == ErrorKind::ConnectionRefused => {
-                return Err(Failure::Refused(server));
-            }
-            Err(error) => return Err(broken(&error)),
-        };
-        socket.set_nodelay(true).map_err(|error| broken(&error))?;
-        Ok(Self { server, socket, received: Vec::new(), taken: 0 })
+        Ok(Self { server, socket: connect(server, servers).await?, received: Vec::new(), taken: 0 })
     }
 
     /// Whether the server has neither closed the connection nor sent anything unasked. Otherwise a request would have an unknown outcome
@@ -81,22 +73,8 @@ impl Connection {
         }
     }
 
-    /// Reads what has arrived, without waiting.
-    pub(super) fn receive_available(&mut self) -> Result<(), Failure> {
-        while self.received.len() <= REPLY_BYTES_MAX {
-            self.received.reserve(READ_BYTES);
-            match self.socket.try_read_buf(&mut self.received) {
-                Ok(0) => return Err(closed()),
-                Ok(_) => {}
-                Err(error) if error.kind() == ErrorKind::WouldBlock => return Ok(()),
-                Err(error) => return Err(broken(&error)),
-            }
-        }
-        Err(Failure::too_long())
-    }
-
     /// The next message, if all of it has been read.
-    pub(super) fn take_message<T, E: Display>(
+    fn take_message<T, E: Display>(
         &mut self,
         parse: impl Fn(&[u8], Stream) -> Result<Option<Parsed<T>>, E>,
         stream: Stream,
@@ -112,11 +90,21 @@ impl Connection {
     }
 }
 
-fn closed() -> Failure {
+pub(super) async fn connect(server: Server, servers: &Servers) -> Result<TcpStream, Failure> {
+    let socket = match TcpStream::connect(servers.address(server.node, server.port)).await {
+        Ok(socket) => socket,
+        Err(error) if error.kind() == ErrorKind::ConnectionRefused => return Err(Failure::Refused(server)),
+        Err(error) => return Err(broken(&error)),
+    };
+    socket.set_nodelay(true).map_err(|error| broken(&error))?;
+    Ok(socket)
+}
+
+pub(super) fn closed() -> Failure {
     Failure::Unavailable("the server closed the connection".to_owned())
 }
 
-fn broken(error: &io::Error) -> Failure {
+pub(super) fn broken(error: &io::Error) -> Failure {
     Failure::Unavailable(error.kind().to_string())
 }
 

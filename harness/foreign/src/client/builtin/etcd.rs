@@ -4,8 +4,9 @@
 //! written it meanwhile. A lock is a key that exists, and its fencing token is the revision at which it was written.
 
 mod api;
-pub(super) mod frame;
 mod grpc;
+pub(super) mod messages;
+mod socket;
 mod watch;
 mod workloads;
 
@@ -17,7 +18,6 @@ use histories::{Function, Invocation, Process};
 use replication::NodeId;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until, timeout};
-use traffic::protobuf::wire::Fields;
 
 use self::api::{Action, Change, Condition, Consistency, Entry, Request};
 use self::grpc::{Channel, Reply};
@@ -30,9 +30,6 @@ use crate::manifest::{EtcdSettings, Time};
 
 /// How many times a lease is renewed within its duration.
 const RENEWALS_PER_LEASE: u32 = 4;
-
-/// A longer token would not fit into one frame.
-const TOKEN_BYTES_MAX: usize = 8 << 10;
 
 /// The errors with which etcd refuses a request before it has any effect.
 const STALE_TOKEN: [&str; 2] =
@@ -248,10 +245,7 @@ impl Etcd {
         let request = api::authenticate(user, password);
         self.login = match self.exchange(&request, Access::Reads, attempt).await? {
             Reply::Error(error) if error == NO_AUTHENTICATION => Login::NotNeeded,
-            reply => match result(&request, reply, self.server(attempt))? {
-                token if token.len() <= TOKEN_BYTES_MAX => Login::Token(token),
-                _ => return Err(Failure::too_long()),
-            },
+            reply => Login::Token(result(&request, reply, self.server(attempt))?),
         };
         Ok(())
     }
@@ -268,7 +262,7 @@ impl Etcd {
             None => Channel::open(server, &attempt.shared.servers).await?,
         };
         attempt.sends(server, access);
-        let reply = channel.call(request.path, self.login.token(), request.message.as_ref()).await?;
+        let reply = channel.call(request.path, self.login.token(), &request.message).await?;
         self.channel = Some(channel);
         match &reply {
             Reply::Error(error)
@@ -299,10 +293,8 @@ impl Login {
 
 fn result<T>(request: &Request<T>, reply: Reply, server: Server) -> Result<T, Failure> {
     match reply {
-        Reply::Message(bytes) => {
-            let result = Fields::parse(&bytes).and_then(|fields| (request.read)(&fields));
-            result.ok_or_else(|| Failure::Unavailable(format!("unexpected reply to {}", request.path)))
-        }
+        Reply::Message(bytes) => (request.read)(&bytes)
+            .ok_or_else(|| Failure::Unavailable(format!("unexpected reply to {}", request.path))),
         Reply::Error(error) if DENIED.contains(&error.as_str()) => {
             Err(Failure::Rejected(format!("{server} rejects the `user` or the `password`: {error}")))
         }

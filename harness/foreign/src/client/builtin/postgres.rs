@@ -2,7 +2,6 @@
 
 mod backend;
 pub(super) mod message;
-mod password;
 mod primary;
 
 use std::time::Duration;
@@ -11,7 +10,6 @@ use serde_json::{Value, json};
 use tokio::time::sleep;
 
 use self::backend::{Backend, Completed};
-pub(super) use self::password::ScramKeys;
 use super::attempt::{Access, Attempt, Failure, Scope, excerpt};
 use super::operation::{Operation, stored, text};
 use crate::manifest::PostgresSettings;

@@ -8,18 +8,19 @@ use std::task::Poll;
 
 use contract::Locks;
 use contract::client::ObjectSet;
+use prost::Message;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpListener;
+use tokio::io::{self, AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{LocalSet, spawn_local};
 
-use super::etcd::frame;
+use super::etcd::messages::{
+    AuthenticateResponse, KeyValue, PutResponse, RangeResponse, ResponseHeader, ResponseOp, TxnResponse,
+};
 use super::*;
 use crate::http::{Parsed, Stream};
-use traffic::hpack;
-use traffic::protobuf::wire::{Fields, Message};
 
 /// What a server does after it has read a request.
 #[derive(Debug, Clone)]
@@ -40,6 +41,19 @@ const POSTGRES: &str = "protocol = 'postgres'";
 const HTTP: &str = "protocol = 'http'\n[client.operations]\nread = { path = '/{key}', result = '/v', absent = 404 }\n\
     write = { path = '/{key}', body = '{value}', fail = { status = 503, pattern = 'no leader' } }\n\
     cas = { path = '/{key}', body = '{old},{new}', precondition-failed = [409, 412] }";
+
+// The kinds of frames of HTTP/2, and their flags.
+const DATA: u8 = 0;
+const HEADERS: u8 = 1;
+const RST_STREAM: u8 = 3;
+const SETTINGS: u8 = 4;
+const PING: u8 = 6;
+const GOAWAY: u8 = 7;
+const WINDOW_UPDATE: u8 = 8;
+const END_STREAM: u8 = 1;
+const END_HEADERS: u8 = 4;
+
+const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
 
 const MASTER: &str = "*1\r\n$6\r\nmaster\r\n";
 
@@ -104,12 +118,16 @@ fn clients(client: &str, address: SocketAddr, object: Object, timeout: &str) -> 
     BuiltinClients::new(&manifest, manifest.builtin_client().unwrap().clone(), servers, config)
 }
 
-/// Each request is written at once, so one read returns it.
 async fn serve(listener: TcpListener, steps: Rc<Mutex<VecDeque<Step>>>) {
     let port = listener.local_addr().unwrap().port().to_string();
     loop {
-        let (mut socket, _) = listener.accept().await.unwrap();
-        while socket.read(&mut [0; 4096]).await.is_ok_and(|count| 0 < count) {
+        let mut socket = BufReader::new(listener.accept().await.unwrap().0);
+        let is_http2 = socket.fill_buf().await.is_ok_and(|bytes| bytes.starts_with(PREFACE));
+        if is_http2 {
+            socket.consume(PREFACE.len());
+        }
+        while if is_http2 { read_frames(&mut socket).await.is_ok() } else { read_request(&mut socket).await }
+        {
             let step = lock(&steps).pop_front();
             match step {
                 Some(Step::Reply(bytes)) => {
@@ -130,6 +148,24 @@ async fn serve(listener: TcpListener, steps: Rc<Mutex<VecDeque<Step>>>) {
     }
 }
 
+/// Whether a request has arrived. Each is written at once, so one read returns it.
+async fn read_request(socket: &mut BufReader<TcpStream>) -> bool {
+    socket.read(&mut [0; 4096]).await.is_ok_and(|count| 0 < count)
+}
+
+/// Reads up to the client's settings, or the next data of a call.
+async fn read_frames(socket: &mut BufReader<TcpStream>) -> io::Result<()> {
+    loop {
+        let mut head = [0; 9];
+        socket.read_exact(&mut head).await?;
+        let [_, high, low, kind, flags, ..] = head;
+        socket.read_exact(&mut vec![0; u16::from_be_bytes([high, low]).into()]).await?;
+        if kind == DATA || (kind, flags) == (SETTINGS, 0) {
+            return Ok(());
+        }
+    }
+}
+
 fn raw(text: &str) -> Step {
     Step::Reply(text.into())
 }
@@ -142,38 +178,69 @@ fn redirect(status: u16, location: &str) -> Step {
     raw(&format!("HTTP/1.1 {status} X\r\nLocation: {location}\r\nContent-Length: 0\r\n\r\n"))
 }
 
+fn frame(kind: u8, flags: u8, stream: u8, payload: &[u8]) -> Vec<u8> {
+    [&[0, 0, u8::try_from(payload.len()).unwrap(), kind, flags, 0, 0, 0, stream], payload].concat()
+}
+
+/// The headers are neither indexed nor compressed.
+fn headers(flags: u8, stream: u8, headers: &[(&str, &str)]) -> Vec<u8> {
+    let mut block = Vec::new();
+    for (name, value) in headers {
+        block.extend(
+            [&[0, name.len() as u8], name.as_bytes(), &[value.len() as u8], value.as_bytes()].concat(),
+        );
+    }
+    frame(HEADERS, END_HEADERS | flags, stream, &block)
+}
+
 /// The first frame of a server of HTTP/2.
 fn settings() -> Step {
-    Step::Reply(frame::encode(frame::SETTINGS, 0, 0, &[]))
+    Step::Reply(frame(SETTINGS, 0, 0, &[]))
 }
 
-/// The beginning of every reply of etcd.
-fn with_header() -> Message {
-    Message::default().bytes(1, Message::default().integer(3, 9))
+const HEADER: Option<ResponseHeader> = Some(ResponseHeader { revision: 9 });
+
+fn grpc_frames(stream: u8, message: &impl Message) -> Vec<u8> {
+    let message = message.encode_to_vec();
+    let data = [vec![0, 0, 0, 0, u8::try_from(message.len()).unwrap()], message].concat();
+    let trailers = headers(END_STREAM, stream, &[("grpc-status", "0")]);
+    [
+        frame(PING, 0, 0, &[0; 8]),
+        headers(0, stream, &[(":status", "200")]),
+        frame(DATA, 0, stream, &data),
+        trailers,
+    ]
+    .concat()
 }
 
-fn grpc(stream: u32, result: Result<Message, &str>) -> Step {
-    let mut frames = frame::encode(frame::PING, 0, 0, &[0; 8]);
-    let mut trailers = Vec::new();
-    hpack::encode("grpc-status", if result.is_ok() { "0" } else { "14" }, &mut trailers);
-    match result {
-        Ok(Message(message)) => {
-            let data = [vec![0, 0, 0, 0, u8::try_from(message.len()).unwrap()], message].concat();
-            frames.extend(frame::encode(frame::DATA, 0, stream, &data));
-        }
-        Err(error) => hpack::encode("grpc-message", &format!("etcdserver: {error}"), &mut trailers),
-    }
-    frames.extend(frame::encode(frame::HEADERS, frame::END_HEADERS | frame::END_STREAM, stream, &trailers));
-    Step::Reply(frames)
+fn grpc(stream: u8, message: &impl Message) -> Step {
+    Step::Reply(grpc_frames(stream, message))
 }
 
-/// Messages of PostgreSQL, each with its tag first, and then `ReadyForQuery`.
+fn grpc_error(stream: u8, error: &str) -> Step {
+    let message = format!("etcdserver: {error}");
+    let status = [(":status", "200"), ("grpc-status", "14"), ("grpc-message", &message)];
+    Step::Reply(headers(END_STREAM, stream, &status))
+}
+
+/// The reply to a transaction whose comparison has failed.
+fn refusal(kvs: Vec<KeyValue>) -> TxnResponse {
+    let responses = vec![ResponseOp { range: Some(RangeResponse { header: HEADER, kvs }) }];
+    TxnResponse { header: HEADER, succeeded: false, responses }
+}
+
+/// A reply with only a header.
+const DONE: PutResponse = PutResponse { header: HEADER };
+
+/// A message of PostgreSQL, from its tag and its body.
+fn message(text: &str) -> Vec<u8> {
+    let length = u32::try_from(text.len() + 3).unwrap().to_be_bytes();
+    [&text.as_bytes()[..1], &length, &text.as_bytes()[1..]].concat()
+}
+
+/// These messages, and then `ReadyForQuery`.
 fn messages(all: &[&str]) -> Vec<u8> {
-    let encode = |text: &&str| {
-        let length = u32::try_from(text.len() + 3).unwrap().to_be_bytes();
-        [&text.as_bytes()[..1], &length, &text.as_bytes()[1..]].concat()
-    };
-    all.iter().chain(&["ZI"]).flat_map(encode).collect()
+    all.iter().chain(&["ZI"]).copied().flat_map(message).collect()
 }
 
 fn completed(tag: &str) -> Step {
@@ -222,34 +289,72 @@ fn a_write_that_was_not_sent_has_failed() {
 #[test]
 fn etcd_has_refused_a_change_only_if_it_says_what_it_found() {
     let etcd = |f, steps: &[Step], expected| check(ETCD, f, &[&[settings()], steps].concat(), expected);
-    let refusal = |range: Message| with_header().bytes(3, Message::default().bytes(1, range));
-    let found = with_header().bytes(2, Message::default().integer(3, 5).bytes(5, "3"));
-    etcd(Function::Cas, &[grpc(1, Ok(refusal(found)))], "fail precondition-failed, saw 3");
-    etcd(Function::Cas, &[grpc(1, Ok(with_header()))], "info unexpected reply");
-    etcd(Function::Write, &[grpc(1, Ok(Message::default()))], "info unexpected reply");
-    etcd(Function::Write, &[grpc(1, Err("request timed out"))], "info etcd says: request timed out");
-    etcd(Function::Write, &[grpc(1, Err("too many requests"))], "fail etcd says: too many");
-    let conflict = [grpc(1, Ok(with_header())), grpc(3, Ok(refusal(with_header()))), Step::Close];
+    let found = KeyValue { key: "k".into(), mod_revision: 5, value: "3".into() };
+    etcd(Function::Cas, &[grpc(1, &refusal(vec![found]))], "fail precondition-failed, saw 3");
+    etcd(Function::Cas, &[grpc(1, &DONE)], "info unexpected reply");
+    etcd(Function::Write, &[grpc(1, &())], "info unexpected reply");
+    etcd(Function::Read, &[grpc(1, &())], "fail unexpected reply");
+    etcd(Function::Write, &[grpc_error(1, "request%20timed out")], "info etcd says: request timed out");
+    etcd(Function::Write, &[grpc_error(1, "too many requests")], "fail etcd says: too many");
+    let conflict = [grpc(1, &DONE), grpc(3, &refusal(Vec::new())), Step::Close];
     etcd(Function::Append, &conflict, "info the server closed");
 }
 
 #[test]
 fn etcd_gets_a_write_again_if_its_token_had_expired() {
     let with_user = format!("{ETCD}\nuser = 'u'\npassword = 'p'");
-    let token = |stream| grpc(stream, Ok(with_header().bytes(2, "t")));
+    let token = |stream| grpc(stream, &AuthenticateResponse { token: "t".to_owned() });
     let after_expiry = |steps: &[Step], expected| {
-        let start = [settings(), token(1), grpc(3, Err("invalid auth token"))];
+        let start = [settings(), token(1), grpc_error(3, "invalid auth token")];
         check(&with_user, Function::Write, &[&start, steps].concat(), expected);
     };
-    after_expiry(&[token(5), grpc(7, Ok(with_header()))], "ok 1");
+    after_expiry(&[token(5), grpc(7, &DONE)], "ok 1");
     after_expiry(&[Step::Close], "fail the server closed");
 }
 
 #[test]
 fn etcd_gets_no_more_than_its_window() {
-    let window_of_one_byte = Step::Reply(frame::encode(frame::SETTINGS, 0, 0, &[0, 4, 0, 0, 0, 1]));
-    let room = Step::Reply(frame::encode(frame::WINDOW_UPDATE, 0, 1, &[0, 0, 1, 0]));
-    check(ETCD, Function::Write, &[window_of_one_byte, room, grpc(1, Ok(with_header()))], "ok 1");
+    let window_of_one_byte = Step::Reply(frame(SETTINGS, 0, 0, &[0, 4, 0, 0, 0, 1]));
+    let room = Step::Reply(frame(WINDOW_UPDATE, 0, 1, &[0, 0, 1, 0]));
+    check(ETCD, Function::Write, &[window_of_one_byte, room, grpc(1, &DONE)], "ok 1");
+}
+
+#[test]
+fn a_write_is_not_repeated_when_etcd_refuses_its_stream_or_goes_away() {
+    let refused = Step::Reply(frame(RST_STREAM, 0, 1, &[0, 0, 0, 7]));
+    check(ETCD, Function::Write, &[settings(), refused], "info the server has reset the stream");
+    let going_away = Step::Reply(frame(GOAWAY, 0, 0, &[0; 8]));
+    check(ETCD, Function::Write, &[settings(), going_away], "info the server closed");
+}
+
+#[test]
+fn a_reply_of_etcd_counts_if_its_connection_then_ends_and_the_next_call_gets_a_new_one() {
+    let last = [grpc_frames(1, &DONE), frame(GOAWAY, 0, 0, &[0, 0, 0, 1, 0, 0, 0, 0])].concat();
+    let changed = TxnResponse { header: HEADER, succeeded: true, responses: Vec::new() };
+    check(ETCD, Function::Append, &[settings(), Step::Reply(last), settings(), grpc(1, &changed)], "ok");
+}
+
+#[test]
+fn etcd_gets_no_write_until_it_has_answered_in_http2() {
+    check(ETCD, Function::Write, &[Step::Hang], "fail timeout");
+    check(ETCD, Function::Write, &[Step::Close], "fail the server closed");
+    let http1 = Step::End { reply: "HTTP/1.1 400 Bad Request\r\n\r\n", is_crash: false };
+    check(ETCD, Function::Write, &[http1], "the reply is not in HTTP/2");
+}
+
+#[test]
+fn postgres_gets_no_proof_for_a_challenge_with_another_nonce() {
+    let with_password = format!("{POSTGRES}\npassword = 'p'");
+    let script = ["R\0\0\0\x0aSCRAM-SHA-256\0\0", "R\0\0\0\x0br=other,s=c2FsdA==,i=1"];
+    let script = script.map(|text| Step::Reply(message(text)));
+    check(&with_password, Function::Write, &script, "sends an invalid message of SCRAM-SHA-256");
+    check(POSTGRES, Function::Write, &script[..1], "asks for a `password`");
+}
+
+#[test]
+fn a_damaged_row_of_postgres_is_no_value() {
+    let reply = Step::Reply(messages(&["D\0\x01\0\0\0\x09[]", "CSELECT 1\0"]));
+    check(POSTGRES, Function::Read, &primary(&[reply]), "the reply is not in the protocol of PostgreSQL");
 }
 
 #[test]
@@ -340,7 +445,7 @@ fn a_replica_that_has_answered_role_is_not_taken_for_a_proxy_when_connections_br
 }
 
 /// Parses damaged copies of `valid`. None may panic, or take more bytes than it has.
-fn fuzz<T: Debug, E: Debug>(valid: &[u8], parse: impl Fn(&[u8], Stream) -> Result<Option<Parsed<T>>, E>) {
+fn fuzz<T, E: Debug>(valid: &[u8], parse: impl Fn(&[u8], Stream) -> Result<Option<Parsed<T>>, E>) {
     let length = parse(valid, Stream::Open).unwrap().unwrap().bytes;
     for end in 0..length {
         assert!(matches!(parse(&valid[..end], Stream::Open), Ok(None)), "{end}");
@@ -370,14 +475,6 @@ fn fuzz<T: Debug, E: Debug>(valid: &[u8], parse: impl Fn(&[u8], Stream) -> Resul
 
 #[test]
 fn damaged_replies_are_parsed_without_a_panic() {
-    let headers = b"\x20\x88\x5f\x01a\x00\x88\x25\xa8\x49\xe9\x5b\xa9\x7d\x7f\x01b";
-    for payload in [headers, with_header().integer(2, -1).bytes(3, "abc").as_ref()] {
-        fuzz(&frame::encode(frame::HEADERS, frame::END_HEADERS, 1, payload), |bytes, stream| {
-            let payload = bytes.get(9..).unwrap_or_default();
-            drop((hpack::Decoder::default().decode(payload), Fields::parse(payload)));
-            frame::parse(bytes, stream)
-        });
-    }
     fuzz(b"*4\r\n$2\r\nab\r\n:-7\r\n*2\r\n+OK\r\n$-1\r\n-ERR x\r\n", redis::resp::parse);
     assert!(redis::resp::parse("*1\r\n".repeat(100_000).as_bytes(), Stream::Open).is_err());
     for message in ["D\0\x01\0\0\0\x02[]", "EVERROR\0C40001\0Mwhy\0\0", "R\0\0\0\x05salt"] {

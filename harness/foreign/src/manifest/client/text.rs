@@ -4,11 +4,15 @@ use std::sync::LazyLock;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use regex_lite::Regex;
 use serde::Deserialize;
 use serde_json::Value;
 
 use crate::template::misspelt;
+
+/// All but the unreserved characters of RFC 3986.
+const ESCAPED_IN_URL: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// The placeholders whose values are JSON. They may be followed by fields, as in `{value.fence}`.
 const OF_VALUES: [&str; 3] = ["value", "old", "new"];
@@ -70,14 +74,10 @@ impl Text {
 impl Encoding {
     pub(crate) fn of(self, value: &Value) -> String {
         let text = || value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-        let escape = |byte: u8| {
-            let is_unreserved = byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-            if is_unreserved { char::from(byte).to_string() } else { format!("%{byte:02X}") }
-        };
         match self {
             Self::Json => value.to_string(),
             Self::Text => text(),
-            Self::Url => text().bytes().map(escape).collect(),
+            Self::Url => utf8_percent_encode(&text(), ESCAPED_IN_URL).to_string(),
             Self::Base64 => BASE64_STANDARD.encode(text()),
         }
     }

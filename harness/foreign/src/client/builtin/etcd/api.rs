@@ -1,24 +1,23 @@
-//! The messages of etcd's API v3 that the client needs. The numbers are those of the fields in its `rpc.proto` and `kv.proto`.
+//! The calls of etcd's API v3 that the client makes, and what their replies mean.
 
+use prost::Message;
 use serde_json::Value;
 
+use super::messages::{
+    self, AuthenticateRequest, AuthenticateResponse, Compare, DELETE, DeleteRangeRequest,
+    DeleteRangeResponse, LeaseGrantRequest, LeaseKeepAliveRequest, LeaseResponse, MOD_REVISION, PutRequest,
+    PutResponse, RangeRequest, RangeResponse, RequestOp, TxnRequest, TxnResponse, VALUE, WatchCreateRequest,
+    WatchRequest, WatchResponse,
+};
 use crate::client::builtin::operation::stored;
-use traffic::protobuf::wire::{Fields, Message};
-
-/// The values of `Compare.target`.
-const MOD_REVISION: i64 = 2;
-const VALUE: i64 = 3;
-
-/// A value of `Event.type`.
-const DELETE: i64 = 1;
 
 const WATCH: &str = "/etcdserverpb.Watch/Watch";
 
 /// A call of a method, and how to read its reply.
 pub(super) struct Request<T> {
     pub(super) path: &'static str,
-    pub(super) message: Message,
-    pub(super) read: fn(&Fields<'_>) -> Option<T>,
+    pub(super) message: Vec<u8>,
+    pub(super) read: fn(&[u8]) -> Option<T>,
 }
 
 /// A key's value, and the revision of its last write. A key that does not exist has null and 0.
@@ -74,8 +73,9 @@ pub(super) struct Event {
 }
 
 pub(super) fn range(key: &str, consistency: Consistency) -> Request<Entry> {
-    let message = with_key(key).integer(7, (consistency == Consistency::Serializable).into());
-    Request { path: "/etcdserverpb.KV/Range", message, read: entry }
+    let request =
+        RangeRequest { key: key.to_owned(), serializable: consistency == Consistency::Serializable };
+    Request::new("/etcdserverpb.KV/Range", &request, |reply| entry(RangeResponse::decode(reply).ok()?))
 }
 
 /// The reply is the revision of the change.
@@ -84,118 +84,127 @@ pub(super) fn put(key: &str, value: &Value) -> Request<i64> {
 }
 
 pub(super) fn put_text(key: &str, text: &str) -> Request<i64> {
-    Request { path: "/etcdserverpb.KV/Put", message: with_key(key).bytes(2, text), read: revision }
+    put_with(&PutRequest { key: key.to_owned(), value: text.to_owned(), lease: 0 })
 }
 
 /// Writes a key that is deleted when the `lease` expires.
 pub(super) fn attach(key: &str, lease: i64) -> Request<i64> {
-    let request = put(key, &Value::Null);
-    Request { message: request.message.integer(3, lease), ..request }
+    put_with(&PutRequest { key: key.to_owned(), value: Value::Null.to_string(), lease })
 }
 
 /// The reply is the revision of the change, if the key existed.
 pub(super) fn delete(key: &str) -> Request<Option<i64>> {
-    let read = |reply: &Fields<'_>| Some((reply.integer(2) != 0).then_some(revision(reply)?));
-    Request { path: "/etcdserverpb.KV/DeleteRange", message: with_key(key), read }
+    Request::new("/etcdserverpb.KV/DeleteRange", &DeleteRangeRequest { key: key.to_owned() }, |reply| {
+        let reply = DeleteRangeResponse::decode(reply).ok()?;
+        Some((reply.deleted != 0).then_some(reply.header?.revision))
+    })
 }
 
 /// Creates a watch of the keys with `prefix`, from the revision `from` on.
 pub(super) fn watch(prefix: &str, from: i64) -> Request<WatchReply> {
     // No key in UTF-8 has this byte.
-    let end = [prefix.as_bytes(), &[0xff]].concat();
-    let message = Message::default().bytes(1, with_key(prefix).bytes(2, end).integer(3, from));
-    Request { path: WATCH, message, read: watch_reply }
+    let range_end = [prefix.as_bytes(), &[0xff]].concat();
+    let create = WatchCreateRequest { key: prefix.to_owned(), range_end, start_revision: from };
+    Request::new(WATCH, &WatchRequest { create: Some(create), progress: None }, watch_reply)
 }
 
 pub(super) fn watch_progress() -> Request<WatchReply> {
-    Request { path: WATCH, message: Message::default().bytes(3, Message::default()), read: watch_reply }
+    Request::new(WATCH, &WatchRequest { create: None, progress: Some(()) }, watch_reply)
 }
 
 /// Takes `action` if `condition` holds, and otherwise reads the key.
 pub(super) fn change(key: &str, condition: Condition<'_>, action: Action<'_>) -> Request<Change> {
-    let compare = Message::default().bytes(3, key);
+    let key = key.to_owned();
+    let of_key = Compare { key: key.clone(), ..Compare::default() };
     let compare = match condition {
-        Condition::WrittenAt(revision) => compare.integer(2, MOD_REVISION).integer(6, revision),
-        Condition::Holds(value) => compare.integer(2, VALUE).bytes(7, value.to_string()),
+        Condition::WrittenAt(revision) => {
+            Compare { target: MOD_REVISION, mod_revision: Some(revision), ..of_key }
+        }
+        Condition::Holds(value) => Compare { target: VALUE, value: Some(value.to_string()), ..of_key },
     };
+    let range = RangeRequest { key: key.clone(), serializable: false };
+    let failure = RequestOp { range: Some(range), ..RequestOp::default() };
     let success = match action {
         Action::Put { value, lease } => {
-            Message::default().bytes(2, put(key, value).message.integer(3, lease.unwrap_or(0)))
+            let put = PutRequest { key, value: value.to_string(), lease: lease.unwrap_or(0) };
+            RequestOp { put: Some(put), ..RequestOp::default() }
         }
-        Action::Delete => Message::default().bytes(3, with_key(key)),
+        Action::Delete => {
+            RequestOp { delete_range: Some(DeleteRangeRequest { key }), ..RequestOp::default() }
+        }
     };
-    let failure = Message::default().bytes(1, with_key(key));
-    let message = Message::default().bytes(1, compare).bytes(2, success).bytes(3, failure);
-    Request { path: "/etcdserverpb.KV/Txn", message, read: change_made }
+    let request = TxnRequest { compare: vec![compare], success: vec![success], failure: vec![failure] };
+    Request::new("/etcdserverpb.KV/Txn", &request, change_made)
 }
 
 /// The reply is the id of the lease.
 pub(super) fn grant_lease(seconds: u64) -> Request<i64> {
-    let message = Message::default().integer(1, seconds.cast_signed());
-    let read = |reply: &Fields<'_>| Some(reply.integer(2)).filter(|id| *id != 0);
-    Request { path: "/etcdserverpb.Lease/LeaseGrant", message, read }
+    let request = LeaseGrantRequest { ttl: seconds.cast_signed() };
+    Request::new("/etcdserverpb.Lease/LeaseGrant", &request, |reply| {
+        Some(LeaseResponse::decode(reply).ok()?.id).filter(|id| *id != 0)
+    })
 }
 
 /// The reply is whether the lease still exists.
 pub(super) fn renew_lease(id: i64) -> Request<bool> {
-    let message = Message::default().integer(1, id);
-    Request { path: "/etcdserverpb.Lease/LeaseKeepAlive", message, read: |reply| Some(0 < reply.integer(3)) }
+    Request::new("/etcdserverpb.Lease/LeaseKeepAlive", &LeaseKeepAliveRequest { id }, |reply| {
+        Some(0 < LeaseResponse::decode(reply).ok()?.ttl)
+    })
 }
 
 /// The reply is a token.
 pub(super) fn authenticate(user: &str, password: &str) -> Request<String> {
-    let message = Message::default().bytes(1, user).bytes(2, password);
-    let read = |reply: &Fields<'_>| String::from_utf8(reply.bytes(2)?.to_vec()).ok();
-    Request { path: "/etcdserverpb.Auth/Authenticate", message, read }
-}
-
-fn with_key(key: &str) -> Message {
-    Message::default().bytes(1, key)
-}
-
-fn change_made(reply: &Fields<'_>) -> Option<Change> {
-    if reply.integer(2) != 0 {
-        return Some(Change::Made { revision: revision(reply)? });
-    }
-    // A field that is false is not sent, so only the result of the read proves that.
-    Some(Change::Refused { found: entry(&reply.message(3)?.message(1)?)? })
-}
-
-fn entry(range: &Fields<'_>) -> Option<Entry> {
-    revision(range)?;
-    let Some(found) = range.bytes(2) else { return Some(Entry::default()) };
-    let found = Fields::parse(found)?;
-    Some(Entry { value: stored(found.bytes(5).unwrap_or_default()), revision: found.integer(3) })
-}
-
-fn watch_reply(reply: &Fields<'_>) -> Option<WatchReply> {
-    let events: Vec<Event> = reply.repeated(11).map(event).collect::<Option<_>>()?;
-    let is_created = reply.integer(3) != 0;
-    let is_cancelled = reply.integer(4) != 0;
-    let compacted = reply.integer(5);
-    Some(if !events.is_empty() {
-        WatchReply::Events(events)
-    } else if compacted != 0 {
-        WatchReply::Compacted(compacted)
-    } else if is_cancelled {
-        WatchReply::Cancelled(String::from_utf8_lossy(reply.bytes(6).unwrap_or_default()).into())
-    } else if is_created {
-        WatchReply::Created
-    } else {
-        WatchReply::Progress(revision(reply)?)
+    let request = AuthenticateRequest { name: user.to_owned(), password: password.to_owned() };
+    Request::new("/etcdserverpb.Auth/Authenticate", &request, |reply| {
+        Some(AuthenticateResponse::decode(reply).ok()?.token).filter(|token| !token.is_empty())
     })
 }
 
-fn event(bytes: &[u8]) -> Option<Event> {
-    let event = Fields::parse(bytes)?;
-    let entry = event.message(2)?;
-    let key = String::from_utf8_lossy(entry.bytes(1)?).into();
-    let value =
-        if event.integer(1) == DELETE { Value::Null } else { stored(entry.bytes(5).unwrap_or_default()) };
-    Some(Event { revision: entry.integer(3), key, value })
+impl<T> Request<T> {
+    fn new(path: &'static str, message: &impl Message, read: fn(&[u8]) -> Option<T>) -> Self {
+        Self { path, message: message.encode_to_vec(), read }
+    }
 }
 
-/// The revision in the header, which every reply has.
-fn revision(reply: &Fields<'_>) -> Option<i64> {
-    Some(reply.message(1)?.integer(3))
+fn put_with(request: &PutRequest) -> Request<i64> {
+    Request::new("/etcdserverpb.KV/Put", request, |reply| {
+        Some(PutResponse::decode(reply).ok()?.header?.revision)
+    })
+}
+
+fn change_made(reply: &[u8]) -> Option<Change> {
+    let reply = TxnResponse::decode(reply).ok()?;
+    if reply.succeeded {
+        return Some(Change::Made { revision: reply.header?.revision });
+    }
+    // A field that is false is not sent, so only the result of the read proves that.
+    Some(Change::Refused { found: entry(reply.responses.into_iter().next()?.range?)? })
+}
+
+fn entry(range: RangeResponse) -> Option<Entry> {
+    // Every reply has a header. Without this check, an empty message would mean that the key does not exist.
+    range.header?;
+    let Some(found) = range.kvs.first() else { return Some(Entry::default()) };
+    Some(Entry { value: stored(&found.value), revision: found.mod_revision })
+}
+
+fn watch_reply(reply: &[u8]) -> Option<WatchReply> {
+    let reply = WatchResponse::decode(reply).ok()?;
+    Some(if !reply.events.is_empty() {
+        WatchReply::Events(reply.events.into_iter().map(event).collect::<Option<_>>()?)
+    } else if reply.compact_revision != 0 {
+        WatchReply::Compacted(reply.compact_revision)
+    } else if reply.canceled {
+        WatchReply::Cancelled(reply.cancel_reason)
+    } else if reply.created {
+        WatchReply::Created
+    } else {
+        WatchReply::Progress(reply.header?.revision)
+    })
+}
+
+fn event(event: messages::Event) -> Option<Event> {
+    let entry = event.kv?;
+    let value = if event.kind == DELETE { Value::Null } else { stored(&entry.value) };
+    Some(Event { revision: entry.mod_revision, key: String::from_utf8_lossy(&entry.key).into(), value })
 }

@@ -30,7 +30,7 @@ impl Watch {
     ) -> Result<Self, Failure> {
         let request = api::watch(prefix, from);
         let mut call = StreamingCall::open(server, servers, request.path, token).await?;
-        call.send(request.message.as_ref())?;
+        call.send(&request.message)?;
         match result(&request, call.receive().await?, server)? {
             WatchReply::Created => Ok(Self { call, has_asked_for_progress: false }),
             WatchReply::Cancelled(reason) => {
@@ -47,7 +47,7 @@ impl Watch {
     /// The answer is part of this or a later poll.
     pub(super) fn ask_for_progress(&mut self) -> Result<(), Failure> {
         self.has_asked_for_progress = true;
-        self.call.send(api::watch_progress().message.as_ref())
+        self.call.send(&api::watch_progress().message)
     }
 
     /// The events that have arrived, up to the first notice.
@@ -55,7 +55,7 @@ impl Watch {
         self.call.round_trip().await?;
         let request = api::watch_progress();
         let mut events = Vec::new();
-        while self.call.has_reply() && events.len() < POLL_EVENTS_MAX {
+        while events.len() < POLL_EVENTS_MAX && self.call.has_reply()? {
             match result(&request, self.call.receive().await?, self.server())? {
                 WatchReply::Events(more) => {
                     events.extend(more.into_iter().map(|it| json!([it.revision, it.key, it.value])));

@@ -1,13 +1,9 @@
 //! RESP2, the format of Redis's commands and replies.
 
-use memchr::memchr;
 use serde_json::Value;
+use traffic::resp::{self, Item, RespError, Version};
 
-use crate::client::builtin::connection::REPLY_BYTES_MAX;
 use crate::http::{Parsed, Stream};
-
-/// How deeply arrays may be nested.
-const DEPTH_MAX: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::client::builtin) enum Reply {
@@ -18,11 +14,17 @@ pub(in crate::client::builtin) enum Reply {
     Array(Vec<Reply>),
 }
 
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the reply is not in the protocol of Redis")]
-pub(in crate::client::builtin) struct NotResp;
-
 impl Reply {
+    fn of(item: Item<'_>) -> Self {
+        match item {
+            Item::Null => Self::Null,
+            Item::Integer(number) => Self::Integer(number),
+            Item::Simple(text) | Item::Bulk(text) => Self::Text(String::from_utf8_lossy(text).into_owned()),
+            Item::Error(text) => Self::Error(String::from_utf8_lossy(text).into_owned()),
+            Item::Array(items) => Self::Array(items.into_iter().map(Self::of).collect()),
+        }
+    }
+
     pub(super) fn text(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
@@ -52,38 +54,11 @@ pub(super) fn command<S: AsRef<str>>(words: &[S]) -> String {
 pub(in crate::client::builtin) fn parse(
     received: &[u8],
     _: Stream,
-) -> Result<Option<Parsed<Reply>>, NotResp> {
+) -> Result<Option<Parsed<Reply>>, RespError> {
     let mut rest = received;
-    let reply = take_reply(&mut rest, 0)?;
-    Ok(reply.map(|message| Parsed { message, bytes: received.len() - rest.len() }))
-}
-
-fn take_reply(rest: &mut &[u8], depth: usize) -> Result<Option<Reply>, NotResp> {
-    let Some((&kind, after_kind)) = rest.split_first() else { return Ok(None) };
-    if !b"+-:$*".contains(&kind) || DEPTH_MAX < depth {
-        return Err(NotResp);
+    match resp::take_item(&mut rest, Version::Two) {
+        Ok(item) => Ok(Some(Parsed { message: Reply::of(item), bytes: received.len() - rest.len() })),
+        Err(RespError::Incomplete) => Ok(None),
+        Err(error @ RespError::Invalid) => Err(error),
     }
-    let Some(end) = memchr(b'\n', after_kind) else { return Ok(None) };
-    let line = String::from_utf8_lossy(after_kind[..end].strip_suffix(b"\r").ok_or(NotResp)?);
-    *rest = &after_kind[end + 1..];
-    let length = || line.parse().ok().filter(|length: &usize| *length <= REPLY_BYTES_MAX).ok_or(NotResp);
-    Ok(Some(match kind {
-        b'+' => Reply::Text(line.into_owned()),
-        b'-' => Reply::Error(line.into_owned()),
-        b':' => Reply::Integer(line.parse().map_err(|_| NotResp)?),
-        _ if line == "-1" => Reply::Null,
-        b'$' => {
-            let Some((text, after)) = rest.split_at_checked(length()? + 2) else { return Ok(None) };
-            *rest = after;
-            Reply::Text(String::from_utf8_lossy(text.strip_suffix(b"\r\n").ok_or(NotResp)?).into_owned())
-        }
-        _ => {
-            let mut items = Vec::new();
-            for _ in 0..length()? {
-                let Some(item) = take_reply(rest, depth + 1)? else { return Ok(None) };
-                items.push(item);
-            }
-            Reply::Array(items)
-        }
-    }))
 }
