@@ -16,6 +16,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use replication::codec::{self, FRAME_PAYLOAD_MAX, Parsed, Position};
 
 const RANKS: usize = 5;
@@ -152,13 +154,8 @@ fn watch(nodes: &mut [Child]) -> io::Result<Vec<f64>> {
 
 /// User and system time of a process so far.
 fn processor_s(process: u32) -> io::Result<f64> {
-    let stat = fs::read_to_string(format!("/proc/{process}/stat"))?;
-    // The name stands in parentheses and may contain any character.
-    let after_name = stat.rsplit(')').next().unwrap_or_default();
-    let fields: Vec<&str> = after_name.split_whitespace().collect();
-    let ticks = |index: usize| fields.get(index).and_then(|field| field.parse::<f64>().ok());
-    let ticks = ticks(11).zip(ticks(12)).map(|(user, system)| user + system);
-    Ok(ticks.unwrap_or_default() / TICKS_PER_SECOND)
+    let stat = Stat::from_file(format!("/proc/{process}/stat")).map_err(io::Error::other)?;
+    Ok((stat.utime + stat.stime) as f64 / TICKS_PER_SECOND)
 }
 
 /// Time of all CPUs since the machine was started, in clock ticks.

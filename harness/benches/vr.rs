@@ -10,13 +10,14 @@
 #![expect(clippy::unwrap_used, reason = "what fails ends the benchmark")]
 
 use std::cell::Cell;
-use std::fs;
 use std::process::ExitCode;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 
 use contract::{Client, Object};
 use histories::{Function, Invocation, Outcome, Process};
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use serde_json::json;
 
 mod group;
@@ -129,14 +130,8 @@ fn endure(count: u64) {
 
 /// The CPU time that all replicas have used so far.
 fn processor_time_ms() -> u64 {
-    let ticks = processes().into_iter().filter_map(|path| {
-        let line = fs::read_to_string(path.join("stat")).ok()?;
-        // What follows the name, which stands in parentheses: the state, and from the twelfth word on the ticks in user and system mode.
-        let (_, rest) = line.rsplit_once(") ")?;
-        let mut words = rest.split(' ').skip(11).map(str::parse::<u64>);
-        Some(words.next()?.ok()? + words.next()?.ok()?)
-    });
-    ticks.sum::<u64>() * TICK_MS
+    let stats = processes().into_iter().filter_map(|path| Stat::from_file(path.join("stat")).ok());
+    stats.map(|stat| stat.utime + stat.stime).sum::<u64>() * TICK_MS
 }
 
 /// Writes `value` to a key, and repeats that until it succeeds.

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use pulldown_cmark::{CodeBlockKind, Event, OffsetIter, Options, Parser, Tag, TagEnd};
+
 /// A page, or a file that pages name.
 #[derive(Debug, Clone, Copy)]
 pub struct Page {
@@ -55,47 +57,73 @@ impl Page {
     }
 }
 
-/// `text` with each `[words](../reference/nemesis.md)` as `words (tribunal help faults)`. Links to other files become their words.
+/// `text` with each `[words](../reference/nemesis.md)` as `words (tribunal help faults)`. Images, and links to other files, become their words.
 fn with_commands(text: &str) -> String {
     let mut shown = String::new();
-    let mut rest = text;
-    while let Some((before, link)) = next_link(rest) {
-        shown.push_str(before);
-        shown.push_str(link.words);
-        if let Some(page) = linked(link.target) {
-            shown.push_str(&format!(" (tribunal help {})", page.name()));
-        } else if link.target.contains("://") {
-            shown.push_str(&format!(" ({})", link.target));
+    let mut copied = 0;
+    let mut events = parse(text);
+    while let Some((event, range)) = events.next() {
+        let Event::Start(tag) = event else { continue };
+        let (Tag::Link { dest_url: target, .. } | Tag::Image { dest_url: target, .. }) = &tag else {
+            continue;
+        };
+        shown += &text[copied..range.start];
+        shown += content(text, &mut events, tag.to_end());
+        if let Some(page) = linked(target) {
+            shown += &format!(" (tribunal help {})", page.name());
+        } else if target.contains("://") {
+            shown += &format!(" ({target})");
         }
-        rest = link.after;
+        copied = range.end;
     }
-    shown + rest
+    shown + &text[copied..]
 }
 
 /// `text` with each row of a table as a term, followed by its other cells. Fenced code is indented, so that it is not wrapped.
 fn without_tables(text: &str) -> String {
     let mut shown = String::new();
+    let mut copied = 0;
+    let mut events = parse(text);
+    while let Some((event, range)) = events.next() {
+        let block = match event {
+            Event::Start(Tag::Table(_)) => definitions(text, &mut events),
+            Event::Start(Tag::CodeBlock(CodeBlockKind::Fenced(_))) => {
+                textwrap::indent(content(text, &mut events, TagEnd::CodeBlock), "    ").trim_end().to_owned()
+            }
+            _ => continue,
+        };
+        shown += &text[copied..range.start];
+        shown += &block;
+        copied = range.end;
+    }
+    shown + &text[copied..]
+}
+
+fn parse(text: &str) -> OffsetIter<'_> {
+    Parser::new_ext(text, Options::ENABLE_TABLES).into_offset_iter()
+}
+
+/// The part of `text` within the element that has just begun. Its `events` are consumed up to its `end`.
+fn content<'a>(text: &'a str, events: &mut OffsetIter<'_>, end: TagEnd) -> &'a str {
+    let ranges = events.take_while(|(event, _)| *event != Event::End(end)).map(|(_, range)| range);
+    &text[ranges.reduce(|first, last| first.start..last.end).unwrap_or_default()]
+}
+
+/// The rows of the table that has just begun.
+fn definitions(text: &str, events: &mut OffsetIter<'_>) -> String {
+    let mut shown = String::new();
     let mut head = Vec::new();
-    let mut is_code = false;
-    for line in text.lines().filter(|line| !line.starts_with("|-")) {
-        if line.starts_with("```") {
-            is_code = !is_code;
-        } else if is_code {
-            shown += &format!("    {line}\n");
-        } else if !line.starts_with('|') {
-            head.clear();
-            shown += &format!("{line}\n");
-        } else if head.is_empty() {
-            head = cells(line);
-        } else {
-            shown += &definition(&head, &cells(line));
+    let mut row = Vec::new();
+    for (event, range) in events {
+        match event {
+            Event::Start(Tag::TableCell) => row.push(text[range].trim().replace("\\|", "|")),
+            Event::End(TagEnd::TableHead) => head = std::mem::take(&mut row),
+            Event::End(TagEnd::TableRow) => shown += &definition(&head, &std::mem::take(&mut row)),
+            Event::End(TagEnd::Table) => break,
+            _ => {}
         }
     }
     shown
-}
-
-fn cells(row: &str) -> Vec<String> {
-    row[1..].split_terminator(" |").map(|cell| cell.trim().replace("\\|", "|")).collect()
 }
 
 /// A table with more than two columns needs their names.
@@ -107,21 +135,6 @@ fn definition(head: &[String], row: &[String]) -> String {
         _ => format!("  {name}: {cell}\n"),
     };
     head.iter().zip(row).enumerate().map(line).collect()
-}
-
-/// A link of a page.
-struct Link<'a> {
-    words: &'a str,
-    target: &'a str,
-    after: &'a str,
-}
-
-/// The next link of `text`, and the text before it.
-fn next_link(text: &str) -> Option<(&str, Link<'_>)> {
-    let middle = text.match_indices("](").find(|(at, _)| text[..*at].rfind('[').is_some())?.0;
-    let start = text[..middle].rfind('[')?;
-    let (target, after) = text[middle + 2..].split_once(')')?;
-    Some((&text[..start], Link { words: &text[start + 1..middle], target, after }))
 }
 
 /// The page to which a link leads.
@@ -154,6 +167,14 @@ mod tests {
     }
 
     #[test]
+    fn fenced_code_is_indented() {
+        assert_eq!(
+            without_tables("Run:\n\n```sh\n| a\nb\n```\n\nThen\n"),
+            "Run:\n\n    | a\n    b\n\nThen\n"
+        );
+    }
+
+    #[test]
     fn links_become_commands_or_words() {
         let check = |text: &str, expected: &str| assert_eq!(with_commands(text), expected);
         check(
@@ -162,6 +183,8 @@ mod tests {
         );
         check("[build it](../../README.md)", "build it");
         check("[rclone](https://rclone.org) copies", "rclone (https://rclone.org) copies");
+        check("`[a](b)` in [`c`](d.rs)", "`[a](b)` in `c`");
+        check("![A run.](../run.svg)", "A run.");
         check("`cas` has `[old, new]`", "`cas` has `[old, new]`");
     }
 }

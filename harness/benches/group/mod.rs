@@ -12,6 +12,8 @@ use histories::Process;
 use nemesis::lab::{self, EngineCommand, Lab, LabConfig, NodeCommand};
 use nemesis_policy::Roster;
 use nemesis_policy::node_files::Files;
+use procfs_core::FromRead;
+use procfs_core::process::Status;
 use replication::NodeId;
 use tempfile::TempDir;
 use tokio::runtime::Builder;
@@ -116,11 +118,7 @@ impl Group {
 
     /// The resident memory of the largest replica.
     pub(crate) fn memory_mib(&self) -> f64 {
-        let resident = |path: PathBuf| {
-            let status = fs::read_to_string(path.join("status")).ok()?;
-            let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
-            line.trim().strip_suffix(" kB")?.parse::<u64>().ok()
-        };
+        let resident = |path: PathBuf| Status::from_file(path.join("status")).ok()?.vmrss;
         processes().into_iter().filter_map(resident).max().unwrap_or(0) as f64 / 1024.0
     }
 

@@ -102,7 +102,7 @@ fn row_of_option(option: &Arg) -> String {
             meaning += &format!(" [default: {}]", default.display());
         }
     }
-    format!("| `{}` | {} |\n", words.join(" "), cell(&meaning))
+    format!("| `{}` | {} |\n", words.join(" ").replace('|', "\\|"), cell(&meaning))
 }
 
 #[test]

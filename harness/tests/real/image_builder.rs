@@ -129,5 +129,5 @@ fn header(kind: EntryType, mode: u32, bytes: usize) -> Header {
 }
 
 fn hex(bytes: &[u8]) -> String {
-    <[u8; 32]>::from(Sha256::digest(bytes)).map(|byte| format!("{byte:02x}")).concat()
+    hex::encode(Sha256::digest(bytes))
 }

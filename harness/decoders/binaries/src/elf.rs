@@ -84,7 +84,7 @@ impl Elf {
     pub(crate) fn debug_file(&self) -> Option<Self> {
         let id = self.note(".note.gnu.build-id")?;
         let (first, rest) = id.split_first()?;
-        let rest: String = rest.iter().map(|byte| format!("{byte:02x}")).collect();
+        let rest = hex::encode(rest);
         Self::open(File::open(format!("{DEBUG_FILES}/{first:02x}/{rest}.debug")).ok()?)
     }
 

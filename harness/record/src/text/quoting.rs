@@ -89,8 +89,8 @@ pub fn xml(text: &str) -> String {
 
 /// Escapes text for HTML.
 pub fn html(text: &str) -> String {
-    let text = text.replace(char::is_control, "\u{fffd}").replace('&', "&amp;");
-    text.replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
+    let text = text.replace(char::is_control, "\u{fffd}");
+    html_escape::encode_double_quoted_attribute(&text).into_owned()
 }
 
 /// A line that GitHub shows as an error of the job.

@@ -11,7 +11,9 @@ use std::rc::Rc;
 use std::time::{Duration, SystemTime};
 
 use clap::Args;
+use httparse::{EMPTY_HEADER, Request, Status};
 use nemesis_policy::safe_open;
+use percent_encoding::percent_decode_str;
 use record::text::quoting;
 use report::index::{Listing, PAGE, is_recent};
 use report::{Index, Run, terminal};
@@ -26,6 +28,8 @@ const FILE_BYTES_MAX: u64 = 1 << 30;
 
 /// A longer request is refused.
 const REQUEST_BYTES_MAX: usize = 16 << 10;
+
+const HEADERS_MAX: usize = 100;
 
 /// A connection without a request is closed after this time.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -97,13 +101,15 @@ async fn serve(store: PathBuf, listen: SocketAddr) -> Result<(), CliError> {
 }
 
 async fn respond(mut stream: TcpStream, store: &Path, index: &RefCell<Index>) -> io::Result<()> {
-    let mut request = Vec::new();
-    while !request.windows(4).any(|end| end == b"\r\n\r\n") {
-        if REQUEST_BYTES_MAX < request.len() || stream.read_buf(&mut request).await? == 0 {
+    let mut received = Vec::new();
+    let Response { status, kind, version, body } = loop {
+        if REQUEST_BYTES_MAX < received.len() || stream.read_buf(&mut received).await? == 0 {
             return Ok(());
         }
-    }
-    let Response { status, kind, version, body } = answer(&String::from_utf8_lossy(&request), store, index);
+        if let Some(response) = answer(&received, store, index) {
+            break response;
+        }
+    };
     let version = version.map_or_else(String::new, |version| format!("ETag: \"{version}\"\r\n"));
     let head = format!(
         "HTTP/1.1 {status}\r\nContent-Type: {kind}\r\nContent-Length: {}\r\nCache-Control: no-store\r\n{version}\
@@ -115,36 +121,46 @@ async fn respond(mut stream: TcpStream, store: &Path, index: &RefCell<Index>) ->
     stream.shutdown().await
 }
 
-fn answer(request: &str, store: &Path, index: &RefCell<Index>) -> Response {
+/// `None` until the head of the request is complete.
+fn answer(received: &[u8], store: &Path, index: &RefCell<Index>) -> Option<Response> {
+    let mut headers = [EMPTY_HEADER; HEADERS_MAX];
+    let mut request = Request::new(&mut headers);
+    match request.parse(received) {
+        Ok(Status::Complete(_)) => Some(route(&request, store, index)),
+        Ok(Status::Partial) => None,
+        Err(error) => Some(refused("400 Bad Request", &error.to_string())),
+    }
+}
+
+fn route(request: &Request<'_, '_>, store: &Path, index: &RefCell<Index>) -> Response {
     // Refuses other host names, so that no other site can read the runs through the user's browser.
-    let is_local = |host: &str| {
-        let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
-        ["localhost", "[::1]"].contains(&name)
-            || name.parse::<Ipv4Addr>().is_ok_and(|address| address.is_loopback())
-    };
-    let header = |wanted: &str| {
-        request.lines().find_map(|line| {
-            let (name, value) = line.split_once(':')?;
-            name.eq_ignore_ascii_case(wanted).then_some(value.trim())
-        })
-    };
-    if !header("host").is_some_and(is_local) {
+    if !header(request, "host").is_some_and(is_local) {
         return refused("403 Forbidden", "this server answers to localhost only");
     }
-    let mut words = request.split(' ');
-    let (Some("GET"), Some(path)) = (words.next(), words.next()) else {
+    let (Some("GET"), Some(path)) = (request.method, request.path) else {
         return refused("405 Method Not Allowed", "this server only answers GET");
     };
     let path = path.split(['?', '#']).next().unwrap_or_default();
     let found = match path {
         "/" => Ok(Response::ok("text/html; charset=utf-8", PAGE.into())),
-        "/runs.json" => runs(index, header("if-none-match")),
+        "/runs.json" => runs(index, header(request, "if-none-match")),
         path => match path.strip_prefix("/run/") {
-            Some(file) => within(store, &decoded(file)).and_then(|path| file_or_page(&path)),
+            Some(file) => within(store, &percent_decode_str(file).decode_utf8_lossy())
+                .and_then(|path| file_or_page(&path)),
             None => Err(io::ErrorKind::NotFound.into()),
         },
     };
     found.unwrap_or_else(|error| refused("404 Not Found", &error.to_string()))
+}
+
+fn header<'a>(request: &Request<'_, 'a>, name: &str) -> Option<&'a str> {
+    str::from_utf8(request.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?.value).ok()
+}
+
+fn is_local(host: &str) -> bool {
+    let name = host.rsplit_once(':').map_or(host, |(name, _)| name);
+    ["localhost", "[::1]"].contains(&name)
+        || name.parse::<Ipv4Addr>().is_ok_and(|address| address.is_loopback())
 }
 
 impl Response {
@@ -201,23 +217,6 @@ fn file_or_page(path: &Path) -> io::Result<Response> {
     Ok(Response::ok(kind, safe_open::read_begin(path, FILE_BYTES_MAX)?))
 }
 
-/// A path with its percent-encoding decoded.
-fn decoded(path: &str) -> String {
-    let mut bytes = Vec::new();
-    let mut rest = path.as_bytes();
-    while let Some((&first, others)) = rest.split_first() {
-        let digits = if first == b'%' {
-            others.get(..2).and_then(|code| std::str::from_utf8(code).ok())
-        } else {
-            None
-        };
-        let coded = digits.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(coded.unwrap_or(first));
-        rest = if coded.is_some() { &others[2..] } else { others };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
-}
-
 #[cfg(test)]
 mod tests {
     use std::fs;
@@ -226,7 +225,7 @@ mod tests {
 
     fn get(store: &Path, path: &str, host: &str) -> Response {
         let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\n\r\n");
-        answer(&request, store, &RefCell::new(Index::of(store)))
+        answer(request.as_bytes(), store, &RefCell::new(Index::of(store))).unwrap()
     }
 
     #[test]
@@ -249,5 +248,7 @@ mod tests {
             assert_eq!(get(&store, path, "localhost").status, "404 Not Found", "{path}");
         }
         assert_eq!(get(&store, "/", "evil.example").status, "403 Forbidden");
+        assert_eq!(get(&store, "/a b", "localhost").status, "400 Bad Request");
+        assert!(answer(b"GET / HTTP/1.1\r\nHost: local", &store, &RefCell::new(Index::of(&store))).is_none());
     }
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
+use procfs_core::process::Schedstat;
+
 use super::processes;
 use super::state::{numbered_entries, read_process};
 
@@ -45,14 +47,9 @@ impl CpuWaits {
 
 fn threads(process: u32, directory: &Path) -> impl Iterator<Item = (ThreadId, Duration)> + use<> {
     numbered_entries(&directory.join("task")).filter_map(move |(thread, directory)| {
-        let wait = parse_wait(&read_process(directory.join("schedstat")).ok()?)?;
-        Some((ThreadId { process, thread }, wait))
+        let schedstat: Schedstat = read_process(directory.join("schedstat"))?;
+        Some((ThreadId { process, thread }, Duration::from_nanos(schedstat.run_delay)))
     })
-}
-
-/// The second number of a `schedstat` file: nanoseconds on the run queue.
-fn parse_wait(schedstat: &str) -> Option<Duration> {
-    schedstat.split_whitespace().nth(1)?.parse().ok().map(Duration::from_nanos)
 }
 
 #[cfg(test)]
@@ -73,11 +70,5 @@ mod tests {
         check(&[(1, 905), (2, 40)], 30);
         check(&[(1, 900), (3, 50)], 50);
         check(&[], 0);
-    }
-
-    #[test]
-    fn the_wait_is_the_second_number() {
-        assert_eq!(parse_wait("104135 2000000 17\n"), Some(Duration::from_millis(2)));
-        assert_eq!(parse_wait(""), None);
     }
 }

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use nix::sys::signal::{self, Signal};
 use nix::unistd::Pid;
+use procfs_core::process::Stat;
 
 use super::state::{numbered_entries, read_process};
 use crate::lab::sandbox::isolation::{Isolation, is_first_process};
@@ -68,10 +69,9 @@ fn without_first(directory: &Path) -> Vec<Process> {
 
 /// The descendants of `ancestor`.
 fn below(ancestor: u32) -> Vec<Process> {
-    let parent = |directory: &Path| parse_parent(&read_process(directory.join("stat")).ok()?);
     let all = numbered_entries(Path::new("/proc"));
     let mut others: Vec<(Process, u32)> = all
-        .filter_map(|(pid, directory)| parent(&directory).map(|parent| ((pid, directory), parent)))
+        .filter_map(|(pid, directory)| parent_of(&directory).map(|parent| ((pid, directory), parent)))
         .collect();
     let mut ancestors = BTreeSet::from([ancestor]);
     let mut found = Vec::new();
@@ -86,22 +86,16 @@ fn below(ancestor: u32) -> Vec<Process> {
     }
 }
 
-/// The parent in /proc/pid/stat.
-pub(crate) fn parse_parent(stat: &str) -> Option<u32> {
-    stat.rsplit_once(')')?.1.split_whitespace().nth(1)?.parse().ok()
+/// The parent of the process with this directory of `/proc`.
+pub(crate) fn parent_of(process: &Path) -> Option<u32> {
+    read_process(process.join("stat")).map(|stat: Stat| stat.ppid.cast_unsigned())
 }
 
 #[cfg(test)]
 mod tests {
     use std::process::{Command, Stdio};
 
-    use super::{below, parse_parent};
-
-    #[test]
-    fn a_name_with_brackets_does_not_hide_the_parent() {
-        assert_eq!(parse_parent("7 (a) R (b)) T 31 9 7"), Some(31));
-        assert_eq!(parse_parent("7"), None);
-    }
+    use super::below;
 
     #[test]
     fn the_child_of_a_child_is_found() {

@@ -7,6 +7,7 @@ use std::io;
 use std::path::Path;
 
 use libc::rlimit;
+use procfs_core::process::{LimitValue, Limits, Status};
 
 use super::processes;
 use super::state::{numbered_entries, read_process};
@@ -32,12 +33,17 @@ impl Resource {
         }
     }
 
-    /// Its line in `/proc/pid/limits`.
-    fn line(self) -> &'static str {
-        match self {
-            Self::Memory => "Max data size",
-            Self::Descriptors => "Max open files",
-        }
+    /// The soft limit of the process with this directory of `/proc`.
+    fn soft_limit(self, process: &Path) -> Option<u64> {
+        let limits: Limits = read_process(process.join("limits"))?;
+        let limit = match self {
+            Self::Memory => limits.max_data_size,
+            Self::Descriptors => limits.max_open_files,
+        };
+        Some(match limit.soft_limit {
+            LimitValue::Unlimited => u64::MAX,
+            LimitValue::Value(value) => value,
+        })
     }
 
     /// The limit with which the process with this directory of `/proc` can have `more` than it has. `None` when it is dead, or may not be
@@ -45,8 +51,8 @@ impl Resource {
     fn limit(self, process: &Path, more: u64) -> Option<u64> {
         match self {
             Self::Memory => {
-                let used = parse_data_bytes(&read_process(process.join("status")).ok()?)?;
-                Some(used.saturating_add(more))
+                let used_kib = read_process::<Status>(process.join("status"))?.vmdata?;
+                Some((used_kib << 10).saturating_add(more))
             }
             Self::Descriptors => {
                 let open: BTreeSet<u64> =
@@ -91,11 +97,10 @@ impl Rlimits {
 
 /// Whether a process of the node with this supervisor has a lower limit than the supervisor.
 pub(crate) fn is_lowered(supervisor: u32, resource: Resource) -> bool {
-    let limit = |process: &Path| parse_limit(&read_process(process.join("limits")).ok()?, resource);
-    let usual = limit(Path::new(&format!("/proc/{supervisor}")));
+    let Some(usual) = resource.soft_limit(Path::new(&format!("/proc/{supervisor}"))) else { return false };
     processes::of(supervisor)
         .iter()
-        .any(|(_, process)| limit(process).is_some_and(|limit| usual.is_some_and(|usual| limit < usual)))
+        .any(|(_, process)| resource.soft_limit(process).is_some_and(|limit| limit < usual))
 }
 
 /// The soft limit of a process on file locks, which is replaced if there is a `new` one.
@@ -140,23 +145,9 @@ fn limit_of_descriptors(open: &BTreeSet<u64>, more: u64) -> u64 {
     limit.unwrap_or(u64::MAX).max(open.len() as u64)
 }
 
-fn parse_data_bytes(status: &str) -> Option<u64> {
-    let line = status.lines().find_map(|line| line.strip_prefix("VmData:"))?;
-    Some(line.trim().strip_suffix(" kB")?.parse::<u64>().ok()? << 10)
-}
-
-/// The soft limit in `/proc/pid/limits`.
-fn parse_limit(limits: &str, resource: Resource) -> Option<u64> {
-    let line = limits.lines().find_map(|line| line.strip_prefix(resource.line()))?;
-    match line.split_whitespace().next()? {
-        "unlimited" => Some(u64::MAX),
-        soft => soft.parse().ok(),
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Resource, limit_of_descriptors, parse_data_bytes, parse_limit};
+    use super::*;
 
     #[test]
     fn so_many_more_descriptors_can_be_opened() {
@@ -171,14 +162,14 @@ mod tests {
 
     #[test]
     fn the_kernels_figures_are_read() {
-        assert_eq!(parse_data_bytes("VmPeak:\t  9 kB\nVmData:\t     368 kB\n"), Some(368 << 10));
-        assert_eq!(parse_data_bytes("Name:\tdead\n"), None);
-        let limits = "\
-Limit                     Soft Limit           Hard Limit           Units
-Max data size             unlimited            unlimited            bytes
-Max open files            1024                 1048576              files
-";
-        assert_eq!(parse_limit(limits, Resource::Memory), Some(u64::MAX));
-        assert_eq!(parse_limit(limits, Resource::Descriptors), Some(1024));
+        let own = Path::new("/proc/self");
+        for resource in [Resource::Memory, Resource::Descriptors] {
+            let mut limit = rlimit { rlim_cur: 0, rlim_max: 0 };
+            set(0, resource.id(), None, Some(&mut limit)).unwrap();
+            assert_eq!(resource.soft_limit(own), Some(limit.rlim_cur), "{resource:?}");
+        }
+        let memory = std::hint::black_box(vec![0_u8; 64 << 20]);
+        assert!(Resource::Memory.limit(own, 0).is_some_and(|used| memory.len() as u64 <= used));
+        assert_eq!(Resource::Memory.limit(Path::new("/proc/0"), 0), None);
     }
 }

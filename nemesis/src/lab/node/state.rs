@@ -1,11 +1,12 @@
 //! The state of a node, read from its processes and not derived from what was done to it.
 
 use std::fs::{self, OpenOptions};
-use std::io::{self, Read};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use nemesis_policy::NodeState;
+use procfs_core::FromRead;
+use procfs_core::process::{Stat, Status};
 
 use super::processes;
 
@@ -19,7 +20,7 @@ pub(crate) fn node_state(supervisor: u32) -> NodeState {
 /// The state of the process group `group` on this machine.
 pub fn group_state(group: u32) -> NodeState {
     let is_member = |process: &PathBuf| {
-        read_process(process.join("stat")).is_ok_and(|stat| parse_group(&stat) == Some(group))
+        read_process(process.join("stat")).is_some_and(|stat: Stat| stat.pgrp == group.cast_signed())
     };
     let processes = numbered_entries(Path::new("/proc")).map(|(_, process)| process);
     summarise(processes.filter(is_member).filter_map(|process| process_activity(&process)))
@@ -28,12 +29,16 @@ pub fn group_state(group: u32) -> NodeState {
 /// Whether a process runs; `None` when it is dead, though perhaps not yet reaped.
 fn process_activity(process: &Path) -> Option<Activity> {
     let threads = numbered_entries(&process.join("task"));
-    let state = |(_, thread): (u32, PathBuf)| parse_state(&read_process(thread.join("stat")).ok()?);
-    let stop_is_pending = || {
-        let status = read_process(process.join("status")).unwrap_or_default();
-        has_pending_stop(&status)
-    };
-    activity(threads.filter_map(state), stop_is_pending)
+    let states = threads.filter_map(|(_, thread)| Some(read_process::<Stat>(thread.join("stat"))?.state));
+    activity(states, || has_pending_stop(process))
+}
+
+fn has_pending_stop(process: &Path) -> bool {
+    read_process(process.join("status")).is_some_and(|status: Status| includes_stop(status.shdpnd))
+}
+
+const fn includes_stop(signals: u64) -> bool {
+    signals & (1 << (libc::SIGSTOP - 1)) != 0
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,10 +81,8 @@ fn summarise(processes: impl Iterator<Item = Activity>) -> NodeState {
 
 /// Reads a file about a process. A lab without namespaces intercepts the `open` calls of programs, but not this one, which also works when
 /// no engine is left to answer.
-pub(crate) fn read_process(path: impl AsRef<Path>) -> io::Result<String> {
-    let mut text = String::new();
-    OpenOptions::new().read(true).custom_flags(OWN_OPEN).open(path)?.read_to_string(&mut text)?;
-    Ok(text)
+pub(crate) fn read_process<T: FromRead>(path: impl AsRef<Path>) -> Option<T> {
+    T::from_read(OpenOptions::new().read(true).custom_flags(OWN_OPEN).open(path).ok()?).ok()
 }
 
 /// The processes or threads in a directory of /proc.
@@ -88,33 +91,19 @@ pub(crate) fn numbered_entries(directory: &Path) -> impl Iterator<Item = (u32, P
     entries.filter_map(|entry| Some((entry.file_name().to_str()?.parse().ok()?, entry.path())))
 }
 
-/// The state letter of /proc/pid/stat. The program's name before it may contain any character, even brackets.
-fn parse_state(stat: &str) -> Option<char> {
-    stat.rsplit_once(')')?.1.trim_start().chars().next()
-}
-
-/// The process group in /proc/pid/stat.
-fn parse_group(stat: &str) -> Option<u32> {
-    stat.rsplit_once(')')?.1.split_whitespace().nth(2)?.parse().ok()
-}
-
-/// Whether a SIGSTOP is pending for the process with this /proc/pid/status.
-fn has_pending_stop(status: &str) -> bool {
-    let pending = status.lines().find_map(|line| line.strip_prefix("ShdPnd:"));
-    let signals = pending.and_then(|set| u64::from_str_radix(set.trim(), 16).ok());
-    signals.is_some_and(|signals| signals & (1 << (libc::SIGSTOP - 1)) != 0)
-}
-
 #[cfg(test)]
 mod tests {
-    use super::{Activity, NodeState, activity, has_pending_stop, parse_group, parse_state, summarise};
+    use super::*;
 
     #[test]
-    fn a_name_with_brackets_does_not_hide_the_state() {
-        assert_eq!(parse_state("7 (a) R (b)) T 1 9 7"), Some('T'));
-        assert_eq!(parse_group("7 (a) R (b)) T 1 9 7"), Some(9));
-        assert_eq!(parse_state("7"), None);
-        assert_eq!(parse_state("7 (x)"), None);
+    fn a_name_with_brackets_does_not_hide_the_state_the_parent_or_the_group() {
+        let former = rustix::thread::name().unwrap();
+        rustix::thread::set_name(c"a) T 1 1 (b)").unwrap();
+        let stat: Stat = read_process("/proc/thread-self/stat").unwrap();
+        rustix::thread::set_name(&former).unwrap();
+        assert_eq!(stat.state, 'R');
+        assert_eq!(stat.ppid, nix::unistd::getppid().as_raw());
+        assert_eq!(stat.pgrp, nix::unistd::getpgrp().as_raw());
     }
 
     #[test]
@@ -141,8 +130,8 @@ mod tests {
 
     #[test]
     fn a_pending_stop_is_read_from_the_mask() {
-        assert!(has_pending_stop("Name:\tx\nShdPnd:\t0000000000040000\n"));
-        assert!(!has_pending_stop("Name:\tx\nShdPnd:\t0000000000020000\n"));
-        assert!(!has_pending_stop(""));
+        assert!(includes_stop(0x4_0000));
+        assert!(!includes_stop(0x2_0000));
+        assert!(!has_pending_stop(Path::new("/proc/self")));
     }
 }

@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use contract::World;
 use histories::plain;
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use real_world::world::RealWorld;
 
 use super::row;
@@ -48,8 +50,8 @@ fn descendants() -> Vec<u32> {
     let mut children: BTreeMap<u32, Vec<u32>> = BTreeMap::new();
     for entry in fs_err::read_dir("/proc").into_iter().flatten().flatten() {
         let Ok(process) = entry.file_name().to_string_lossy().parse() else { continue };
-        if let Some(parent) = parent_of(process) {
-            children.entry(parent).or_default().push(process);
+        if let Ok(stat) = Stat::from_file(entry.path().join("stat")) {
+            children.entry(stat.ppid.cast_unsigned()).or_default().push(process);
         }
     }
     let own = fs_err::read_link("/proc/self").ok().and_then(|link| link.to_str()?.parse().ok());
@@ -61,9 +63,4 @@ fn descendants() -> Vec<u32> {
         unvisited.extend(own_children);
     }
     found
-}
-
-fn parent_of(process: u32) -> Option<u32> {
-    let status = fs_err::read_to_string(format!("/proc/{process}/status")).ok()?;
-    status.lines().find_map(|line| line.strip_prefix("PPid:")?.trim().parse().ok())
 }

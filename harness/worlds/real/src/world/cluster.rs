@@ -34,6 +34,7 @@ use processes::cluster::{
     impairment, last_line_of_node,
 };
 use processes::interrupt::continue_unless;
+use procfs_core::{FromRead, VmStat};
 use rand::Rng;
 use record::services::Traffic;
 use replication::NodeId;
@@ -649,9 +650,8 @@ fn was_killed(status: Option<ExitStatus>) -> bool {
 
 /// Number of processes that the kernel has killed so far because memory was short.
 fn out_of_memory_kills() -> u64 {
-    let counters = std::fs::read_to_string("/proc/vmstat").unwrap_or_default();
-    let count = counters.lines().find_map(|line| line.strip_prefix("oom_kill "));
-    count.and_then(|count| count.trim().parse().ok()).unwrap_or(0)
+    let Ok(VmStat(counters)) = VmStat::from_file("/proc/vmstat") else { return 0 };
+    counters.get("oom_kill").map_or(0, |count| count.cast_unsigned())
 }
 
 fn in_words(status: Option<ExitStatus>) -> String {

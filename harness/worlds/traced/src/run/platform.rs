@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use contract::ProcessSystem;
+use procfs_core::{CpuInfo, FromRead};
 use procsim::MaskedCpu;
 use serde::{Deserialize, Serialize};
 
@@ -33,14 +34,9 @@ impl Platform {
     }
 
     fn real() -> Self {
-        let cpuinfo = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-        let field = |name: &str| {
-            let mut fields = cpuinfo.lines().filter_map(|line| line.split_once(':'));
-            fields
-                .find(|(key, _)| key.trim() == name)
-                .map(|(_, value)| value.trim().to_owned())
-                .unwrap_or_default()
-        };
+        let cpus = CpuInfo::from_file("/proc/cpuinfo").ok();
+        let field =
+            |name| cpus.as_ref().and_then(|cpus| cpus.get_field(0, name)).unwrap_or_default().to_owned();
         let kernel = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default().trim().to_owned();
         Self { cpu: field("model name"), features: field("flags"), kernel }
     }

@@ -22,7 +22,7 @@ use nix::sys::socket::{SockaddrIn, bind, setsockopt, sockopt};
 use super::address_block::AddressKind;
 use super::proxy::Proxies;
 use crate::lab::network::address::HostIndex;
-use crate::lab::node::processes::parse_parent;
+use crate::lab::node::processes::parent_of;
 use crate::lab::node::state::OWN_OPEN;
 use crate::lab::sandbox::role::Role;
 
@@ -186,7 +186,7 @@ fn host_of(thread: i32, proxies: &Proxies) -> Option<HostIndex> {
             let name = words.next()?;
             return hosts.iter().position(|host| host.as_str().as_bytes() == name).map(HostIndex);
         }
-        process = parse_parent(&fs::read_to_string(format!("/proc/{process}/stat")).ok()?)?;
+        process = parent_of(format!("/proc/{process}").as_ref())?;
         if process <= 1 {
             return None;
         }
