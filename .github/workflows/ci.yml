@@ -25,7 +25,7 @@ jobs:
       - if: matrix.part == 'static'
         uses: taiki-e/install-action@v2
         with:
-          tool: cargo-deny,cargo-semver-checks,mdbook
+          tool: cargo-deny,mdbook
       - if: matrix.part == 'static'
         run: rustup target add aarch64-apple-darwin aarch64-unknown-linux-gnu
       # Ubuntu 24.04 does not let unprivileged users create user namespaces. Without root the lab needs them.
