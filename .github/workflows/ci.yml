@@ -14,9 +14,6 @@ jobs:
       TRIBUNAL_MAY_SKIP: cpuid-faulting porcupine-data tcp-rto-max
     steps:
       - uses: actions/checkout@v4
-        with:
-          # .ci/api compares with an earlier commit.
-          fetch-depth: 0
       # A newcomer has no build, so that part gets only the downloaded crates.
       - uses: Swatinem/rust-cache@v2
         with:

@@ -66,7 +66,11 @@ struct Options {
     #[arg(long, default_value = "120")]
     seconds: u32,
     /// Further options of `tribunal run`
-    #[arg(long, default_value = "--nemesis all,power --rate 100", allow_hyphen_values = true)]
+    #[arg(
+        long,
+        default_value = "--nemesis all --without disk,clock,resource,connection --rate 100",
+        allow_hyphen_values = true
+    )]
     options: String,
     /// With --series: write the results to this Markdown file
     #[arg(long, requires = "series")]

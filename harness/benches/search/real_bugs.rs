@@ -160,7 +160,7 @@ pub(crate) const ALL: &[RealBug] = &[
         ..bug(
             "pysyncobj",
             System::Shipped("pysyncobj"),
-            "--workload append --nemesis all --rate 20 --time-limit 30s",
+            "--workload append --nemesis all --without power,disk,clock,resource,connection --rate 20 --time-limit 30s",
             LOSS,
         )
     },

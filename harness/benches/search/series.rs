@@ -23,7 +23,8 @@ use crate::subject::Subject;
 use crate::table::{Search, Section, Table};
 use crate::{Options, shrinking};
 
-const RAFT_OPTIONS: &str = "--workload append --nemesis all,power --rate 50 --time-limit 30s";
+const RAFT_OPTIONS: &str =
+    "--workload append --nemesis all --without disk,clock,resource,connection --rate 50 --time-limit 30s";
 
 /// The bugs that need late messages or two candidates in one term, and their hints.
 const BUGS_OF_CHURN: [Bug; 6] = [

@@ -236,12 +236,22 @@ impl CampaignFile {
         Ok(cases)
     }
 
-    /// Lets the searches among its `goals` do without the cells that this machine cannot run. The process must have only one thread.
+    /// Lets `all` do without the faults that this machine cannot inject, and a search without such cells. The process must have only one
+    /// thread.
     pub fn fit_to_machine(&self, goals: &mut Goals, registry: &Registry) -> std::io::Result<()> {
+        for cell in goals.cells.iter_mut().filter(|cell| !cell.is_of_search) {
+            let sentences = left_out(&mut cell.settings, registry);
+            goals.left_out.extend(sentences.iter().map(|sentence| format!("{}: {sentence}", cell.system)));
+        }
         for cells in
             goals.cells.chunk_by_mut(|one, next| (one.entry, &one.system) == (next.entry, &next.system))
         {
             if let Some(entry) = cells[0].entry {
+                let nemesis = self.cells[entry].nemesis.0.join(",");
+                let sentences = left_out(&mut Settings { nemesis, ..cells[0].settings.clone() }, registry);
+                goals
+                    .left_out
+                    .extend(sentences.iter().map(|sentence| format!("{}: {sentence}", cells[0].system)));
                 let is_default = self.cells[entry].nemesis.0 == CellEntry::default().nemesis.0;
                 search::machine::fit(
                     cells,
@@ -250,6 +260,8 @@ impl CampaignFile {
                 )?;
             }
         }
+        goals.left_out.sort();
+        goals.left_out.dedup();
         Ok(())
     }
 
@@ -281,6 +293,17 @@ impl CampaignFile {
             None => FileError::Option(error),
         }
     }
+}
+
+/// Fits the `settings` to this machine, and says which families their `all` then leaves out. The plan reports wrong settings.
+fn left_out(settings: &mut Settings, registry: &Registry) -> Vec<String> {
+    if !settings.has_all() {
+        return Vec::new();
+    }
+    let Ok(system) = registry.look_up(&settings.system) else { return Vec::new() };
+    let lacks = settings.fit_to_machine(&system);
+    let sentences = settings.template_of(system).map(|template| template.test.left_out).unwrap_or_default();
+    [sentences, lacks].concat()
 }
 
 impl Default for CellEntry {

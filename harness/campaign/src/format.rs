@@ -50,6 +50,7 @@ fn in_markdown(summary: &Summary) -> String {
     text.extend(summary.tables().iter().map(|table| format!("\n{}", table.markdown())));
     text.extend(summary.flaws_of_cells().map(|flaws| format!("\nFlaw: {}.\n", markdown(&flaws))));
     text.extend(summary.total.sum().gaps().map(|gaps| format!("\nNot exercised: {}.\n", markdown(&gaps))));
+    text.extend(summary.left_out.iter().map(|note| format!("\nNote: {}.\n", markdown(note))));
     text.extend(summary.warnings.iter().map(|warning| format!("\nWarning: {}.\n", markdown(warning))));
     format!("{text}\n{}; commit {}.\n", summary.runs(), markdown(&summary.plan.commit_under_test()))
 }

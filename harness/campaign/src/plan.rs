@@ -63,6 +63,9 @@ pub struct Goals {
     /// Whether its only cell is a [series](crate::series). Such a plan is never stored.
     #[serde(skip)]
     pub is_series: bool,
+    /// Which families `all` leaves out for each system, and why, in sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<String>,
     /// The policy of its searches.
     #[serde(default, skip_serializing_if = "Policy::is_default")]
     pub policy: Policy,

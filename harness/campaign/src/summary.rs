@@ -48,6 +48,8 @@ pub struct Summary {
     pub reasons: Vec<String>,
     /// What does not change the verdict, but may make it say less than it seems to.
     pub warnings: Vec<String>,
+    /// Which families `all` has left out, and why.
+    pub left_out: Vec<String>,
     pub failures: Vec<Failure>,
     pub regressions: Vec<Check>,
     pub canaries: Vec<Check>,
@@ -196,6 +198,7 @@ impl Summary {
             exit_code: UNKNOWN,
             reasons: Vec::new(),
             warnings,
+            left_out: plan.goals.left_out.clone(),
             failures,
             regressions: total
                 .regressions

@@ -1,7 +1,7 @@
 //! What nodes receive from each other and from clients.
 //!
 //! A protocol pays for ordered links or changes of members only if it uses them: otherwise its messages and requests are encoded without a
-//! tag. Their lengths decide how slow links treat them, so recorded runs depend on that.
+//! tag.
 
 use std::fmt::{self, Debug};
 use std::marker::PhantomData;

@@ -95,7 +95,7 @@ pub struct Interpreter<'run> {
     leaders: Option<Leaders>,
     /// The processes that may hold a lock, which a successor could not release.
     lock_holders: BTreeSet<Process>,
-    /// The key of the last successful write. Only in real runs, because recorded simulations read other keys.
+    /// The key of the last successful write.
     last_written: Option<Key>,
     observations: Observations,
     /// Outcomes that clients have not received, because they are paused.
@@ -478,8 +478,7 @@ impl<'run> Interpreter<'run> {
             Function::Acquire => drop(self.lock_holders.insert(*process)),
             Function::Release => drop(self.lock_holders.remove(process)),
             Function::Read => {}
-            _ if self.test.execution().has_processes() => self.last_written = Some(key.clone()),
-            _ => {}
+            _ => self.last_written = Some(key.clone()),
         }
     }
 

@@ -28,21 +28,25 @@ const OTHERS: &[(&str, &str, &str)] = &[
     ("disks", "nemesis/disks", "calls"),
     ("procsim", "harness/worlds/procsim", "binaries calls clocks disks"),
     ("nemesis", "nemesis", "calls clocks disks"),
-    ("replication", "systems/server", ""),
-    ("systems", "systems", "replication"),
+    ("replica_server", "systems/server", ""),
+    ("systems", "systems", ""),
     ("oracles", "harness/builtin/oracles", "systems"),
     ("explorer", "harness/builtin/explorer", "systems oracles"),
     ("traffic", "harness/decoders/traffic", ""),
     ("processes", "harness/worlds/processes", "nemesis traffic"),
     ("traced", "harness/worlds/traced", "procsim nemesis processes traffic"),
-    ("worlds", "harness/worlds/real", "replication nemesis processes traced traffic"),
-    ("foreign", "harness/foreign", "binaries replication nemesis traffic"),
-    ("adapters", "harness/builtin/adapters", "systems nemesis oracles worlds foreign"),
-    ("trials", "harness/trials", "replication nemesis processes traced worlds foreign adapters"),
+    ("real_world", "harness/worlds/real", "replica_server nemesis processes traced traffic"),
+    ("foreign", "harness/foreign", "binaries replica_server nemesis traffic"),
+    ("adapters", "harness/builtin/adapters", "systems oracles real_world"),
+    ("trials", "harness/trials", "replica_server nemesis processes traced real_world foreign adapters"),
     ("crash_test", "harness/crash-test", "calls disks nemesis"),
     ("campaign", "harness/campaign", "binaries processes trials"),
-    ("tribunal", "harness", "replication systems nemesis worlds foreign trials campaign crash_test"),
-    ("tribunal_test", "harness/embedding", "worlds tribunal"),
+    (
+        "tribunal",
+        "harness",
+        "replica_server systems nemesis processes traced real_world foreign trials campaign crash_test",
+    ),
+    ("tribunal_test", "harness/embedding", "real_world tribunal"),
 ];
 
 /// Crates that know less than their place would allow, and the only pure crates that they import.
@@ -56,8 +60,8 @@ const RESTRICTED: &[(&str, &str)] = &[
     ("disks", "nemesis_policy"),
     ("procsim", "nemesis_policy"),
     ("nemesis", "nemesis_policy replication"),
-    ("replication", "replication"),
-    ("systems", ""),
+    ("replica_server", "replication"),
+    ("systems", "replication"),
 ];
 
 /// The name and the directory of every crate.
@@ -112,6 +116,15 @@ fn each_crate_depends_only_on_the_crates_below_it() {
             let dependency = dependency.replace('-', "_");
             let is_ours = crates().any(|(ours, _)| ours == dependency);
             assert!(!is_ours || may_import(name, &dependency), "{name} depends on {dependency}");
+        }
+    }
+}
+
+#[test]
+fn no_crate_is_inside_another_below_the_top_directories() {
+    for (outer, outer_directory) in crates().filter(|(_, directory)| directory.contains('/')) {
+        for (inner, directory) in crates() {
+            assert!(!directory.starts_with(&format!("{outer_directory}/")), "{inner} is inside {outer}");
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Tests of the command line as users call it, and of the project's structure.
 
 mod campaign;
+mod choices;
 mod command_line;
 mod data_loss;
 mod documents;

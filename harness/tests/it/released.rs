@@ -73,6 +73,15 @@ fn a_run_with_a_log_gets_its_verdict_again() {
 }
 
 #[test]
+fn a_replay_says_that_an_older_case_runs_under_the_models_of_today() {
+    let note = "runs with today's load, fault models and checks";
+    let home = released();
+    home.run("replay 5b9bd5c/runs/sim-pb").complains(0, &[note]);
+    home.run("run pb --world sim --workload append --time-limit 1s --seed 1");
+    assert!(!home.run("replay latest").errors.contains(note));
+}
+
+#[test]
 fn the_other_files_of_old_runs_open() {
     let run = |name| RunDirectory::open(stored(name));
     assert!(!Clues::of(&run("da9d6559/runs/sim")).is_empty());

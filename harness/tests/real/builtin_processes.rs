@@ -35,7 +35,7 @@ fn flaw() {
 
 fn correct() {
     for system in ["pb", "vr", "paxos", "rsm"] {
-        let options = "--workload append --nemesis all,power,clock --time-limit 6s --rate 20 --seed 1";
+        let options = "--workload append --nemesis all --time-limit 6s --rate 20 --seed 1";
         Workdir::new().call(&format!("run --world sim --system {system}-processes {options}")).exits(0);
     }
 }

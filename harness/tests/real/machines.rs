@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::needs;
 use super::program::{Ended, MANY_CHANCES, Workdir};
-use super::results::results;
+use super::results::{list, results};
 use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
@@ -17,6 +17,7 @@ pub(crate) const TESTS: &[Test] = &[
     Test::long("a_stalled_sync_blocks_writes_until_the_fault_ends", || stalled_sync("real")),
     Test::long("a_slow_or_stalled_sync_has_no_effect_on_a_server_that_never_syncs", || no_sync("real")),
     Test::long("bit_rot_is_verified_in_the_files", || bit_rot("real")),
+    Test::long("all_does_without_power_losses_on_a_machine_without_fuse_and_says_so", without_fuse),
     Test::short("all_clocks_and_file_times_of_a_node_agree", || clocks("real")),
 ];
 
@@ -28,6 +29,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulated_slow_or_stalled_sync_has_no_effect_on_a_server_that_never_syncs", || {
         no_sync("sim")
     }),
+    Test::short("a_server_that_never_syncs_fails_under_all_faults_and_in_a_default_campaign", all_faults),
+    Test::long("churn_injects_no_fault_of_a_family_that_is_left_out", churn_without_packets),
     Test::long("a_search_drops_stalled_syncs_if_the_server_never_syncs", search_without_sync),
     Test::long("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
     Test::long("the_power_nemesis_aims_at_a_rare_fsync", aiming),
@@ -168,6 +171,45 @@ fn no_sync(world: &str) {
             "{fault}"
         );
     }
+}
+
+fn all_faults() {
+    let workdir = Workdir::new();
+    let options = "--world sim --time-limit 20s";
+    run(&workdir, "unsynced", &format!("{options} --nemesis all")).exits(1).says(&["leaves out resource"]);
+    workdir.call(&format!("campaign store.toml --workload set {options} --runs 1 --seed 1")).exits(1);
+    run(&workdir, "unsynced", &format!("{options} --nemesis all --without power,disk")).finds_nothing();
+}
+
+fn churn_without_packets() {
+    let families = |without: &str| {
+        let workdir = Workdir::new();
+        let options = "--workload append --nemesis churn --time-limit 5s --rate 20 --seed 1 --runs 4";
+        workdir.call(&format!("run --world sim --system vr-processes {options} {without}"));
+        let faults = workdir.runs().into_iter().flat_map(|run| list(&results(&run)["faults"]).to_vec());
+        BTreeSet::from_iter(faults.filter_map(|fault| fault["family"].as_str().map(str::to_owned)))
+    };
+    assert!(families("").contains("packet"));
+    let rest = families("--without packet");
+    assert!(rest.contains("partition") && !rest.contains("packet"), "{rest:?}");
+}
+
+fn without_fuse() {
+    needs::root();
+    needs::fuse();
+    let workdir = Workdir::new();
+    let call = |line: &str| {
+        let script =
+            format!("mount --bind /dev/null /dev/fuse && exec \"$0\" {line} --time-limit 1s --seed 1");
+        let mut unshare = workdir.command("unshare");
+        workdir.spawn(unshare.args(["--mount", "sh", "-c", &script, env!("CARGO_BIN_EXE_tribunal")])).end()
+    };
+    let lack = "this machine cannot inject power and disk";
+    call("run pb --workload append --nemesis all").finds_nothing().says(&[lack]);
+    call("campaign pb --workload append --world real --runs 1").finds_nothing().says(&[lack]);
+    call("run pb --workload append --nemesis all,power")
+        .says(&["nemesis power and disk: "])
+        .omits(&["VALID"]);
 }
 
 fn search_without_sync() {

@@ -74,7 +74,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     }),
 ];
 
-const ALL_FAULTS: &str = "-s raft.toml -w append -r 50 --nemesis all --seed 1";
+const ALL_FAULTS: &str =
+    "-s raft.toml -w append -r 50 --nemesis all --without power,disk,clock,resource,connection --seed 1";
 const FAMILIES: [&str; 4] = ["kill", "packet", "partition", "pause"];
 const SIMULATED_RAFT: &str = "--world sim -s raft.toml -w append -r 20 --seed 1";
 

@@ -49,7 +49,7 @@ pub(crate) const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
 const RUN: &str = "run --world sim --system kv.toml --workload append --seed 1";
 
 /// Nothing here says what kind of bug to look for.
-const SEARCH: &str = "--nemesis all --runs 100 --fail-fast --json";
+const SEARCH: &str = "--nemesis all --without power,disk,clock,connection --runs 100 --fail-fast --json";
 
 pub(crate) fn in_c(flag: &str) -> Workdir {
     let workdir = Workdir::new();

@@ -28,6 +28,7 @@ pub fn page(summary: &Summary, directory: &Path) -> String {
     let checks = summary.notable_checks().map(|check| format!("{}: {}", check.name, check.result));
     page += &list("Checks", &Vec::from_iter(checks));
     page += &list("Warnings", &summary.warnings);
+    page += &list("Faults that were left out", &summary.left_out);
     page += &coverage(summary);
     let commit = html(&summary.plan.commit_under_test());
     format!("{page}<p class=\"hint\">Commit <code>{commit}</code></p>\n{}", many_runs::END)

@@ -35,6 +35,7 @@ pub(super) fn text(summary: &Summary) -> String {
         text += &rows("done", [done.join(", ")]);
         text += &rows("time", [time(summary, counts.length_s, &pace)]);
     }
+    text.extend(summary.left_out.iter().map(|note| format!("  note: {}\n", plain(note))));
     text.extend(summary.warnings.iter().map(|warning| format!("  warning: {}\n", plain(warning))));
     let page = latest.map(|run| run.join(SERIES_PAGE)).filter(|page| page.is_file());
     text + &rows("report", page.as_deref().map(path))

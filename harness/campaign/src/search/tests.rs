@@ -580,7 +580,7 @@ fn the_command_of_a_cell_asks_for_its_branches() {
     let plan = plan("", "world = 'sim'\nworkload = 'append'\nnodes = 1\nnemesis = 'kill,pause'");
     let command =
         |set: &str| plan.goals.cells.iter().find(|cell| cell.settings.nemesis == set).unwrap().command(8);
-    assert!(command("kill").ends_with(" --branching bare-quorum --seed 8"), "{}", command("kill"));
+    assert!(command("kill").contains(" --branching bare-quorum "), "{}", command("kill"));
     assert!(!command("kill,pause").contains("--branching"));
 }
 

@@ -75,8 +75,7 @@ fn plan(workload: BuiltinWorkload, nemesis: &str, runs: u64) -> TestPlan {
 #[test]
 #[ignore = "long"]
 fn a_correct_protocol_passes() {
-    plan(BuiltinWorkload::Register, "all,power,clock,resource,flipped-bits", skipped::by_size(10, 100))
-        .check::<OneLeader<NONE>>();
+    plan(BuiltinWorkload::Register, "all,flipped-bits", skipped::by_size(10, 100)).check::<OneLeader<NONE>>();
 }
 
 #[test]

@@ -730,7 +730,6 @@ impl WorldKind {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
 
     #[test]
     fn only_the_check_before_a_start_runs_the_commands_of_a_manifest() {

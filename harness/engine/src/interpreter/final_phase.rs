@@ -36,8 +36,7 @@ impl Interpreter<'_> {
     pub(super) fn final_phase(&mut self, load: &dyn Generator) -> io::Result<FinalPhase> {
         self.phase = Phase::LastReads;
         let definition = self.test.workload.definition();
-        // Simulated runs stay as they were recorded.
-        let must_accept_writes = self.test.execution().has_processes() && self.excuse().is_none();
+        let must_accept_writes = self.excuse().is_none();
         let written = if must_accept_writes { self.write_in_each_workload()? } else { None };
         let refuses_writes = written.is_some_and(|write| !write.accepted);
         if !refuses_writes && let Some(generator) = load.session_check(self.test.recovery) {

@@ -14,7 +14,6 @@ pub trait WorkloadSettings {
 #[derive(Debug, Clone)]
 pub struct Params {
     pub seed: u64,
-    pub is_simulated: bool,
     /// Number of clients at a time.
     pub clients: u64,
     /// Number of keys in use at a time.

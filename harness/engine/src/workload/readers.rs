@@ -8,26 +8,19 @@ use crate::workload::Params;
 /// One process in N only reads.
 const READER_ONE_IN: u64 = 3;
 
-/// Says which processes only read.
+/// Says which processes only read. A successor has the role of the process that it replaces, so some clients always write.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Readers {
-    /// A successor has the role of the process that it replaces, so some clients always write.
-    ByClientIndex { clients: u64 },
-    /// The number of the process decides. Recorded simulations depend on that.
-    ByNumber,
+pub(super) struct Readers {
+    clients: u64,
 }
 
 impl Readers {
-    pub(super) fn of(params: &Params) -> Self {
-        if params.is_simulated { Self::ByNumber } else { Self::ByClientIndex { clients: params.clients } }
+    pub(super) const fn of(params: &Params) -> Self {
+        Self { clients: params.clients }
     }
 
     pub(super) const fn includes(self, Process(number): Process) -> bool {
-        let number = match self {
-            Self::ByClientIndex { clients } => number % clients,
-            Self::ByNumber => number,
-        };
-        number % READER_ONE_IN == READER_ONE_IN - 1
+        number % self.clients % READER_ONE_IN == READER_ONE_IN - 1
     }
 }
 
@@ -36,12 +29,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn timeouts_do_not_turn_all_clients_of_a_real_run_into_readers() {
+    fn timeouts_do_not_turn_all_clients_into_readers() {
         for clients in 1..=10 {
             let mut successors_of_the_first = (0..20).map(|life| Process(life * clients));
-            assert!(
-                !successors_of_the_first.any(|process| Readers::ByClientIndex { clients }.includes(process))
-            );
+            assert!(!successors_of_the_first.any(|process| Readers { clients }.includes(process)));
         }
     }
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use contract::observations::{ExitReason, FinalPhase, Observations, PrimaryKill, UnexpectedExit};
 use engine::config::test::WorldKind;
 use engine::generator::Op;
+use engine::interpreter::LAST_KEY;
 use engine::interpreter::{Interpreter, faults};
 use engine::runner::progress::NoProgress;
 use engine::workload::Workload;
@@ -53,7 +54,8 @@ impl Ran {
     }
 
     fn appends(&self) -> impl Iterator<Item = Operation<'_>> {
-        self.history.operations().iter().filter(|operation| operation.f == Function::Append)
+        let load = self.history.operations().iter().filter(|it| it.key.is_none_or(|key| *key.0 != *LAST_KEY));
+        load.filter(|operation| operation.f == Function::Append)
     }
 
     /// The journal's lines about faults: name, fault and phase.
@@ -289,7 +291,7 @@ fn a_key_that_cannot_be_read_within_the_limit_is_reported() {
     let FinalPhase { healed, primary_killed, .. } = reads_of_k2(|_| unknown(), None);
     assert_eq!(healed.unread, ["k2".into()]);
     assert!((RECOVERY..RECOVERY + ms(300)).contains(&healed.took), "it took {:?}", healed.took);
-    assert!(matches!(primary_killed, PrimaryKill::Killed(reads) if reads.unread == ["k2".into()]));
+    assert_eq!(primary_killed, PrimaryKill::Spared, "a system that does not recover is waited for once");
 }
 
 #[test]

@@ -22,6 +22,7 @@ fn case() -> Case {
         time_limit: Duration::from_millis(7_250),
         nemesis_interval: Duration::from_millis(500),
         seed: u64::from(u32::MAX) + 7,
+        commit: build_info::COMMIT.to_owned(),
         ..Test::new(system, Workload::Append, WorldKind::Real)
     };
     Case { test, schedule: Schedule::default() }

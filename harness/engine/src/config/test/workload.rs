@@ -127,7 +127,6 @@ impl WorkloadSettings for Test {
     fn params(&self) -> Params {
         Params {
             seed: self.seed,
-            is_simulated: !self.execution().has_processes(),
             clients: self.concurrency.get(),
             keys: self.keys.get(),
             ops_per_key: self.ops_per_key.get(),

@@ -43,7 +43,7 @@ impl Faults {
     ) -> io::Result<()> {
         let state = self.cluster_state(context);
         let needs_primary = matches!(episode.target, Target::Primaries | Target::Backups);
-        // Recorded simulations depend on such a fault being skipped.
+        // The faults of a Rust protocol are drawn with their overlaps, which a wait would undo. A reactive nemesis draws another fault.
         let can_wait = self.execution.has_processes() && self.reactive.is_none();
         if needs_primary && state.primaries.is_empty() && can_wait {
             self.wait_for(Trigger::next(Event::NewPrimary), Phase::Begin, episode.clone(), context);

@@ -202,12 +202,9 @@ impl<P: BuiltinSystem> SimWorld<P> {
     /// What a node that is killed still does. `None` if it crashes at once.
     fn draw_dying(&mut self) -> Option<Dying> {
         let conditions = self.config.conditions;
-        // Cases without such kills draw no number for them, so that those of earlier versions replay.
-        if 0 < conditions.unlogged_percent {
-            let drawn = self.rng.random_range(0..100);
-            if drawn < conditions.unlogged_percent {
-                return Some(Dying::Unlogged);
-            }
+        let is_unlogged = self.rng.random_range(0..100) < conditions.unlogged_percent;
+        if is_unlogged {
+            return Some(Dying::Unlogged);
         }
         let is_mid_step = self.rng.random_range(0..100) < conditions.mid_step_percent;
         is_mid_step.then(|| Dying::AfterEffects(self.rng.random_range(0..=LAST_EFFECTS_MAX)))

@@ -1,6 +1,6 @@
 //! One direction of a link: how long messages take, and in which order they arrive.
 //!
-//! Each link draws from its own `ChaCha8` stream. A faster generator would change how recorded cases replay.
+//! Each link draws from its own `ChaCha8` stream.
 
 use std::time::Duration;
 
