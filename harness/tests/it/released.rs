@@ -78,7 +78,7 @@ fn a_replay_says_that_an_older_case_runs_under_the_models_of_today() {
     let home = released();
     home.run("replay 5b9bd5c/runs/sim-pb").complains(0, &[note]);
     home.run("run pb --world sim --workload append --time-limit 1s --seed 1");
-    assert!(!home.run("replay latest").errors.contains(note));
+    assert!(!home.run("replay latest").err.contains(note));
 }
 
 #[test]
