@@ -6,6 +6,3 @@
 #[cfg(target_os = "linux")]
 pub mod lab;
 pub mod programs;
-
-#[cfg(target_os = "linux")]
-pub use disks::{PowerCut, Volume};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use contract::client::ObjectSet;
-use contract::{Addresses, Client, ClientsConfig, Locks, NodeConfig, NodeOptions, Object, System};
+use contract::{Addresses, Client, ClientsConfig, Locks, NodeConfig, NodeOptions, Object};
 use histories::Process;
 use nemesis::lab::{self, EngineCommand, Lab, LabConfig, NodeCommand};
 use nemesis_policy::Roster;

@@ -37,7 +37,7 @@ impl Series {
         let plan = self.plan();
         let (shard, runs) = work::series::execute(self, &plan, reporter)?;
         let mut summary = Summary::of_series(plan, shard, runs);
-        summary.warnings.extend_from_slice(&self.template.test.left_out);
+        summary.left_out.clone_from(&self.template.test.left_out);
         if 1 < self.count
             && let Err(error) = write_files(&summary)
         {

@@ -159,11 +159,6 @@ impl FaultRecord {
         self.effects().ends_with_power_loss()
     }
 
-    /// Whether the syncs of its nodes block while it lasts.
-    pub fn stalls_syncs(&self) -> bool {
-        self.effects().answers == Answers::WithoutSync
-    }
-
     /// Whether it has corrupted the stored data of its nodes, which may therefore never serve again.
     pub fn corrupts_data(&self) -> bool {
         self.effects().loss == DataLoss::Permanent && self.skipped.is_none()

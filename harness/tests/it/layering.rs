@@ -33,7 +33,7 @@ const OTHERS: &[(&str, &str, &str)] = &[
     ("oracles", "harness/builtin/oracles", "systems"),
     ("explorer", "harness/builtin/explorer", "systems oracles"),
     ("traffic", "harness/decoders/traffic", ""),
-    ("processes", "harness/worlds/processes", "nemesis traffic"),
+    ("processes", "harness/worlds/processes", "disks nemesis traffic"),
     ("traced", "harness/worlds/traced", "procsim nemesis processes traffic"),
     ("real_world", "harness/worlds/real", "replica_server nemesis processes traced traffic"),
     ("foreign", "harness/foreign", "binaries replica_server nemesis traffic"),

@@ -88,12 +88,7 @@ pub fn decided(history: &transactions::History, judgement: &Judgement, level: Le
 /// So many findings are drawn.
 const DRAWN_MAX: usize = 3;
 
-/// The cycles that prove that the transactions of a run break `level`.
-pub fn cycles_in(history: &History, level: Level) -> Vec<Cycle> {
-    cycles_while(history, level, &|| true)
-}
-
-/// Those of them that are found until `should_continue` ends the search.
+/// The cycles that prove that the transactions of a run break `level`, as far as they are found until `should_continue` ends the search.
 pub(crate) fn cycles_while(
     history: &History,
     level: Level,

@@ -7,9 +7,9 @@ use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use contract::Object;
 use contract::log_checker::LogReport;
 use contract::observations::Observations;
-use contract::{Object, System};
 use histories::History;
 use histories::checker::progress::Window;
 use nemesis_policy::Schedule;

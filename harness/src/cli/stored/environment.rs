@@ -10,8 +10,8 @@ use foreign::image;
 use histories::plain;
 use processes::host::this_program;
 use record::store::RunDirectory;
+use traced::Recorded;
 use traced::world::Environment;
-use trials::runner::traced::Recorded;
 
 /// Marks the process that has the recorded variables. Simulated programs do not inherit it.
 const RESTORED_VARIABLE: &str = "TRIBUNAL_RESTORED_VARIABLES";

@@ -257,7 +257,10 @@ fn every_used_key_is_read_at_the_end_and_again_after_the_primary_was_killed() {
         Invoked(Function::Read, key, _) => Some(key.as_str()),
         _ => matches!(call, Injected(_)).then_some("kill"),
     });
-    assert_eq!(text.collect::<Vec<_>>(), ["k3", "k1", "k2", "k3", "kill", "k1", "k2", "k3"]);
+    assert_eq!(
+        text.collect::<Vec<_>>(),
+        ["k3", "k1", "k2", "k3", LAST_KEY, "kill", "k1", "k2", "k3", LAST_KEY]
+    );
     assert_eq!(ran.final_phase().healed.unread, []);
     assert!(
         matches!(&ran.final_phase().primary_killed, PrimaryKill::Killed(reads) if reads.unread.is_empty())

@@ -6,18 +6,10 @@ use std::path::Path;
 use engine::config::test_file::TestFile;
 use engine::{Case, StoredRun};
 use record::store::{RunDirectory, Store};
-use traced::Tracer;
 use traced::world::client_host;
+use traced::{Replay, Tracer};
 
 use crate::{Registry, RunOptions};
-
-pub use traced::{LoggedCalls, Recorded, Replay, debug};
-
-#[doc(hidden)]
-pub mod causality {
-    pub use crate::explain::Question;
-    pub use processes::runner::CausalityError;
-}
 
 /// Runs `case`, compares it as `replay` says, and writes the run to a new directory in `store`.
 pub fn run(case: &Case, store: &Store, options: RunOptions, replay: &Replay<'_>) -> io::Result<StoredRun> {

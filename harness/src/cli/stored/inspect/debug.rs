@@ -16,8 +16,8 @@ use record::store::RunDirectory;
 use record::story::EvidenceSource;
 use replication::NodeId;
 use report::Run;
-use trials::runner::traced::Recorded;
-use trials::runner::traced::debug::{Replayer, Target};
+use traced::Recorded;
+use traced::debug::{Replayer, Target};
 use trials::{Registry, RunOptions};
 
 use self::session::Session;

@@ -11,8 +11,8 @@ use record::results::{Cause, Repetition, Results};
 use record::store::{RunDirectory, Store};
 use record::text::quoting::path;
 use report::terminal;
+use traced::{LoggedCalls, Recorded, Replay};
 use trials::Registry;
-use trials::runner::traced::{self, LoggedCalls, Recorded, Replay};
 
 use super::ReplayArgs;
 use super::outcomes::{Outcomes, Replayed, ending};
@@ -49,7 +49,7 @@ impl ReplayArgs {
         let mut made = 0;
         for number in 1..=self.runs.get() {
             let StoredRun { folder: directory, results } =
-                traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
+                trials::runner::traced::run(&case, &Store::at(&self.store), self.engine, &replay)?;
             outcomes.count(&results);
             if results.cause == Some(Cause::Interrupted) {
                 terminal::print(&format!("{}\n", ending(&results)))?;

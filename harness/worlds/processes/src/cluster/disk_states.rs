@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
+use disks::{PowerCut, Volume};
 use nemesis::lab::Evidence;
-use nemesis::{PowerCut, Volume};
 use nemesis_policy::{Damage, FaultId, NodeLoss};
 use replication::NodeId;
 

@@ -11,8 +11,8 @@ use record::text::quoting::{path, shell};
 use replication::NodeId;
 use report::terminal;
 use serde_json::Value;
+use traced::debug::{Origin, interrupted};
 use traced::world::debug::{CoreFile, ProcessInfo, Stopped, block_interrupts};
-use trials::runner::traced::debug::{Origin, interrupted};
 
 use super::console::Streams;
 use super::runtimes::{JS_STACK_ALIAS, Runtime};
