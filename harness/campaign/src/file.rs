@@ -205,7 +205,7 @@ impl CampaignFile {
         Ok(goals)
     }
 
-    /// The case of `seed` for each cell. So it shows whether the settings of each are consistent.
+    /// The case of `seed` for each cell. So it shows whether the settings of each are consistent. The process must have only one thread.
     pub fn cases(&self, seed: u64, registry: &Registry) -> Result<Vec<Case>, FileError> {
         let mut cases = Vec::new();
         for (number, entry) in self.entries().iter().enumerate() {
@@ -219,9 +219,12 @@ impl CampaignFile {
                 let faults = (cell.system.clone(), cell.settings.nemesis.clone());
                 !cell.is_of_search || (cell.settings.world == world && seen.insert(faults))
             });
-            for cell in cells {
+            for mut cell in cells {
                 let system = systems.iter().find(|it| SystemName::of(&***it) == cell.settings.system);
                 let system = system.expect("the cell was made for one of them").clone();
+                if !cell.is_of_search {
+                    cell.settings.fit_to_machine(&system);
+                }
                 let refuse = |option: &str, reason: &dyn Display| {
                     self.refuse(number, SettingsError::new(option, &format!("{}: {reason}", cell.name())))
                 };

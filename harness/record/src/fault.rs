@@ -6,7 +6,7 @@ mod text;
 
 use std::sync::LazyLock;
 
-use nemesis_policy::fault::{ACTION_PREFIX, Answers, DataLoss, Effects, FunctionName};
+use nemesis_policy::fault::{ACTION_PREFIX, DataLoss, Effects, FunctionName};
 use nemesis_policy::{Action, Fault, FaultFamily, Impact, NodeLoss};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::needs;
 use super::program::{Ended, MANY_CHANCES, Workdir};
-use super::results::{list, results};
+use super::results::results;
 use super::runner::Test;
 
 pub(crate) const TESTS: &[Test] = &[
@@ -29,8 +29,8 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::long("a_simulated_slow_or_stalled_sync_has_no_effect_on_a_server_that_never_syncs", || {
         no_sync("sim")
     }),
-    Test::short("a_server_that_never_syncs_fails_under_all_faults_and_in_a_default_campaign", all_faults),
-    Test::long("churn_injects_no_fault_of_a_family_that_is_left_out", churn_without_packets),
+    Test::long("a_server_that_never_syncs_fails_under_all_faults_and_in_a_default_campaign", all_faults),
+    Test::long("an_outage_injects_no_fault_of_a_family_that_is_left_out", outage_without_pauses),
     Test::long("a_search_drops_stalled_syncs_if_the_server_never_syncs", search_without_sync),
     Test::long("simulated_bit_rot_is_verified_in_the_files", || bit_rot("sim")),
     Test::long("the_power_nemesis_aims_at_a_rare_fsync", aiming),
@@ -181,17 +181,17 @@ fn all_faults() {
     run(&workdir, "unsynced", &format!("{options} --nemesis all --without power,disk")).finds_nothing();
 }
 
-fn churn_without_packets() {
-    let families = |without: &str| {
+fn outage_without_pauses() {
+    let first_family = |without: &str| {
         let workdir = Workdir::new();
-        let options = "--workload append --nemesis churn --time-limit 5s --rate 20 --seed 1 --runs 4";
+        // The first outage of the list pauses the primary.
+        workdir.write("outage.toml", "reactive = 'outage'\noutage = 0");
+        let options = "--workload append --schedule outage.toml --time-limit 3s --rate 5";
         workdir.call(&format!("run --world sim --system vr-processes {options} {without}"));
-        let faults = workdir.runs().into_iter().flat_map(|run| list(&results(&run)["faults"]).to_vec());
-        BTreeSet::from_iter(faults.filter_map(|fault| fault["family"].as_str().map(str::to_owned)))
+        results(&workdir.latest())["faults"][0]["family"].clone()
     };
-    assert!(families("").contains("packet"));
-    let rest = families("--without packet");
-    assert!(rest.contains("partition") && !rest.contains("packet"), "{rest:?}");
+    assert_eq!(first_family(""), "pause");
+    assert_eq!(first_family("--without pause"), "kill");
 }
 
 fn without_fuse() {

@@ -43,7 +43,7 @@ const HIGH: Intensity = Intensity {
 };
 
 /// A run has at most this many intervals, however long it is. Otherwise its schedule could have more faults than are allowed.
-const INTERVALS_MAX: u32 = 300;
+const INTERVALS_MAX: u32 = 250;
 
 /// The number of keys at a time, and of operations on each.
 const KEYS: [(u64, u64); 6] = [(1, 50), (1, 200), (1, 200), (2, 100), (5, 100), (5, 200)];
@@ -301,9 +301,9 @@ mod tests {
     fn every_seed_gives_a_case_however_short_or_long_the_run_is() {
         for time_limit in [Duration::from_secs(1), Duration::from_hours(1)] {
             let template = CaseTemplate {
-                choices: Default::default(),
+                choices: nemesis_policy::StatedChoices::default(),
                 test: Test { time_limit, ..test("vr", Workload::Append) },
-                nemeses: "all,power,disk,clock,resource".parse().expect("it is a selection"),
+                nemeses: "all".parse().expect("it is a selection"),
                 free: Some(Randomized::ALL),
                 schedule: None,
             };

@@ -77,7 +77,7 @@ fn warn_of_faults(given: &Settings, template: &CaseTemplate) {
     if let Some(schedule) = &template.schedule {
         let options = [
             ("nemesis", given.nemesis != Selection::NONE),
-            ("without", given.without.is_some()),
+            ("without", given.without.is_some() && schedule.reactive_nemeses().is_none()),
             ("nemesis-interval", has_interval && schedule.reactive_nemeses().is_none()),
         ];
         no_effect_of(&options, "on the faults of a --schedule");

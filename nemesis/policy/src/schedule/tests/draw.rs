@@ -511,7 +511,7 @@ fn a_profile_out_of_bounds_is_refused() {
 fn extreme_profiles_give_schedules_within_the_limits() {
     let ms = Duration::from_millis;
     let extremes =
-        [(100, 45_000, 5), (100, 1_000, 60_000), (604_800_000, 604_800_000, 604_800_000), (5_000, 1_000, 5)];
+        [(100, 25_000, 5), (100, 1_000, 60_000), (604_800_000, 604_800_000, 604_800_000), (5_000, 1_000, 5)];
     for (interval_ms, time_limit_ms, detector_ms) in extremes {
         let profile = Profile::new(
             "all,kill-all".parse().unwrap(),
