@@ -29,7 +29,6 @@ pub struct EventLog {
 
 /// The next complete lines of a file.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Batch {
     pub lines: Vec<String>,
     /// Whether reading has reached the end of the file.

@@ -56,7 +56,6 @@ pub struct LineProtocol {
 
 /// Why a program that draws operations gave no answer.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum GeneratorError {
     #[error("the program that draws operations printed a line of more than {ANSWER_BYTES_MAX} bytes")]
     LineTooLong,
@@ -72,7 +71,6 @@ pub enum GeneratorError {
 
 /// Why a program that judges a history gave no result. Each variant has its command.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum JudgeError {
     #[error("`{0}` cannot be run: {1}")]
     Io(String, #[source] io::Error),

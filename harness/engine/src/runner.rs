@@ -28,7 +28,6 @@ use crate::{AnalyzedRun, Case};
 
 /// A run that an error has ended.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct Aborted {
     pub error: io::Error,
     /// What was observed until then.

@@ -72,7 +72,6 @@ impl Workload {
     pub const WITH_READS: [Self; 2] = [Self::Register, Self::Append];
 
     /// The workloads in which clients notice soon that a system has `flaw`, or another one if there is none.
-    #[must_use]
     pub fn that_show(flaw: Option<&FlawNote>) -> &'static [Self] {
         let needs_locks =
             flaw.and_then(|flaw| flaw.settings).is_some_and(|run| run.workload == Self::Lock.name());
@@ -88,13 +87,11 @@ impl Workload {
     }
 
     /// What it is.
-    #[must_use]
     pub const fn definition(self) -> &'static Definition {
         &DEFINITIONS[self as usize]
     }
 
     /// The model of its objects. That of a queue depends on the promised `delivery`.
-    #[must_use]
     pub const fn model(self, delivery: Delivery) -> ModelName {
         match self.definition().object {
             Object::Queue => delivery.model(),
@@ -103,7 +100,6 @@ impl Workload {
     }
 
     /// Its name in files and options.
-    #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
     }

@@ -16,7 +16,6 @@ const RESOLUTION_NS: i64 = 120_000_000;
 /// What `tribunal explain` has found.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-#[non_exhaustive]
 pub struct Causality {
     /// The failure that was looked for, as `violation: stale-read`.
     pub failure: String,

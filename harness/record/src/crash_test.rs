@@ -118,7 +118,6 @@ pub struct Failure {
 /// The result of testing the power losses that ext4 can produce, for one kind of failure.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Ext4Search {
     Found,
     /// All planned ones were tested, and those nearest to each failure.
@@ -173,7 +172,6 @@ pub struct TraceEntry {
 /// What a power loss did to an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Mark {
     #[strum(to_string = "lost")]
     Lost,

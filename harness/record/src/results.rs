@@ -227,7 +227,6 @@ pub struct CheckerResult {
 
 /// The cases of one anomaly of Kafka-style logs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct NamedAnomaly {
     /// Jepsen's name, such as `poll-skip`.
     pub name: String,

@@ -111,7 +111,6 @@ impl Run {
     }
 
     /// The same run with these `clues`. Its operations have the nodes that have really answered.
-    #[must_use]
     pub fn with_clues(self, clues: Clues) -> Self {
         let nodes =
             clues.answered_by.iter().map(|(index, node)| (Index(*index), node.as_ref().map(NodeId::as_str)));

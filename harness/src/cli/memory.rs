@@ -9,7 +9,6 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 /// A string that is not an amount of memory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("an amount of memory is a number with a unit, such as 1GiB or 512MiB")]
-#[non_exhaustive]
 pub struct InvalidAmount;
 
 /// Reads an amount of memory, in bytes.

@@ -16,11 +16,11 @@ fn all_is_every_family_that_the_system_promises_to_survive() {
 #[test]
 fn a_family_that_is_left_out_is_not_injected_and_is_named() {
     let home = Home::new();
-    let line = format!("{RUN} --system paxos --nemesis all --without disk,partition");
-    home.run(&line).prints(0, &["`all` leaves out partition and disk"]);
+    let line = format!("{RUN} --system paxos --nemesis all --without disk,partition,kill");
+    home.run(&line).prints(0, &["`all` leaves out partition, kill and disk"]);
     let results = home.json("store/latest/results.json");
     let has = |family: &str| items(&results["faults"]).any(|fault| fault["family"] == family);
-    assert!(has("power") && !has("disk") && !has("partition"), "{results}");
+    assert!(has("power") && !has("disk") && !has("partition") && !has("kill"), "{results}");
 }
 
 #[test]

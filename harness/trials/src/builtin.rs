@@ -5,14 +5,12 @@ use std::process::ExitCode;
 use crate::{Registry, entry_with};
 
 /// [`entry_with`] for the built-in systems: `if let Some(code) = trials::entry() { return code; }`.
-#[must_use]
 pub fn entry() -> Option<ExitCode> {
     entry_with(&Registry::builtin())
 }
 
 impl Registry {
     /// The built-in systems: `pb`, `vr`, `paxos` and `rsm`.
-    #[must_use]
     pub fn builtin() -> Self {
         Self::new(adapters::builtin_systems())
     }

@@ -104,7 +104,6 @@ pub struct UnfitTarget {
 
 /// Something that a world cannot do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Unsupported {
     #[error("{0} exists only in the simulated world")]
     Fault(Fault),

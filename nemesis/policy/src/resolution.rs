@@ -14,7 +14,6 @@ use crate::target::ChoiceContext;
 
 /// Why a fault is not injected.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum ResolveError {
     /// The fault can never be applied to this target.
     #[error(transparent)]

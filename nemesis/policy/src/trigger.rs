@@ -65,7 +65,6 @@ pub enum Visibility {
 
 /// A string that is not a trigger.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum TriggerError {
     #[error("events are counted from 1")]
     ZeroCount,

@@ -9,7 +9,6 @@ use super::FORMAT;
 
 /// An error in a campaign's file, or in the options that stand for one.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum FileError {
     #[error("failed to read {}: {source}", .path.display())]
     Unreadable { path: PathBuf, source: io::Error },

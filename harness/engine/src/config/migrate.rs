@@ -58,7 +58,6 @@ impl TryFrom<u32> for Generator {
 
 impl<S, W> Test<S, W> {
     /// A test that has just been read, as this build would have written it.
-    #[must_use]
     pub fn migrated(mut self) -> Self {
         if self.generator < Generator::STORES_CHOICES {
             self.choices = RunChoices::of_seed(self.seed, &self.nemesis);

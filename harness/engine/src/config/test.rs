@@ -216,7 +216,6 @@ fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 impl Test {
     /// A test of `system` with the defaults of `workload`, without faults.
-    #[must_use]
     pub fn new(system: SystemUnderTest, workload: Workload, world: WorldKind) -> Self {
         let defaults = workload.definition().defaults;
         let claims = system.claims();
@@ -273,7 +272,6 @@ impl Test {
     }
 
     /// How its nodes are executed.
-    #[must_use]
     pub fn execution(&self) -> Execution {
         Execution::of(self.world, &*self.system)
     }
@@ -458,19 +456,16 @@ impl Test {
     }
 
     /// The same settings with only the name of the system.
-    #[must_use]
     pub fn named(&self) -> Test<SystemName> {
         self.clone().with(SystemName::of(&*self.system), self.own.clone())
     }
 
     /// The nodes of the cluster.
-    #[must_use]
     pub fn roster(&self) -> Roster {
         self.system.roster_with_reserve(self.nodes.size(), self.reserve)
     }
 
     /// The cluster and its clients.
-    #[must_use]
     pub fn cluster_config(&self) -> ClusterConfig {
         let flaws = self.system.flaws();
         let flaw = flaws.iter().map(|flaw| flaw.name).find(|name| self.flaw.as_deref() == Some(*name));
@@ -496,7 +491,6 @@ impl Test {
     }
 
     /// The first line of the journal of a run whose load began when the clock of the event logs showed `began_ns`.
-    #[must_use]
     pub fn header(&self, began_ns: u64) -> Header {
         let mut test = json!(self);
         test["offers-cas"] = json!(self.system.offers(Function::Cas));
@@ -507,21 +501,18 @@ impl Test {
     }
 
     /// The longest downtime that the system's claims allow while a quorum is connected.
-    #[must_use]
     pub fn answers_within(&self) -> Duration {
         let conditions = self.conditions.unwrap_or_default();
         conditions.answers_within(self.system.claims().recovers_within)
     }
 
     /// Largest size that the log of the system can reach in this test, in bytes.
-    #[must_use]
     pub fn state_bytes_max(&self) -> u64 {
         let operations = self.rate.get() * self.load.factor_max() * self.time_limit.as_secs_f64();
         operations as u64 * self.workload.definition().operation_bytes
     }
 
     /// The name of the directory for runs of this kind: system, workload and nemeses.
-    #[must_use]
     pub fn name(&self) -> String {
         let nemesis = self.nemesis.to_string().replace(',', "+");
         let name = format!("{}-{}-{nemesis}", self.system, self.workload_name());
@@ -547,7 +538,6 @@ impl Test<SystemName> {
 
 impl<S: fmt::Display> Test<S> {
     /// The results of a run before anything was checked.
-    #[must_use]
     pub fn results(&self, observations: &Observations) -> Results {
         let load = milliseconds(observations.load);
         let recover = milliseconds(observations.recover);
@@ -573,19 +563,16 @@ impl<S: fmt::Display> Test<S> {
     }
 
     /// The kind of the objects in its history.
-    #[must_use]
     pub const fn model(&self) -> ModelName {
         self.workload.model(self.delivery)
     }
 
     /// The isolation level that its transactions keep, if it has any.
-    #[must_use]
     pub fn level(&self) -> Option<Level> {
         self.criteria().level()
     }
 
     /// The name of its workload.
-    #[must_use]
     pub fn workload_name(&self) -> String {
         self.own.as_ref().map_or_else(|| self.workload.to_string(), CustomWorkload::name)
     }
@@ -593,7 +580,6 @@ impl<S: fmt::Display> Test<S> {
 
 impl<S, W> Test<S, W> {
     /// The same settings with another form of the `system` and of the user's `custom` workload.
-    #[must_use]
     pub fn with<T, V>(self, system: T, custom: Option<V>) -> Test<T, V> {
         Test {
             system,
@@ -652,7 +638,6 @@ impl SystemUnderTest {
     }
 
     /// A system that may have no name on the command line.
-    #[must_use]
     pub fn of(system: impl System + 'static) -> Self {
         Self(Arc::new(system))
     }
@@ -669,7 +654,6 @@ impl SystemUnderTest {
     }
 
     /// What it promises for `workload`: an isolation level if that can be judged, or else another consistency. `None` if none can.
-    #[must_use]
     pub fn consistency_for(&self, workload: Workload) -> Option<Consistency> {
         let promised = self.consistencies().iter().copied();
         let judged = promised.filter(|consistency| (workload.definition().can_show)(*consistency));
@@ -677,7 +661,6 @@ impl SystemUnderTest {
     }
 
     /// What `--system` was, or can be.
-    #[must_use]
     pub fn argument(&self) -> String {
         let Some(path) = self.manifest() else { return self.name().to_owned() };
         let here = std::env::current_dir().unwrap_or_default();
@@ -713,13 +696,11 @@ impl fmt::Display for SystemUnderTest {
 
 impl WorldKind {
     /// Its name in files and options.
-    #[must_use]
     pub fn name(self) -> &'static str {
         self.into()
     }
 
     /// How much of the system's internals it can observe.
-    #[must_use]
     pub const fn visibility(self) -> Visibility {
         match self {
             Self::Real => Visibility::BlackBox,

@@ -10,6 +10,7 @@ use contract::ReplicaStates;
 use contract::observations::{AppliedIndexes, FinalPhase, FinalReads, PrimaryKill, SilentNodes, StuckTask};
 use contract::replica_states::REPLICA_STATES_EVENT;
 use histories::{Function, Key, Outcome, Process};
+use nemesis_policy::FaultFamily;
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 use replication::NodeId;
@@ -71,7 +72,8 @@ impl Interpreter<'_> {
         };
         let is_gone = !healed.unread.is_empty() && self.excuse().is_some();
         let is_changing = self.observations.stuck_task.is_some();
-        let primary_killed = if is_gone || is_unavailable || is_changing || self.test.has_outage() {
+        let may_kill = !self.test.has_outage() && !self.test.choices.without.contains(FaultFamily::Kill);
+        let primary_killed = if is_gone || is_unavailable || is_changing || !may_kill {
             PrimaryKill::Spared
         } else {
             self.kill_primary(reads, load)?

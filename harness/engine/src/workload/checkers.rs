@@ -23,7 +23,6 @@ pub fn for_consistency(consistency: Consistency, model: ModelName) -> Box<dyn Ch
 }
 
 /// The checker for queues that promise `delivery`.
-#[must_use]
 pub fn queue_checker(delivery: Delivery) -> Box<dyn Checker> {
     match delivery {
         Delivery::InOrder | Delivery::ExactlyOnce => Box::new(Linearizable::new(delivery.model())),

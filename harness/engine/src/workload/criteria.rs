@@ -35,7 +35,6 @@ pub struct Criteria {
 
 /// The operations of one workload of a run, and what they are judged by.
 #[derive(Debug)]
-#[non_exhaustive]
 pub struct WorkloadHistory<'a> {
     /// The name of the workload, if the run has several.
     pub name: Option<String>,
@@ -106,7 +105,6 @@ impl Criteria {
 
     /// The `history` of a run, divided by its workloads. Run the checkers of each result: those of a mix itself have no rules, so
     /// their verdict would be unknown.
-    #[must_use]
     pub fn by_workload<'a>(&self, history: &'a History) -> Vec<WorkloadHistory<'a>> {
         let Some(mix) = self.own.as_ref().and_then(|custom| custom.file().mix()) else {
             return vec![WorkloadHistory {
@@ -127,7 +125,6 @@ impl Criteria {
     }
 
     /// Every checker that judges the history. The first one decides the consistency itself.
-    #[must_use]
     pub fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let mut checkers = self.workload_checkers();
         checkers.push(Box::new(Coverage(self.clone())));
@@ -140,7 +137,6 @@ impl Criteria {
     }
 
     /// What `history` did not exercise of the workload.
-    #[must_use]
     pub fn gaps(&self, history: &History) -> Vec<Gap> {
         let mut gaps = Vec::new();
         for WorkloadHistory { name, criteria, history } in self.by_workload(history) {
@@ -155,7 +151,6 @@ impl Criteria {
     }
 
     /// Runs one of the [checkers](Self::checkers), and verifies its certificates.
-    #[must_use]
     pub fn check(&self, checker: &dyn Checker, history: &History, limits: &Limits<'_>) -> Checked {
         let report = checker.check(history, limits);
         let is_certified = report.verdict == Verdict::Valid && !report.certificates.is_empty();
@@ -164,19 +159,16 @@ impl Criteria {
     }
 
     /// The same criteria with another `consistency`. `None` if the workload cannot be judged for it.
-    #[must_use]
     pub fn with_consistency(self, consistency: Consistency) -> Option<Self> {
         (self.workload.definition().can_show)(consistency).then_some(Self { consistency, ..self })
     }
 
     /// The kind of the objects in the history.
-    #[must_use]
     pub const fn model(&self) -> ModelName {
         self.workload.model(self.delivery)
     }
 
     /// The isolation level that the transactions must keep, if the workload has any.
-    #[must_use]
     pub fn level(&self) -> Option<Level> {
         let is_database = self.workload.definition().object == Object::Database;
         is_database.then(|| self.consistency.level().unwrap_or(Level::StrictSerializable))

@@ -110,20 +110,17 @@ impl CustomWorkload {
     }
 
     /// The shipped workload called `name`, without writing a file.
-    #[must_use]
     pub fn shipped(name: &str) -> Option<Self> {
         let (file, text) = Shipped::all().find(|shipped| shipped.name == name)?.files[0];
         Some(Self::of_text(Path::new(file), text.to_owned()).expect("shipped workloads can be read"))
     }
 
     /// The shipped workload or the mix called `name`.
-    #[must_use]
     pub fn named(name: &str) -> Option<Self> {
         Self::shipped(name).or_else(|| Some(Self::from(&Mix::of_names(mix::names_in(name)).ok()?)))
     }
 
     /// The shipped workload that has no clients.
-    #[must_use]
     pub fn of_commands() -> Self {
         Self::shipped(COMMANDS_WORKLOAD).expect("it is shipped")
     }
@@ -135,7 +132,6 @@ impl CustomWorkload {
     }
 
     /// The workload called `name` that `code` generates and judges. Every client does the operations `last` at the end.
-    #[must_use]
     pub fn of_code(name: &str, last: Vec<Step>, code: impl WorkloadCode + 'static) -> Self {
         Self(Arc::new(Source {
             path: PathBuf::from(format!("{name}.toml")),
@@ -179,19 +175,16 @@ impl CustomWorkload {
     }
 
     /// Its name: that of the file, without the extension.
-    #[must_use]
     pub fn name(&self) -> String {
         self.0.path.file_stem().unwrap_or_default().to_string_lossy().into_owned()
     }
 
     /// What the file says.
-    #[must_use]
     pub fn file(&self) -> &File {
         &self.0.file
     }
 
     /// The directory in which its commands run.
-    #[must_use]
     pub fn directory(&self) -> &Path {
         self.0.path.parent().unwrap_or(Path::new("/"))
     }
@@ -237,13 +230,11 @@ impl WorkloadChoice {
     }
 
     /// Its workloads, if it is a mix.
-    #[must_use]
     pub fn mix(&self) -> Option<&Mix> {
         self.own()?.file().mix()
     }
 
     /// What kind of workload it is.
-    #[must_use]
     pub const fn kind(&self) -> Workload {
         match self {
             Self::Known(workload) => *workload,
@@ -252,7 +243,6 @@ impl WorkloadChoice {
     }
 
     /// The custom workload.
-    #[must_use]
     pub const fn own(&self) -> Option<&CustomWorkload> {
         match self {
             Self::Known(_) => None,
@@ -261,7 +251,6 @@ impl WorkloadChoice {
     }
 
     /// What `--workload` can be to choose it. A file is named by its absolute path, because other programs have other working directories.
-    #[must_use]
     pub fn argument(&self) -> String {
         match self {
             Self::Known(workload) => workload.to_string(),

@@ -226,13 +226,11 @@ impl Generator for LockGenerator {
 }
 
 /// `process` asks for `lock`.
-#[must_use]
 pub fn acquire(lock: Key, process: Process) -> Op {
     Op { f: Function::Acquire, key: lock, value: json!(holder(process)) }
 }
 
 /// `process` gives `lock` back, which it got with `fence`.
-#[must_use]
 pub fn release(lock: Key, process: Process, fence: &Value) -> Op {
     Op { f: Function::Release, key: lock, value: json!({"client": holder(process), "fence": fence}) }
 }

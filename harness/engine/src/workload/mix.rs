@@ -44,7 +44,6 @@ enum Target {
 
 /// Why some workloads cannot share a run.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum MixError {
     #[error("a mix needs at least two workloads")]
     TooFew,
@@ -79,25 +78,21 @@ impl Mix {
         Self::of(names.into_iter().map(part).collect::<Result<_, _>>()?)
     }
 
-    #[must_use]
     pub fn parts(&self) -> &[Part] {
         &self.0
     }
 
     /// The names of its workloads.
-    #[must_use]
     pub fn names(&self) -> Vec<String> {
         self.0.iter().map(|part| part.name.clone()).collect()
     }
 
     /// Whether one of its workloads is `workload`.
-    #[must_use]
     pub fn has(&self, workload: Workload) -> bool {
         self.0.iter().any(|part| part.name == workload.name())
     }
 
     /// The default number of clients for so many `nodes`.
-    #[must_use]
     pub fn default_clients(&self, nodes: u64) -> u64 {
         self.0.len() as u64 * nodes.max(CLIENTS_PER_PART_MIN)
     }
@@ -123,7 +118,6 @@ impl Mix {
 impl Part {
     /// `None` if `workload` cannot share a run. Transactions have a consistency of their own, logs have their own cluster, and nothing
     /// tells the operations of most workload files from those of others.
-    #[must_use]
     pub fn of(workload: &WorkloadChoice) -> Option<Self> {
         let target = match workload {
             WorkloadChoice::Known(known) => {
@@ -140,13 +134,11 @@ impl Part {
         Some(Self { name: workload.to_string(), target })
     }
 
-    #[must_use]
     pub fn workload(&self) -> WorkloadChoice {
         WorkloadChoice::single(&self.name).expect("a part is made of such a workload")
     }
 
     /// Whether the two would use the same keys.
-    #[must_use]
     pub fn conflicts_with(&self, other: &Self) -> bool {
         self.target == other.target
     }

@@ -49,7 +49,6 @@ pub struct Reply {
 
 /// A line that is not an answer to the request.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum AnswerError {
     /// It has the beginning of the line.
     #[error("the client answered {0:?} instead of ok, fail or info")]

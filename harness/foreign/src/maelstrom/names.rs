@@ -10,7 +10,6 @@ const RESERVED: [&str; 5] = ["clients", "system", "workload", "shrunk", "origina
 
 /// A name that a node cannot have.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum NameError {
     #[error("{0:?} is not a name of at most {max} lower-case letters and digits that begins with a letter", max = NodeId::LENGTH_MAX)]
     Malformed(String),

@@ -56,7 +56,6 @@ pub enum Client {
 /// A client that is part of this program.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(tag = "protocol", rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Builtin {
     Etcd(EtcdSettings),
     Redis(RedisSettings),

@@ -20,7 +20,6 @@ const EXECUTABLE_MODE: u32 = 0o755;
 
 /// A directory or file of a node that does not come from its image.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Volume {
     /// Its absolute path in the root.
     pub target: PathBuf,
@@ -36,7 +35,6 @@ pub struct Volume {
 
 /// What a [`Volume`] has at the first start.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum VolumeContents {
     /// What the image has there.
     Image,
@@ -51,7 +49,6 @@ pub enum VolumeContents {
 /// Resource limits of the programs in an image.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Ulimits {
     pub nofile: Option<Ulimit>,
 }

@@ -18,7 +18,6 @@ pub enum HealthCheck {
 /// What replaces the settings of the image.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct HealthSettings {
     /// `CMD` or `CMD-SHELL`, and a command.
     pub test: Option<Vec<String>>,

@@ -85,7 +85,6 @@ enum Names {
 
 /// An invariant whose keys do not fit together.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum InvariantError {
     #[error(
         "an invariant has exactly one of the keys `one-primary-per`, `equal`, `never-decreases` and `never-changes`"

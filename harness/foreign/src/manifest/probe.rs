@@ -14,7 +14,6 @@ use crate::template::Template;
 
 /// What a node does repeatedly to learn the state of its server.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum Probe {
     /// It succeeds with the exit code 0.
     Command(CommandLine),
@@ -23,7 +22,6 @@ pub enum Probe {
 
 /// A probe that answers yes or no.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct Check {
     pub probe: Probe,
     /// What its output must contain: a regular expression that may have placeholders.

@@ -11,7 +11,6 @@ const HTTP_PORT: u16 = 80;
 
 /// A request as the manifest gives it, with placeholders.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub enum Request {
     /// A connection to `HOST:PORT`.
     Tcp { address: String, send: Option<String> },

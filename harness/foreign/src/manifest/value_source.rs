@@ -24,7 +24,6 @@ pub enum ValueSource {
 
 /// A probe that each node runs repeatedly once it is ready.
 #[derive(Debug, Clone)]
-#[non_exhaustive]
 pub struct ValueProbe {
     pub probe: Probe,
     /// Is searched in the whole output.

@@ -32,7 +32,6 @@ pub struct Description<'a> {
 
 /// How a failure relates to an earlier one.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Relation {
     /// The failure has the symptom and all needs of the earlier one.
     Same,
@@ -43,7 +42,6 @@ pub enum Relation {
 
 /// Why a failure may be another bug, although no experiment has shown that.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Doubt {
     /// The failures have only occurred together, or with the same faults.
     Symptom,
@@ -54,7 +52,6 @@ pub enum Doubt {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Difference {
     /// Another manifest, another built-in system or another flaw.
     System,

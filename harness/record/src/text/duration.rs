@@ -9,7 +9,6 @@ use crate::text::quantity::DURATION_MAX;
 /// A string that is not a duration in the allowed range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("a duration is a number above 0 with a unit, such as 250ms, 30s, 10m or 2h, up to 30 days")]
-#[non_exhaustive]
 pub struct InvalidDuration;
 
 /// Reads a duration. A number without a unit is in seconds.

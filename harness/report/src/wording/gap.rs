@@ -9,7 +9,6 @@ use super::names;
 
 /// Something that a run did not exercise.
 #[derive(Debug, Clone, Copy)]
-#[non_exhaustive]
 pub enum CoverageGap<'a> {
     TooFewOperations {
         answered: usize,

@@ -23,13 +23,11 @@ pub struct Registry {
 
 impl Registry {
     /// A registry of `systems`, whose code is part of this program.
-    #[must_use]
     pub fn new(systems: Vec<Box<dyn BuiltinNode>>) -> Self {
         Self { systems: systems.into_iter().map(Arc::from).collect(), added: Vec::new() }
     }
 
     /// The built-in systems, if this build has them.
-    #[must_use]
     pub fn standard() -> Self {
         #[cfg(feature = "builtin")]
         return Self::builtin();
@@ -38,26 +36,22 @@ impl Registry {
     }
 
     /// The same registry with a `system` that a user has written.
-    #[must_use]
     pub fn with(mut self, system: impl BuiltinNode + 'static) -> Self {
         self.added.push(Arc::new(system));
         self
     }
 
     /// Whether the system called `name` is a user's. The commit of tribunal says nothing about its code.
-    #[must_use]
     pub fn is_added(&self, name: &str) -> bool {
         self.added.iter().any(|system| system.name() == name)
     }
 
     /// Every built-in system.
-    #[must_use]
     pub fn systems(&self) -> Vec<SystemUnderTest> {
         self.all_compiled().map(|system| SystemUnderTest::from(system.clone() as Arc<dyn System>)).collect()
     }
 
     /// The systems whose manifests come with tribunal.
-    #[must_use]
     pub fn shipped() -> Vec<SystemUnderTest> {
         let system = |shipped| SystemUnderTest::of(ExternalSystem::new(Package::shipped(shipped)));
         foreign::shipped::ALL.iter().map(system).collect()

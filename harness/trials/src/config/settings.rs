@@ -245,7 +245,6 @@ impl Settings {
     }
 
     /// The options of `tribunal run` that give these settings, for people and for other builds of the program.
-    #[must_use]
     pub fn arguments(&self) -> Vec<String> {
         let values = json!(self);
         let defaults = json!(Self::default());
@@ -454,7 +453,6 @@ impl SettingsError {
     }
 
     /// The error for `--system`. An error in a manifest already names its file.
-    #[must_use]
     pub fn of_system(name: &SystemName, error: &SystemError) -> Self {
         match error {
             SystemError::Manifest(_) => Self::new("system", error),

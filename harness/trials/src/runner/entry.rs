@@ -30,7 +30,6 @@ enum Role {
 
 /// Runs the role that the arguments of this process name, if they name one. A program that makes real runs calls it first in `main`: `if
 /// let Some(code) = trials::entry_with(&registry) { return code; }`.
-#[must_use]
 pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
     #[cfg(target_os = "linux")]
     if let Some(code) = nemesis::lab::entry() {
@@ -48,7 +47,6 @@ pub fn entry_with(registry: &Registry) -> Option<ExitCode> {
 }
 
 /// Runs a node. Returns its exit code.
-#[must_use]
 pub fn node(command: NodeCommand, registry: &Registry) -> u8 {
     command.run(registry).unwrap_or_else(|error| match error {
         NodeError::System(_) | NodeError::Address(_) => refuse(BAD_ARGUMENTS, &error),

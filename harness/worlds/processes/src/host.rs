@@ -8,7 +8,6 @@ use rustix::time::{ClockId, clock_gettime};
 
 /// Something that this program cannot do on this operating system or CPU.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum Unsupported {
     #[error(
         "{0} needs Linux: use a virtual machine (for example Lima, OrbStack or Docker Desktop), or a CI runner"

@@ -13,7 +13,6 @@ thread_local! {
 
 /// When a span is dropped, the activity around it continues.
 #[derive(Debug)]
-#[must_use]
 pub struct Span {
     outer: Option<Activity>,
 }

@@ -25,7 +25,6 @@ pub use threads::{Frame, Stack};
 
 /// A process of a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct ProcessInfo {
     /// As the programs of the host see it.
     pub id: i32,

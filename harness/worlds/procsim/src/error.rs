@@ -16,7 +16,6 @@ pub enum Error {
 
 /// What cannot be simulated.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[non_exhaustive]
 pub enum Obstacle {
     #[error("made a system call that the simulation does not support: {0}")]
     Unsupported(String),

@@ -13,7 +13,6 @@ const OTHER_PROGRAMS: &str = "other programs";
 
 /// What the programs of a simulation have cost so far.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct Profile {
     /// The most expensive first.
     pub programs: Vec<ProgramCost>,
@@ -21,7 +20,6 @@ pub struct Profile {
 
 /// The cost of all processes with one name, on all hosts.
 #[derive(Debug, Clone, Default)]
-#[non_exhaustive]
 pub struct ProgramCost {
     pub name: String,
     pub starts: u64,

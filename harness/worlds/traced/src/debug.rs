@@ -25,7 +25,6 @@ const AFTER_EXIT: Duration = Duration::from_micros(1);
 
 /// The moment at which a replay stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Target {
     /// It is exact for `node`, or else for the node that reaches it first.
     Time { at: Moment, node: Option<NodeId> },

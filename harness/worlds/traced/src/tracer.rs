@@ -40,7 +40,6 @@ impl Tracer {
     }
 
     /// The same, but each run writes its packets to a file. A branch has none, so a series then makes no branches.
-    #[must_use]
     pub fn with_pcap(self) -> Self {
         Self { writes_pcap: true, ..self }
     }

@@ -9,7 +9,6 @@ use crate::trigger::Event;
 /// The first word of the kind of a branch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum BranchClass {
     /// It probably leaves the same files as a branch of another kind: it comes after a send, at a repeated operation, or at
     /// a write to the log during a task, or it is a kill between a write and its sync.

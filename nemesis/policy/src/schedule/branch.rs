@@ -9,7 +9,6 @@ use crate::episode::FaultId;
 
 /// Where a run leaves the run of the same schedule without this branch, and how it goes on.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Branch {
     /// The run branches the first time that the nemesis looks at it from this time on, before any fault begins or ends then.
     pub at: Duration,
@@ -18,7 +17,6 @@ pub struct Branch {
 
 /// What happens after a branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Continuation {
     /// The node that is about to do something is interrupted, and the reactive nemesis tries to expose the damage. Then the load ends.
     Interrupt(Interruption),
@@ -28,7 +26,6 @@ pub enum Continuation {
 /// How a node is interrupted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Display, EnumString)]
 #[strum(serialize_all = "kebab-case")]
-#[non_exhaustive]
 pub enum Interruption {
     Kill,
     Power,
@@ -45,7 +42,6 @@ impl Interruption {
 
 /// The rest of a run in which no further fault begins.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Remainder {
     /// Chooses threads, latencies and random bytes from now on.
     pub seed: u64,

@@ -18,7 +18,6 @@ pub enum Execution {
 
 impl Execution {
     /// How the nodes of `system` are executed in `world`.
-    #[must_use]
     pub fn of(world: WorldKind, system: &dyn System) -> Self {
         let has_only_processes = system.as_processes().is_some() && system.as_simulated().is_none();
         match (world, system.is_external() || has_only_processes) {
@@ -29,19 +28,16 @@ impl Execution {
     }
 
     /// Whether the nodes are processes. They are then known only by their logs, and faults are drawn while they run.
-    #[must_use]
     pub const fn has_processes(self) -> bool {
         matches!(self, Self::Lab | Self::Traced)
     }
 
     /// Whether a case gives the same run every time.
-    #[must_use]
     pub const fn is_deterministic(self) -> bool {
         matches!(self, Self::Traced | Self::InProcess)
     }
 
     /// Whether a run can be copied while it goes on. The nemesis then offers branches, and the system calls are recorded.
-    #[must_use]
     pub const fn has_snapshots(self) -> bool {
         matches!(self, Self::Traced)
     }

@@ -73,13 +73,11 @@ impl Test {
 
 impl<S: Display> Test<S> {
     /// Whether clients send operations. Otherwise the workload are test commands, or the programs of the nodes.
-    #[must_use]
     pub fn has_clients(&self) -> bool {
         self.own.as_ref().is_none_or(|custom| custom.file().has_clients())
     }
 
     /// Its workloads, if it has several.
-    #[must_use]
     pub fn mix(&self) -> Option<&Mix> {
         self.own.as_ref()?.file().mix()
     }
@@ -99,19 +97,16 @@ impl<S: Display> Test<S> {
     }
 
     /// Whether it has one long fault.
-    #[must_use]
     pub fn has_outage(&self) -> bool {
         self.choices.faults == FaultPattern::Outage
     }
 
     /// Whether its primary is removed again and again.
-    #[must_use]
     pub fn has_churn(&self) -> bool {
         self.choices.faults == FaultPattern::Churn
     }
 
     /// The criteria by which its history is judged.
-    #[must_use]
     pub fn criteria(&self) -> Criteria {
         Criteria {
             workload: self.workload,

@@ -137,7 +137,6 @@ impl Faults {
                 }
             }
             Continuation::WithoutNewFaults(remainder) => self.begin_no_more(&remainder, context),
-            other => return Err(io::Error::other(format!("a run cannot go on like this: {other:?}"))),
         }
         Ok(())
     }

@@ -38,7 +38,6 @@ pub enum Situation {
 
 impl Situation {
     /// `None` if `history` has it.
-    #[must_use]
     pub fn gap_in(self, history: &History) -> Option<Gap> {
         match self {
             Self::Success(f) => without_success(history, f).map(|(gap, _)| gap),

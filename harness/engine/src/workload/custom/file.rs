@@ -154,7 +154,6 @@ pub enum Rule {
 /// The settings of the rule `watch`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { progress = true }")]
-#[non_exhaustive]
 pub struct WatchRule {
     /// Whether some polls ask for a progress notification.
     #[serde(default)]
@@ -169,7 +168,6 @@ pub struct WatchRule {
 /// The settings of the rule `lease`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { ttl = \"2s\" }")]
-#[non_exhaustive]
 pub struct LeaseRule {
     /// How long a lease lasts without a renewal.
     #[serde(deserialize_with = "whole_seconds")]
@@ -179,7 +177,6 @@ pub struct LeaseRule {
 /// The settings of the rule `kafka`.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a table such as { generate = \"assign\" }")]
-#[non_exhaustive]
 pub struct LogRule {
     /// The operations that tribunal generates, if neither `operations` nor `program` does.
     pub generate: Option<LogOperations>,
@@ -194,7 +191,6 @@ pub struct LogRule {
 /// The operations that a client of logs gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-#[non_exhaustive]
 pub enum LogOperations {
     /// Maelstrom's: each poll names its offsets, and consumers commit them.
     Offsets,
@@ -253,13 +249,11 @@ impl File {
     }
 
     /// Whether clients send operations.
-    #[must_use]
     pub const fn has_clients(&self) -> bool {
         self.clients
     }
 
     /// Its workloads, if it is a mix.
-    #[must_use]
     pub const fn mix(&self) -> Option<&Mix> {
         self.mix.as_ref()
     }
@@ -274,7 +268,6 @@ impl File {
     }
 
     /// The workload of Maelstrom whose schema the replies of its programs must follow.
-    #[must_use]
     pub fn maelstrom_schema(&self) -> Option<&'static str> {
         MAELSTROM_WORKLOADS.into_iter().find(|name| self.maelstrom_schema.as_deref() == Some(name))
     }
@@ -288,19 +281,16 @@ impl File {
     }
 
     /// Whether its operations come from a program or a rule, so that they depend on earlier results.
-    #[must_use]
     pub fn has_generator(&self) -> bool {
         self.program.is_some() || self.rules.iter().any(Rule::generates)
     }
 
     /// Whether a rule generates its operations on as many keys as the test says.
-    #[must_use]
     pub fn generates_keys(&self) -> bool {
         self.generates_logs() || self.has_watches() || self.has_leases()
     }
 
     /// Whether the rule `kafka` generates its operations.
-    #[must_use]
     pub fn generates_logs(&self) -> bool {
         self.log_operations().is_some()
     }
@@ -317,7 +307,6 @@ impl File {
     }
 
     /// Whether it has the rule `lease`.
-    #[must_use]
     pub fn has_leases(&self) -> bool {
         self.lease_rule().is_some()
     }

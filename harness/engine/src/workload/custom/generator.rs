@@ -49,7 +49,6 @@ enum Source {
 
 impl CustomGenerator {
     /// The load of `workload`, drawn from `rng`, or by its program, which is told the `seed`.
-    #[must_use]
     pub fn new(workload: CustomWorkload, seed: u64, rng: ChaCha12Rng) -> Self {
         Self::with_sizes(workload, seed, Sizes::DEFAULT, rng)
     }
@@ -85,7 +84,6 @@ impl CustomGenerator {
     }
 
     /// The load of `workload` with a fixed seed, after its program has started.
-    #[must_use]
     pub fn for_smoke_test(workload: &CustomWorkload) -> Self {
         let mut load = Self::new(workload.clone(), 1, ChaCha12Rng::seed_from_u64(1));
         load.prepare(&Arc::default());
@@ -93,7 +91,6 @@ impl CustomGenerator {
     }
 
     /// Each operation that the file names, once: those of `before` first, and those of `last` at the end.
-    #[must_use]
     pub fn samples(workload: &CustomWorkload) -> Vec<Op> {
         let file = workload.file();
         let mut load = Self::without_program(workload.clone(), ChaCha12Rng::seed_from_u64(1));
@@ -103,7 +100,6 @@ impl CustomGenerator {
     }
 
     /// Only the operations of `last`.
-    #[must_use]
     pub fn last_samples(workload: &CustomWorkload) -> Vec<Op> {
         let mut load = Self::without_program(workload.clone(), ChaCha12Rng::seed_from_u64(1));
         workload.file().last.iter().map(|step| load.op(step)).collect()

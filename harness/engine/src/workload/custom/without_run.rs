@@ -5,7 +5,6 @@ use super::file::Rule;
 
 impl CustomWorkload {
     /// The names of its operations. `None` if a program or a rule draws them, or the rule `kafka` reads them.
-    #[must_use]
     pub fn operation_names(&self) -> Option<Vec<&str>> {
         let file = self.file();
         let are_known = !file.has_generator() && file.log_rules().next().is_none();
@@ -13,7 +12,6 @@ impl CustomWorkload {
     }
 
     /// Whether a rule judges the final reads differently from the earlier ones.
-    #[must_use]
     pub fn judges_final_reads(&self) -> bool {
         self.file().rules.iter().any(|rule| matches!(rule, Rule::Keeps(_) | Rule::Sum(_)))
     }

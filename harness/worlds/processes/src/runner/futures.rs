@@ -30,7 +30,6 @@ pub struct Past<'a> {
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
-#[non_exhaustive]
 pub enum CausalityError {
     #[error(
         "the run does not replay exactly, so its futures would say nothing about it; the first difference is {0}"

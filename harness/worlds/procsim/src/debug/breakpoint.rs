@@ -29,7 +29,6 @@ const SIGNAL_BASE: u8 = 128;
 
 /// Where [`Simulation::run_to_breakpoint`](crate::Simulation::run_to_breakpoint) stops.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Breakpoint {
     /// At this time since the start. The `hosts` make no step beyond it; the others may be ahead by the latency of a link.
     Time { at: Duration, hosts: Vec<HostId> },
@@ -41,7 +40,6 @@ pub enum Breakpoint {
 
 /// A process that is about to end by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Ending {
     pub host: HostId,
     pub process: i32,
@@ -54,7 +52,6 @@ pub struct Ending {
 
 /// Why a process ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Cause {
     /// With this code.
     Exit(u8),

@@ -48,7 +48,6 @@ const INFO_COMMAND: std::ops::Range<usize> = 56..135;
 
 /// A core file, and what a debugger needs with it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct CoreFile {
     pub path: PathBuf,
     pub program: PathBuf,

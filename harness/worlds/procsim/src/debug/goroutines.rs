@@ -33,7 +33,6 @@ const PREEMPTED: u64 = 9;
 
 /// A goroutine that waits for an event or for a thread.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Goroutine {
     pub id: u64,
     pub is_runnable: bool,

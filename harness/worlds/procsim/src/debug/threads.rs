@@ -18,7 +18,6 @@ pub(crate) const FRAMES_MAX: usize = 128;
 
 /// What a thread is doing.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Stack {
     /// As the programs of the host see it.
     pub thread: i32,
@@ -36,7 +35,6 @@ pub struct Stack {
 
 /// A function that has been called and has not returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
-#[non_exhaustive]
 pub struct Frame {
     /// Where it goes on.
     pub address: u64,

@@ -36,7 +36,7 @@ use std::num::NonZeroU32;
 use std::rc::Rc;
 use std::time::Duration;
 
-use rand::{Rng, RngExt};
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use rustix::event::PollFlags;
 
@@ -129,8 +129,6 @@ impl Odds {
     fn draw(rng: &mut ChaCha8Rng, preemption: Preemption) -> Self {
         let switch = SWITCH_ONE_IN[rng.random_range(0..SWITCH_ONE_IN.len())];
         let stall = STALL_ONE_IN[rng.random_range(0..STALL_ONE_IN.len())];
-        // Recorded cases have the draws that follow this one.
-        rng.next_u32();
         Self { switch, stall: if preemption == Preemption::Never { None } else { stall } }
     }
 }

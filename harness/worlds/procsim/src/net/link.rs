@@ -79,7 +79,6 @@ pub struct Traffic {
 
 /// What has become of datagrams that were sent to test a link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-#[non_exhaustive]
 pub struct LinkProbe {
     pub sent: u32,
     /// With duplicates.

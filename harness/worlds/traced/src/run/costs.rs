@@ -129,11 +129,13 @@ mod tests {
             ("primary", "curl n1 | grep x"),
         ];
         let commands = commands.map(|(key, text)| ManifestCommand { key, text });
-        let mut program = ProgramCost::default();
-        program.name = name.to_owned();
-        program.starts = starts;
-        program.real_time = Duration::from_secs(15);
-        program.calls = vec![("read".to_owned(), 5), ("futex".to_owned(), 2)];
+        let program = ProgramCost {
+            name: name.to_owned(),
+            starts,
+            real_time: Duration::from_secs(15),
+            calls: vec![("read".to_owned(), 5), ("futex".to_owned(), 2)],
+            ..ProgramCost::default()
+        };
         let real = Duration::from_secs(20);
         let costs =
             Costs { real, simulated: real / 2, programs: &[program], commands: &commands, clients: 6 };

@@ -26,7 +26,6 @@ pub use procsim::debug::{Console, CoreFile, Ending, Frame, Goroutine, ProcessInf
 
 /// Where a world stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[non_exhaustive]
 pub enum Stop {
     /// At this time since the nodes were started. It is exact for `node`, or else for the node that reaches it first.
     At { time: Duration, node: Option<NodeId> },

@@ -9,7 +9,6 @@ use super::cluster::TracedCluster;
 
 /// On which side of [`TracedWorld::fork`] a process is.
 #[derive(Debug)]
-#[non_exhaustive]
 pub enum Forked {
     /// The world is unchanged. The caller waits for the child process with this id.
     Parent(rustix::process::Pid),
