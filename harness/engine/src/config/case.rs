@@ -6,7 +6,7 @@ use std::io;
 
 use contract::system::ONLY_NEW_VERSION;
 use jiff::Timestamp;
-use nemesis_policy::{FaultFamily, Schedule};
+use nemesis_policy::{FaultFamily, RunChoices, Schedule};
 use record::store::files;
 use record::store::{RunDirectory, Store};
 
@@ -42,7 +42,12 @@ impl Case {
         } else if marker.exists() {
             fs_err::remove_file(marker)?;
         }
-        files::write(&directory.schedule(), self.schedule.to_string())
+        files::write(&directory.schedule(), self.schedule_file())
+    }
+
+    /// The text of its `schedule.toml`.
+    pub fn schedule_file(&self) -> String {
+        self.schedule.file_of_run(self.test.choices, RunChoices::of_seed(self.test.seed, &self.test.nemesis))
     }
 
     /// Whether the system has two versions and no fault upgrades it. The new version is the one under test, so the run begins with it.

@@ -133,8 +133,9 @@ fn with_drawn_faults(case: &Case, directory: &RunDirectory, observations: &Obser
     let comment = |stall: &FaultRecord| {
         format!("# Also, {}. The branch in simulation.json repeats that.\n", stall.sentence())
     };
-    files::write(&directory.schedule(), stalls.map(comment).collect::<String>() + &schedule.to_string())?;
-    Ok(Case { schedule: schedule.clone(), ..case.clone() })
+    let drawn = Case { schedule: schedule.clone(), ..case.clone() };
+    files::write(&directory.schedule(), stalls.map(comment).collect::<String>() + &drawn.schedule_file())?;
+    Ok(drawn)
 }
 
 /// Writes the results. An error has the verdict, which would be lost otherwise.

@@ -19,7 +19,7 @@ use crate::span::Span;
 use crate::target::Target;
 use crate::toml_error::TomlError;
 use crate::trigger::Trigger;
-use crate::{Branching, FileSystem, Pacing, StatedChoices};
+use crate::{Branching, FileSystem, Pacing, RunChoices, StatedChoices};
 
 /// The version of the file format. In the first version, `kill` hits only nodes that the system claims to continue without. The third has
 /// `reactive` and `primary`, and the fourth has branches.
@@ -192,10 +192,32 @@ impl RawFile {
 impl fmt::Display for Schedule {
     /// The file that [`ScheduleFile::parse`] reads back.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.write_with("", f)
+    }
+}
+
+impl Schedule {
+    /// The file of a run with these `choices`. It states the file system, start and load where they differ from the `defaults`, so that
+    /// `--schedule` repeats them.
+    pub fn file_of_run(&self, choices: RunChoices, defaults: RunChoices) -> String {
+        let keys = [
+            (
+                choices.file_system != defaults.file_system,
+                format!("file-system = \"{}\"\n", choices.file_system),
+            ),
+            (choices.start != defaults.start, format!("start = {}\n", choices.start)),
+            (choices.load != defaults.load, format!("load = \"{}\"\n", choices.load)),
+        ];
+        let stated: String = keys.into_iter().filter_map(|(differs, key)| differs.then_some(key)).collect();
+        fmt::from_fn(|f| self.write_with(&stated, f)).to_string()
+    }
+
+    fn write_with(&self, keys: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.reactive_nemeses() {
             Some(nemeses) => write!(f, "{REACTIVE_HEADER}\nformat = {FORMAT}\nreactive = \"{nemeses}\"\n")?,
             None => write!(f, "{HEADER}\nformat = {FORMAT}\n")?,
         }
+        f.write_str(keys)?;
         self.episodes().iter().try_for_each(|episode| write!(f, "\n{}", Written(episode)))?;
         self.branches.iter().try_for_each(|branch| write!(f, "\n{}", WrittenBranch(branch)))
     }
