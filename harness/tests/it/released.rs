@@ -82,6 +82,13 @@ fn a_replay_says_that_an_older_case_runs_under_the_models_of_today() {
 }
 
 #[test]
+#[ignore = "long"]
+fn an_older_failure_that_no_longer_replays_exactly_is_explained_in_a_new_run() {
+    let explained = released().run("explain 14461556/runs/smallest --jobs 1");
+    explained.prints(1, &["A new run of the case is explained instead: store/"]);
+}
+
+#[test]
 fn the_other_files_of_old_runs_open() {
     let run = |name| RunDirectory::open(stored(name));
     assert!(!Clues::of(&run("da9d6559/runs/sim")).is_empty());

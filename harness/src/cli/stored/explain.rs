@@ -7,14 +7,15 @@ use std::time::Duration;
 
 use campaign::pool::processors;
 use clap::Args;
+use engine::config::test_file::TestFile;
 use engine::{Case, StoredRun};
 use processes::runner::CausalityError;
 use record::causality::Causality;
 use record::counted;
 use record::exit_code::{INVALID, UNKNOWN};
 use record::results::{Results, VerdictKind};
-use record::store::RunDirectory;
 use record::store::scratch::Scratch;
+use record::store::{RunDirectory, Store};
 use record::text::quantity::Count;
 use record::text::quoting::{path, shell};
 use report::terminal;
@@ -23,7 +24,7 @@ use trials::explain::Question;
 use trials::{Registry, RunOptions};
 
 use crate::cli::output::json::JsonArg;
-use crate::cli::stored::replay::find;
+use crate::cli::stored::replay::{OLDER_CASE, find};
 use crate::cli::stored::shrink::goal::Goal;
 use crate::cli::{CliError, duration};
 
@@ -69,22 +70,23 @@ impl ExplainArgs {
         }
         case.test.system.check_installed().map_err(CliError::arguments)?;
         trials::check(slice::from_ref(&case), RunOptions::SILENT)?;
-        let goal = Goal::of(&results, self.anomaly.as_deref())?;
-        terminal::print(&format!("{goal}\n"))?;
 
-        let run = StoredRun { folder: directory, results };
-        let scratch = Scratch::create(&self.store, "explain")?;
-        let jobs = self.jobs.map_or_else(processors, Count::size);
-        let question = Question {
-            run: &run,
-            case: &case,
-            failure: &goal.failure,
-            scratch: &scratch.store,
-            jobs,
-            budget: self.budget,
-        };
-        let answer = question.answer(show_progress);
-        drop(scratch);
+        let mut run = StoredRun { folder: directory, results };
+        let mut answer = self.ask(&run, &case)?;
+        if matches!(answer, Err(CausalityError::NotExact(_)))
+            && TestFile::read(&run.folder)?.is_of_older_generator
+        {
+            eprintln!("note: {OLDER_CASE}");
+            let today = trials::run(&case, &Store::at(&self.store), RunOptions::SILENT)?;
+            if today.results.verdict == VerdictKind::Invalid {
+                terminal::print(&format!(
+                    "A new run of the case is explained instead: {}\n",
+                    path(today.folder.path())
+                ))?;
+                run = today;
+                answer = self.ask(&run, &case)?;
+            }
+        }
         match answer {
             Ok(causality) => {
                 let decided =
@@ -99,6 +101,22 @@ impl ExplainArgs {
                 Ok(UNKNOWN)
             }
         }
+    }
+
+    /// Prints which failure of `run` is explained, and tries its futures.
+    fn ask(&self, run: &StoredRun, case: &Case) -> Result<Result<Causality, CausalityError>, CliError> {
+        let goal = Goal::of(&run.results, self.anomaly.as_deref())?;
+        terminal::print(&format!("{goal}\n"))?;
+        let scratch = Scratch::create(&self.store, "explain")?;
+        let question = Question {
+            run,
+            case,
+            failure: &goal.failure,
+            scratch: &scratch.store,
+            jobs: self.jobs.map_or_else(processors, Count::size),
+            budget: self.budget,
+        };
+        Ok(question.answer(show_progress))
     }
 }
 

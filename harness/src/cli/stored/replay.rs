@@ -47,7 +47,7 @@ use crate::cli::warning::{no_effect, no_effect_of};
 use crate::summary;
 
 /// What a replay says of a case that an older generator has made.
-const OLDER_CASE: &str = "an older tribunal recorded this case; it runs with today's load, fault models and checks, so the run may differ";
+pub(super) const OLDER_CASE: &str = "an older tribunal recorded this case; it runs with today's load, fault models and checks, so the run may differ";
 
 /// The most repetitions.
 const TIMES_MAX: u64 = 1_000_000;
