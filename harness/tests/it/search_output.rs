@@ -39,7 +39,7 @@ fn an_entry_describes_one_run_and_its_name_replays_the_smallest() {
 #[ignore = "long"]
 fn a_campaign_fits_a_terminal_and_its_page_looks_like_that_of_a_run() {
     let home = Home::with(&[("ci.toml", CAMPAIGN)]);
-    let ended = home.run("campaign ci.toml --seed 1 --jobs 1");
+    let ended = home.run("campaign ci.toml --seed 2 --jobs 1");
     ended.prints(1, &[" of 16 runs)\n", "\n  txn-register  "]);
     let drawn = Vec::from_iter(ended.out.lines().filter(|line| line.starts_with("    ")));
     assert!(!drawn.is_empty() && drawn.iter().all(|line| line.len() <= 100), "{}", ended.out);

@@ -231,7 +231,7 @@ fn clients_that_keep_their_locks_exclude_each_other() {
 /// Whether any replica of this group answered a read from its own state.
 fn reads_locally(seed: u64, reads: Option<&str>) -> bool {
     let mut case = drawn_of(&system("vr"), Workload::Register, seed);
-    case.test.reads = reads.map(str::to_owned);
+    case.test.reads = reads.map(str::to_owned).or(case.test.reads);
     if !skipped::is_full_suite() {
         case.test.rate = Rate::new(20.0);
         case.test.concurrency = Count::new(3);

@@ -77,12 +77,13 @@ impl Site {
         assert_eq!(self.result(directory), self.result("store/campaigns/latest"));
     }
 
-    /// The failing seeds of the campaign in `directory`, and the number of its runs.
+    /// The number of runs with each failure of the campaign in `directory`, and the number of all its runs.
     fn result(&self, directory: &str) -> (Map<String, Value>, Value) {
-        let total = &self.workdir.json(&format!("{directory}/summary.json"))["total"];
-        let failures = total["failures"].as_object().expect("an object");
-        let seeds = failures.iter().map(|(signature, group)| (signature.clone(), group["seeds"].clone()));
-        (seeds.collect(), total["cells"][0]["runs"].clone())
+        let summary = self.workdir.json(&format!("{directory}/summary.json"));
+        let failures = summary["failures"].as_array().expect("a list");
+        assert!(!failures.is_empty(), "{summary}");
+        let runs = |failure: &Value| (failure["signature"].to_string(), failure["runs"].clone());
+        (failures.iter().map(runs).collect(), summary["total"]["cells"][0]["runs"].clone())
     }
 }
 

@@ -84,7 +84,7 @@ fn a_mistake_is_told_with_its_story_and_the_command_that_repeats_it() {
     let panicked = catch_unwind(|| plan(BuiltinWorkload::Append, "all", 1_000).check::<OneLeader<LATE>>())
         .expect_err("it loses what it has answered");
     let message = panicked.downcast::<String>().expect("it panics with a text");
-    for expected in ["one-leader broke a promise", "was killed", "n1   primary", "TRIBUNAL_SEED="] {
+    for expected in ["one-leader broke a promise", "n1  crashes", "n1   primary", "TRIBUNAL_SEED="] {
         assert!(message.contains(expected), "{message}");
     }
 }

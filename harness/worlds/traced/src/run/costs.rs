@@ -134,7 +134,6 @@ mod tests {
             starts,
             real_time: Duration::from_secs(15),
             calls: vec![("read".to_owned(), 5), ("futex".to_owned(), 2)],
-            ..ProgramCost::default()
         };
         let real = Duration::from_secs(20);
         let costs =
