@@ -7,5 +7,5 @@ pub fn check_tracing() -> io::Result<()> {
     #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
     return traced::world::check();
     #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-    return Err(Unsupported::TRACING.into());
+    return Err(processes::host::Unsupported::TRACING.into());
 }
