@@ -9,6 +9,7 @@
 //! ```no_run
 //! use std::process::ExitCode;
 //! use nemesis::lab::{self, EngineCommand, Lab, LabConfig};
+//! use nemesis_policy::Link;
 //! use replication::NodeId;
 //!
 //! fn main() -> ExitCode {
@@ -28,7 +29,7 @@
 //!     let nodes = (1..=3).map(NodeId::replica).collect();
 //!     let clients = "clients".parse().expect("a good name");
 //!     let mut lab = Lab::open(&LabConfig { nodes, clients, seed: 7, tcp_rto_max: None, layout: Default::default() })?;
-//!     lab.cut(lab::Link { from: NodeId::replica(1), to: NodeId::replica(2) })?;
+//!     lab.cut(Link { from: NodeId::replica(1), to: NodeId::replica(2) })?;
 //!     Ok(())
 //! }
 //! ```
