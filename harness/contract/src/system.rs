@@ -157,6 +157,11 @@ pub trait System: fmt::Debug + Send + Sync {
         None
     }
 
+    /// Whether its description states the number of its replicas. Only the user may then choose another.
+    fn states_nodes(&self) -> bool {
+        false
+    }
+
     /// The nodes of a cluster with `nodes` replicas.
     fn roster(&self, nodes: usize) -> Roster;
 

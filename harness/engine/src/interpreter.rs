@@ -274,7 +274,7 @@ impl<'run> Interpreter<'run> {
         for process in self.processes.busy_since(lost_at) {
             let completion =
                 Completion { process, outcome: Outcome::Info { error: ABANDONED.to_owned() }, node: None };
-            if let Some(invocation) = self.processes.complete(&completion) {
+            if let Some((_, invocation)) = self.processes.complete(&completion) {
                 self.complete(&invocation, &completion)?;
                 load.learn(&invocation, &completion);
             }
@@ -415,7 +415,10 @@ impl<'run> Interpreter<'run> {
         for completion in completions {
             if self.faults.pause().includes(completion.process) {
                 self.undelivered.push(completion);
-            } else if let Some(invocation) = self.processes.complete(&completion) {
+            } else if let Some((since, invocation)) = self.processes.complete(&completion) {
+                if matches!(completion.outcome, Outcome::Ok(_)) {
+                    self.faults.note_latency(invocation.f, self.now().saturating_sub(since));
+                }
                 self.complete(&invocation, &completion)?;
                 learn(&invocation, &completion);
                 reads.extend(self.read_from_deposed_primary(&invocation, &completion));

@@ -224,6 +224,10 @@ impl System for ExternalSystem {
         (!manifest.can_scale()).then(|| manifest.replica_count())
     }
 
+    fn states_nodes(&self) -> bool {
+        self.package.manifest.states_replica_count()
+    }
+
     fn manifest(&self) -> Option<PathBuf> {
         self.package.path.clone()
     }

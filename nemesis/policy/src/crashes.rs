@@ -150,9 +150,25 @@ pub(crate) fn admit(mut plan: Plan, episode: &Episode, now: &mut ChoiceContext<'
         spare_for_promise(&mut plan, &others, Crashes::Permanent)?;
     }
     if spares_last_copy(episode, now.cluster_state.crashes.last_copy) {
-        spare_last_copy(&mut plan, now)?;
+        for copies in copies_by_role(now) {
+            spare_last_copy(&mut plan, &copies, now)?;
+        }
     }
     Ok(plan)
+}
+
+/// For each role that keeps its data in memory, the nodes that have it.
+fn copies_by_role(now: &ChoiceContext<'_>) -> Vec<BTreeSet<NodeId>> {
+    let state = now.cluster_state;
+    let mut all = vec![state.copies.clone()];
+    for role in &now.roster.layout.roles {
+        let volatile =
+            BTreeSet::from_iter(role.nodes.iter().copied().filter(|node| !now.roster.is_durable(*node)));
+        let recovered = &volatile - &state.crashes.unrecovered;
+        all.push(if recovered.is_empty() { volatile } else { recovered });
+    }
+    all.retain(|copies| !copies.is_empty());
+    all
 }
 
 fn spare_for_promise(plan: &mut Plan, spared: &[NodeId], crashes: Crashes) -> Result<(), String> {
@@ -174,9 +190,12 @@ fn spares_last_copy(episode: &Episode, last_copy: LastCopy) -> bool {
 }
 
 /// Without a copy, the data would be lost permanently, and the rest of the run would show nothing.
-fn spare_last_copy(plan: &mut Plan, now: &mut ChoiceContext<'_>) -> Result<(), String> {
-    let copies = &now.cluster_state.copies;
-    if copies.is_empty() || !copies.is_subset(&plan.nodes) {
+fn spare_last_copy(
+    plan: &mut Plan,
+    copies: &BTreeSet<NodeId>,
+    now: &mut ChoiceContext<'_>,
+) -> Result<(), String> {
+    if !copies.is_subset(&plan.nodes) {
         return Ok(());
     }
     let spared = one_of(&Vec::from_iter(copies.iter().copied()), now.rng);

@@ -34,6 +34,7 @@ mod churn;
 mod failover;
 mod files;
 mod interruptions;
+mod latency;
 mod observed;
 mod offers;
 mod operations;
@@ -50,6 +51,7 @@ mod windows;
 
 pub use self::branch_class::BranchClass;
 pub(crate) use self::files::pattern;
+pub use self::latency::Access;
 pub use self::windows::Focus;
 
 /// The settings of a reactive nemesis.
@@ -67,6 +69,8 @@ pub struct ReactiveConfig {
     /// The longest wait for the system to recover.
     pub recovery: Duration,
     pub last_copy: LastCopy,
+    /// Whether clients send operations, whose times [`Reactive::note_latency`] gets.
+    pub has_clients: bool,
 }
 
 /// Whether a run may kill every node that holds data in memory.
@@ -192,6 +196,11 @@ impl Reactive {
     /// Records an event. Every successful operation is one.
     pub fn note(&mut self, occurrence: &Occurrence) {
         self.script.note(occurrence);
+    }
+
+    /// Records how long a successful operation took.
+    pub fn note_latency(&mut self, access: Access, took: Duration) {
+        self.script.note_latency(access, took);
     }
 
     /// Records that `node` has acknowledged a write.

@@ -6,10 +6,10 @@
 //!   from starting. The `log` workloads are left out: they are `append` at fixed rates.
 //! * The main workloads also get runs that are three times as long, to fit several elections, and runs at eight
 //!   times the rate on one key, to provoke races. Those get most of the time of `stall`. `lease` gets long runs, so that a fault can outlast a lease.
-//! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes. One
-//!   node gets `kill`, alone and with other faults of its process, and five get the faults of the network. Such
-//!   a size gets three times as long to start as the usual one has taken, and at least 10 s. If it does not
-//!   start, the search warns and goes on without it.
+//! * Three replicas that need a majority also run as one and as five, because some bugs need those sizes, unless
+//!   the manifest states `nodes`. One node gets `kill`, alone and with other faults of its process, and five get
+//!   the faults of the network. Such a size gets three times as long to start as the usual one has taken, and at
+//!   least 10 s. If it does not start, the search warns and goes on without it.
 //! * The first workload also gets the [`special`] cells. If the client is a program, `register` gets those with `churn` too.
 //! * A set with `power` also runs without it. Each fault that the user has named also runs by itself.
 //! * For a built-in system, each seed draws the faults, the nodes and the load instead.
@@ -277,7 +277,7 @@ impl Request<'_> {
         }
         let usual = self.system.claims().servers_default;
         let needs_majority = usual == USUAL_NODES && self.system.roster(usual + 2).spares == 2;
-        let may_vary = given.nodes.is_none() && self.system.fixed_nodes().is_none() && needs_majority;
+        let may_vary = given.nodes.is_none() && !self.system.states_nodes() && needs_majority;
         // A single node would hold the last copy, or be a majority, so it could never crash.
         let survives_any_crash = self.usual_roster().layout.crash_promises.is_empty();
         if may_vary && rules.one_node && survives_any_crash {
@@ -303,10 +303,14 @@ impl Request<'_> {
     ) -> ClusterSize {
         let mut fault_sets = sets.to_vec();
         fault_sets.retain(|set| {
-            let settings = Settings { nemesis: set.faults.to_string(), nodes, ..given.clone() };
-            settings.template_of(self.system.clone()).is_ok_and(|template| template.case(0, 0).is_ok())
+            self.can_run(&Settings { nemesis: set.faults.to_string(), nodes, ..given.clone() })
         });
         ClusterSize { nodes, weight, fault_sets }
+    }
+
+    /// Whether a run with these `settings` would be accepted. Every nemesis that the search chooses has to pass this.
+    fn can_run(&self, settings: &Settings) -> bool {
+        settings.template_of(self.system.clone()).is_ok_and(|template| template.case(0, 0).is_ok())
     }
 
     /// The usual sets. If the user has named faults: the usual sets that have no other faults, each named

@@ -142,16 +142,16 @@ impl ProcessPool {
         self.busy.push_back((now, invocation));
     }
 
-    /// Records the end of an operation, and returns its invocation. `None` if the process was not busy. After an unknown outcome the process
-    /// retires; its successor has its number plus the size of the pool.
+    /// Records the end of an operation, and returns when it began and its invocation. `None` if the process was not busy. After an unknown
+    /// outcome the process retires; its successor has its number plus the size of the pool.
     pub(crate) fn complete(
         &mut self,
         Completion { process, outcome, .. }: &Completion,
-    ) -> Option<Invocation> {
+    ) -> Option<(Duration, Invocation)> {
         let index = self.busy.iter().position(|(_, invocation)| invocation.process == *process)?;
         let retires = matches!(outcome, Outcome::Info { .. });
         self.free.push_back(if retires { Process(process.0 + self.size) } else { *process });
-        self.busy.remove(index).map(|(_, invocation)| invocation)
+        self.busy.remove(index)
     }
 }
 
@@ -169,7 +169,7 @@ mod tests {
         pool.start(Duration::ZERO, read(process));
         assert_eq!((pool.free(Duration::ZERO), pool.busy()), (Some(Process(1)), 1));
         let completion = Completion { process, outcome: crate::fixtures::timeout(), node: None };
-        assert_eq!(pool.complete(&completion), Some(read(process)));
+        assert_eq!(pool.complete(&completion), Some((Duration::ZERO, read(process))));
         assert!(pool.complete(&completion).is_none(), "an operation ends once");
         pool.start(Duration::ZERO, read(Process(1)));
         assert_eq!(pool.free(Duration::ZERO), Some(Process(2)), "0 is replaced by 0 + 2");

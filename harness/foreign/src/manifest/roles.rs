@@ -71,6 +71,11 @@ impl Manifest {
         self.main_services().map(Service::count).sum()
     }
 
+    /// Whether the number of replicas is more than a default. A program may then depend on it, as with a constant quorum.
+    pub(crate) fn states_replica_count(&self) -> bool {
+        !self.can_scale() || self.main_services().any(|service| service.nodes.is_some())
+    }
+
     /// Whether the command line can choose the number of replicas.
     pub fn can_scale(&self) -> bool {
         matches!(

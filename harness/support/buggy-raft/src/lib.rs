@@ -109,11 +109,14 @@ fn base_manifest(program: &Path, server: &str, bug: Option<Bug>) -> String {
         Some(_) | None => String::new(),
     };
     let program = program.display();
-    let nodes = bug.map_or(3, Bug::nodes);
+    // Without the key, a search also tries other sizes.
+    let nodes = match bug.map(Bug::nodes) {
+        None | Some(3) => String::new(),
+        Some(nodes) => format!("nodes = {nodes}\n"),
+    };
     let bug = bug.map_or(CORRECT, Into::into);
     format!(
-        r#"nodes = {nodes}
-run = "exec '{program}' {server} {bug} {{name}} {{names}}"
+        r#"{nodes}run = "exec '{program}' {server} {bug} {{name}} {{names}}"
 client = "exec '{program}' {CLIENT} {{names}}"
 primary = {{ gained = "became leader", lost = "became follower" }}
 election = "became candidate"

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use replication::NodeId;
 
 use super::Snapshot;
+use super::latency::Latency;
 use crate::trigger::{COMMIT, Event, Occurrence, Trigger, WRITE};
 use crate::{Crashes, Roster};
 
@@ -28,6 +29,7 @@ pub(super) struct Observed {
     /// How many of the observed replies have followed a sync.
     pub(super) commits: u64,
     pub(super) servers: Servers,
+    pub(super) latency: Latency,
 }
 
 /// The nodes that have acknowledged writes.
@@ -91,6 +93,11 @@ impl Observed {
     pub(super) const fn note_failure(&mut self) {
         self.failures += 1;
         self.failures_in_a_row += 1;
+    }
+
+    /// Whether any operation has succeeded or failed.
+    pub(super) const fn has_completions(&self) -> bool {
+        0 < self.counts.acknowledgements + self.failures
     }
 
     /// Whether the system has served clients, and now fails all their operations.

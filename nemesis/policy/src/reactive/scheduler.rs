@@ -172,6 +172,10 @@ impl Scheduler {
             script.windows().note_start_of_load(&script.replicas(), begin);
         }
         script.noting_files(script.sleep(begin.saturating_sub(script.now()))).await;
+        if script.config().has_clients {
+            // How long faults must last depends on how long operations take.
+            script.until((end - begin) / 2, Observed::has_completions).await;
+        }
         self.usual_success_rate = script.observed().success_rate();
         for scenario in self.first_round() {
             self.play(scenario).await;
@@ -387,6 +391,7 @@ impl Scheduler {
         match scenario {
             Scenario::Single(index, length) => {
                 let length_min = script.scaled(self.spacing(), 0.3..=1.0);
+                let length_min = length_min.max(script.observed().latency.time_for_an_operation());
                 self.attacks[index].single(script, length, length_min).await
             }
             Scenario::Pair => {

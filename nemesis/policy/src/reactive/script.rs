@@ -17,7 +17,7 @@ use super::files::{FileMoments, SEEDS_MAX};
 use super::observed::Observed;
 use super::recording::{MILLISECOND, Mark, Recording, StartCondition, whole_ms};
 use super::windows::{Focus, Windows};
-use super::{Command, ReactiveConfig, Snapshot};
+use super::{Access, Command, ReactiveConfig, Snapshot};
 use crate::Crashes;
 use crate::RunChoices;
 use crate::action::{Action, Plan};
@@ -438,6 +438,10 @@ impl Script {
 
     pub(super) fn allow_tears(&self) {
         self.0.drops_all_unsynced.set(false);
+    }
+
+    pub(super) fn note_latency(&self, access: Access, took: Duration) {
+        self.0.observed.borrow_mut().latency.add(access, took);
     }
 
     pub(super) fn note_server(&self, node: NodeId) {

@@ -269,9 +269,10 @@ impl Script {
         self.writes_within(count, timeout).await;
     }
 
-    /// Waits for `count` successful writes. Without any load this returns at once.
+    /// Waits for `count` successful writes, and for longer than `timeout` if they are slow. Without any load this returns at once.
     pub(super) async fn writes_within(&self, count: u32, timeout: Duration) {
         if let Some(write) = self.write_trigger() {
+            let timeout = timeout.max(self.observed().latency.time_for_an_operation());
             self.event(Trigger { count, ..write }, timeout).await;
         }
     }

@@ -1,5 +1,6 @@
 //! The nemesis against a model of a cluster, in virtual time.
 
+mod latency;
 mod stalls;
 mod upgrades;
 
@@ -8,7 +9,7 @@ use std::time::Duration;
 
 use replication::NodeId;
 
-use super::{Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
+use super::{Access, Command, LastCopy, Reactive, ReactiveConfig, Snapshot};
 use crate::action::Action;
 use crate::cluster_state::ClusterState;
 use crate::episode::{Episode, FaultId};
@@ -43,6 +44,8 @@ struct Model {
     lost_data_at: Option<Duration>,
     /// From then on it serves nothing.
     hangs_at: Duration,
+    /// The time of each operation. None completes before.
+    latency: Duration,
     /// Whether it serves while its messages are delayed.
     tolerates_delays: bool,
     /// Whether the nemesis is told who is primary, or only who acknowledges writes. Every running node then counts as a primary.
@@ -97,6 +100,7 @@ impl Model {
             detector: SECOND,
             recovery: 20 * SECOND,
             last_copy: LastCopy::Spared,
+            has_clients: true,
         };
         Self {
             config,
@@ -111,6 +115,7 @@ impl Model {
             first_end: None,
             lost_data_at: None,
             hangs_at: Duration::MAX,
+            latency: Duration::ZERO,
             tolerates_delays: true,
             reports_primary: true,
             election_syncs: Vec::new(),
@@ -137,7 +142,9 @@ impl Model {
         while now < self.config.time_limit {
             if self.hangs_with_upgraded == Some(self.upgraded.len()) {
                 reactive.note_failure();
-            } else if now < self.hangs_at && (self.tolerates_delays || !self.is_delayed()) {
+            } else if (self.latency..self.hangs_at).contains(&now)
+                && (self.tolerates_delays || !self.is_delayed())
+            {
                 self.work(&mut reactive);
             }
             if reactive.next_due().is_some_and(|due| due <= now) {
@@ -201,6 +208,7 @@ impl Model {
             self.without_primary = Duration::ZERO;
             self.served += 1;
             reactive.note_server(self.primary);
+            reactive.note_latency(Access::Write, self.latency);
             return reactive.note(&Occurrence {
                 event: Event::Acknowledgement,
                 detail: WRITE.to_owned(),

@@ -116,6 +116,7 @@ impl Request<'_> {
                 long.push(Cell { long_run: Some(kind), ..cell });
             }
         }
+        long.retain(|cell| self.can_run(&cell.settings));
         let end = cells.iter().take_while(|cell| cell.workload == first.workload).count();
         cells.splice(end..end, long);
     }

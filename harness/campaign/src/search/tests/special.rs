@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use nemesis_policy::{Branching, FaultFamily};
+use nemesis_policy::{Branching, Crashes, FaultFamily};
 use record::exit_code::VALID;
 use record::results::Cause;
 use trials::config::settings::Concurrency;
@@ -134,4 +134,25 @@ fn a_mix_gets_more_actions_and_all_their_branches() {
 
 fn weight_of(cells: &[&Cell]) -> f64 {
     cells.iter().map(|cell| cell.weight).sum()
+}
+
+#[test]
+fn a_search_keeps_the_number_of_nodes_that_the_manifest_states() {
+    let sizes = |keys| {
+        let plan = plan_with_long_runs(keys, "world = 'sim'\nworkload = 'append'");
+        BTreeSet::from_iter(plan.goals.cells.iter().filter_map(|cell| Some(cell.settings.nodes?.get())))
+    };
+    assert_eq!(sizes(""), [1, 5].into());
+    assert_eq!(sizes("nodes = 3"), [].into());
+}
+
+#[test]
+fn a_search_has_outages_and_no_refused_nemesis_whatever_the_manifest_withholds() {
+    for crashes in Crashes::ALL {
+        for keys in ["nodes = 1", "nodes = 2\ndurable = false", "nodes = 3\nspares = 0", "nodes = 3"] {
+            let keys = format!("crashes = '{crashes}'\n{keys}");
+            let plan = plan_with_long_runs(&keys, "world = 'sim'\nworkload = 'set'");
+            assert!(plan.goals.cells.iter().any(|cell| cell.long_run == Some(LongRun::Outage)), "{keys}");
+        }
+    }
 }

@@ -3,13 +3,15 @@
 use std::io;
 use std::time::Duration;
 
-use nemesis_policy::reactive::{Command, LastCopy, ReactiveConfig, Snapshot};
+use histories::Function;
+use nemesis_policy::reactive::{Access, Command, LastCopy, ReactiveConfig, Snapshot};
 use nemesis_policy::{Action, CHURN, FaultFamily, FaultId, OUTAGE, Reactive, Selection, Verification};
 use record::fault::FaultRecord;
 use record::text::duration::nanos;
 
 use super::{Active, FaultContext, Faults};
 use crate::Case;
+use crate::generator::is_read;
 
 /// Why a reactive nemesis has no fault in a run.
 const NO_TARGET: &str = "the nemesis found nothing to affect before the load was over";
@@ -44,6 +46,13 @@ impl Faults {
         }
         self.watch(context);
         Ok(())
+    }
+
+    /// Records how long a successful operation took.
+    pub(crate) fn note_latency(&mut self, f: Function, took: Duration) {
+        if let Some(reactive) = &mut self.reactive {
+            reactive.note_latency(if is_read(f) { Access::Read } else { Access::Write }, took);
+        }
     }
 
     fn snapshot(&mut self, context: &mut FaultContext<'_>) -> io::Result<Snapshot> {
@@ -100,6 +109,7 @@ pub(super) fn nemesis_of(case: &Case, nemeses: &Selection) -> Reactive {
         recovery: test.recovery,
         // A manifest with `durable = false` is promised that.
         last_copy: if test.system.manifest().is_some() { LastCopy::Spared } else { LastCopy::Risked },
+        has_clients: test.has_clients(),
     };
     let nemesis = Reactive::new(config, choices)
         .expect("the nemeses of a reactive schedule can affect the system of its test");

@@ -4,7 +4,7 @@
 
 use engine::config::test::{Execution, SystemUnderTest};
 use nemesis_policy::profile::SelectionError;
-use nemesis_policy::{FaultFamily, KILL_CALLERS, Roster, Selection, listed};
+use nemesis_policy::{FaultFamily, KILL_CALLERS, Nemesis, OUTAGE, Roster, Selection, listed};
 use record::text::quantity::Count;
 
 use super::{Settings, SettingsError};
@@ -51,15 +51,23 @@ impl Settings {
         execution: Execution,
     ) -> Result<Selection, SettingsError> {
         let roster = self.roster(system);
-        let mut allowed = execution.fault_families(&**system);
-        allowed.retain(|family| roster.allows(*family));
-        let in_all = Vec::from_iter(allowed.iter().copied().filter(|family| roster.is_sensitive_to(*family)));
-        let named = Selection::read(&self.nemesis, &allowed, &in_all).map_err(|error| match error {
-            SelectionError::NotHere(name) => SettingsError::new("nemesis", &refusal(name, system, execution)),
+        let possible = execution.fault_families(&**system);
+        let in_all =
+            Vec::from_iter(possible.iter().copied().filter(|family| roster.is_sensitive_to(*family)));
+        let named = Selection::read(&self.nemesis, &possible, &in_all).map_err(|error| match error {
+            SelectionError::NotHere(name) => SettingsError::new("nemesis", &refusal(name, system)),
             SelectionError::Unknown(_) | SelectionError::NoneBesideOthers => {
                 SettingsError::new("nemesis", &error)
             }
         })?;
+        // An outage need not be a crash.
+        let mut others = named.nemeses().iter().filter(|nemesis| nemesis.name != OUTAGE);
+        if let Some(Nemesis { name, .. }) = others.find(|nemesis| !roster.allows(nemesis.family)) {
+            let reason = format!(
+                "nemesis {name:?} cannot be applied to {system}: `crashes` lets none of its nodes crash"
+            );
+            return Err(SettingsError::new("nemesis", &reason));
+        }
         if named.has(KILL_CALLERS) && !execution.has_snapshots() {
             return Err(SettingsError::new("nemesis", &needs_simulated_manifest(KILL_CALLERS)));
         }
@@ -114,13 +122,8 @@ impl Settings {
 }
 
 /// Why `system` cannot get the nemesis called `name`.
-fn refusal(name: &str, system: &SystemUnderTest, execution: Execution) -> String {
+fn refusal(name: &str, system: &SystemUnderTest) -> String {
     let family = name.parse::<Selection>().expect("the catalogue has it").nemeses()[0].family;
-    if execution.fault_families(&**system).contains(&family) {
-        return format!(
-            "nemesis {name:?} cannot be applied to {system}: `crashes` lets none of its nodes crash"
-        );
-    }
     if Execution::Lab.fault_families(&**system).contains(&family) {
         return format!("nemesis {name:?} cannot be simulated for {system}; use --world real");
     }

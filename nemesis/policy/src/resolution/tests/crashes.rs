@@ -1,6 +1,8 @@
 //! The gate that keeps every fault within the promised crashes.
 
 use super::{SEEDS, cluster_state, episode, node, nodes, resolve, roster};
+use crate::layout::Role;
+use crate::reactive::LastCopy;
 use crate::{CrashPromise, Crashes, Fault, FaultFamily, Roster, Target};
 
 /// Five replicas, of which two may fail.
@@ -55,4 +57,22 @@ fn faults_of_disks_cannot_touch_a_system_in_memory() {
     roster.services.clear();
     let families = [FaultFamily::Kill, FaultFamily::Power, FaultFamily::Disk];
     assert_eq!(families.map(|family| roster.is_sensitive_to(family)), [true, false, false]);
+}
+
+#[test]
+fn a_service_in_memory_keeps_its_last_copy() {
+    let stores = vec![node("store1"), node("store2")];
+    let mut roster = Roster { services: stores.clone(), ..roster(3) };
+    roster.layout.roles.push(Role { name: "store".to_owned(), nodes: stores.clone(), spares: 1 });
+    let promise = CrashPromise { nodes: stores.clone(), spares: 1, crashes: Crashes::Any, is_durable: false };
+    roster.layout.crash_promises.push(promise);
+    let mut state = cluster_state(&["n1"], &[]);
+    state.crashes.last_copy = LastCopy::Spared;
+    for seed in 0..SEEDS {
+        let kill = episode(Fault::Kill, Target::Named(stores.clone()), seed);
+        state.crashes.unrecovered.clear();
+        assert_eq!(resolve(&kill, &roster, &state).unwrap().nodes.len(), 1);
+        state.crashes.unrecovered = nodes(&["store2"]);
+        assert_eq!(resolve(&kill, &roster, &state).unwrap().nodes, nodes(&["store2"]));
+    }
 }
