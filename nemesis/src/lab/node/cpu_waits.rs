@@ -1,4 +1,4 @@
-//! How long threads have waited for a CPU, as the kernel counts it.
+//! How long threads have waited for a CPU and how long they have run, as the kernel counts it.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,7 +11,13 @@ use super::state::{numbered_entries, read_process};
 
 /// The time that each thread has waited for a CPU while it was runnable. Time in which it slept or was stopped does not count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct CpuWaits(BTreeMap<ThreadId, Duration>);
+pub struct CpuWaits(BTreeMap<ThreadId, Times>);
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+struct Times {
+    waited: Duration,
+    ran: Duration,
+}
 
 /// A thread of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -38,17 +44,33 @@ impl CpuWaits {
 
     /// The longest time that a thread has waited since `earlier`.
     pub fn longest_since(&self, earlier: &Self) -> Duration {
-        let since = |(thread, wait): (&ThreadId, &Duration)| {
-            wait.saturating_sub(earlier.0.get(thread).copied().unwrap_or_default())
-        };
-        self.0.iter().map(since).max().unwrap_or_default()
+        self.since(earlier).map(|times| times.waited).max().unwrap_or_default()
+    }
+
+    /// The CPU time that all threads have used since `earlier`.
+    pub fn used_since(&self, earlier: &Self) -> Duration {
+        self.since(earlier).map(|times| times.ran).sum()
+    }
+
+    fn since(&self, earlier: &Self) -> impl Iterator<Item = Times> {
+        self.0.iter().map(|(thread, times)| {
+            let before = earlier.0.get(thread).copied().unwrap_or_default();
+            Times {
+                waited: times.waited.saturating_sub(before.waited),
+                ran: times.ran.saturating_sub(before.ran),
+            }
+        })
     }
 }
 
-fn threads(process: u32, directory: &Path) -> impl Iterator<Item = (ThreadId, Duration)> + use<> {
+fn threads(process: u32, directory: &Path) -> impl Iterator<Item = (ThreadId, Times)> + use<> {
     numbered_entries(&directory.join("task")).filter_map(move |(thread, directory)| {
         let schedstat: Schedstat = read_process(directory.join("schedstat"))?;
-        Some((ThreadId { process, thread }, Duration::from_nanos(schedstat.run_delay)))
+        let times = Times {
+            waited: Duration::from_nanos(schedstat.run_delay),
+            ran: Duration::from_nanos(schedstat.sum_exec_runtime),
+        };
+        Some((ThreadId { process, thread }, times))
     })
 }
 
@@ -57,7 +79,9 @@ mod tests {
     use super::*;
 
     fn waits(threads: &[(u32, u64)]) -> CpuWaits {
-        let wait = |&(thread, ms)| (ThreadId { process: 7, thread }, Duration::from_millis(ms));
+        let wait = |&(thread, ms)| {
+            (ThreadId { process: 7, thread }, Times { waited: Duration::from_millis(ms), ..Times::default() })
+        };
         CpuWaits(threads.iter().map(wait).collect())
     }
 
