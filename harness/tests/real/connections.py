@@ -6,12 +6,14 @@ observation is a line that begins with `seen`, so no result depends on how fast 
 
 import ctypes
 import errno
+import os
 import select
 import socket
 import struct
 import sys
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 ECHO_PORT = 7000
 WRITES = 100
@@ -62,20 +64,28 @@ def give_up_after_a_second(connection):
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 1000)
 
 
-def sender_in_partition(sent, reset, abandoned):
+def abort(connection):
+    connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    connection.close()
+
+
+def sender_in_partition(sent, reset, abandoned, aborted):
     sent.send(b"x")
-    reset.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    reset.close()
+    abort(reset)
+    aborted.send(b"x")
+    aborted.shutdown(socket.SHUT_WR)
+    abort(aborted)
     give_up_after_a_second(abandoned)
     abandoned.send(b"x")
     report("sender with a timeout", outcome(abandoned.recv, 1))
 
 
-def receiver_in_partition(sent, reset, abandoned):
+def receiver_in_partition(sent, reset, abandoned, aborted):
     report("data", outcome(sent.recv, 1))
     await_end_of_fault("n2")
     report("reset", outcome(reset.recv, 1, socket.MSG_DONTWAIT))
     report("data after its timeout", outcome(abandoned.recv, 1, socket.MSG_DONTWAIT))
+    report("aborted data", outcome(aborted.recv, 1, socket.MSG_DONTWAIT))
     reset.send(b"x")
     report("half-open connection", outcome(reset.recv, 1))
 
@@ -106,14 +116,21 @@ def receiver_in_one_way_cut(stream):
 
 def sender_in_pause(stream):
     give_up_after_a_second(stream)
-    report("closed window", outcome(stream.sendall, bytes(32 << 20)))
+    report("closed window", outcome(lambda: stream.sendall(bytes(1 << 20)) or stream.recv(1)))
+
+
+def write_to_full_pipe():
+    _, pipe = os.pipe()
+    return "short" if os.write(pipe, bytes(1 << 20)) < 1 << 20 else "whole"
 
 
 def receiver_in_pause(_stream):
     """Python's own epoll repeats an interrupted call."""
     libc = ctypes.CDLL(None, use_errno=True)
+    write = ThreadPoolExecutor().submit(write_to_full_pipe)
     libc.epoll_wait(libc.epoll_create1(0), ctypes.create_string_buffer(16), 1, -1)
     report("epoll_wait", errno.errorcode[ctypes.get_errno()])
+    report("blocked write", write.result())
 
 
 SCENARIOS = {

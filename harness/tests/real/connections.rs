@@ -32,6 +32,7 @@ const PARTITION: Scenario = Scenario {
         "data: b'x'",
         "reset: EAGAIN",
         "data after its timeout: EAGAIN",
+        "aborted data: EAGAIN",
         "half-open connection: ECONNRESET",
         "sender with a timeout: ETIMEDOUT",
     ],
@@ -53,7 +54,7 @@ const ONE_WAY: Scenario = Scenario {
 const PAUSE: Scenario = Scenario {
     name: "pause",
     fault: "fault = 'pause.one'\ntarget = ['n1']\nlasts = '10s'",
-    expected: &["epoll_wait: EINTR", "closed window: ETIMEDOUT"],
+    expected: &["epoll_wait: EINTR", "blocked write: short", "closed window: ETIMEDOUT"],
 };
 
 fn check(Scenario { name, fault, expected }: &Scenario, world: &str) {

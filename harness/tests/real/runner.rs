@@ -12,8 +12,8 @@ use super::{
     cluster, combinations, compose, connections, coverage, crash, deaths, debug, directories, fail_fast,
     faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library,
     machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator, ordinary_servers,
-    reactive, retests, roles, runs, scenario, search, series, shop, stale_reads, stalls, test_commands,
-    traced, tutorials, watches,
+    reactive, retests, roles, runs, scenario, search, series, shop, shortcuts, stale_reads, stalls,
+    test_commands, traced, tutorials, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -120,6 +120,7 @@ const COMPUTING: &[&[Test]] = &[
     clues::SIMULATED,
     ordinary_servers::SIMULATED,
     leaders::SIMULATED,
+    shortcuts::SIMULATED,
     connections::SIMULATED,
     network::SIMULATED,
     applications::SIMULATED,

@@ -66,6 +66,7 @@ mod scenario;
 mod search;
 mod series;
 mod shop;
+mod shortcuts;
 mod stale_reads;
 mod stalls;
 mod test_commands;

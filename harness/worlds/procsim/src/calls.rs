@@ -60,7 +60,12 @@ impl Step<'_> {
         use Sysno::*;
         let Some(kind) = call.kind() else { return Err(StepError::unsupported(call.name())) };
         if self.thread.progress.after_stop == AfterStop::WasStopped {
-            return Err(Errno::EINTR.into());
+            let transferred = self.thread.progress.bytes_transferred;
+            return if 0 < transferred {
+                Ok(Outcome::Return(transferred as i64))
+            } else {
+                Err(Errno::EINTR.into())
+            };
         }
         if !matches!(kind, futex | nanosleep | clock_nanosleep) {
             self.thread.idle_rounds = 0;

@@ -8,6 +8,7 @@ mod idle_loops;
 pub(crate) mod monitor;
 mod process;
 mod scheduler;
+mod shortcuts;
 mod snapshot;
 mod step;
 mod timers;
@@ -25,7 +26,8 @@ use nemesis_policy::clock::Shift;
 use nemesis_policy::disk::FileOp;
 use rand_chacha::ChaCha8Rng;
 
-use self::idle_loops::FullSpeed;
+use self::idle_loops::UnpausedRounds;
+use self::shortcuts::Shortcuts;
 use crate::buffered::Buffer;
 use crate::buffered::extended::MachineDevices;
 use crate::calls::FutexQueue;
@@ -61,6 +63,7 @@ use crate::watch::CallWatch;
 pub use idle_loops::IdleLoops;
 pub(crate) use process::{AfterStop, Groups, Priority, Process, ProcessId, Thread, ThreadId, open_pidfd};
 pub(crate) use scheduler::{Scheduler, Wait};
+pub use shortcuts::FullSpeed;
 pub(crate) use step::{Outcome, Step};
 pub(crate) use timers::{AtClockStep, Setting, Target, TimerId, TimerSignal, Timers};
 
@@ -74,6 +77,11 @@ const BUSY_STEP_TIME: Duration = Duration::from_micros(50);
 /// A host, by its position in [`Config::hosts`](crate::Config::hosts).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct HostId(pub u16);
+
+impl HostId {
+    /// Where packets go whose address no host has any more.
+    pub(crate) const NOWHERE: Self = Self(u16::MAX);
+}
 
 /// How to set up a host.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -134,6 +142,9 @@ pub(crate) struct Shared {
     pub(crate) cpus_of_go: u8,
     pub(crate) has_go_counted_cpus: bool,
     pub(crate) idle_loops: IdleLoops,
+    pub(crate) full_speed: Option<FullSpeed>,
+    /// When a thread or a host was last slowed down.
+    pub(crate) last_shortcut: Option<Time>,
 }
 
 pub(crate) struct Host {
@@ -195,7 +206,8 @@ pub(crate) struct Host {
     pub(crate) first_role: Role,
     boot: Option<Boot>,
     steps_since_idle: u64,
-    full_speed: FullSpeed,
+    shortcuts: Shortcuts,
+    unpaused_rounds: UnpausedRounds,
     /// The thread of the last step.
     last_thread: ThreadId,
     stall: Option<Stall>,
@@ -213,7 +225,7 @@ impl Host {
     pub(crate) fn new(
         id: HostId,
         config: &HostConfig,
-        addresses: Rc<[Ipv4Addr]>,
+        addresses: Vec<Ipv4Addr>,
         seed: u64,
     ) -> io::Result<Self> {
         let preempt_one_in = match config.preemption {
@@ -264,7 +276,8 @@ impl Host {
             first_role: Role::Ordinary,
             boot: None,
             steps_since_idle: 0,
-            full_speed: FullSpeed::default(),
+            shortcuts: Shortcuts::default(),
+            unpaused_rounds: UnpausedRounds::default(),
             last_thread: ThreadId::FIRST,
             stall: None,
         })
@@ -274,7 +287,7 @@ impl Host {
         self.scheduler.reseed(stream(seed, Purpose::Scheduling(self.id)));
         self.stalls.reseed(stream(seed, Purpose::Stalls(self.id)));
         self.entropy = stream(seed, Purpose::Entropy(self.id));
-        self.full_speed = FullSpeed::draw(stream(seed, Purpose::IdleLoops(self.id)));
+        self.unpaused_rounds = UnpausedRounds::draw(stream(seed, Purpose::IdleLoops(self.id)));
     }
 
     pub(crate) const fn is_running(&self) -> bool {
@@ -301,6 +314,7 @@ impl Host {
         self.uncopied = None;
         self.image = None;
         self.stall = None;
+        self.shortcuts = Shortcuts::default();
         let prepared = Step::new(self, &mut thread, shared).prepare_first_program();
         let prepared = prepared.map_err(|error| self.explain(error, &thread));
         self.add_thread(thread);
@@ -329,11 +343,11 @@ impl Host {
         }
     }
 
-    /// Some calls fail with `EINTR` after their process was stopped, even without a signal handler (signal(7)).
+    /// Some calls end after their process was stopped, even without a signal handler (signal(7)).
     pub(crate) fn interrupt_waits(&mut self, is_stopped: impl Fn(ProcessId) -> bool) {
         for thread in self.threads.values_mut().filter(|thread| is_stopped(thread.process)) {
             let is_waiting = self.scheduler.deadline_of(thread.id).is_some();
-            if is_waiting && thread.progress.after_stop == AfterStop::Fails {
+            if is_waiting && thread.progress.after_stop == AfterStop::Ends {
                 thread.progress.after_stop = AfterStop::WasStopped;
                 self.scheduler.wake(thread.id);
             }
@@ -399,16 +413,24 @@ impl Host {
             self.threads.insert(id, thread);
             return Ok(());
         }
+        self.shortcuts.advance(self.now, shared.full_speed);
+        self.network.set_idle_loops(if self.shortcuts.are_allowed() {
+            shared.idle_loops
+        } else {
+            IdleLoops::Simulated
+        });
         if let Some(pause) = self.pause_of_idle_loop(&mut thread, shared.idle_loops) {
-            self.scheduler.park(id, Wait::until(self.now + pause));
-            // The thread would have computed all the time.
-            self.cpu_time += pause;
+            shared.last_shortcut = Some(self.now + pause);
+            self.skip_rounds(&thread, pause);
             self.threads.insert(id, thread);
             return Ok(());
         }
         self.last_thread = id;
         self.steps_since_idle += 1;
         self.spend_call();
+        if self.has_slow_steps() {
+            shared.last_shortcut = Some(self.now);
+        }
         shared.profiler.begin_step();
         let stepped = Step::new(self, &mut thread, shared).run();
         shared.profiler.end_step(thread.program);
@@ -437,8 +459,26 @@ impl Host {
                 polling.take_pause(tracee.pending_call()).or_else(|| polling.take_pause_at_end_of_stream())
             }
         }?;
-        let is_left_out = self.full_speed.leaves_out_pause();
+        if !self.shortcuts.are_allowed() {
+            self.shortcuts.note_idle_round();
+            return None;
+        }
+        let is_left_out = self.unpaused_rounds.leaves_out_pause();
         (!is_left_out).then_some(pause)
+    }
+
+    /// Parks a thread that would have gone round its idle loop all the time.
+    fn skip_rounds(&mut self, thread: &Thread, pause: Duration) {
+        self.scheduler.park(thread.id, Wait::until(self.now + pause));
+        self.cpu_time += pause;
+        self.shortcuts.note_cpu_time(pause);
+        if thread.polling.keeps_reading_clock() {
+            self.shortcuts.note_clock_reads(pause);
+        }
+    }
+
+    fn has_slow_steps(&self) -> bool {
+        BUSY_STEPS <= self.steps_since_idle && self.shortcuts.are_allowed()
     }
 
     pub(crate) const fn descriptors_version(&self) -> DescriptorsVersion {
@@ -455,12 +495,13 @@ impl Host {
 
     fn spend_call(&mut self) {
         self.stalls.note_call();
-        self.spend(if self.steps_since_idle < BUSY_STEPS { STEP_TIME } else { BUSY_STEP_TIME });
+        self.spend(if self.has_slow_steps() { BUSY_STEP_TIME } else { STEP_TIME });
     }
 
     pub(crate) fn spend(&mut self, time: Duration) {
         self.now += time;
         self.cpu_time += time;
+        self.shortcuts.note_cpu_time(time);
     }
 
     fn add_thread(&mut self, thread: Box<Thread>) {

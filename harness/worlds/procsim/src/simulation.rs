@@ -10,7 +10,6 @@ use std::io::{self, Read, Write};
 use std::net::Ipv4Addr;
 use std::os::fd::AsFd;
 use std::path::PathBuf;
-use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -93,8 +92,8 @@ impl Simulation {
         setrlimit(Resource::RLIMIT_NOFILE, descriptors_max, descriptors_max)?;
         let pin = Pin::new()?;
         let count = u16::try_from(config.hosts.len()).map_err(io::Error::other)?;
-        let addresses: Rc<[_]> = config.hosts.iter().map(|host| host.address).collect();
-        let host = |(id, host)| Host::new(HostId(id), host, Rc::clone(&addresses), config.seed);
+        let addresses = Vec::from_iter(config.hosts.iter().map(|host| host.address));
+        let host = |(id, host)| Host::new(HostId(id), host, addresses.clone(), config.seed);
         Ok(Self {
             now: Time(0),
             hosts: (0..).zip(&config.hosts).map(host).collect::<io::Result<_>>()?,
@@ -116,6 +115,8 @@ impl Simulation {
                 cpus_of_go: 1,
                 has_go_counted_cpus: false,
                 idle_loops: IdleLoops::Simulated,
+                full_speed: None,
+                last_shortcut: None,
             },
             capture: None,
             watched_senders: BTreeSet::new(),
@@ -210,13 +211,14 @@ impl Simulation {
         self.host(host).clock.time_of_day(self.now + later)
     }
 
-    /// Gives a host that does not run another address. Its former address is unreachable from now on.
+    /// Gives a host that does not run another address. Packets to its former address are lost from now on.
     pub fn set_address(&mut self, host: HostId, address: Ipv4Addr) -> io::Result<()> {
         let moved = self.host_at_present(host);
         moved.address = address;
         moved.namespaces.set_address(address)?;
-        let addresses: Rc<[_]> = self.hosts.iter().map(|host| host.address).collect();
-        self.hosts.iter_mut().for_each(|host| host.network.addresses = Rc::clone(&addresses));
+        self.check_all_connections();
+        self.hosts.iter_mut().for_each(|other| other.network.note_move(host, address));
+        self.network.note_move(host);
         Ok(())
     }
 
@@ -504,7 +506,9 @@ impl Simulation {
         let host = &mut self.hosts[usize::from(id.0)];
         let failures = host.network.failures();
         host.network.check_connections(host.now, |other, endpoint| {
-            self.network.connects(id, other) && !self.network.is_silent(id, other, endpoint)
+            other != HostId::NOWHERE
+                && self.network.connects(id, other)
+                && !self.network.is_silent(id, other, endpoint)
         });
         if failures < host.network.failures() {
             host.scheduler.poll_after(Change::Local);
@@ -535,17 +539,21 @@ impl Simulation {
 
     fn send_packets(&mut self, id: HostId) {
         let host = &mut self.hosts[usize::from(id.0)];
-        for packet in host.network.outbox.drain(..) {
+        for packet in host.network.outbox.drain(..).filter(|packet| packet.to != HostId::NOWHERE) {
             self.shared.trace.add_bytes(packet.body.payload());
             if let Some(capture) = &mut self.capture {
                 capture.note_departure(host.now, id, &packet);
             }
             self.network.send(host.now, id, packet);
         }
-        for (remote, endpoint) in host.network.abandoned.drain(..) {
+        for (remote, endpoint) in
+            host.network.abandoned.drain(..).filter(|(remote, _)| *remote != HostId::NOWHERE)
+        {
             self.network.withdraw(id, remote, endpoint);
         }
-        for (remote, endpoint) in host.network.orphaned.drain(..) {
+        for (remote, endpoint) in
+            host.network.orphaned.drain(..).filter(|(remote, _)| *remote != HostId::NOWHERE)
+        {
             self.network.note_close(host.now, id, remote, endpoint);
         }
     }

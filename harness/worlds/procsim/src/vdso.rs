@@ -1,6 +1,6 @@
 //! The vDSO that programs get in place of the kernel's. It reads virtual time from a shared page, without a system call.
 //!
-//! Each read advances the clock a little, and after a hundred reads the next one is a system call. So a loop that waits for the clock ends,
+//! Each read advances the clock a little, and after some hundred reads the next one is a system call. So a loop that waits for the clock ends,
 //! and other threads run meanwhile.
 
 use std::fs::File;
@@ -52,6 +52,7 @@ pub(crate) const SCRIPT_ADDRESS: u64 = SYSCALL_ADDRESS + SYSCALL_INSTRUCTION.len
 /// How long a read of the clock takes.
 pub(crate) const READ_NS: u64 = 50;
 const READS_BETWEEN_CALLS: u64 = 100;
+const READS_BETWEEN_CALLS_AT_WORK: u64 = 500;
 
 /// Once only so many reads are left before a system call, a thread is probably timing a computation, which takes no virtual time.
 pub(crate) const LATE_READS: u64 = 76;
@@ -75,6 +76,15 @@ const VERSION_DEFINITIONS: usize = 0x1b0;
 const SYMBOLS: usize = 0x200;
 const STRINGS: usize = 0x300;
 const CODE: usize = 0x400;
+
+/// How fast a thread can read the clock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Reads {
+    /// With [`LATE_READS`].
+    SlowingDown,
+    /// As on a real machine, for a thread that reads it while it works.
+    Steady,
+}
 
 /// The vDSO of one host.
 #[derive(Debug)]
@@ -117,13 +127,17 @@ impl Vdso {
     }
 
     /// Sets the clocks before a thread runs.
-    pub(crate) fn publish(&mut self, monotonic: Duration, time_of_day: Duration) {
+    pub(crate) fn publish(&mut self, monotonic: Duration, time_of_day: Duration, reads: Reads) {
+        let (count, late_delay_ns) = match reads {
+            Reads::SlowingDown => (READS_BETWEEN_CALLS, LATE_READ_DELAY_NS),
+            Reads::Steady => (READS_BETWEEN_CALLS_AT_WORK, 0),
+        };
         self.published_ns = nanos(monotonic);
         let words = self.page.words();
         words[MONOTONIC].store(self.published_ns, Relaxed);
         words[TIME_OF_DAY_OFFSET].store(nanos(time_of_day).wrapping_sub(self.published_ns), Relaxed);
-        words[LATE_READ_DELAY].store(LATE_READ_DELAY_NS, Relaxed);
-        words[READS_LEFT].store(READS_BETWEEN_CALLS, Relaxed);
+        words[LATE_READ_DELAY].store(late_delay_ns, Relaxed);
+        words[READS_LEFT].store(count, Relaxed);
     }
 
     /// How far the thread's reads have advanced the clock since [`Self::publish`].

@@ -1,5 +1,6 @@
 //! A run of simulated processes. It leaves the same files as a real run, and what a replay needs in order to be compared with it.
 
+mod confirmation;
 mod costs;
 mod output;
 mod periodic_check;
@@ -22,7 +23,7 @@ use processes::clues::{self, Focus, Observed, Observer};
 use processes::host::machine_time;
 use processes::judge::{self, Ended};
 use processes::{interrupt, stopwatch};
-use procsim::{CallLog, MONOTONIC_AT_START, UNIX_TIME_AT_START};
+use procsim::{CallLog, FullSpeed, MONOTONIC_AT_START, UNIX_TIME_AT_START};
 use record::aggregate::time_use::Activity;
 use record::results::{Repetition, Results, VerdictKind};
 use record::store::{RunDirectory, Store, files, layout};
@@ -30,6 +31,7 @@ use record::text::duration::nanos;
 use report::Run;
 use report::progress_bar::ProgressMode;
 
+use self::confirmation::CaseFiles;
 use self::costs::Costs;
 use crate::stored_cases::StoredCases;
 use crate::world::{Observing, TracedWorld};
@@ -129,7 +131,7 @@ pub(crate) fn run_in(
     progress: ProgressMode,
     purpose: Purpose<'_>,
 ) -> io::Result<Results> {
-    keep(case, directory, attempt(case, directory, progress, purpose))
+    keep(case, directory, attempt(case, directory, progress, purpose, None))
 }
 
 /// Writes the results of a run, which may be that the harness has failed.
@@ -147,13 +149,16 @@ pub(crate) fn keep(
     Ok(analyzed.results)
 }
 
+/// With `confirming`, the run replaces one whose failure a shortcut may have caused.
 fn attempt(
     case: &Case,
     directory: &RunDirectory,
     progress: ProgressMode,
     purpose: Purpose<'_>,
+    confirming: Option<FullSpeed>,
 ) -> io::Result<AnalyzedRun> {
-    let line = SimulationProgress::new(progress, "simulated", case.test.time_limit);
+    let label = if confirming.is_some() { "without shortcuts, simulated" } else { "simulated" };
+    let line = SimulationProgress::new(progress, label, case.test.time_limit);
     let mut simulator = Simulator::new(case, line)?;
     simulator.outputs.move_to(directory)?;
     simulator.world.simulation().capture_packets();
@@ -162,6 +167,9 @@ fn attempt(
         simulator.world.observing = focus_of(earlier).map_or(Observing::Nothing, Observing::Focus);
     } else if directory.features().exists() {
         simulator.world.observing = Observing::Features;
+    }
+    if let Some(full_speed) = confirming {
+        simulator.confirm_at(full_speed);
     }
     if let Purpose::Record(Replay { log_calls: Some(LoggedCalls { began, period }), .. }) = purpose {
         let origin = began.saturating_sub(MONOTONIC_AT_START);
@@ -198,7 +206,7 @@ pub(crate) fn run_with(
     keep(case, directory, conclude(case, directory, simulator.world, simulated, purpose, ProgressMode::None))
 }
 
-/// Copies the files of a simulation that has ended to `directory`, and judges it.
+/// Copies the files of a simulation that has ended to `directory`, and judges it. Makes the run again if it needs a [`confirmation`].
 pub(crate) fn conclude(
     case: &Case,
     directory: &RunDirectory,
@@ -208,13 +216,43 @@ pub(crate) fn conclude(
     progress: ProgressMode,
 ) -> io::Result<AnalyzedRun> {
     let _span = stopwatch::enter(Activity::Checking);
+    let case_files = CaseFiles::of(directory)?;
     world.export_logs(directory.path())?;
     let simulated = simulated?;
     let case = &as_stopped(case, &simulated, directory)?;
     if !simulated.was_interrupted() {
         Recorded::new(case, &simulated.observations, &simulated.trace)?.write(directory)?;
     }
-    let mut analyzed = judge_ended(case, directory, &world, &simulated, purpose)?;
+    let analyzed = judge_ended(case, directory, &world, &simulated, purpose)?;
+    if let Some(full_speed) =
+        confirmation::next(&case.test, &analyzed, simulated.trace.last_shortcut, simulated.confirming)
+        && !simulated.was_interrupted()
+        && !is_exact_replay(purpose, &simulated)?
+    {
+        drop(world);
+        case_files.remove_others(directory)?;
+        let _span = stopwatch::enter(Activity::Repetitions);
+        return attempt(case, directory, progress, purpose, Some(full_speed));
+    }
+    add_evidence(case, directory, world, &simulated, analyzed, purpose, progress)
+}
+
+/// Whether a run was the same as an earlier one, which has been confirmed already.
+fn is_exact_replay(purpose: Purpose<'_>, simulated: &Simulated) -> io::Result<bool> {
+    let Some(earlier) = purpose.earlier() else { return Ok(false) };
+    Ok(matches!(recording::compare(earlier, &simulated.trace, &simulated.journal)?, Repetition::Exact { .. }))
+}
+
+/// Adds what the `purpose` of a judged run asks for: its packets, the data of its nodes, a repetition and clues.
+fn add_evidence(
+    case: &Case,
+    directory: &RunDirectory,
+    world: TracedWorld,
+    simulated: &Simulated,
+    mut analyzed: AnalyzedRun,
+    purpose: Purpose<'_>,
+    progress: ProgressMode,
+) -> io::Result<AnalyzedRun> {
     if matches!(world.observing, Observing::Features) {
         clues::features::write(&analyzed, directory, &world.entered_functions())?;
     }

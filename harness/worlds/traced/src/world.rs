@@ -8,6 +8,7 @@ pub mod client_host;
 mod clients;
 mod cluster;
 pub mod debug;
+mod downtime;
 mod environment;
 mod export;
 mod fork;
@@ -36,13 +37,14 @@ use nemesis_policy::machine::Machine;
 use nemesis_policy::schedule::Branch;
 use nemesis_policy::{Cluster, Verification};
 use processes::cluster::{DiskState, Disks};
-use procsim::{Input, MONOTONIC_AT_START, Simulation, Summary};
+use procsim::{FullSpeed, Input, MONOTONIC_AT_START, Simulation, Summary};
 use record::services::Traffic;
 use replication::NodeId;
 
 use self::clients::ClientChannel;
 use self::cluster::TracedCluster;
 use self::debug::Debugger;
+use self::downtime::Downtime;
 use self::logs::Logs;
 use self::protocol::{Reply, Request};
 
@@ -87,6 +89,7 @@ pub enum Stage {
 pub struct TracedWorld {
     cluster: TracedCluster,
     clients: ClientChannel,
+    downtime: Downtime,
     logs: Logs,
     /// `None` while the interpreter leads.
     stage: Option<Stage>,
@@ -111,6 +114,9 @@ pub struct Trace {
     pub inputs: Vec<Input>,
     /// The checksum of each log of each node, by its path in the directory of the run.
     pub logs: BTreeMap<String, String>,
+    pub full_speed: Option<FullSpeed>,
+    /// See [`Simulation::last_shortcut`].
+    pub last_shortcut: Option<Duration>,
 }
 
 impl TracedWorld {
@@ -123,6 +129,7 @@ impl TracedWorld {
             progress: Rc::clone(&config.progress),
             cluster,
             clients: ClientChannel::new()?,
+            downtime: Downtime::default(),
             start: Duration::ZERO,
             failure: None,
             skipped: Duration::ZERO,
@@ -176,7 +183,13 @@ impl TracedWorld {
         let TracedCluster { simulation, hosts, .. } = &mut self.cluster;
         let summary = simulation.finish()?;
         self.logs.limit_all();
-        Ok(Trace { summary, inputs: simulation.inputs(), logs: logs::checksums(simulation, hosts)? })
+        Ok(Trace {
+            summary,
+            inputs: simulation.inputs(),
+            logs: logs::checksums(simulation, hosts)?,
+            full_speed: simulation.full_speed(),
+            last_shortcut: simulation.last_shortcut(),
+        })
     }
 
     /// Copies the logs of the nodes and the clients to the directory of the run. No program may run any more.
@@ -228,6 +241,7 @@ impl TracedWorld {
     /// Runs the simulation until something happens, at the latest until the virtual time `until`.
     fn advance(&mut self, mut until: Duration) -> io::Result<()> {
         until = until.min(self.cluster.simulation.now() + ADVANCE_MAX);
+        self.cluster.simulation.note_downtime(self.downtime.is_down(self.cluster.simulation.now()));
         let clients = self.cluster.hosts.clients();
         if self.clients.flush()? {
             self.cluster.simulation.notify(clients)?;
@@ -317,6 +331,7 @@ impl World for TracedWorld {
         for (node, address) in self.cluster.address_changes.take_news() {
             self.clients.send(&Request::SetAddress(node, address));
         }
+        self.downtime.note_invocation(invocation, self.cluster.simulation.now());
         self.clients.send(&Request::invoke(invocation));
     }
 
@@ -329,7 +344,11 @@ impl World for TracedWorld {
                 break;
             }
         }
-        self.clients.take_completions()
+        let completions = self.clients.take_completions();
+        for completion in &completions {
+            self.downtime.note_completion(completion);
+        }
+        completions
     }
 
     fn retire(&mut self, process: Process) {

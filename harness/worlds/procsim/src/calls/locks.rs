@@ -77,7 +77,7 @@ impl Step<'_> {
         self.write_time(SCRATCH_ADDRESS, Duration::ZERO, Unit::Nanoseconds)?;
         let attempt =
             Call::new(Sysno::semtimedop, &[call.args[0], call.args[1], call.args[2], SCRATCH_ADDRESS]);
-        self.thread.progress.after_stop = AfterStop::Fails;
+        self.thread.progress.after_stop = AfterStop::Ends;
         match self.retry(attempt, deadline) {
             Ok(Outcome::Wait(_)) if flags.iter().any(is_nowait) => {
                 Err(StepError::unsupported("semop with IPC_NOWAIT for only some operations"))

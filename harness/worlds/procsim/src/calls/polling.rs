@@ -92,7 +92,7 @@ impl Step<'_> {
             }
             return SUCCESS;
         }
-        self.thread.progress.after_stop = AfterStop::Fails;
+        self.thread.progress.after_stop = AfterStop::Ends;
         let mask = if call.kind() == Some(Sysno::epoll_wait) { 0 } else { call.args[4] };
         self.wait_with_mask(Wait { deadline, descriptors: vec![(epoll, PollFlags::IN)] }, mask)
     }

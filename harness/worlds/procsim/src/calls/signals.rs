@@ -189,7 +189,7 @@ impl Step<'_> {
         } else if deadline <= self.host.now {
             Err(Errno::EAGAIN.into())
         } else {
-            self.thread.progress.after_stop = AfterStop::Fails;
+            self.thread.progress.after_stop = AfterStop::Ends;
             Ok(Outcome::Wait(Wait::until(deadline)))
         }
     }

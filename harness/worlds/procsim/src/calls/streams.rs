@@ -301,7 +301,7 @@ impl Step<'_> {
         self.wait_for_next_part(descriptor, PollFlags::OUT)
     }
 
-    /// A timeout or a signal ends the call with the bytes that it has transferred so far.
+    /// A timeout, a signal or a stop of the process ends the call with the bytes that it has transferred so far.
     pub(super) fn wait_for_next_part(&mut self, descriptor: Rc<Descriptor>, events: PollFlags) -> Handled {
         let deadline = self.socket_deadline(&descriptor, events)?;
         let is_over = deadline <= self.host.now;
@@ -311,7 +311,10 @@ impl Step<'_> {
             0 if is_over => Err(Errno::EAGAIN.into()),
             0 => self.wait_for_socket(wait),
             _ if is_over || self.is_interrupted(None)? => Ok(Outcome::Return(transferred as i64)),
-            _ => Ok(Outcome::Wait(wait)),
+            _ => {
+                self.thread.progress.after_stop = AfterStop::Ends;
+                Ok(Outcome::Wait(wait))
+            }
         }
     }
 
@@ -337,7 +340,7 @@ impl Step<'_> {
         let progress = &mut self.thread.progress;
         let has_begun = progress.bytes_transferred > 0 || progress.datagrams_received > 0;
         progress.after_stop =
-            if wait.deadline == Time::NEVER || has_begun { AfterStop::Continues } else { AfterStop::Fails };
+            if wait.deadline == Time::NEVER || has_begun { AfterStop::Continues } else { AfterStop::Ends };
         self.wait_for_restart(wait)
     }
 

@@ -4,6 +4,8 @@
 //! threshold the thread is parked between its rounds, for longer and longer, as if it had lost its CPU. So a
 //! program cannot do anything here that it could not do on a busy machine.
 //!
+//! Reads of the clock raise the score only if [`super::shortcuts`] no longer takes them for work.
+//!
 //! A thread that logs the end of a stream and reads it again makes other calls too. Such rounds are counted apart.
 //!
 //! Some races need a loop to run at full speed. So in one run in 16, a host leaves out its first pauses.
@@ -29,6 +31,9 @@ const PROGRESS_POINTS: u32 = 32;
 const ENDS_OF_STREAM_MAX: u32 = 256;
 const END_OF_STREAM_PAUSE: Duration = Duration::from_millis(20);
 
+/// A thread whose reads of the clock have taken so long since it last waited does not just time a short computation.
+const CLOCK_LOOP_TIME_MIN: Duration = Duration::from_millis(1);
+
 const FULL_SPEED_ONE_IN: u32 = 16;
 
 /// A loop that reads the clock makes so many rounds in about three seconds.
@@ -40,7 +45,7 @@ pub enum IdleLoops {
     /// Every round is simulated.
     Simulated,
     /// A thread that only polls or keeps reading at the end of a stream is parked, and a host that keeps dialling a closed port is slowed
-    /// down.
+    /// down, as is a storm of messages.
     Skipped,
 }
 
@@ -54,11 +59,13 @@ pub(crate) struct Polling {
     ends_of_stream: u32,
     /// Whether one of them has come after its last pause.
     has_read_end: bool,
+    /// The virtual time that its reads of the clock have taken since it last waited.
+    clock_time: Duration,
 }
 
 /// The pauses that a host still leaves out.
 #[derive(Debug, Default)]
-pub(super) struct FullSpeed {
+pub(super) struct UnpausedRounds {
     rounds_left: u32,
 }
 
@@ -85,7 +92,16 @@ impl Polling {
         self.raise(CLOCK_READS_POINTS);
     }
 
+    pub(super) fn note_clock_time(&mut self, time: Duration) {
+        self.clock_time += time;
+    }
+
+    pub(super) fn keeps_reading_clock(&self) -> bool {
+        CLOCK_LOOP_TIME_MIN <= self.clock_time
+    }
+
     pub(super) const fn note_wait(&mut self) {
+        self.clock_time = Duration::ZERO;
         self.ends_of_stream = 0;
         self.note_progress();
     }
@@ -115,7 +131,7 @@ impl Polling {
     }
 }
 
-impl FullSpeed {
+impl UnpausedRounds {
     pub(super) fn draw(mut rng: ChaCha8Rng) -> Self {
         Self { rounds_left: if rng.random_ratio(1, FULL_SPEED_ONE_IN) { FULL_SPEED_ROUNDS } else { 0 } }
     }

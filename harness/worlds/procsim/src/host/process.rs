@@ -140,8 +140,9 @@ pub(crate) struct Progress {
 pub(crate) enum AfterStop {
     #[default]
     Continues,
-    Fails,
-    /// It fails as soon as its thread runs.
+    /// It returns the number of bytes that it has transferred, or else fails with `EINTR`.
+    Ends,
+    /// It ends as soon as its thread runs.
     WasStopped,
 }
 

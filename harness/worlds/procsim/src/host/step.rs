@@ -24,6 +24,7 @@ use crate::spin::{Halt, Spin};
 use crate::time::{Time, nanos};
 use crate::trace::Entry;
 use crate::tracee::{Call, Stop, Tracee};
+use crate::vdso::Reads;
 use crate::{cpuid, hardware_rng, vdso};
 
 const RDTSC: [u8; 2] = [0x0f, 0x31];
@@ -378,22 +379,42 @@ impl<'a> Step<'a> {
     fn publish(&mut self, buffered_calls: usize) {
         let clock = self.own_clock();
         let monotonic = clock.monotonic(self.host.now);
-        self.host.vdso.publish(monotonic, clock.time_of_day(self.host.now));
+        self.host.vdso.publish(monotonic, clock.time_of_day(self.host.now), self.clock_reads());
         self.allow_buffered_calls(buffered_calls, monotonic);
+    }
+
+    fn clock_reads(&self) -> Reads {
+        let is_at_work =
+            self.thread.polling.keeps_reading_clock() && self.host.shortcuts.are_clock_reads_work();
+        if is_at_work { Reads::Steady } else { Reads::SlowingDown }
+    }
+
+    /// Accounts for the reads of the clock since [`Self::publish`].
+    fn account_clock_reads(&mut self) {
+        let advance = self.host.vdso.advance();
+        if advance.is_zero() {
+            return;
+        }
+        let time = self.own_clock().actual(advance);
+        if self.clock_reads() == Reads::SlowingDown {
+            if self.thread.polling.keeps_reading_clock() {
+                self.shared.last_shortcut = Some(self.host.now);
+            }
+            if self.host.vdso.has_no_reads_left() {
+                self.thread.polling.note_many_clock_reads();
+            }
+        }
+        self.host.spend(time);
+        self.host.shortcuts.note_clock_reads(time);
+        self.thread.polling.note_clock_time(time);
     }
 
     /// Accounts for what it has done without a stop. `call` is the one with which the step began.
     fn account(&mut self, call: Option<Call>) -> Result<(), StepError> {
-        let advance = self.host.vdso.advance();
-        if !advance.is_zero() {
-            self.host.spend(self.own_clock().actual(advance));
-        }
         let change = call.map_or(Change::Local, |call| self.change_by(call));
         self.host.scheduler.poll_after(change);
         self.account_buffered_calls()?;
-        if self.host.vdso.has_no_reads_left() {
-            self.thread.polling.note_many_clock_reads();
-        }
+        self.account_clock_reads();
         Ok(())
     }
 }

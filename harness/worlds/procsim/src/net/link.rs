@@ -4,6 +4,7 @@
 //! when the link is healed, unless its sender has given up by then.
 
 mod broken;
+mod storms;
 mod unacknowledged;
 
 use std::collections::BTreeMap;
@@ -15,6 +16,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use self::broken::Broken;
+use self::storms::Storms;
 use self::unacknowledged::{Flights, Orphans};
 use super::packet::{Body, Datagram, Endpoint, Header, Packet, Segment};
 use crate::HostId;
@@ -101,6 +103,7 @@ pub(crate) struct Network {
     /// For each host, the packets on their way to it.
     inboxes: Vec<BTreeMap<Arrival, InFlight>>,
     has_power: Vec<bool>,
+    pub(crate) storms: Storms,
 }
 
 #[derive(Debug)]
@@ -160,6 +163,7 @@ impl Network {
             links: ids().map(|from| ids().map(|to| link(from, to)).collect()).collect(),
             inboxes: ids().map(|_| BTreeMap::new()).collect(),
             has_power: vec![true; hosts.into()],
+            storms: Storms::new(),
         }
     }
 
@@ -243,10 +247,7 @@ impl Network {
     pub(crate) fn switch_on(&mut self, now: Time, host: HostId) {
         let had_power = std::mem::replace(&mut self.has_power[usize::from(host.0)], true);
         if !had_power {
-            for link in &mut self.links[usize::from(host.0)] {
-                link.held.clear();
-                link.broken.held.clear();
-            }
+            self.links[usize::from(host.0)].iter_mut().for_each(Link::forget_held);
             self.inboxes[usize::from(host.0)].retain(|arrival, _| arrival.from != host);
         }
         for other in (0..).map(HostId).take(self.links.len()) {
@@ -255,10 +256,21 @@ impl Network {
         }
     }
 
+    /// `host` has given up its address. What is on its way there is lost, and nothing is retransmitted from there.
+    pub(crate) fn note_move(&mut self, host: HostId) {
+        self.inboxes[usize::from(host.0)].clear();
+        for other in (0..).map(HostId).take(self.links.len()) {
+            self.link_mut(host, other).forget_held();
+            self.link_mut(other, host).forget_held();
+        }
+    }
+
     /// An end of a connection has given up, so what it has not got through is not sent again.
     pub(crate) fn withdraw(&mut self, from: HostId, to: HostId, sender: Endpoint) {
         let link = self.link_mut(from, to);
-        link.held.retain(|body| !body.is_retransmitted_by(sender));
+        if link.drops_blocked_packets() {
+            link.held.retain(|body| !body.is_retransmitted_by(sender));
+        }
         if let Some(held) = link.broken.held.get_mut(&sender.other()) {
             held.retain(|body| !body.is_retransmitted_by(sender));
         }
@@ -342,7 +354,10 @@ impl Network {
         }
         let departure = if from == to { Some(now) } else { link.departure(now, &body) };
         let Some(departure) = departure else { return };
-        let (time, duplicate) = if from == to { (now, None) } else { link.arrivals(now, departure, &body) };
+        let delay = if from == to { Some(Duration::ZERO) } else { self.storms.delay(now, from, to, &body) };
+        let Some(delay) = delay else { return };
+        let (time, duplicate) =
+            if from == to { (now, None) } else { link.arrivals(now, departure + delay, &body) };
         let packet = InFlight { body, waits_until: (now < departure).then_some(departure) };
         let mut arrive = |time, packet| {
             link.packets += 1;
@@ -369,7 +384,7 @@ impl Network {
 
     fn block(&mut self, from: HostId, to: HostId, body: Body) {
         let link = self.link_mut(from, to);
-        let is_dropped = link.conditions.hold.is_none() || link.is_cut;
+        let is_dropped = link.drops_blocked_packets();
         match body {
             Body::Abort { to } if is_dropped => link.held.push(Body::LostAbort { to }),
             body if body.is_tcp() || !is_dropped => link.held.push(body),
@@ -381,6 +396,7 @@ impl Network {
         if self.is_blocked(from, to) {
             return;
         }
+        self.storms.forget(from, to);
         self.retransmit(now, from, to);
         // Acknowledgements get through again.
         self.link_mut(to, from).flights = Flights::default();
@@ -411,6 +427,16 @@ impl Network {
 }
 
 impl Link {
+    /// Otherwise the link only holds them, and they arrive whatever becomes of their sender.
+    const fn drops_blocked_packets(&self) -> bool {
+        self.conditions.hold.is_none() || self.is_cut
+    }
+
+    fn forget_held(&mut self) {
+        self.held.clear();
+        self.broken.held.clear();
+    }
+
     /// When a packet arrives, and when its duplicate does.
     fn arrivals(&mut self, now: Time, sent: Time, body: &Body) -> (Time, Option<Time>) {
         let conditions = self.conditions;
@@ -449,7 +475,7 @@ impl Link {
             }
             time += RETRANSMISSION_TIMEOUT * (1 << losses);
         }
-        (body.is_tcp() || time == queued_until).then_some(time)
+        (body.is_retransmitted() || time == queued_until).then_some(time)
     }
 
     fn happens(&mut self, ppm: u32) -> bool {

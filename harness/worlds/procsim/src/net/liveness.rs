@@ -103,6 +103,11 @@ impl Liveness {
         if is_over { Action::TimeOut } else { Action::None }
     }
 
+    /// The window may close again before the next check.
+    pub(super) const fn note_open_window(&mut self) {
+        self.window_closed_since = None;
+    }
+
     pub(super) fn is_retransmitting(&self, now: Time) -> bool {
         self.unacknowledged_since.is_some()
             || self.retransmitted.is_some_and(|time| now.since(time) < ANSWER_TIME_MAX)

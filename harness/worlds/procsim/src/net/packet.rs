@@ -28,11 +28,12 @@ pub(crate) enum Body {
         number: u64,
         segment: Segment,
     },
-    /// The other end of the connection does not exist.
+    /// The other end of the connection does not exist. If this is lost, the retransmission of what it answers causes another.
     Reset {
         to: Endpoint,
     },
-    /// The other end was closed with unread data, or with `SO_LINGER` of zero. Nothing repeats this reset.
+    /// The other end was closed with unread data or with `SO_LINGER` of zero, or a keep-alive probe has not found it.
+    /// Nothing repeats this reset.
     Abort {
         to: Endpoint,
     },
@@ -57,7 +58,7 @@ pub(crate) enum Segment {
     /// The connection is established.
     SynAck,
     Data(Vec<u8>),
-    /// The receiver has made room for so many more bytes.
+    /// The receiver has made room for so many more bytes. Zero says that its buffer is full.
     Window(usize),
     Fin,
 }
@@ -129,6 +130,11 @@ impl Body {
     }
 
     /// Whether it is sent again until it arrives.
+    pub(crate) const fn is_retransmitted(&self) -> bool {
+        self.is_tcp() && !matches!(self, Self::Abort { .. })
+    }
+
+    /// Whether it carries or changes the state of a TCP connection.
     pub(crate) const fn is_tcp(&self) -> bool {
         !matches!(self, Self::KeepAlive { .. } | Self::Datagram(_) | Self::Unreachable { .. })
     }

@@ -9,11 +9,10 @@ mod redials;
 mod routes;
 mod udp;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
-use std::rc::Rc;
 use std::time::Duration;
 
 use nix::errno::Errno;
@@ -49,7 +48,9 @@ const QUEUE_LENGTH_MAX: usize = 4_096;
 pub(crate) struct Stack {
     host: HostId,
     /// Of all hosts.
-    pub(crate) addresses: Rc<[Ipv4Addr]>,
+    addresses: Vec<Ipv4Addr>,
+    /// Those that hosts have given up.
+    former_addresses: BTreeSet<Ipv4Addr>,
     /// Watches our ends of all sockets.
     epoll: OwnedFd,
     /// Whether a program may have written to a socket, read from a full one, or closed one.
@@ -85,10 +86,11 @@ pub(crate) struct Stack {
 }
 
 impl Stack {
-    pub(crate) fn new(host: HostId, addresses: Rc<[Ipv4Addr]>) -> io::Result<Self> {
+    pub(crate) fn new(host: HostId, addresses: Vec<Ipv4Addr>) -> io::Result<Self> {
         Ok(Self {
             host,
             addresses,
+            former_addresses: BTreeSet::new(),
             epoll: epoll::create(epoll::CreateFlags::CLOEXEC)?,
             has_activity: false,
             writes: 0,
@@ -116,6 +118,11 @@ impl Stack {
 
     pub(crate) const fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
         self.redials.idle_loops = idle_loops;
+    }
+
+    /// When a SYN has last been held back, because its program dials without a pause.
+    pub(crate) const fn last_held_syn(&self) -> Option<Time> {
+        self.redials.last_hold
     }
 
     /// The socket for which the Unix socket with this inode stands.
@@ -204,6 +211,7 @@ impl Stack {
             let State::Stream(stream) = &mut socket.state else {
                 unreachable!("only streams have endpoints")
             };
+            stream.report_full_buffer(&mut self.outbox);
             let path = if connects(stream.remote, stream.endpoint) { Path::Open } else { Path::Blocked };
             match stream.check_liveness(now, path, socket.options.timeouts()) {
                 Action::None => {}
@@ -221,12 +229,15 @@ impl Stack {
         }
     }
 
-    /// Ends a connection without telling its peer.
+    /// Ends a connection without telling its peer. Nothing is retransmitted afterwards.
     pub(crate) fn abandon(&mut self, socket: &SocketRef, error: Errno) {
         if let State::Stream(stream) = &socket.get().state {
             self.abandoned.push((stream.remote, stream.endpoint));
         }
-        self.fail(socket, error);
+        self.failures += 1;
+        self.broken_connections += u64::from(socket.phase() != Phase::Connecting);
+        socket.get_mut().error = Some(error);
+        self.close(socket);
     }
 
     /// A host without power forgets the ports of its closed connections.
@@ -292,7 +303,7 @@ impl Stack {
             Body::SynDropped { to } => self.dropped_syns.push_back((now + SYN_TIMEOUT, to)),
             Body::KeepAlive { to } => {
                 if !self.streams.contains_key(&to) {
-                    self.outbox.push(Packet { to: from, body: Body::Reset { to: to.other() } });
+                    self.outbox.push(Packet { to: from, body: Body::Abort { to: to.other() } });
                 }
             }
             Body::Datagram(datagram) => self.queue_datagram(from, datagram),
@@ -317,7 +328,7 @@ impl Stack {
         {
             self.redials.note_refusal(destination, now);
         }
-        self.fail(&socket, error);
+        self.abandon(&socket, error);
     }
 
     fn receive_segment(&mut self, socket: &SocketRef, number: u64, segment: Segment) -> io::Result<()> {
@@ -352,13 +363,6 @@ impl Stack {
         Ok(())
     }
 
-    fn fail(&mut self, socket: &SocketRef, error: Errno) {
-        self.failures += 1;
-        self.broken_connections += u64::from(socket.phase() != Phase::Connecting);
-        socket.get_mut().error = Some(error);
-        self.close(socket);
-    }
-
     fn serve(&mut self, socket: &SocketRef, events: EventFlags) -> io::Result<()> {
         let is_closed = events.intersects(EventFlags::HUP | EventFlags::ERR);
         {
@@ -378,6 +382,7 @@ impl Stack {
                 } else if is_aborted {
                     stream.send_written(our_end, Extent::BeforeReset, &mut self.buffer, &mut self.outbox)?;
                     self.outbox.push(stream.reset());
+                    self.abandoned.push((stream.remote, stream.endpoint));
                 } else {
                     if has_ended || events.contains(EventFlags::IN) {
                         let extent = if has_ended { Extent::Everything } else { Extent::Window };
@@ -421,6 +426,7 @@ impl Stack {
                 for connection in connections {
                     if let State::Stream(stream) = &connection.get().state {
                         self.outbox.push(stream.reset());
+                        self.abandoned.push((stream.remote, stream.endpoint));
                     }
                     self.close(&connection);
                 }

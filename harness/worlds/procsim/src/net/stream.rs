@@ -19,6 +19,10 @@ const WINDOW_BYTES: usize = 4 << 20;
 /// A receiver reports free room in steps of this size.
 const WINDOW_STEP_BYTES: usize = WINDOW_BYTES / 8;
 
+/// The default of `tcp_rmem`. With more than this unread, the receiver's window is closed, and the rest of [`WINDOW_BYTES`] stands for the
+/// sender's buffer.
+const RECEIVE_BUFFER_BYTES: usize = 128 << 10;
+
 pub(super) const SEGMENT_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Debug)]
@@ -29,12 +33,18 @@ pub(super) struct Stream {
     /// While it connects: the number of bytes that keep the program's end from being writable.
     filler_bytes: Option<usize>,
     sent: u64,
+    /// How many of these segments only report a window. Nothing acknowledges or retransmits those.
+    window_updates: u64,
     /// What it has sent since the last check at which the peer could be reached.
     pub(super) unacknowledged_bytes: usize,
     has_sent_fin: bool,
     has_closed_first: bool,
     /// How many more bytes it may send.
     window: usize,
+    /// Whether the peer has last reported that its buffer is full.
+    is_peer_full: bool,
+    /// Whether this end has.
+    is_full: bool,
     received: u64,
     /// Segments that have overtaken others.
     early: BTreeMap<u64, Segment>,
@@ -75,10 +85,13 @@ impl Stream {
             liveness: Liveness::default(),
             filler_bytes,
             sent: 0,
+            window_updates: 0,
             unacknowledged_bytes: 0,
             has_sent_fin: false,
             has_closed_first: false,
             window: WINDOW_BYTES,
+            is_peer_full: false,
+            is_full: false,
             received: 0,
             early: BTreeMap::new(),
             backlog: VecDeque::new(),
@@ -113,11 +126,19 @@ impl Stream {
         }
         let activity = Activity {
             is_connecting: self.is_connecting(),
-            is_window_closed: self.window == 0,
-            segments_sent: self.sent,
+            is_window_closed: self.window == 0 || self.is_peer_full,
+            segments_sent: self.sent - self.window_updates,
             segments_received: self.received,
         };
         self.liveness.check(now, path, activity, timeouts)
+    }
+
+    /// Tells the peer if the program has left more unread than a receive buffer holds.
+    pub(super) fn report_full_buffer(&mut self, outbox: &mut Vec<Packet>) {
+        if !self.is_full && RECEIVE_BUFFER_BYTES < self.backlog.len() {
+            self.is_full = true;
+            self.send(Segment::Window(0), outbox);
+        }
     }
 
     pub(super) fn is_retransmitting(&self, now: Time) -> bool {
@@ -167,7 +188,10 @@ impl Stream {
                     may_send_more = true;
                 }
                 Segment::Data(bytes) => self.backlog.extend(bytes),
+                Segment::Window(0) => self.is_peer_full = true,
                 Segment::Window(bytes) => {
+                    self.is_peer_full = false;
+                    self.liveness.note_open_window();
                     self.window += bytes;
                     may_send_more = true;
                 }
@@ -216,6 +240,7 @@ impl Stream {
 
     /// Gives the program's end as much as it takes of what has arrived.
     pub(super) fn deliver(&mut self, our_end: &End, outbox: &mut Vec<Packet>) -> io::Result<()> {
+        let unreported_before = self.unreported;
         while self.has_backlog() {
             let taken = match send(our_end, self.backlog.as_slices().0, SendFlags::NOSIGNAL) {
                 Ok(length) => length,
@@ -227,7 +252,8 @@ impl Stream {
             self.backlog.drain(..taken);
             self.unreported += taken;
         }
-        if WINDOW_STEP_BYTES <= self.unreported {
+        if WINDOW_STEP_BYTES <= self.unreported || self.is_full && unreported_before < self.unreported {
+            self.is_full = false;
             let free = std::mem::take(&mut self.unreported);
             self.send(Segment::Window(free), outbox);
         }
@@ -239,6 +265,7 @@ impl Stream {
     }
 
     fn send(&mut self, segment: Segment, outbox: &mut Vec<Packet>) {
+        self.window_updates += u64::from(matches!(segment, Segment::Window(_)));
         outbox.push(Packet {
             to: self.remote,
             body: Body::Segment { to: self.endpoint.other(), number: self.sent, segment },

@@ -2,11 +2,13 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use super::Simulation;
 use nemesis_policy::fault::FunctionName;
 
-use crate::{Binaries, HostId, IdleLoops, Site, StallId, StalledThread};
+use crate::time::Time;
+use crate::{Binaries, FullSpeed, HostId, IdleLoops, Site, StallId, StalledThread};
 
 impl Simulation {
     /// Only the programs that are started with this environment variable are under test, and those that they start.
@@ -30,9 +32,33 @@ impl Simulation {
     }
 
     /// It is [`IdleLoops::Simulated`] by default.
-    pub fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
+    pub const fn set_idle_loops(&mut self, idle_loops: IdleLoops) {
         self.shared.idle_loops = idle_loops;
-        self.hosts.iter_mut().for_each(|host| host.network.set_idle_loops(idle_loops));
+        self.network.storms.idle_loops = idle_loops;
+    }
+
+    pub const fn set_full_speed(&mut self, full_speed: Option<FullSpeed>) {
+        self.shared.full_speed = full_speed;
+        self.network.storms.full_speed = full_speed;
+    }
+
+    pub const fn full_speed(&self) -> Option<FullSpeed> {
+        self.shared.full_speed
+    }
+
+    /// When a shortcut has last made something take longer than it would have.
+    pub fn last_shortcut(&self) -> Option<Duration> {
+        let redials = self.hosts.iter().map(|host| host.network.last_held_syn());
+        redials
+            .chain([self.shared.last_shortcut, self.network.storms.last_delay])
+            .max()?
+            .map(Time::since_start)
+    }
+
+    /// Tells whether the users of the programs have been waiting in vain. Messages that never pause are then taken for a storm even if
+    /// each one is new.
+    pub const fn note_downtime(&mut self, is_down: bool) {
+        self.network.storms.is_down = is_down;
     }
 
     /// The programs under test that start from now on note the functions that they enter in `directory`, for [`binaries::coverage`].

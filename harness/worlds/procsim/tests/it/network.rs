@@ -1,5 +1,6 @@
 //! TCP and UDP between two hosts.
 
+use std::net::Ipv4Addr;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::net::UnixListener;
 use std::time::Duration;
@@ -110,6 +111,23 @@ fn keep_alive_notices_a_peer_that_has_restarted() {
     cluster.probe(A, "silent_server");
     cluster.run_until(40.0);
     assert!(cluster.output(B).ends_with(" s: Connection reset by peer\n"), "{}", cluster.output(B));
+}
+
+#[test]
+fn packets_to_a_former_address_are_lost() {
+    // Whether it connects before the move or after it, the client learns nothing until its own timeout.
+    for (moves_at, expected) in [(0.0, "127 s: "), (1.0, "6 s: Connection timed out")] {
+        let Some(mut cluster) = Cluster::new(&config(1, Preemption::Seeded)) else { return };
+        cluster.simulation.add_disk(A, Vec::new()).expect("there is nothing to read");
+        cluster.probe(A, "silent_server");
+        cluster.probe(B, "keep_alive");
+        cluster.run_until(moves_at);
+        cluster.simulation.lose_power(A, nemesis_policy::disk::Loss::Whole).expect("it has a disk");
+        cluster.simulation.set_address(A, Ipv4Addr::new(10, 0, 0, 9)).expect("it does not run");
+        cluster.probe(A, "silent_server");
+        cluster.run_until(130.0);
+        assert!(cluster.output(B).starts_with(expected), "{}", cluster.output(B));
+    }
 }
 
 #[test]

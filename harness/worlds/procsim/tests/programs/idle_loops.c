@@ -62,8 +62,35 @@ static void refused_dials(void) { repeat(dial); }
 
 static void work(void) { repeat(pass_a_byte); }
 
+/* Prints how many milliseconds it takes to look at the clock after each of half a million steps. */
+static void work_with_clock(void) {
+    double began = now();
+    for (int step = 0; step < 500000; step++) now();
+    say("%d\n", (int)(1000 * (now() - began)));
+}
+
+static struct sockaddr_in peer;
+
+static void return_datagram(void) {
+    recvfrom(client, buffer, 1, 0, (void *)&peer, &(socklen_t){sizeof peer});
+    sendto(client, "x", 1, 0, (void *)&peer, sizeof peer);
+}
+
+/* Two hosts that run this pass the same datagram back and forth. */
+static void storm(void) {
+    client = socket(AF_INET, SOCK_DGRAM, 0);
+    peer = (struct sockaddr_in){AF_INET, htons(7)};
+    bind(client, (void *)&peer, sizeof peer);
+    peer.sin_addr.s_addr = inet_addr("10.0.0.1");
+    usleep(2000);
+    gethostname(buffer, 2);
+    if (buffer[0] == 'b') sendto(client, "x", 1, 0, (void *)&peer, sizeof peer);
+    repeat(return_datagram);
+}
+
 int main(int count, char **arguments) {
     pipe2(descriptors, O_NONBLOCK);
     PROBE(clock_reads) PROBE(empty_reads) PROBE(ends_of_stream) PROBE(refused_dials) PROBE(work) PROBE(dials_with_progress)
+    PROBE(work_with_clock) PROBE(storm)
     return 2;
 }

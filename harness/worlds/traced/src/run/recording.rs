@@ -3,13 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::Path;
+use std::time::Duration;
 
 use contract::ManifestCommand;
 use contract::observations::Observations;
 use engine::config::case::Case;
-use procsim::Input;
+use procsim::{FullSpeed, Input};
 use record::results::Repetition;
 use record::store::{RunDirectory, files};
+use record::text::duration::nanos;
 use serde::{Deserialize, Serialize};
 
 use super::platform::Platform;
@@ -27,6 +29,9 @@ pub struct Recorded {
     /// If the faults were drawn during the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     schedules: Option<Schedules>,
+    /// If the run has confirmed a failure of timing, or refuted it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    full_speed: Option<StoredFullSpeed>,
     /// The checksum of each log of each node. Earlier versions recorded neither these nor the next two.
     #[serde(default)]
     logs: BTreeMap<String, String>,
@@ -47,6 +52,13 @@ struct Schedules {
     initial: String,
     /// The faults that were drawn, as they were written to `schedule.toml`.
     drawn: String,
+}
+
+/// A [`FullSpeed`].
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct StoredFullSpeed {
+    from_ns: u64,
+    allowance_ns: u64,
 }
 
 impl Recorded {
@@ -70,6 +82,10 @@ impl Recorded {
             hash: hash(trace),
             system: case.test.system.build(),
             schedules: observations.drawn.as_ref().map(schedules),
+            full_speed: trace.full_speed.map(|FullSpeed { from, allowance }| StoredFullSpeed {
+                from_ns: nanos(from),
+                allowance_ns: nanos(allowance),
+            }),
             inputs: trace.inputs.iter().filter_map(input).collect(),
         })
     }
@@ -81,6 +97,11 @@ impl Recorded {
 
     pub(crate) fn write(&self, directory: &RunDirectory) -> io::Result<()> {
         files::write(&directory.simulation(), files::json(self)?)
+    }
+
+    pub(crate) fn full_speed(&self) -> Option<FullSpeed> {
+        let StoredFullSpeed { from_ns, allowance_ns } = self.full_speed?;
+        Some(FullSpeed { from: Duration::from_nanos(from_ns), allowance: Duration::from_nanos(allowance_ns) })
     }
 
     /// The variables that its programs inherited, if they were recorded.

@@ -20,7 +20,7 @@ use nemesis_policy::{Event, FaultFamily};
 use processes::cluster::Disks;
 use processes::runner::EarlyStop;
 use processes::{interrupt, stopwatch};
-use procsim::IdleLoops;
+use procsim::{FullSpeed, IdleLoops};
 use record::aggregate::time_use::Activity;
 use record::store::RunDirectory;
 use record::store::files::optional;
@@ -30,6 +30,7 @@ use serde_json::Value;
 use super::output::Outputs;
 use super::periodic_check::PeriodicCheck;
 use super::progress::SimulationProgress;
+use super::recording::Recorded;
 use crate::world::{Trace, TracedConfig, TracedWorld};
 
 /// A world, and what it has written so far.
@@ -39,6 +40,7 @@ pub(crate) struct Simulator {
     pub(crate) early_stop: EarlyStop,
     coverage: Option<PathBuf>,
     stopped_like: Option<FailFast>,
+    confirming: Option<FullSpeed>,
     progress: SimulationProgress,
     has_started: bool,
     /// Why the start has failed, until the run reports that.
@@ -62,6 +64,8 @@ pub(crate) struct Simulated {
     pub(crate) journal: Vec<u8>,
     /// See [`PeriodicCheck::stopped_like`].
     pub(crate) stopped_like: Option<FailFast>,
+    /// See [`Simulator::confirm_at`].
+    pub(crate) confirming: Option<FullSpeed>,
 }
 
 impl StartSettings {
@@ -127,6 +131,7 @@ impl Simulator {
             early_stop: EarlyStop::Never,
             coverage: None,
             stopped_like: None,
+            confirming: None,
             progress,
             has_started: false,
             start_error: None,
@@ -152,8 +157,17 @@ impl Simulator {
         self.coverage.as_deref()
     }
 
-    /// Compares each system call with that of the run in `earlier`.
+    /// Makes the run one that confirms a failure of timing.
+    pub(crate) const fn confirm_at(&mut self, full_speed: FullSpeed) {
+        self.confirming = Some(full_speed);
+        self.world.simulation().set_full_speed(self.confirming);
+    }
+
+    /// Takes the same shortcuts as the run in `earlier`, and compares each system call with that run's.
     pub(crate) fn compare_with(&mut self, earlier: &RunDirectory) -> io::Result<()> {
+        self.world
+            .simulation()
+            .set_full_speed(Recorded::read(earlier)?.and_then(|recorded| recorded.full_speed()));
         // A branch would share the offset of an open file.
         // Without the file, only the hash of all calls is compared.
         if let Some(checksums) = optional(fs_err::read(earlier.call_checksums()))? {
@@ -195,6 +209,7 @@ impl Simulator {
             trace,
             journal: self.outputs.journal.bytes().to_vec(),
             stopped_like: self.stopped_like.take(),
+            confirming: self.confirming,
         })
     }
 

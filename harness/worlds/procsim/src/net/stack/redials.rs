@@ -27,6 +27,7 @@ pub(super) struct Redials {
     pub(super) idle_loops: IdleLoops,
     refusing: BTreeMap<SocketAddr, Refusing>,
     held: BTreeSet<(Time, Endpoint)>,
+    pub(super) last_hold: Option<Time>,
 }
 
 #[derive(Debug, Default)]
@@ -37,7 +38,12 @@ struct Refusing {
 
 impl Redials {
     pub(super) const fn new() -> Self {
-        Self { idle_loops: IdleLoops::Simulated, refusing: BTreeMap::new(), held: BTreeSet::new() }
+        Self {
+            idle_loops: IdleLoops::Simulated,
+            refusing: BTreeMap::new(),
+            held: BTreeSet::new(),
+            last_hold: None,
+        }
     }
 
     pub(super) fn note_refusal(&mut self, destination: SocketAddr, now: Time) {
@@ -53,7 +59,7 @@ impl Redials {
     /// Counts a dial of `client`. Returns whether its SYN is held back.
     pub(super) fn holds_syn(&mut self, client: Endpoint, destination: SocketAddr, now: Time) -> bool {
         let Some(refusing) = self.refusing.get_mut(&destination) else { return false };
-        if now.since(refusing.last_refusal) > HASTY_WITHIN {
+        if self.idle_loops == IdleLoops::Simulated || now.since(refusing.last_refusal) > HASTY_WITHIN {
             self.refusing.remove(&destination);
             return false;
         }
@@ -61,6 +67,7 @@ impl Redials {
         let Some(doublings) = refusing.hasty_dials.checked_sub(HASTY_DIALS_MAX) else { return false };
         let delay = DELAY_MIN.saturating_mul(2_u32.saturating_pow(doublings)).min(DELAY_MAX);
         self.held.insert((now + delay, client));
+        self.last_hold = Some(now);
         true
     }
 

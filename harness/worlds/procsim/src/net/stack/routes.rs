@@ -6,9 +6,22 @@ use nix::errno::Errno;
 
 use super::Stack;
 use crate::HostId;
-use crate::net::socket::{Family, Protocol, SocketRef};
+use crate::net::socket::{Family, Protocol, SocketRef, State};
 
 impl Stack {
+    /// `host` has another `address` now. The connections to it still use the former one.
+    pub(crate) fn note_move(&mut self, host: HostId, address: Ipv4Addr) {
+        let former = std::mem::replace(&mut self.addresses[usize::from(host.0)], address);
+        self.former_addresses.insert(former);
+        for socket in self.streams.values() {
+            if let State::Stream(stream) = &mut socket.get_mut().state
+                && stream.remote == host
+            {
+                stream.remote = HostId::NOWHERE;
+            }
+        }
+    }
+
     /// The most specific socket that takes a packet. Sockets with `SO_REUSEPORT` share the senders among them; of others, the latest wins.
     pub(super) fn receiver(
         &self,
@@ -58,13 +71,19 @@ impl Stack {
             IpAddr::V6(Ipv6Addr::UNSPECIFIED) => destination.set_ip(Ipv6Addr::LOCALHOST.into()),
             _ => {}
         }
-        Ok((self.host_of(destination.ip()).ok_or(Errno::ENETUNREACH)?, destination))
+        match (self.host_of(destination.ip()), destination.ip()) {
+            (Some(host), _) => Ok((host, destination)),
+            (None, IpAddr::V4(ip)) if self.former_addresses.contains(&ip) => {
+                Ok((HostId::NOWHERE, destination))
+            }
+            (None, _) => Err(Errno::ENETUNREACH),
+        }
     }
 
     pub(super) fn host_of(&self, ip: IpAddr) -> Option<HostId> {
         if ip.is_loopback() || ip.is_unspecified() {
             return Some(self.host);
         }
-        (0..).map(HostId).zip(&*self.addresses).find(|(_, address)| **address == ip).map(|(host, _)| host)
+        (0..).map(HostId).zip(&self.addresses).find(|(_, address)| **address == ip).map(|(host, _)| host)
     }
 }
