@@ -22,6 +22,8 @@ pub(super) struct Change {
     /// The files that are created, moved or removed. A file that a rename replaces is not among them.
     pub(super) files: Vec<FileId>,
     pub(super) slots: Vec<Slot>,
+    /// Whether it is the first half of a move that was split. It gives its file another name, whatever the earlier ones were.
+    is_split_link: bool,
 }
 
 /// An entry, before and after a change.
@@ -56,7 +58,7 @@ impl Volume {
     pub(super) fn change(&mut self, kind: NameChange, files: Vec<FileId>, slots: Vec<Slot>) {
         self.op_count += 1;
         let path = slots.last().and_then(|slot| self.entry_path(slot.entry())).map(Arc::from);
-        let change = Change { number: self.op_count, kind, path, files, slots };
+        let change = Change { number: self.op_count, kind, path, files, slots, is_split_link: false };
         change.concerned().for_each(|file| self.add_reference(file));
         change.slots.iter().for_each(|slot| self.enter(slot.entry(), slot.file));
         self.journal_change(&change);
@@ -125,6 +127,7 @@ impl Volume {
             let part = |kind, path, slot: &Slot| {
                 Arc::new(Change {
                     number: change.number,
+                    is_split_link: kind == NameChange::Link,
                     kind,
                     path,
                     files: vec![file],
@@ -173,12 +176,14 @@ impl Volume {
     ///
     /// * the last change of each of its entries;
     /// * the last change of a name of each of its files, so that a file never loses its old name before it has a new one;
+    ///   a split link needs none of its own file, so the next change needs both the link and the change before it;
     /// * the same for its directories, if they are new;
     /// * if it removes a directory, the changes that emptied it;
     /// * if it moves a directory, the last move of any directory, so that none becomes its own ancestor.
     fn dependencies(&self, oldest: &[Arc<Change>]) -> Vec<BTreeSet<usize>> {
         let mut last_of_entry: BTreeMap<FileId, BTreeMap<&OsStr, usize>> = BTreeMap::new();
         let mut last_of_file: BTreeMap<FileId, usize> = BTreeMap::new();
+        let mut passed_over: BTreeMap<FileId, Vec<usize>> = BTreeMap::new();
         let mut last_directory_move = None;
         let mut created = BTreeSet::new();
         let mut dependencies = Vec::new();
@@ -194,7 +199,12 @@ impl Volume {
                 created.insert(change.files[0]);
             }
             for file in change.concerned() {
-                required.extend(last_of_file.insert(file, index));
+                let last = last_of_file.insert(file, index);
+                if change.is_split_link && file == change.files[0] {
+                    passed_over.entry(file).or_default().extend(last);
+                } else {
+                    required.extend(last.into_iter().chain(passed_over.remove(&file).unwrap_or_default()));
+                }
                 let is_removed = change.slots.iter().all(|slot| slot.file != Some(file));
                 if is_removed && let Some(entries) = last_of_entry.get(&file) {
                     required.extend(entries.values());

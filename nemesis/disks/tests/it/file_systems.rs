@@ -16,7 +16,7 @@ const BELOW_RENAMED_DIRECTORY: &str = "mv d n; fsync n/s";
 const MOVE: &str = "mv d/f e/f; fsync e";
 
 /// Each script with what it leaves on ext4, XFS and btrfs if only the syncs write anything. [`real`] measures that.
-const CASES: [(&str, [&str; 3]); 14] = [
+const CASES: [(&str, [&str; 3]); 15] = [
     ("overwrite log 2; mv a b; fsync .; rm d/f; fsync log", ["b=1 d/f=1 log=2"; 3]),
     ("rm log; mv d n; fsync n", ["a=1 n/f=1", "a=1 n/f=1", "a=1 log=1 n/f=1"]),
     (TWO_REPLACEMENTS, ["a=2 d/f=1 log=1 u=2"; 3]),
@@ -40,6 +40,7 @@ const CASES: [(&str, [&str; 3]); 14] = [
         ["a=1 log=1 n/f=1 n/g=2", "a=1 log=1 n/f=1 n/g=2", "a=1 d/f=1 d/g=2 log=1"],
     ),
     (MOVE, ["a=1 e/f=1 log=1", "a=1 e/f=1 log=1", "a=1 d/f=1 e/f=1 log=1"]),
+    ("mv a b; mv b e/f; fsync e", ["d/f=1 e/f=1 log=1", "d/f=1 e/f=1 log=1", "a=1 d/f=1 e/f=1 log=1"]),
 ];
 
 /// States in which a file has a new length without its new bytes. [`real`] measures them too.

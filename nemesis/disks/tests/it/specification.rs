@@ -78,6 +78,8 @@ pub(crate) type Tree = BTreeMap<Entry, Content>;
 enum Cause {
     Made,
     Moved,
+    /// The new name of a move that was split.
+    Linked,
 }
 
 /// A change of entries: what each of them names afterwards.
@@ -308,7 +310,7 @@ impl Specification {
             let is_move = old.0.directory != directory && new.0.directory == directory;
             if is_move && !change.reached && !change.is_logged && !self.is_new(change.file) {
                 self.changes[at] = Change { entries: vec![old], replaced: None, ..change.clone() };
-                self.changes.insert(at, Change { entries: vec![new], ..change });
+                self.changes.insert(at, Change { entries: vec![new], cause: Cause::Linked, ..change });
             }
         }
     }
@@ -320,7 +322,9 @@ impl Specification {
         loop {
             let needs = |later: &Change, earlier: &Change| {
                 let touches = |entry: &Entry| later.entries.iter().any(|(it, _)| it == entry);
-                let names = |file: usize| later.file == file || later.replaced == Some(file);
+                let names = |file: usize| {
+                    (later.file == file && later.cause != Cause::Linked) || later.replaced == Some(file)
+                };
                 earlier.entries.iter().any(|(entry, _)| touches(entry))
                     || names(earlier.file)
                     || earlier.replaced.is_some_and(names)
