@@ -55,7 +55,7 @@ pub struct CrashArgs {
     #[arg(long, default_value = "set", value_parser = one_of::<LineModel>(), help_heading = "What must hold")]
     lines: LineModel,
     /// Test all losses that POSIX allows, only those of ext4, XFS or btrfs, or with linux those of any of the three
-    #[arg(long, default_value = "posix", value_parser = one_of::<FileSystem>(), help_heading = "Faults")]
+    #[arg(long, default_value = "linux", value_parser = one_of::<FileSystem>(), help_heading = "Faults")]
     file_system: FileSystem,
     /// Also lose power at every crash point of the recovery
     #[arg(long, help_heading = "Faults")]

@@ -247,7 +247,8 @@ fn recovery(workdir: &Workdir) {
 fn file_systems(workdir: &Workdir) {
     let workload = "cd {data}; mkdir first; mkdir second";
     let check = "cd {data}; test -d first || ! test -d second";
-    crash(workdir, workload, check, &[]).exits(1).says(&[
+    expect_complete(crash(workdir, workload, check, &[]));
+    crash(workdir, workload, check, &["--file-system", "posix"]).exits(1).says(&[
         "The creation of `first` was lost",
         "POSIX allows this",
         "were tested too, and none fails",

@@ -41,7 +41,7 @@ fn ext4_claims(workdir: &Workdir) {
         workdir,
         "cd {data}; mkdir a; mkdir b; mkdir c",
         "cd {data}; test -d a || ! test -d b",
-        &first_only,
+        &[&first_only[..], &["--file-system", "posix"]].concat(),
     )
     .exits(1)
     .says(&["Whether ext4 can cause this failure is not known"])
