@@ -10,7 +10,7 @@ mod vacuity;
 use std::sync::Arc;
 
 use crate::assumption::Assumption;
-use crate::bank::is_bank;
+use crate::bank::{TRANSFER, is_bank};
 use crate::checker::Limits;
 use crate::history::History;
 use crate::model::{Mismatch, ModelName};
@@ -106,6 +106,9 @@ pub fn decide(recording: &Recording, promise: &Promise, limits: &Limits<'_>) -> 
             {
                 judged.overrule(Verdict::Unknown(reason));
             }
+            if promise.subject.is_none() && !is_of_workload {
+                judged.doubt_guess(history);
+            }
             Ok(judged)
         }
         Content::Sessions(sessions) => transactions::of_sessions(sessions, promise, limits),
@@ -150,6 +153,25 @@ impl Judged {
         self.verdict = std::mem::replace(&mut self.verdict, Verdict::Valid).and(verdict);
         if self.verdict != Verdict::Valid {
             self.proof = None;
+        }
+    }
+
+    /// Reads alone do not show what a test is about, so passing them as one kind of object says nothing. A total that changes is no
+    /// anomaly either, unless the numbers are balances. Reads that differ without any write are wrong for every other kind.
+    fn doubt_guess(&mut self, history: &History) {
+        let is_passed_guess = self.verdict == Verdict::Valid
+            && self.assumptions.iter().any(|assumption| matches!(assumption, Assumption::Model(_)));
+        let is_guessed_bank = self.subject == Subject::Bank && !history.has_transaction_named(TRANSFER);
+        if is_passed_guess || is_guessed_bank {
+            let guess = self.subject;
+            self.verdict = Verdict::Unknown(format!(
+                "the history has only reads, which do not show what was tested; if it was a {guess}, say so with --model {guess}"
+            ));
+            self.proof = None;
+        }
+        if is_guessed_bank && let Evidence::Answers { about, wrong } = &mut self.evidence {
+            *about = format!("{} reads of several numbers", self.operations);
+            wrong.clear();
         }
     }
 

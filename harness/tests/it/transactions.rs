@@ -25,11 +25,10 @@ fn done(process: u64, f: &str, value: &str) -> String {
         .concat()
 }
 
-/// Two reads of all accounts, the second with these `balances`.
+/// A transfer between two reads of all accounts, the second with these `balances`.
 fn bank(balances: &str) -> String {
-    ["{0 7, 1 3}", balances]
-        .map(|read| format!("{{:type :ok, :f :read, :process 0, :value {read}}}\n"))
-        .concat()
+    let transfer = done(1, "transfer", "{:from 0, :to 1, :amount 1}");
+    [done(0, "read", "{0 7, 1 3}"), transfer, done(0, "read", balances)].concat()
 }
 
 #[test]
@@ -151,12 +150,7 @@ fn transactions_of_one_access_may_stand_beside_others_in_a_file_that_is_not_plai
 
 #[test]
 fn a_history_has_its_verdict_in_a_directory_and_in_an_archive() {
-    let read = |balances| {
-        format!(
-            "{{:type :invoke, :f :read, :process 0}}\n{{:type :ok, :f :read, :process 0, :value {balances}}}\n"
-        )
-    };
-    let bank = read("{0 5, 1 5}") + &read("{0 4, 1 6}");
+    let bank = bank("{0 6, 1 4}");
     for (text, message) in [(WRITE_SKEW, "G2-item"), (&bank, "10 together")] {
         let home = Home::with(&[("run/history.edn", text)]);
         Ended::of(Command::new("tar").args(["-czf", "run.tgz", "run"]).current_dir(home.path()))

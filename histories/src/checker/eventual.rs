@@ -1,7 +1,7 @@
 //! Checks the promise that many systems make instead of linearizability: no acknowledged operation is lost in the end.
 //!
-//! Only final reads count; earlier ones may be stale. If the history marks reads as final, all of those count. Otherwise the last read of
-//! each object does, unless the history went on after it.
+//! Earlier reads may be stale, but must not return what nobody wrote. The final reads are those that the history marks as final, or else
+//! the last read of each object, unless the history went on after it. In these:
 //!
 //! * A register must hold a value whose write may have been the last one, or its initial value if nothing was acknowledged.
 //! * A list or set must contain what was added and not removed, as often as it was appended, and nothing else. The order does not matter.
@@ -13,6 +13,7 @@ mod changes;
 mod counter;
 mod elements;
 mod final_reads;
+mod invented;
 mod register;
 
 use std::collections::BTreeSet;
@@ -131,6 +132,14 @@ impl<'a> Object<'a> {
     }
 
     fn check(&self) -> Found {
+        let found = self.check_final_reads();
+        if found.as_ref().is_ok_and(|anomalies| !anomalies.is_empty()) {
+            return found;
+        }
+        invented::first(self)?.map_or(found, |anomaly| Ok(vec![anomaly]))
+    }
+
+    fn check_final_reads(&self) -> Found {
         let reads = final_reads::of(self)?;
         for read in &reads {
             let anomalies = self.check_read(*read)?;
@@ -262,6 +271,26 @@ mod tests {
         check(&[a, ("read", "null", "[\"a\",\"a\"]")], Some((AnomalyKind::DuplicateAppend, twice)));
         let phantom = "the last read has c, which was never added";
         check(&[a, ("read", "null", "[\"a\",\"c\"]")], Some((AnomalyKind::Phantom, phantom)));
+    }
+
+    #[test]
+    fn an_earlier_read_may_be_stale_but_not_invented() {
+        let read = |answer| ("read", "null", answer);
+        let phantom = |sentence| Some((AnomalyKind::Phantom, sentence));
+        let append = ("append", "1", "1");
+        let never_added = phantom("a read has 7, which had not been added");
+        check(&[append, read("[1,7]"), read("[1]")], never_added);
+        check(&[read("[7]"), ("append", "7", "7"), read("[7]")], never_added);
+        check(&[("append", "null", "?"), append, read("[1,7]"), read("[1]")], None);
+        let write = ("write", "1", "1");
+        let never_written = phantom("a read returned 7, which had not been written");
+        check(&[read("null"), write, read("7"), read("1")], never_written);
+        check(&[read("6"), write, read("7"), read("1")], never_written);
+        check(&[write, read("7"), read("7"), read("1")], None);
+        let inc = ("inc", "2", "2");
+        let too_high = phantom("a read returned 3, but the increments until then allow only 0 to 2");
+        check(&[inc, read("3"), inc, read("4")], too_high);
+        check(&[inc, inc, read("0"), read("2"), read("4")], None);
     }
 
     #[test]

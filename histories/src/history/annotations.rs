@@ -41,7 +41,8 @@ impl History {
     }
 
     /// Whether it was read from one of Jepsen's formats.
-    pub(crate) fn is_jepsens(&self) -> bool {
+    #[must_use]
+    pub fn is_jepsens(&self) -> bool {
         self.origin.is_jepsens
     }
 

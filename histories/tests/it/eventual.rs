@@ -7,7 +7,7 @@ use histories::checker::eventual::Eventual;
 use histories::history::{Ending, History, Operation};
 use histories::op::Function;
 use histories::values::Datum;
-use histories::{Checker, Limits, Verdict};
+use histories::{Checker, Limits, ModelName, Verdict};
 
 use crate::cross_check::show;
 use crate::generate::{Sort, random};
@@ -32,6 +32,35 @@ fn has_stranger(history: &History) -> bool {
     let answers =
         operations().filter(|read| read.f == Function::Read).filter_map(|read| read.answer().copied());
     answers.filter(|answer| *answer != Datum::NULL).any(|answer| !is_written(answer))
+}
+
+/// Whether a read has returned what the changes that were called until then do not explain. A register may begin with one such value.
+fn has_invented_read(history: &History) -> bool {
+    let json = |datum| history.values().json(datum);
+    let mut unwritten = Vec::new();
+    for read in history.operations().iter().filter(|read| read.f == Function::Read) {
+        let Some(answer) = read.answer().map(|answer| json(*answer)) else { continue };
+        let called = history.operations().iter().filter(|change| !read.precedes(change));
+        let changes = Vec::from_iter(called.filter_map(|change| match change.f {
+            Function::Write | Function::Append | Function::Add | Function::Inc => Some(json(change.value)),
+            Function::Cas => Some(json(change.value)[1].clone()),
+            _ => None,
+        }));
+        if ModelName::of(history) == Some(ModelName::Counter) {
+            let amounts = || changes.iter().map(|amount| amount.as_i64().unwrap_or(1));
+            let possible = amounts().map(|it| it.min(0)).sum::<i64>()..=amounts().map(|it| it.max(0)).sum();
+            if !possible.contains(&answer.as_i64().unwrap_or(0)) {
+                return true;
+            }
+        } else if let Some(elements) = answer.as_array() {
+            if elements.iter().any(|element| !changes.contains(element)) {
+                return true;
+            }
+        } else if !changes.contains(&answer) {
+            unwritten.push(answer);
+        }
+    }
+    unwritten.iter().any(|value| *value != unwritten[0] && !value.is_null())
 }
 
 fn last_read(history: &History) -> Option<Operation<'_>> {
@@ -76,6 +105,10 @@ fn for_each(sort: Sort, check: impl Fn(&History, bool, [bool; 2])) {
         let history = random(&mut Rng::with_seed(seed), sort);
         let Some(expected) = expected(&history, sort) else { continue };
         let verdict = Eventual.check(&history, &Limits::default()).verdict;
+        if has_invented_read(&history) {
+            assert!(matches!(verdict, Verdict::Invalid(_)), "{}", show(&history));
+            continue;
+        }
         if is_changed_after_last_read(&history) {
             assert!(matches!(verdict, Verdict::Unknown(_)), "{}", show(&history));
             continue;

@@ -280,6 +280,31 @@ fn lists_beside_registers_are_left_to_the_general_search() {
 }
 
 #[test]
+fn reads_alone_pass_only_as_a_stated_model() {
+    let as_model = |script: &str, model: &str| {
+        let promise = Promise { subject: Some(model.parse().unwrap()), ..Promise::default() };
+        judged(&stream(&edn(script), ReadOptions::default()), &promise).verdict.name()
+    };
+    let maps = |second: &str| format!("0 do read nil => {{0 7, 1 3}}; 0 do read nil => {second}");
+    check(&maps("{0 5, 1 5}"), "", "unknown");
+    check(&maps("{0 8, 1 3}"), "", "unknown");
+    assert_eq!(as_model(&maps("{0 5, 1 5}"), "bank"), "valid");
+    assert_eq!(as_model(&maps("{0 8, 1 3}"), "bank"), "invalid");
+    check("0 do read nil => 0; 1 do read nil => 0", "", "unknown");
+    assert_eq!(as_model("0 do read nil => 0; 1 do read nil => 0", "register"), "valid");
+    check("0 do read nil => 1; 1 do read nil => 2", "", "invalid");
+}
+
+#[test]
+fn two_orders_of_writes_that_each_have_one_rw_edge_are_g_single() {
+    let script =
+        "0 invoke txn [[:r :a nil] [:append :b 1] [:append :a 1]]; 1 invoke txn [[:r :b nil] [:append :a 2]];
+        0 ok txn [[:r :a []] [:append :b 1] [:append :a 1]]; 1 ok txn [[:r :b []] [:append :a 2]]";
+    check(script, "consistent-view", "invalid");
+    check(script, "causal", "valid");
+}
+
+#[test]
 fn a_bank_is_judged_for_what_its_level_promises() {
     let bank = |second: &str| {
         format!(

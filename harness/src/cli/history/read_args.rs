@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use histories::History;
 use histories::format::{Answers, Format, Pairs, ReadOptions, Ties};
 use record::store::Store;
 use record::text::quoting;
@@ -83,7 +84,7 @@ impl ReadArgs {
     /// A sentence for each of these options that was given, and does not apply to `found`.
     pub(crate) fn unused(&self, found: &HistorySource) -> Vec<String> {
         let has_operations = found.recording.history().is_some();
-        let is_jepsens = has_operations && found.recording.header.is_none();
+        let is_jepsens = found.recording.history().is_some_and(History::is_jepsens);
         let options = [
             ("pairs", self.pairs != PairsArg::Auto && !is_jepsens),
             ("ties", self.ties != TiesArg::Auto && !is_jepsens),

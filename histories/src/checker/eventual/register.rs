@@ -37,7 +37,7 @@ pub(super) fn judge(object: &Object<'_>, read: LastRead<'_>, value: Symbol) -> F
 }
 
 /// What an operation writes, or would write.
-fn written(operation: &Operation<'_>) -> Option<Symbol> {
+pub(super) fn written(operation: &Operation<'_>) -> Option<Symbol> {
     match (operation.f, operation.value) {
         (Function::Write | Function::Put, Datum::One(new)) | (Function::Cas, Datum::Many(&[_, new])) => {
             Some(new)

@@ -73,6 +73,7 @@ pub(crate) fn finding(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach
     let proof = proof(subgraph, class, reach, reason);
     let named = match &proof {
         Proof::Either([one, other]) if phenomenon(one) == phenomenon(other) => phenomenon(one),
+        Proof::Either(cycles) if cycles.iter().all(|steps| has_at_most_one_rw(steps)) => Phenomenon::GSingle,
         Proof::Cycle(steps) => phenomenon(steps),
         _ => Phenomenon::GNonadjacent,
     };
@@ -82,6 +83,10 @@ pub(crate) fn finding(subgraph: &CyclicSubgraph, class: CycleClass, reach: Reach
         _ => Phenomenon::GNonadjacent,
     };
     Finding { phenomenon, reach, proof }
+}
+
+fn has_at_most_one_rw(steps: &[Step]) -> bool {
+    steps.iter().filter(|step| step.because.is_rw()).count() <= 1
 }
 
 /// To rule out adjacent rw edges, each node has a second copy, as in [`CyclicSubgraph::components`].
