@@ -3,7 +3,7 @@ description: Puts replicated systems on trial, and reports what they broke
 inputs:
   campaign:
     description: File of the campaign, or options such as --system pb --budget 5m
-    default: ""
+    default: tribunal.toml
   base:
     description: Manifest of the system as it is on the base branch; what fails there, too, does not count
     default: ""

@@ -49,7 +49,7 @@ const SHARDS_MAX: u64 = 100_000;
 #[derive(Debug, Args)]
 #[command(
     args_conflicts_with_subcommands = true,
-    after_help = "Without a file and options: every built-in system with every workload it offers, simulated, for 10 minutes.\n\
+    after_help = "Without a file or a system, it runs tribunal.toml. If there is none, it simulates every built-in system with every workload for 10 minutes.\n\
                   A campaign that was interrupted continues when the same command is given again.\n\n\
                   Example: tribunal campaign pb,vr --workload append --budget 10m"
 )]

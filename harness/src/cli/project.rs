@@ -39,13 +39,26 @@ impl Target {
     }
 
     pub(super) fn of_project() -> Result<Self, CliError> {
-        if !Path::new(FILE).exists() {
+        if !exists() {
             return Err(CliError::arguments(format!(
                 "name a system as the first argument or with --system, or let `tribunal init` write a {FILE}"
             )));
         }
         Self::of(Path::new(FILE))
     }
+
+    /// The names of its systems, each once.
+    pub(super) fn systems(self) -> BTreeSet<String> {
+        match self {
+            Self::Systems(names) => names.0.into_iter().collect(),
+            Self::Campaign(file) => file.cells.into_iter().flat_map(|cell| cell.system.0).collect(),
+        }
+    }
+}
+
+/// Whether the current directory is a project.
+pub(super) fn exists() -> bool {
+    Path::new(FILE).exists()
 }
 
 /// The system that is `given`, or else the only one of the project.
@@ -53,10 +66,7 @@ pub(super) fn system(given: Option<SystemName>) -> Result<SystemName, CliError> 
     if let Some(system) = given {
         return Ok(system);
     }
-    let names: BTreeSet<String> = match Target::of_project()? {
-        Target::Systems(names) => names.0.into_iter().collect(),
-        Target::Campaign(file) => file.cells.into_iter().flat_map(|cell| cell.system.0).collect(),
-    };
+    let names = Target::of_project()?.systems();
     match names.first() {
         Some(only) if names.len() == 1 && only != "all" => Ok(only.as_str().into()),
         Some(_) | None => Err(CliError::arguments(format!(
@@ -67,7 +77,7 @@ pub(super) fn system(given: Option<SystemName>) -> Result<SystemName, CliError> 
 
 /// The directory of the findings that the project has committed.
 pub(super) fn regressions() -> Result<PathBuf, CliError> {
-    let named = match Path::new(FILE).exists().then(Target::of_project).transpose()? {
+    let named = match exists().then(Target::of_project).transpose()? {
         Some(Target::Campaign(file)) => file.regressions,
         Some(Target::Systems(_)) | None => None,
     };

@@ -39,6 +39,20 @@ fn a_run_is_the_same_with_junit_and_gets_the_summary_of_a_campaign_with_a_budget
 }
 
 #[test]
+fn a_campaign_beside_the_file_of_a_project_tests_that_project() {
+    let cell = "system = 'vr'\nworkload = 'append'\nnemesis = 'none'\ntime-limit = '1s'\nruns = 1";
+    let home = Home::with(&[("tribunal.toml", &format!("[[cells]]\n{cell}"))]);
+    let systems = |options: &str| {
+        home.run(&format!("campaign {options}")).prints(0, &["VALID"]);
+        let plan = home.json("store/campaigns/latest/plan.json");
+        Vec::from_iter(plan["goals"]["cells"].as_array().unwrap().iter().map(|cell| cell["system"].clone()))
+    };
+    assert_eq!(systems("--seed 1"), ["vr"]);
+    assert_eq!(systems(&format!("{SMALL} --runs 1")), ["vr"]);
+    assert_eq!(systems(&format!("--system pb {SMALL} --runs 1")), ["pb"]);
+}
+
+#[test]
 fn init_writes_the_file_of_the_project_once() {
     let home = Home::new();
     home.run("search").complains(254, &["tribunal init"]);

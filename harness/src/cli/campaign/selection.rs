@@ -11,7 +11,7 @@ use record::text::quantity::Count;
 use trials::Registry;
 
 use super::Request;
-use crate::cli::project::Target;
+use crate::cli::project::{self, Target};
 use crate::cli::shared_args::{SeedArgs, SharedArgs};
 use crate::cli::{CliError, duration, warning};
 
@@ -24,10 +24,10 @@ const RUNS_MAX: u64 = 1_000_000_000;
 /// What to run.
 #[derive(Debug, Default, Args)]
 pub(super) struct Selection {
-    /// A campaign file, or systems as for --system
+    /// A campaign file, or systems as for --system [default: tribunal.toml, if there is one]
     #[arg(value_name = "FILE OR SYSTEM", conflicts_with = "system")]
     target: Option<PathBuf>,
-    /// Systems to test: names or manifests, separated by commas [default: all built-in systems]
+    /// Systems to test: names or manifests, separated by commas [default: those of tribunal.toml, or else all built-in systems]
     #[arg(short, long, value_name = "NAMES", help_heading = "What to test")]
     system: Option<String>,
     /// Workloads, separated by commas [default: all that a system offers]
@@ -66,9 +66,13 @@ pub(super) struct Selection {
 impl Selection {
     pub(super) fn request(self, store: &Path, registry: &Registry) -> Result<Request, CliError> {
         self.check_search_for_flaws()?;
-        let file = match self.target.as_deref().map(Target::of).transpose()? {
+        let file = match self.target()? {
             Some(Target::Campaign(file)) => {
-                self.refuse_options_of_cells()?;
+                if let Some(option) = self.option_of_cells() {
+                    return Err(CliError::arguments(format!(
+                        "--{option} cannot be used with a campaign file"
+                    )));
+                }
                 *file
             }
             Some(Target::Systems(system)) => CampaignFile::of(CellEntry { system, ..self.entry() }),
@@ -79,6 +83,21 @@ impl Selection {
         request.canaries = canaries;
         request.real_jobs = self.real_jobs.map(Count::size);
         Ok(request)
+    }
+
+    /// `None` if the options name the systems, or leave them at the built-in ones. Only those have flaws.
+    fn target(&self) -> Result<Option<Target>, CliError> {
+        if let Some(argument) = &self.target {
+            return Target::of(argument).map(Some);
+        }
+        if self.system.is_some() || self.flaws || !project::exists() {
+            return Ok(None);
+        }
+        let project = Target::of_project()?;
+        if self.option_of_cells().is_none() {
+            return Ok(Some(project));
+        }
+        Ok(Some(Target::Systems(Names(project.systems().into_iter().collect()))))
     }
 
     /// Clap would waive `requires = "flaws"` as soon as an option that conflicts with `--flaws` is given.
@@ -102,7 +121,8 @@ impl Selection {
         }
     }
 
-    fn refuse_options_of_cells(&self) -> Result<(), CliError> {
+    /// The first option that says what the cells of a campaign file say.
+    fn option_of_cells(&self) -> Option<&'static str> {
         let options = [
             ("workload", self.workload.is_some()),
             ("nemesis", self.nemesis.is_some()),
@@ -111,12 +131,7 @@ impl Selection {
             ("runs", self.runs.is_some()),
             ("flaws", self.flaws),
         ];
-        match options.into_iter().find(|(_, is_given)| *is_given) {
-            Some((option, _)) => {
-                Err(CliError::arguments(format!("--{option} cannot be used with a campaign file")))
-            }
-            None => Ok(()),
-        }
+        options.into_iter().find(|(_, is_given)| *is_given).map(|(option, _)| option)
     }
 
     fn canaries(&self, entry: &CellEntry, registry: &Registry) -> Result<Vec<Canary>, CliError> {
