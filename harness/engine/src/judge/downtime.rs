@@ -26,6 +26,9 @@ use crate::workload::mix::{Mix, Part};
 /// a dead connection or a follower. The interpreter leaves no such pause while a system is down.
 const PROVEN_PAUSE_NS_MAX: u64 = 5_000_000_000;
 
+/// A request that is answered within a second has not waited for a recovery.
+const PROMPT_NS_MAX: u64 = 1_000_000_000;
+
 /// Some of the operations of a run.
 #[derive(Debug, Clone, Copy)]
 struct Selection<'a> {
@@ -89,6 +92,10 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Option<Check> {
         let advice = "but the clients were too few to ask every node in that time; raise --concurrency";
         return Some(Check::unknown(Cause::Unavailable, format!("{violation}; {advice}")));
     }
+    if !was_asked_when_due(facts, selection, downtime) {
+        let doubt = "but all clients were waiting for earlier requests at that limit, and the next request was answered at once";
+        return Some(Check::unknown(Cause::Unavailable, format!("{violation}; {doubt}")));
+    }
     let waited = busy::period(downtime.from, downtime.to);
     let silent = Missing { anomaly: violation.anomaly(Some(waited.start + bound)), waited };
     Some(unless_busy(vec![silent], facts, Cause::Unavailable))
@@ -115,6 +122,29 @@ fn first_too_long<'a>(
         let longest = quorums::longest_downtime(downtimes, connected, &length_ns)?;
         (length_ns(longest.downtime) > nanos(bound)).then_some((*selection, longest))
     })
+}
+
+/// Whether some operation shows that the system was still down when it had to be back. A timeout shows that only for the time of its
+/// call, because a server that is down may drop the request for good. The clients of built-in systems repeat their requests.
+fn was_asked_when_due(
+    Facts { test, history, .. }: Facts<'_>,
+    selection: Selection<'_>,
+    downtime: Outage,
+) -> bool {
+    let due = Time(downtime.from.0 + nanos(test.system.answers_within));
+    let mut operations = history.operations().iter().filter(|it| selection.includes(it)).peekable();
+    let mut has_ended_at_once = false;
+    while let Some(operation) = operations.next_if(|it| it.call <= downtime.to) {
+        let has_succeeded = operation.answer().is_some();
+        if !has_succeeded && (due..downtime.to).contains(&operation.call) {
+            return true;
+        }
+        has_ended_at_once |= has_succeeded
+            && operation.completed == Some(downtime.to)
+            && due < operation.call
+            && downtime.to.0 - operation.call.0 <= PROMPT_NS_MAX;
+    }
+    !test.system.has_manifest || !has_ended_at_once
 }
 
 /// With fewer clients than nodes, all clients may be waiting at followers while the leader is back.
@@ -201,6 +231,27 @@ mod tests {
 
     use super::*;
     use crate::fixtures::{self, starvation, timeout};
+
+    #[test]
+    fn a_timeout_proves_a_downtime_only_at_its_call() {
+        let mut test = fixtures::judged("vr");
+        test.system.has_manifest = true;
+        test.system.answers_within = Duration::from_secs(20);
+        let is_invalid = |timeouts: &[[u64; 2]], success: [u64; 2]| {
+            let timeouts = timeouts.iter().map(|during| (*during, timeout()));
+            let reads = (0..).zip(timeouts.chain([(success, Outcome::Ok(json!([])))]));
+            let history =
+                &fixtures::history(reads.map(|(process, (during, end))| {
+                    (during, process, Function::Read, "k", json!(null), end)
+                }));
+            let observations = &Observations { load: Duration::from_secs(30), ..Observations::default() };
+            let check = super::check(Facts { test: &test, history, observations }, &mut Results::default());
+            matches!(check.expect("the downtime is noticed").verdict, Verdict::Invalid(_))
+        };
+        assert!(!is_invalid(&[[0, 18_000], [18_000, 23_000]], [23_000, 23_010]));
+        assert!(is_invalid(&[[0, 21_000], [21_000, 23_000]], [23_000, 23_010]));
+        assert!(is_invalid(&[[0, 18_000]], [18_000, 23_000]));
+    }
 
     #[test]
     fn a_system_that_answers_only_reads_is_unavailable_unless_the_machine_is_busy() {
