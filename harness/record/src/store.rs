@@ -25,7 +25,7 @@ use crate::store::files::point;
 /// In the directory of a run that was shrunk: a link to the run of the smallest case.
 pub const SHRUNK: &str = "shrunk";
 
-/// In the directory of that run: a link back.
+/// In the directory of a smallest case: a file with the relative path of the run that it was shrunk from. It may also be a link.
 pub const ORIGINAL: &str = "original";
 
 /// The directory of a store that has the campaigns.
@@ -166,7 +166,16 @@ impl RunDirectory {
         }
         let from_run = |target: &Self| Path::new("../..").join(target.name());
         point(&self.path.join(SHRUNK), &from_run(smaller))?;
-        point(&smaller.path.join(ORIGINAL), &from_run(self))
+        // A symbolic link would close a cycle, in which programs that follow links go round.
+        files::optional(fs_err::remove_file(smaller.path.join(ORIGINAL)))?;
+        files::write(&smaller.path.join(ORIGINAL), from_run(self).to_string_lossy().as_bytes())
+    }
+
+    /// The run that this one was shrunk from, if that is still in the store.
+    pub fn original(&self) -> Option<Self> {
+        let file = self.path.join(ORIGINAL);
+        let relative = fs_err::read_link(&file).or_else(|_| fs_err::read_to_string(&file).map(PathBuf::from));
+        self.path.join(relative.ok()?).canonicalize().ok().map(Self::open)
     }
 
     /// `test.toml`: the settings.

@@ -25,7 +25,7 @@ use record::causality::Causality;
 use record::fault::FaultRecord;
 use record::results::latency::Speed;
 use record::results::{OpCounts, Results};
-use record::store::{ORIGINAL, RunDirectory, SHRUNK};
+use record::store::{RunDirectory, SHRUNK};
 use record::story::Story;
 use record::text::quoting::{html as escaped, shell};
 
@@ -69,19 +69,32 @@ pub fn page_in(directory: &Path, run: &Run, story: &Story, again: &str) -> Strin
     let services: String =
         services.iter().map(|service| format!("<dt>Service</dt><dd>{}</dd>\n", escaped(service))).collect();
     page = page.replacen("<dt>Faults</dt>", &format!("{services}<dt>Faults</dt>"), 1);
-    let link = |name: &str, text: &str| {
-        let is_there = directory.join(name).exists();
-        is_there.then(|| format!("<p><a href=\"{name}/report.html\">{text}</a></p>\n"))
-    };
-    let smaller = link(SHRUNK, "Open it alone").map(|link| {
+    let links = if directory.join(SHRUNK).exists() {
         format!(
-            "<section id=\"smaller\">\n<h2>The smallest case that fails in the same way</h2>\n{link}\
+            "<section id=\"smaller\">\n<h2>The smallest case that fails in the same way</h2>\n\
+             <p><a href=\"{SHRUNK}/report.html\">Open it alone</a></p>\n\
              <iframe src=\"{SHRUNK}/report.html\" title=\"The smallest case\" loading=\"lazy\"></iframe>\n</section>\n"
         )
-    });
-    let links =
-        smaller.or_else(|| link(ORIGINAL, "The run that this one was shrunk from")).unwrap_or_default();
+    } else {
+        run_directory.original().as_ref().map(link_to_original).unwrap_or_default()
+    };
     page.replacen("</main>", &format!("{links}</main>"), 1)
+}
+
+/// A browser does not resolve symbolic links, so the way back depends on whether the page was opened through one.
+fn link_to_original(original: &RunDirectory) -> String {
+    let name = original.name();
+    format!(
+        r#"<p><a id="original" href="../../{}/report.html">The run that this one was shrunk from</a></p>
+<script>{{
+  const link = document.getElementById("original");
+  const directory = location.pathname.split("/").at(-2);
+  if (directory === "{SHRUNK}") link.href = "../report.html";
+  if (directory === "latest") link.href = link.getAttribute("href").slice("../".length);
+}}</script>
+"#,
+        escaped(&name.to_string_lossy())
+    )
 }
 
 /// The page about `run`. `again` is the command that runs it once more.

@@ -103,8 +103,8 @@ fn remove_campaigns(root: &Path, bytes_max: u64, tidied: &mut Tidied) -> io::Res
 fn runs_of_open_findings(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
     let catalog = Ledger::of(root).read()?;
     let runs = catalog.entries().filter(|entry| entry.is_open()).filter_map(|entry| entry.run.as_ref());
-    let with_originals = runs.flat_map(|run| [run.clone(), run.join(super::ORIGINAL)]);
-    Ok(with_originals.filter_map(|run| run.canonicalize().ok()).collect())
+    let with_originals = runs.map(RunDirectory::open).flat_map(|run| [run.original(), Some(run)]).flatten();
+    Ok(with_originals.filter_map(|run| run.path().canonicalize().ok()).collect())
 }
 
 fn bytes_of_data(run: &RunDirectory) -> u64 {
