@@ -61,7 +61,12 @@ fn check_workload(
             (_, Verdict::Unknown(reason)) if report.name == RULES && (limits.may_go_on)() => {
                 (Verdict::Unknown(reason), Cause::Workload)
             }
-            (_, Verdict::Unknown(reason)) => (Verdict::Unknown(reason), budget.cause()),
+            (_, Verdict::Unknown(reason)) => {
+                match malformed::unconverted_reads(history, criteria.workload.definition().object) {
+                    Some(why) => (Verdict::Unknown(why), Cause::BrokenProgram),
+                    None => (Verdict::Unknown(reason), budget.cause()),
+                }
+            }
             (_, decided @ (Verdict::Valid | Verdict::Invalid(_))) => (decided, Cause::Violation),
         };
         if certificate {

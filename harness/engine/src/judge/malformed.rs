@@ -91,6 +91,20 @@ pub(super) fn reads_of_wrong_type(history: &History, object: Object) -> Vec<Anom
     wrong_reads.into_iter().map(|(operation, found)| wrong_type(operation, found, expected)).collect()
 }
 
+/// Says that no read of an `object` has returned the type that the workload has. The client then fails to convert the replies.
+pub(super) fn unconverted_reads(history: &History, object: Object) -> Option<String> {
+    let expected = ValueType::read_from(object)?;
+    let mut types = history.operations().iter().filter_map(|read| ValueType::of_read(&read, history));
+    let first = types.next()?;
+    (first != expected && types.all(|found| found != expected)).then(|| {
+        format!(
+            "reads return {}, but the workload needs {}; `tribunal try` shows what the client makes of a reply",
+            first.in_words(),
+            expected.in_words()
+        )
+    })
+}
+
 fn wrong_type(operation: Operation<'_>, found: ValueType, expected: ValueType) -> Anomaly {
     let difference = format!(
         "is {}, but other reads returned {}; it may be the reply to another request",
@@ -129,6 +143,14 @@ mod tests {
     fn a_client_that_always_returns_another_type_shows_no_violation() {
         check(Object::List, [json!("t1"), json!("t1 t2")], 0);
         check(Object::List, [json!([]), json!("t1")], 0);
+    }
+
+    #[test]
+    fn a_client_that_never_returns_the_right_type_is_named() {
+        let read = |answer| ([1, 2], 0, Function::Read, "k", Value::Null, Outcome::Ok(answer));
+        let why = unconverted_reads(&history([read(json!(7))]), Object::List).unwrap();
+        assert!(why.starts_with("reads return a number, but the workload needs a list"), "{why}");
+        assert_eq!(unconverted_reads(&history([read(json!([7]))]), Object::List), None);
     }
 
     #[test]
