@@ -191,6 +191,7 @@ fn analyze_run(
     checks.extend(coverage::check(facts, &mut results));
     results.count(history);
     checks.extend(commands::check(facts, &mut results));
+    checks.extend(coverage::of_properties(&log.properties, facts, &mut results));
     if observations.has_malformed_reply {
         // The operations that it left unanswered are not downtimes.
         checks.push(Check::found(Cause::Violation, malformed::replies(history)));
@@ -219,6 +220,7 @@ fn without_clients(facts: Facts<'_>, log: &RunLog, results: &mut Results) -> Vec
     let of_faults = coverage::report(nemeses::gaps(facts), facts, results);
     let mut checks = commands::check(facts, results);
     checks.extend(of_faults);
+    checks.extend(coverage::of_properties(&log.properties, facts, results));
     checks.extend(checkers::of_oracles(log, results));
     checks.extend(log.unread_evidence.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     checks.extend(validity::no_fault(facts.observations));

@@ -48,8 +48,10 @@ pub enum Event {
     Assertion(Evaluation),
     /// An assertion of its program failed.
     AssertionFailed(Evaluation),
-    /// Some of its values or assertions were skipped. No failed assertion is among them.
+    /// Something that the user should know, and that hides no violation.
     Warning(String),
+    /// Some of its values were skipped, and may have broken an invariant.
+    UnreadValues(String),
     /// Some of its assertions could not be read, and may have failed.
     UnreadAssertions(String),
     /// It logged a line that matches an alarm pattern of its manifest.
@@ -148,9 +150,10 @@ impl EventLog {
     fn change(&mut self, event: Event) -> Option<Event> {
         let event = if let Event::Reported(report) = event { self.within_limits(report) } else { event };
         let is_repeated = match &event {
-            Event::Warning(text) | Event::UnreadAssertions(text) | Event::Logged(text) => {
-                !self.warnings.insert(text.clone())
-            }
+            Event::Warning(text)
+            | Event::UnreadValues(text)
+            | Event::UnreadAssertions(text)
+            | Event::Logged(text) => !self.warnings.insert(text.clone()),
             other => *other == self.role,
         };
         if is_repeated {
@@ -165,7 +168,7 @@ impl EventLog {
     /// The event of `report`, or a warning instead.
     fn within_limits(&mut self, report: Report) -> Event {
         if let Some(name) = report.too_long() {
-            return Event::Warning(format!(
+            return Event::UnreadValues(format!(
                 "a report was skipped: its {name} has more than {VALUE_CHARS_MAX} characters"
             ));
         }
@@ -173,7 +176,7 @@ impl EventLog {
         if self.reports <= REPORTS_MAX {
             return Event::Reported(report);
         }
-        Event::Warning(format!("its values were skipped after {REPORTS_MAX} reports since a start"))
+        Event::UnreadValues(format!("its values were skipped after {REPORTS_MAX} reports since a start"))
     }
 
     pub fn write(&mut self, event: Event) -> io::Result<()> {

@@ -61,7 +61,7 @@ pub(crate) struct ExternalLogChecker {
     setup: Setup,
     restarts: Restarts,
     warnings: BTreeSet<String>,
-    unread_assertions: BTreeSet<String>,
+    unread_evidence: BTreeSet<String>,
 }
 
 /// The first alarm of a node, and the number of its alarms.
@@ -94,7 +94,7 @@ impl ExternalLogChecker {
             setup: Setup::of(manifest),
             restarts: Restarts::default(),
             warnings: BTreeSet::new(),
-            unread_assertions: BTreeSet::new(),
+            unread_evidence: BTreeSet::new(),
         }
     }
 
@@ -165,7 +165,7 @@ impl LogChecker for ExternalLogChecker {
     }
 
     fn unread_evidence(&self) -> Vec<String> {
-        self.unread_assertions.iter().cloned().collect()
+        self.unread_evidence.iter().cloned().collect()
     }
 
     fn read(&mut self, node: NodeId, line: &str) {
@@ -188,9 +188,14 @@ impl LogChecker for ExternalLogChecker {
             Event::Assertion(evaluation) | Event::AssertionFailed(evaluation) => {
                 self.assertions.note(node, line.t, evaluation)
             }
-            Event::Warning(text) => drop(self.warnings.insert(format!("{node}: {}", plain(&text)))),
+            Event::UnreadValues(why) if !self.invariants.is_empty() => {
+                self.unread_evidence.insert(format!("{node} may have broken an invariant: {}", plain(&why)));
+            }
+            Event::Warning(text) | Event::UnreadValues(text) => {
+                drop(self.warnings.insert(format!("{node}: {}", plain(&text))))
+            }
             Event::UnreadAssertions(why) => {
-                self.unread_assertions
+                self.unread_evidence
                     .insert(format!("an assertion of {node} may have failed: {}", plain(&why)));
             }
             Event::Restarted { code, is_allowed_under_load } => {

@@ -184,6 +184,7 @@ impl EventObserver for ExternalObserver {
             Event::Assertion(_)
             | Event::AssertionFailed(_)
             | Event::Warning(_)
+            | Event::UnreadValues(_)
             | Event::UnreadAssertions(_)
             | Event::Alarm(_)
             | Event::Version(_)

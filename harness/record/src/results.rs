@@ -43,7 +43,7 @@ pub use decision::{Cause, Undecided, VerdictKind};
 pub use detail::AnomalyDetail;
 pub use gap::Gap;
 pub use involved_nodes::InvolvedNodes;
-pub use property::{Property, PropertyKind, PropertyStatus};
+pub use property::{Property, PropertyKind, PropertyStatus, Unobserved};
 pub use repetition::Repetition;
 
 /// Version of the format.

@@ -100,7 +100,7 @@ impl RunArgs {
         Ok(template)
     }
 
-    pub(super) fn run(mut self, template: CaseTemplate, registry: &Registry) -> Result<u8, CliError> {
+    pub(super) fn run(mut self, mut template: CaseTemplate, registry: &Registry) -> Result<u8, CliError> {
         if self.shared.budget.is_some() || self.shared.regressions.is_some() || self.results.has_base() {
             // A cell has another default.
             self.settings.time_limit = Some(template.test.time_limit);
@@ -108,6 +108,7 @@ impl RunArgs {
         }
         let junit = self.results.junit()?;
         let count = self.runs.map_or(1, Count::get);
+        template.test.single = count == 1 && template.test.system.manifest().is_some();
         let options = RunOptions { progress: self.progress(), pcap: self.settings.pcap };
         let form = self.form(count);
         let mut console = Console::new(ProgressDisplay::new(options.progress), form);

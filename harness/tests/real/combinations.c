@@ -4,7 +4,7 @@
  *   never-syncs  nothing is synced
  *   late         a read shows an append only after 300 ms, which eventual consistency allows
  * Any other word gives a correct server. The macro STARTUP may have statements to begin with, and REFUSES the condition under
- * which a request gets the status 503. */
+ * which a request gets the status 503. With ENCODED, the log has no plain text. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -32,6 +32,14 @@ static double now(void) {
 #define REFUSES 0
 #endif
 
+/* Encodes or decodes. */
+static struct entry *coded(struct entry *entry) {
+#ifdef ENCODED
+    memfrob(entry, sizeof *entry);
+#endif
+    return entry;
+}
+
 static int is_node(const char *name) {
     char own[64] = "";
     gethostname(own, sizeof own - 1);
@@ -42,7 +50,7 @@ static int recover(const char *flaw) {
     if (access("log", F_OK) == 0 && strcmp(flaw, "never-ready") == 0) pause();
     int log = open("log", O_RDWR | O_CREAT | O_APPEND, 0644);
     if (strcmp(flaw, "forgets") != 0)
-        while (read(log, &entries[count], sizeof *entries) == sizeof *entries && entries[count].key[0]) count++;
+        while (read(log, &entries[count], sizeof *entries) == sizeof *entries && coded(&entries[count])->key[0]) count++;
     if (ftruncate(log, count * sizeof *entries) || fsync(log) || fsync(open(".", O_RDONLY))) _exit(1);
     return log;
 }
@@ -78,7 +86,8 @@ int main(int word_count, char **words) {
             dprintf(connection, "HTTP/1.1 503 Unavailable\r\nConnection: close\r\nContent-Length: 14\r\n\r\nnot the leader");
             parts = 0;
         } else if (is_write) {
-            if (write(log, &entry, sizeof entry) != sizeof entry) return 1;
+            struct entry stored = entry;
+            if (write(log, coded(&stored), sizeof entry) != sizeof entry) return 1;
             if (strcmp(words[1], "never-syncs") != 0 && fsync(log)) return 1;
             if (strcmp(words[1], "late") == 0) visible_at[count] = now() + 0.3;
             entries[count++] = entry;

@@ -17,6 +17,7 @@ pub(crate) const TESTS: &[Test] = &[
 pub(crate) const SIMULATED: &[Test] = &[
     Test::long("an_unsynced_term_survives_a_kill_but_not_a_power_loss_and_both_wait_for_log_lines", unsynced),
     Test::long("a_failed_assertion_outlasts_a_restart_that_empties_the_file", asserted),
+    Test::short("an_invariant_without_any_value_cannot_pass", unobserved),
 ];
 
 const CLIENT: &str = r#"client = """while read -r line; do echo '{"ok": 1}'; done""""#;
@@ -137,4 +138,25 @@ fn unreadable() {
     run.exits(2).says(&["assertion of n1 may have failed"]);
     assert_eq!(results(&workdir.latest())["cause"], "broken-program");
     workdir.call("check store/latest").exits(2).says(&["may have failed"]);
+}
+
+fn unobserved() {
+    let run = |line: &str, keys: &str, runs: u64| {
+        let workdir = workdir(&format!(
+            "nodes = 1\nrun = 'echo {line}; exec sleep 1000'\nvalues = ['term (?<term>\\w+)']\n\
+             invariants = [{{ never-changes = 'term', survives = 'restart'{keys} }}]"
+        ));
+        workdir.run(&format!(
+            "--system kv.toml --workload echo.toml --world sim -c 1 -r 20 --time-limit 500ms --seed 1 --runs {runs}"
+        ))
+    };
+    run("term=5", "", 1).exits(2).says(&["no node reported its values"]);
+    run("term=5", "", 2).exits(2).says(&["no run observed invariant `term never changes"]);
+    if skipped::is_full_suite() {
+        run("term=5", ", optional = true", 1).exits(0);
+        run("term 5", "", 2).exits(0);
+        run(&format!("term 5; echo term {}", "x".repeat(201)), "", 1)
+            .exits(2)
+            .says(&["a report was skipped"]);
+    }
 }

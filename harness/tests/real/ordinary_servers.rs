@@ -73,6 +73,16 @@ fn outside_volumes() {
         );
         run(&workdir, "--nemesis power").exits(code).says(&[words]);
     }
+    let workdir = built(&["-DENCODED"]);
+    let image = ImageBuilder::with(&[]).program(&workdir.path("server")).file("/data/empty", "");
+    workdir.write("server.tar", image.config(json!({ "WorkingDir": "/data" })).archive("server"));
+    for volumes in ["[]", "[{ target = '/logs' }]"] {
+        describe(
+            &workdir,
+            &format!("image = 'server.tar'\nrun = ['server', 'never-syncs']\nvolumes = {volumes}"),
+        );
+        run(&workdir, "--nemesis power").exits(2).says(&["n1 stores data in \"/data/log\""]);
+    }
 }
 
 fn sanitizer() {

@@ -11,6 +11,7 @@ mod checkout;
 mod diagnosis;
 mod experiments;
 mod file;
+mod missed_check;
 mod probes;
 mod promise;
 mod retest;

@@ -3,7 +3,7 @@
 use record::aggregate::tally::{Conclusion, Tally, Thresholds};
 use record::counted;
 use record::exit_code::{HARNESS_FAILURE, INVALID, UNKNOWN};
-use record::results::VerdictKind;
+use record::results::{Gap, VerdictKind};
 
 use super::{Check, Status, Summary};
 use crate::part::Part;
@@ -38,7 +38,8 @@ impl Summary {
         ];
         let checks = checks.into_iter().filter(|(_, planned)| 0 < *planned);
         let checks = checks.map(|(tally, planned)| tally.conclusion(planned as u64, Thresholds::SERIES));
-        let tests = Conclusion::of_all(cells.chain(checks));
+        let properties = self.never_observed().map(|_| Conclusion::Incomplete);
+        let tests = Conclusion::of_all(cells.chain(checks).chain(properties));
         self.exit_code =
             Conclusion::of_all([tests, shards.conclusion(self.plan.shards, Thresholds::SERIES)]).exit_code();
         self.verdict = VerdictKind::of_exit_code(self.exit_code);
@@ -64,6 +65,11 @@ impl Summary {
             of_subjects.conclusion(subjects as u64, Thresholds::SERIES),
             of_hidden,
         ])
+    }
+
+    /// Names the invariants and assertions that have had no input in any run.
+    fn never_observed(&self) -> Option<String> {
+        Some(format!("no run observed {}", Gap::joined(&self.total.sum().never_observed())?))
     }
 
     fn hidden_nemeses(&self, part: &Part) -> Vec<&'static str> {
@@ -165,6 +171,7 @@ impl Summary {
         all.extend(
             self.shard_problems.iter().map(|(number, why)| check(format!("shard {number}"), why.clone())),
         );
+        all.extend(self.never_observed().map(|why| check("invariants and assertions".to_owned(), why)));
         if self.has_stopped_for_nothing() {
             all.push(check(
                 "fail-fast".to_owned(),
@@ -231,6 +238,9 @@ impl Summary {
             (true, false) => reasons.extend(self.problem_of(&Part::Cell(0))),
             (false, true) => reasons.push("interrupted".to_owned()),
             (false, false) => reasons.extend(self.what_is_missing()),
+        }
+        if self.verdict == VerdictKind::Unknown {
+            reasons.extend(self.never_observed());
         }
         reasons
     }

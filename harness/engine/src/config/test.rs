@@ -159,6 +159,9 @@ pub struct Test<S = SystemUnderTest, W = CustomWorkload> {
     /// Whether the case was reduced to what one failure needs.
     #[serde(skip_serializing_if = "std::ops::Not::not", default)]
     pub shrunk: bool,
+    /// Whether no other run shares its verdict. It must then observe every invariant by itself.
+    #[serde(skip_serializing_if = "std::ops::Not::not", default)]
+    pub single: bool,
     /// The anomalies at which a run of processes stops.
     #[serde(skip_serializing_if = "FailFast::is_never", default)]
     pub fail_fast: FailFast,
@@ -264,6 +267,7 @@ impl Test {
             generator: Generator::CURRENT,
             choices: RunChoices::default(),
             shrunk: false,
+            single: false,
             fail_fast: FailFast::Never,
             version: VERSION.to_owned(),
             commit: "unknown".to_owned(),
@@ -615,6 +619,7 @@ impl<S, W> Test<S, W> {
             seed: self.seed,
             generator: self.generator,
             shrunk: self.shrunk,
+            single: self.single,
             version: self.version,
             commit: self.commit,
             conditions: self.conditions,

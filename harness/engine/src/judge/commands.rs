@@ -6,7 +6,7 @@ use contract::test_commands::{CommandEnd, CommandFailure, CommandKind, CommandLo
 use histories::{Anomaly, AnomalyKind, plain};
 use record::fault::FaultRecord;
 use record::results::{
-    Cause, Gap, OkCount, OpCounts, OutcomeCounts, Property, PropertyKind, PropertyStatus, Results,
+    Cause, Gap, OkCount, OpCounts, OutcomeCounts, Property, PropertyKind, PropertyStatus, Results, Unobserved,
 };
 use record::text::duration::nanos;
 use record::{Moment, counted};
@@ -125,7 +125,13 @@ fn property(command: &TestCommand, runs: &[&CommandRun], faults: &[FaultRecord])
     };
     let counts = Vec::from_iter(counts.iter().rev().map(|(outcome, count)| format!("{count} {outcome}")));
     let detail = if counts.is_empty() { "not run".to_owned() } else { counts.join(", ") };
-    Property { kind: PropertyKind::Command, name: plain(&command.to_string()), status, detail }
+    Property {
+        kind: PropertyKind::Command,
+        name: plain(&command.to_string()),
+        status,
+        detail,
+        unobserved: Unobserved::No,
+    }
 }
 
 /// The gap of a run in which nothing of the load succeeded, under a fault if there was one.

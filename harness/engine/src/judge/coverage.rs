@@ -7,7 +7,7 @@ use histories::Operation;
 use histories::history::{Ending, PRECONDITION_FAILED};
 use nemesis_policy::Pacing;
 use record::OperationNaming;
-use record::results::{Cause, Gap, Results};
+use record::results::{Cause, Gap, Property, Results};
 use replication::NodeId;
 use report::wording::CoverageGap;
 
@@ -55,6 +55,21 @@ pub(super) fn report(mut gaps: Vec<Gap>, facts: Facts<'_>, results: &mut Results
     }
     let reason = Gap::reason(&gaps);
     results.not_exercised.splice(..0, gaps);
+    reason.map(|reason| Check::unknown(Cause::Vacuous, reason))
+}
+
+/// Lists the `properties` in `results`. Of many runs, only one has to observe each, which their summary checks.
+pub(super) fn of_properties(
+    properties: &[Property],
+    facts: Facts<'_>,
+    results: &mut Results,
+) -> Option<Check> {
+    let is_judged_here = facts.test.single && facts.needs_coverage();
+    let gap = if is_judged_here { Property::gap_in_single_run } else { Property::gap };
+    let gaps = Vec::from_iter(properties.iter().filter_map(gap));
+    let reason = Gap::reason(&gaps);
+    results.not_exercised.extend(gaps);
+    results.properties.extend_from_slice(properties);
     reason.map(|reason| Check::unknown(Cause::Vacuous, reason))
 }
 

@@ -12,6 +12,7 @@ use contract::observations::Observations;
 use histories::History;
 use histories::journal::Header;
 use nemesis_policy::Roster;
+use record::results::Property;
 use record::text::duration::{nanoseconds, optional_nanoseconds};
 use serde::{Deserialize, Serialize};
 
@@ -45,6 +46,9 @@ pub struct RunLog {
     /// What the oracles could not read, although it may show a violation.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) unread_evidence: Vec<String>,
+    /// What the oracles found out about each invariant and assertion.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) properties: Vec<Property>,
 }
 
 /// What the judge needs to know of the system.
@@ -101,6 +105,7 @@ impl RunLog {
             oracles,
             oracles_ms: stopwatch.ms(),
             unread_evidence: artifacts.unread_evidence(),
+            properties: artifacts.properties(),
         }
     }
 

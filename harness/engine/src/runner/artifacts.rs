@@ -6,7 +6,7 @@ use contract::log_checker::{LogChecker, LogReport, Shortage};
 use histories::History;
 use histories::checker::progress::Window;
 use record::fault::FaultRecord;
-use record::results::Results;
+use record::results::{Property, Results};
 use record::{Message, NodeOutput};
 
 use crate::Test;
@@ -18,6 +18,11 @@ pub trait NodeArtifacts {
 
     /// What [`NodeArtifacts::check_logs`] could not read, although it may show a violation.
     fn unread_evidence(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The invariants and assertions that [`NodeArtifacts::check_logs`] has judged.
+    fn properties(&self) -> Vec<Property> {
         Vec::new()
     }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::{Anomaly, AnomalyKind, plain};
-use record::results::{AnomalyDetail, Property, PropertyKind, PropertyStatus};
+use record::results::{AnomalyDetail, Property, PropertyKind, PropertyStatus, Unobserved};
 use replication::NodeId;
 
 use super::moment;
@@ -83,7 +83,10 @@ impl Decisive {
             ) => (PropertyStatus::NotExercised, "never reached".to_owned()),
         };
         detail.extend(location.iter().map(|location| format!(", {location}")));
+        // The other kinds either allow that, or only measure coverage.
+        let is_unreached_check = *outcome == Outcome::Declared && assertion.kind == AssertionKind::Always;
         Property {
+            unobserved: if is_unreached_check { Unobserved::Forbidden } else { Unobserved::No },
             kind: PropertyKind::Assertion,
             name: plain(&assertion.to_string()),
             status,
@@ -135,6 +138,8 @@ mod tests {
                 [status],
                 "{kind:?} {conditions:?}"
             );
+            let is_unobserved = assertions.properties().all(|it| it.unobserved == Unobserved::Forbidden);
+            assert_eq!(is_unobserved, kind == Always && conditions.is_empty());
             assert_eq!(assertions.anomalies(0).count(), usize::from(status == Violated));
         }
     }

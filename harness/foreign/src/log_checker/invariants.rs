@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::{Anomaly, AnomalyKind, plain};
-use record::results::{InvolvedNodes, Property, PropertyKind, PropertyStatus};
+use record::results::{InvolvedNodes, Property, PropertyKind, PropertyStatus, Unobserved};
 use record::story::FINDINGS_PER_KIND_MAX;
 use replication::NodeId;
 use replication::replica::Incarnation;
@@ -200,7 +200,13 @@ impl<'a> InvariantChecker<'a> {
             }
             (0, 0) => (PropertyStatus::NotExercised, "no two reports to compare".to_owned()),
         };
-        Property { kind: PropertyKind::Invariant, name: plain(&self.invariant.to_string()), status, detail }
+        let unobserved = match samples {
+            [] if self.invariant.is_optional => Unobserved::Allowed,
+            [] => Unobserved::Forbidden,
+            [_, ..] => Unobserved::No,
+        };
+        let name = plain(&self.invariant.to_string());
+        Property { kind: PropertyKind::Invariant, name, status, detail, unobserved }
     }
 
     fn anomaly(&self, [earlier, later]: [&'a Sample; 2]) -> Anomaly {

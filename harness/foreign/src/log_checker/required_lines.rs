@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use histories::plain;
-use record::results::{Property, PropertyKind, PropertyStatus};
+use record::results::{Property, PropertyKind, PropertyStatus, Unobserved};
 use replication::NodeId;
 
 use crate::Manifest;
@@ -32,7 +32,13 @@ impl RequiredLines {
                 let names = Vec::from_iter(nodes.iter().map(NodeId::as_str));
                 (PropertyStatus::Held, format!("printed by {}", names.join(", ")))
             };
-            Property { kind: PropertyKind::LogLine, name: plain(pattern), status, detail }
+            Property {
+                kind: PropertyKind::LogLine,
+                name: plain(pattern),
+                status,
+                detail,
+                unobserved: Unobserved::No,
+            }
         })
     }
 }

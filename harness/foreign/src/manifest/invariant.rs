@@ -17,6 +17,8 @@ pub struct Invariant {
     pub per: Vec<String>,
     /// Only these reports count.
     pub condition: Condition,
+    /// Whether a verdict can be valid although no node has reported its values.
+    pub is_optional: bool,
 }
 
 /// What an invariant demands of the reports that it compares.
@@ -74,6 +76,8 @@ struct Entry {
     condition: Condition,
     survives: Option<Survives>,
     stored_if: Option<Condition>,
+    #[serde(default)]
+    optional: bool,
 }
 
 #[derive(Deserialize)]
@@ -165,6 +169,7 @@ impl TryFrom<Entry> for Invariant {
             condition,
             survives,
             stored_if,
+            optional,
         } = entry;
         let is_of_one_node = never_decreases.is_some() || never_changes.is_some();
         if !is_of_one_node && (survives.is_some() || stored_if.is_some()) {
@@ -186,7 +191,7 @@ impl TryFrom<Entry> for Invariant {
             (None, None, None, Some(name)) => Rule::NeverChanges(NodeValue::new(name, survives, stored_if)?),
             _ => return Err(InvariantError::NotOneRule),
         };
-        Ok(Self { rule, per, condition })
+        Ok(Self { rule, per, condition, is_optional: optional })
     }
 }
 

@@ -408,7 +408,7 @@ mod tests {
             Event::Reported(report) => Some(format!("{} in line {}", report.values["term"], report.number)),
             Event::StoodForElection => Some("election".to_owned()),
             Event::AssertionFailed(_) => Some("failure".to_owned()),
-            Event::Warning(_) => Some("too long".to_owned()),
+            Event::UnreadValues(_) => Some("too long".to_owned()),
             _ => None,
         });
         let expected = ["election", "9 in line 1", "failure", "10 in line 2", "too long", "12 in line 2"];

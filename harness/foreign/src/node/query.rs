@@ -38,7 +38,7 @@ impl<'a> Query<'a> {
         if OUTPUT_BYTES_MAX < output.len() {
             let number = self.number;
             let mib = OUTPUT_BYTES_MAX >> 20;
-            return Ok(vec![Event::Warning(format!(
+            return Ok(vec![Event::UnreadValues(format!(
                 "command {number} of `values` printed more than {mib} MiB, which was skipped"
             ))]);
         }

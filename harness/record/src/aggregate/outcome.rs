@@ -16,7 +16,7 @@ use crate::aggregate::tally::{Tally, counts_in_branch};
 use crate::aggregate::time_use::TimeUse;
 use crate::fault::evidence::effective_nemeses;
 use crate::finding::Needs;
-use crate::results::{Cause, Property, Results, Undecided, VerdictKind};
+use crate::results::{Cause, Property, Results, Undecided, Unobserved, VerdictKind};
 
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -65,6 +65,9 @@ pub struct Outcome {
     /// The invariants and assertions that it exercised, by the same names.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub exercised: BTreeSet<String>,
+    /// Those that it did not even observe, although some run must.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub unobserved: BTreeSet<String>,
 }
 
 /// Why a run is not valid.
@@ -144,6 +147,7 @@ impl Outcome {
                 .filter(|it| it.gap().is_none())
                 .map(|it| situation(it, results))
                 .collect(),
+            unobserved: unobserved(results),
         }
     }
 
@@ -225,6 +229,15 @@ fn not_exercised(results: &Results) -> BTreeSet<String> {
         }
     }
     situations
+}
+
+/// A subset of [`not_exercised`].
+fn unobserved(results: &Results) -> BTreeSet<String> {
+    if results.verdict == VerdictKind::Invalid {
+        return BTreeSet::new();
+    }
+    let unobserved = results.properties.iter().filter(|it| it.unobserved == Unobserved::Forbidden);
+    unobserved.map(|property| situation(property, results)).collect()
 }
 
 /// Two systems of a campaign may have properties of the same name.

@@ -138,6 +138,9 @@ pub struct Counts {
     /// For each of those, the number of runs that have exercised it, by themselves or in a branch.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub reached: BTreeMap<String, u64>,
+    /// For each invariant or assertion that some run must observe, the number of runs that did not.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unobserved: BTreeMap<String, u64>,
 }
 
 /// The runs in which the faults of a nemesis have touched the system.
@@ -272,6 +275,9 @@ impl Counts {
         for situation in &outcome.not_exercised {
             *self.not_exercised.entry(situation.clone()).or_default() += 1;
         }
+        for property in &outcome.unobserved {
+            *self.unobserved.entry(property.clone()).or_default() += 1;
+        }
         let of_branches = outcome.branch_outcomes.iter().flat_map(|branch| &branch.exercised);
         let exercised = BTreeSet::from_iter(outcome.exercised.iter().chain(of_branches).cloned());
         self.add_exercised(&exercised);
@@ -309,6 +315,13 @@ impl Counts {
         Gap::joined(&gaps)
     }
 
+    /// The invariants and assertions that no run has observed, although one must.
+    pub fn never_observed(&self) -> Vec<String> {
+        // A run that has observed a property has either exercised it, or lists it only as not exercised.
+        let never = self.unobserved.iter().filter(|(name, runs)| self.not_exercised.get(*name) == Some(runs));
+        never.map(|(name, _)| plain(name)).collect()
+    }
+
     /// How the runs ended.
     pub fn tally(&self) -> Tally {
         Tally { runs: self.runs, ..self.endings }
@@ -333,6 +346,9 @@ impl Counts {
         self.cpu_s += other.cpu_s;
         for (situation, runs) in &other.not_exercised {
             *self.not_exercised.entry(situation.clone()).or_default() += runs;
+        }
+        for (property, runs) in &other.unobserved {
+            *self.unobserved.entry(property.clone()).or_default() += runs;
         }
         self.add_exercised(&other.exercised);
         for (property, runs) in &other.reached {
@@ -427,13 +443,14 @@ mod tests {
     #[test]
     fn an_assertion_is_exercised_if_any_run_of_its_system_has_reached_it() {
         use crate::results::PropertyStatus::{Held, NotExercised};
-        use crate::results::{Property, PropertyKind, Results};
+        use crate::results::{Property, PropertyKind, Results, Unobserved};
         let counts = |runs: &[(&str, _)]| {
             let mut counts = Counts::default();
             for &(system, status) in runs {
                 let kind = PropertyKind::Assertion;
                 let name = "sometimes: a".to_owned();
-                let property = Property { kind, name, status, detail: String::new() };
+                let property =
+                    Property { kind, name, status, detail: String::new(), unobserved: Unobserved::No };
                 let not_exercised = Vec::from_iter(property.gap());
                 let properties = vec![property];
                 let results =
@@ -446,6 +463,22 @@ mod tests {
         let mut total = counts(&[("a", NotExercised), ("b", NotExercised)]);
         total.merge(&counts(&[("a", Held)]));
         assert_eq!(total.gaps().as_deref(), Some("assertion `sometimes: a` of b in 1 of 3 runs"));
+    }
+
+    #[test]
+    fn one_run_that_observes_an_invariant_is_enough() {
+        let run = |is_observed: bool| {
+            let not_exercised = BTreeSet::from(["invariant".to_owned()]);
+            let unobserved = if is_observed { BTreeSet::new() } else { not_exercised.clone() };
+            let mut counts = Counts::default();
+            counts.add(&Outcome { not_exercised, unobserved, ..outcome(1, "pb/a") });
+            counts
+        };
+        let mut total = run(false);
+        total.merge(&run(false));
+        assert_eq!(total.never_observed(), ["invariant"]);
+        total.merge(&run(true));
+        assert_eq!(total.never_observed(), [""; 0]);
     }
 
     #[test]

@@ -49,7 +49,7 @@ impl Gap {
     }
 
     /// The first of these descriptions of gaps on one line, and the number of the others.
-    pub(crate) fn joined(gaps: &[String]) -> Option<String> {
+    pub fn joined(gaps: &[String]) -> Option<String> {
         let (shown, others) = gaps.split_at(gaps.len().min(SHOWN_MAX));
         let others = if others.is_empty() { String::new() } else { format!("; and {} more", others.len()) };
         (!shown.is_empty()).then(|| shown.join("; ") + &others)

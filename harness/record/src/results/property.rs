@@ -15,6 +15,20 @@ pub struct Property {
     pub status: PropertyStatus,
     /// What the status rests on, such as `12 comparisons`.
     pub detail: String,
+    #[serde(default, skip_serializing_if = "Unobserved::is_no")]
+    pub unobserved: Unobserved,
+}
+
+/// Whether a check had no input at all: no node reported the values of an invariant, or reached an `always` assertion.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Unobserved {
+    #[default]
+    No,
+    /// The manifest allows that.
+    Allowed,
+    /// The verdict cannot be valid, unless another of its runs has observed it.
+    Forbidden,
 }
 
 /// Where a property is stated.
@@ -40,6 +54,13 @@ pub enum PropertyStatus {
     Held,
 }
 
+impl Unobserved {
+    #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+    const fn is_no(&self) -> bool {
+        matches!(self, Self::No)
+    }
+}
+
 impl Property {
     /// Its name in lists of what was not exercised: ``invariant `term never decreases` ``.
     pub fn situation(&self) -> String {
@@ -50,6 +71,11 @@ impl Property {
     pub fn gap(&self) -> Option<Gap> {
         (self.status == PropertyStatus::NotExercised)
             .then(|| Gap::minor(self.situation()).because(&self.detail))
+    }
+
+    /// The gap that it leaves in a run that has a verdict of its own.
+    pub fn gap_in_single_run(&self) -> Option<Gap> {
+        Some(Gap { essential: self.unobserved == Unobserved::Forbidden, ..self.gap()? })
     }
 
     /// A line for each kind among `properties`: `invariants: 1 violated, 4 held`.

@@ -25,7 +25,7 @@ pub(super) fn html(properties: &[Property]) -> String {
     )
 }
 
-fn row(Property { kind, name, status, detail }: &Property) -> String {
+fn row(Property { kind, name, status, detail, .. }: &Property) -> String {
     let class = match status {
         PropertyStatus::Violated => "violated",
         PropertyStatus::NotExercised => "not-exercised",

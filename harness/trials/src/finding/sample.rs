@@ -2,7 +2,7 @@
 //!
 //! An attempt counts only if it has a verdict, and if its faults really took place: the last three, and the
 //! last one of each kind. An action must complete, a crash must strike at its event, and a slow sync must delay
-//! a sync.
+//! a sync. If an invariant or an assertion has failed, the attempt must also have evaluated it.
 
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -16,6 +16,7 @@ use record::results::Cause;
 use record::store::tidy::remove_run;
 
 use super::experiments::{Attempt, Experiments};
+use super::missed_check::missed_check;
 use super::statistics::{Attempts, Ending, Tally, find_failure};
 use super::variations::Variations;
 
@@ -120,6 +121,7 @@ impl Seen {
         experiments: &Experiments<'_>,
     ) -> Ending {
         let results = &attempt.results;
+        let miss = miss.or_else(|| missed_check(experiments.symptom.as_ref()?, results));
         self.symptoms.extend(Symptoms::of(results).identities());
         // After an exit or a downtime, the failure has had no chance to show.
         let has_answered =

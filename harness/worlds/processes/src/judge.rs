@@ -68,7 +68,7 @@ pub fn judge(
     }
     let record = RunRecord::read(fs_err::read(directory.journal())?)?;
     let traces = NodeOutput::read(directory.path())?;
-    let outside_volumes = OutsideVolumes::of(&observations.faults, ended.layer_of);
+    let outside_volumes = OutsideVolumes::of(&case.test, &observations.faults, &ended);
     let mut artifacts = Artifacts {
         test: &case.test,
         ended,
@@ -175,13 +175,14 @@ impl NodeArtifacts for Artifacts<'_> {
         [of_logs, self.outside_volumes.data.clone()].concat()
     }
 
+    fn properties(&self) -> Vec<Property> {
+        self.log_checker.get().map(|log_checker| log_checker.properties()).unwrap_or_default()
+    }
+
     fn add_measurements(&self, history: &History, results: &mut Results) {
         if let Some(log_checker) = self.log_checker.get() {
             results.notes.extend(log_checker.warnings());
             results.details.extend(log_checker.anomaly_details());
-            let properties = log_checker.properties();
-            results.not_exercised.extend(properties.iter().filter_map(Property::gap));
-            results.properties.extend(properties);
         }
         if let Some(totals) = &self.ended.totals {
             results.notes.extend_from_slice(&totals.warnings);

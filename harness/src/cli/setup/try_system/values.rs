@@ -101,6 +101,7 @@ fn of_properties(log_checker: &mut dyn LogChecker, began: Duration) -> String {
     text.extend(
         found.anomalies.iter().take(VIOLATIONS_MAX).map(|anomaly| row("violated", &anomaly.sentence)),
     );
-    text.extend(log_checker.warnings().iter().map(|warning| row("warning", warning)));
+    let warnings = [log_checker.unread_evidence(), log_checker.warnings()].concat();
+    text.extend(warnings.iter().map(|warning| row("warning", warning)));
     text
 }
