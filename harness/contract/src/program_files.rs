@@ -5,6 +5,8 @@ use std::io::{self, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 
+use record::store::layout::is_own_output;
+
 /// What separates the words of a shell command.
 pub const SEPARATORS: &[char] = &[' ', '\t', '\n', '"', '\'', '=', ';', '&', '|', '(', ')', '<', '>', '`'];
 
@@ -64,16 +66,23 @@ pub fn inside(path: &Path) -> Option<PathBuf> {
     parts.filter(|path| !path.as_os_str().is_empty())
 }
 
-/// Adds the file at `path` in `directory`, or all files of the directory there.
+/// Adds the file at `path` in `directory`, or all files of the directory there, without the output of runs and the history of Git.
 fn add(directory: &Path, path: &Path, found: &mut Vec<PathBuf>) -> io::Result<()> {
-    let relative = inside(path)
+    let is_whole = path.components().eq([Component::CurDir]);
+    let relative = if is_whole { Some(PathBuf::new()) } else { inside(path) };
+    let relative = relative
         .ok_or_else(|| io::Error::other("name a file or directory below the manifest's directory"))?;
     if fs::metadata(directory.join(&relative))?.is_file() {
         found.push(relative);
         return Ok(());
     }
     for entry in fs::read_dir(directory.join(&relative))? {
-        add(directory, &relative.join(entry?.file_name()), found)?;
+        let entry = entry?;
+        let path = entry.path();
+        // Sockets and broken links cannot be copied.
+        if (path.is_file() || path.is_dir()) && entry.file_name() != ".git" && !is_own_output(&path) {
+            add(directory, &relative.join(entry.file_name()), found)?;
+        }
     }
     Ok(())
 }

@@ -1,5 +1,6 @@
 //! A manifest with the files that it names: everything that is needed to repeat a run elsewhere.
 
+mod collisions;
 mod mounted;
 mod versions;
 
@@ -20,6 +21,7 @@ use traffic::Schema;
 
 use self::mounted::Mounted;
 use crate::Manifest;
+use crate::client::CLIENT_LOGS;
 use crate::compose::{self, Converted};
 use crate::image::{Builds, Images};
 use crate::manifest::{CommandLine, Service};
@@ -66,6 +68,9 @@ impl Package {
     pub fn load(path: &Path) -> Result<Self, ManifestError> {
         let mut package = Self::load_without_mounts(path)?;
         let refuse = |message| ManifestError { file: path.display().to_string(), line: None, message };
+        if let Some(collision) = package.collision_with_data() {
+            return Err(refuse(collision));
+        }
         package.notes.extend(package.note_on_links());
         package.add_mounted_files().map_err(refuse)?;
         let proto_files = package.proto_files().map_err(refuse)?;
@@ -109,8 +114,17 @@ impl Package {
         let images = Arc::new(Images::new(&directory, references, builds));
         let found = needed_files(manifest.texts(), &manifest.included(), &directory)
             .map_err(|error| refuse(error.to_string()))?;
-        let mut files: BTreeMap<_, _> =
-            found.into_iter().map(|file| (file.clone(), Content::Disk(directory.join(file)))).collect();
+        // The whole directory may be included, also that of a run.
+        let is_of_system = |file: &PathBuf| {
+            let is_client_log =
+                file.parent() == Some(CLIENT_LOGS.as_ref()) && file.extension() == Some("log".as_ref());
+            !is_client_log && directory.join(file) != path
+        };
+        let mut files: BTreeMap<_, _> = found
+            .into_iter()
+            .filter(is_of_system)
+            .map(|file| (file.clone(), Content::Disk(directory.join(file))))
+            .collect();
         if manifest.upgrade.is_some() && directory.join(ONLY_NEW_VERSION).exists() {
             manifest.skip_old_version();
             files.insert(ONLY_NEW_VERSION.into(), Content::Program(""));
@@ -280,6 +294,16 @@ mod tests {
             assert_eq!(again.digest(), package.digest());
             assert_eq!([package.name, again.name], [name, name]);
         }
+    }
+
+    #[test]
+    fn a_project_can_include_itself_without_its_runs() {
+        let source = tempfile::tempdir().unwrap();
+        for name in ["lib/a.py", ".git/HEAD", "store/run/test.toml", "store/run/schedule.toml"] {
+            write(source.path(), name, name);
+        }
+        let path = write(source.path(), "kv.toml", "run = 'a'\nclient = 'b'\ninclude = ['.']");
+        assert_eq!(Vec::from_iter(Package::load(&path).unwrap().files()), [Path::new("lib/a.py")]);
     }
 
     #[test]
