@@ -6,7 +6,7 @@ use histories::AnomalyKind;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
-use record::aggregate::identity::{Identity, IdentitySet, RANDOM_WORD};
+use record::aggregate::identity::{Identity, IdentitySet, RANDOM_WORD, split_place, with_place};
 use record::aggregate::signature::Signature;
 use record::text::wording;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -49,7 +49,8 @@ impl Known {
             Some(detail)
                 if signature.failure() == AnomalyKind::Alarm.name() && !detail.contains(RANDOM_WORD) =>
             {
-                known.identities.insert(identity(wording(detail)))
+                let (words, place) = split_place(detail);
+                known.identities.insert(identity(with_place(wording(words), place)))
             }
             Some(detail) => known.identities.insert(identity(detail.clone())),
             None => known.signatures.insert(signature.clone()),

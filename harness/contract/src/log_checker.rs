@@ -8,7 +8,7 @@ use std::time::Duration;
 use histories::checker::progress::Window;
 use histories::{Anomaly, History};
 use record::fault::FaultRecord;
-use record::results::{AnomalyDetail, InvolvedNodes, Property};
+use record::results::{AnomalyDetail, InvolvedNodes, NodeExit, Property};
 use replication::NodeId;
 use serde::{Deserialize, Serialize};
 
@@ -99,4 +99,24 @@ pub struct LogReport {
     pub involved_nodes: Vec<InvolvedNodes>,
     /// The version of the system, if its nodes reported it.
     pub version: Option<String>,
+    /// The exits that the nodes have logged. They are not among the anomalies.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub exits: Vec<LoggedExit>,
+}
+
+/// The end of the server of a node.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LoggedExit {
+    pub exit: NodeExit,
+    pub verdict: ExitVerdict,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ExitVerdict {
+    Bug,
+    /// With the reason, as a clause.
+    Excused(String),
+    /// It is a bug if the world has seen the node end by itself. Only the world knows whom the nemesis or the kernel has killed.
+    EndsNode,
 }

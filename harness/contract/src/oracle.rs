@@ -93,7 +93,7 @@ impl<R: Replica, O: Oracle<R>> LogChecker for LogFileChecker<R, O> {
         }
         let anomalies = self.oracle.conclude(run_facts);
         let involved_nodes = self.oracle.involved_nodes(run_facts);
-        LogReport { events: self.lines.len() as u64, anomalies, involved_nodes, version: None }
+        LogReport { events: self.lines.len() as u64, anomalies, involved_nodes, ..LogReport::default() }
     }
 }
 

@@ -110,6 +110,9 @@ pub struct CommandFailure {
     pub status: String,
     /// The last lines that it printed.
     pub output: Vec<String>,
+    /// The tests that it reports as failed, or else the function in which it has crashed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub places: Vec<String>,
     /// More of it, for the page. Empty without a `log`.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub excerpt: String,

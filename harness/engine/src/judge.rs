@@ -15,6 +15,7 @@ mod conflicts;
 mod convergence;
 mod coverage;
 mod downtime;
+mod exits;
 pub(crate) mod hung_clients;
 mod late_successes;
 pub mod malformed;
@@ -192,6 +193,7 @@ fn analyze_run(
     results.count(history);
     checks.extend(commands::check(facts, &mut results));
     checks.extend(coverage::of_properties(&log.properties, facts, &mut results));
+    checks.extend(exits::check(log, &mut results));
     if observations.has_malformed_reply {
         // The operations that it left unanswered are not downtimes.
         checks.push(Check::found(Cause::Violation, malformed::replies(history)));
@@ -225,14 +227,15 @@ fn without_clients(facts: Facts<'_>, log: &RunLog, results: &mut Results) -> Vec
     checks.extend(log.unread_evidence.iter().map(|why| Check::unknown(Cause::BrokenProgram, why)));
     checks.extend(validity::no_fault(facts.observations));
     checks.extend(validity::faults_without_effect(facts.observations));
-    checks.extend(availability::after_healing(facts, results));
+    checks.extend(exits::check(log, results));
+    checks.extend(availability::after_healing(facts));
     checks
 }
 
 /// Whether the system answered as soon as it claims, and its replicas converged.
 fn service(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
     let Facts { test, history, observations } = facts;
-    let mut checks = availability::after_healing(facts, results);
+    let mut checks = availability::after_healing(facts);
     checks.extend(availability::convergence(facts));
     checks.extend(convergence::agree(observations));
     downtime::measure(facts, results);

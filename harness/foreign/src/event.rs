@@ -19,6 +19,7 @@ use replication::{EventLine, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::antithesis::Evaluation;
+use crate::crash::{CrashReport, Exit};
 use crate::report::{Report, VALUE_CHARS_MAX};
 
 // The server asks for the clock that the lab offers. Neither crate knows the other.
@@ -64,11 +65,10 @@ pub enum Event {
     SetupComplete,
     /// Its command has succeeded, as its service allows.
     Finished,
-    /// Its command has exited by itself, and is started again.
-    Restarted {
-        code: u8,
-        is_allowed_under_load: bool,
-    },
+    /// Its command has ended, and was not meant to.
+    Exited(Exit),
+    /// One of its programs printed the report of a crash.
+    CrashReport(CrashReport),
     /// It was prepared for Antithesis, and its templates had these commands when it started.
     FoundTemplates(Vec<TestCommand>),
     /// It was asked for its test commands.

@@ -21,6 +21,7 @@ pub mod antithesis;
 pub mod client;
 pub mod compose;
 mod container;
+pub mod crash;
 pub mod event;
 mod http;
 pub mod image;

@@ -4,9 +4,9 @@
 
 mod assertions;
 mod data_loss;
+mod exits;
 mod invariants;
 mod required_lines;
-mod restarts;
 mod setup;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,9 +23,9 @@ use replication::{EventLine, NodeId};
 
 use self::assertions::Assertions;
 use self::data_loss::DataLosses;
+use self::exits::{Circumstances, Exits, Judgement};
 use self::invariants::{Finding, Sample};
 use self::required_lines::RequiredLines;
-use self::restarts::{Exit, Restarts};
 use self::setup::Setup;
 use crate::event::Event;
 use crate::manifest::{Invariant, Manifest};
@@ -59,7 +59,10 @@ pub(crate) struct ExternalLogChecker {
     /// When the data of a node was erased, by the machine's clock.
     erasures: Vec<(NodeId, u64)>,
     setup: Setup,
-    restarts: Restarts,
+    manifest: Manifest,
+    exits: Exits,
+    /// The time of the latest line.
+    latest_ns: u64,
     warnings: BTreeSet<String>,
     unread_evidence: BTreeSet<String>,
 }
@@ -92,7 +95,9 @@ impl ExternalLogChecker {
             required_lines: RequiredLines::of(manifest),
             erasures: Vec::new(),
             setup: Setup::of(manifest),
-            restarts: Restarts::default(),
+            manifest: manifest.clone(),
+            exits: Exits::default(),
+            latest_ns: 0,
             warnings: BTreeSet::new(),
             unread_evidence: BTreeSet::new(),
         }
@@ -108,6 +113,17 @@ impl ExternalLogChecker {
         }
         let alarms = if is_excused { &mut self.excused } else { &mut self.alarms };
         alarms.entry(node).or_insert(Alarm { text, first_ns: t, count: 0 }).count += 1;
+    }
+
+    fn judge_exits(&self, &RunFacts { history, began_ns, .. }: &RunFacts<'_>) -> Judgement {
+        let last_call_ns = history.operations().iter().next_back().map_or(0, |operation| operation.call.0);
+        self.exits.judge(Circumstances {
+            manifest: &self.manifest,
+            faults: &self.faults,
+            shortages: &self.shortages,
+            began_ns,
+            known_until_ns: self.latest_ns.max(began_ns.saturating_add(last_call_ns)),
+        })
     }
 
     /// Whether a fault denied `node` a disk, memory or file descriptors when the machine's clock showed `t`.
@@ -173,8 +189,13 @@ impl LogChecker for ExternalLogChecker {
         let Ok(line) = serde_json::from_str::<EventLine<Event>>(line) else { return };
         let is_judged = match line.event {
             Event::Reported(_) => !self.invariants.is_empty(),
-            ref other => matches!(other, Event::Alarm(_) | Event::Assertion(_) | Event::AssertionFailed(_)),
+            ref other => matches!(
+                other,
+                Event::Alarm(_) | Event::CrashReport(_) | Event::Assertion(_) | Event::AssertionFailed(_)
+            ),
         };
+        self.exits.note(&line);
+        self.latest_ns = self.latest_ns.max(line.t);
         self.events += u64::from(self.watched || is_judged);
         match line.event {
             Event::Alarm(text) => self.note_alarm(node, line.t, text),
@@ -192,25 +213,22 @@ impl LogChecker for ExternalLogChecker {
                 self.unread_evidence.insert(format!("{node} may have broken an invariant: {}", plain(&why)));
             }
             Event::Warning(text) | Event::UnreadValues(text) => {
-                drop(self.warnings.insert(format!("{node}: {}", plain(&text))))
+                self.warnings.insert(format!("{node}: {}", plain(&text)));
             }
             Event::UnreadAssertions(why) => {
                 self.unread_evidence
                     .insert(format!("an assertion of {node} may have failed: {}", plain(&why)));
             }
-            Event::Restarted { code, is_allowed_under_load } => {
-                let is_excused = is_allowed_under_load || self.has_shortage(node, line.t);
-                let message = self.restarts.take_error(node, code);
-                self.restarts.note(Exit { node, t: line.t, code, is_excused, message });
-            }
-            Event::Said(text) => self.restarts.note_line(node, text),
-            Event::Started => self.restarts.note_start(node),
             Event::SetupComplete => self.setup.note_completion(line.t),
             Event::ListedTests(_) => self.setup.note_test_start(line.t),
             Event::Version(text) => self.version = Some(text),
             Event::Logged(pattern) => self.required_lines.note(node, &pattern),
             Event::Erased => self.erasures.push((node, line.t)),
             Event::Task(_)
+            | Event::Started
+            | Event::Said(_)
+            | Event::Exited(_)
+            | Event::CrashReport(_)
             | Event::Ready
             | Event::StoodForElection
             | Event::BecamePrimary
@@ -231,22 +249,29 @@ impl LogChecker for ExternalLogChecker {
             Anomaly { kind: AnomalyKind::Alarm, key: None, ops: Vec::new(), sentence, at_ns }
         };
         self.warnings.extend(self.setup.warning());
-        self.warnings.extend(self.restarts.warnings(run_facts.began_ns));
+        let crashes = self.judge_exits(run_facts);
+        self.warnings.extend(crashes.warnings.values().cloned());
         let losses = DataLosses::of(&self.faults, run_facts.began_ns).with_erasures(&self.erasures);
         let judge = |invariant| invariants::judge(invariant, &self.samples, &losses, run_facts.began_ns);
         self.findings = self.invariants.iter().map(judge).collect();
         let mut anomalies: Vec<Anomaly> = self.alarms.iter().map(anomaly).collect();
         anomalies.extend(self.findings.iter().flat_map(|finding| finding.anomalies.clone()));
         anomalies.extend(self.assertions.anomalies(run_facts.began_ns));
-        anomalies.extend(self.restarts.anomalies(run_facts.began_ns));
+        anomalies.extend(crashes.alarms.values().cloned());
         self.details.extend(self.findings.iter().filter_map(|finding| {
             Some(AnomalyDetail::of(finding.anomalies.first()?, finding.property.name.clone()))
         }));
         self.details.extend(self.assertions.details(run_facts.began_ns));
-        self.details.extend(self.restarts.details(run_facts.began_ns));
+        self.details.extend(crashes.details());
         let involved_nodes =
             self.findings.iter().flat_map(|finding| finding.involved_nodes.clone()).collect();
-        LogReport { events: self.events, anomalies, involved_nodes, version: self.version.clone() }
+        LogReport {
+            events: self.events,
+            anomalies,
+            involved_nodes,
+            version: self.version.clone(),
+            exits: crashes.exits,
+        }
     }
 }
 

@@ -5,11 +5,13 @@
 #![expect(clippy::disallowed_methods, reason = "it watches real processes, with a clock")]
 
 pub(crate) mod assertions;
+mod crash_reports;
 mod daemons;
 mod files;
 mod launcher;
 mod limited_log;
 pub(crate) mod output;
+mod own_address;
 mod probe;
 mod probes;
 mod query;
@@ -49,6 +51,7 @@ use self::server::{Server, Start};
 use self::tasks::{Data, Orders, ServerState, Tasks};
 use self::test_commands::{Catalogue, SdkFiles, TestCommands};
 use self::wakeup::{Wakeup, Watcher, Woken, Written};
+use crate::crash::{Ending, Exit, Sequel};
 use crate::event::{Event, EventLog};
 #[cfg(feature = "maelstrom")]
 use crate::maelstrom::relay::Relay;
@@ -168,15 +171,19 @@ impl Node<'_> {
             let restarts = match self.service.restart {
                 Restart::Never => false,
                 Restart::OnFailure => code != 0,
-                Restart::BeforeLoad | Restart::Always => true,
+                Restart::BeforeLoad | Restart::UnlessStopped | Restart::Always => true,
             };
-            if !restarts || self.is_stopping.load(Ordering::Relaxed) {
+            let sequel = if self.is_stopping.load(Ordering::Relaxed) {
+                Sequel::Stopped
+            } else if restarts {
+                Sequel::Restarted
+            } else {
+                Sequel::Ended
+            };
+            watch.log_exit(code, sequel)?;
+            if sequel != Sequel::Restarted {
                 return Ok(code);
             }
-            let is_allowed_under_load = self.service.restart != Restart::BeforeLoad;
-            watch
-                .log
-                .write_changes([Event::LostPrimary, Event::Restarted { code, is_allowed_under_load }])?;
             watch.tests.iter_mut().for_each(TestCommands::kill_all);
             drop(watch);
             std::thread::sleep(delay);
@@ -263,6 +270,7 @@ impl Node<'_> {
     fn server_command(&self, log: &EventLog) -> Command {
         let mut command = self.with_sdk_file(self.launcher.server(), log);
         launcher::put_under_test(&mut command);
+        self.launcher.ask_for_backtraces(&mut command);
         if self.package.manifest.protocol.is_some() {
             command.stdin(Stdio::piped()).stdout(Stdio::piped());
         }
@@ -461,8 +469,8 @@ impl Watch<'_> {
     /// Whether the server may have exited with `code` because it was removed. A crash is a failure even then.
     fn is_part_of_leaving(&self, code: u8) -> bool {
         let is_leaving = !self.server.is_stopping() && self.tasks.as_ref().is_some_and(Tasks::is_leaving);
-        let has_crashed = || server::is_fatal_signal(code) || (code != 0 && self.output.ends_with_error());
-        is_leaving && (self.has_left_with_server || !has_crashed())
+        is_leaving
+            && (self.has_left_with_server || Ending::of(code, &self.output.last_output()) == Ending::Orderly)
     }
 
     /// The node stays up without its server, until it has completed the task.
@@ -473,9 +481,14 @@ impl Watch<'_> {
         }
         self.probes.end();
         self.output.drain(&mut self.log)?;
-        let warning = (code != 0)
-            .then(|| format!("its server exited with {code} while it left the group, which does not count"));
-        self.log.write_changes([Event::LostPrimary].into_iter().chain(warning.map(Event::Warning)))
+        self.log_exit(code, Sequel::Left)
+    }
+
+    fn log_exit(&mut self, code: u8, sequel: Sequel) -> io::Result<()> {
+        if matches!(sequel, Sequel::Left | Sequel::Restarted) {
+            self.log.write_changes([Event::LostPrimary])?;
+        }
+        self.log.write(Event::Exited(Exit { code, sequel, output: self.output.last_output() }))
     }
 
     fn handshake(&self) -> Handshake {

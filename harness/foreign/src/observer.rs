@@ -16,6 +16,7 @@ use replication::claims::Spares;
 
 use self::test_commands::TestObserver;
 use crate::antithesis::{Evaluation, Outcome};
+use crate::crash::{Exit, Sequel};
 use crate::event::Event;
 use crate::manifest::{Manifest, Protocol, Service, Stage};
 use crate::report::{Report, Source};
@@ -176,7 +177,7 @@ impl EventObserver for ExternalObserver {
                 self.changed_values.push(format!("assertion {}", assertion.message));
             }
             Event::Said(line) => drop(self.last_lines.insert(node, line.clone())),
-            Event::Restarted { code, .. } => {
+            Event::Exited(Exit { code, sequel: Sequel::Restarted, .. }) => {
                 let line =
                     self.last_lines.get(&node).map(|line| format!("; its last log line: {}", plain(line)));
                 self.exits.insert(node, format!("with code {code}{}", line.unwrap_or_default()));
@@ -187,6 +188,8 @@ impl EventObserver for ExternalObserver {
             | Event::UnreadValues(_)
             | Event::UnreadAssertions(_)
             | Event::Alarm(_)
+            | Event::Exited(_)
+            | Event::CrashReport(_)
             | Event::Version(_)
             | Event::SetupComplete
             | Event::Finished

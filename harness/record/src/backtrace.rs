@@ -1,5 +1,5 @@
-//! Reads the frames of the last backtrace that a program has printed: of Go, Rust, Python, Java or Node.js, or the place of a failed
-//! assertion of C. Frames of runtimes and libraries are left out.
+//! Reads the frames of the last backtrace that a program has printed: of Go, Rust, Python, Java, Node.js or a sanitizer, or the place
+//! of a failed assertion of C. Frames of runtimes and libraries are left out.
 
 use histories::plain;
 
@@ -8,8 +8,25 @@ use crate::clues::Frame;
 const FRAMES_MAX: usize = 8;
 const NAME_CHARS_MAX: usize = 200;
 
+/// The message of an error may have this many lines before its backtrace.
+const MESSAGE_LINES_MAX: usize = 20;
+
+/// Functions with these names, in any case, only end the program for their callers.
+const HELPERS: [&str; 10] =
+    ["panic", "panicf", "panicln", "fatal", "fatalf", "must", "assert", "check", "die", "abort"];
+
 /// A function whose name begins like this belongs to a runtime.
-const RUNTIME_FUNCTIONS: [&str; 13] = [
+const RUNTIME_FUNCTIONS: [&str; 23] = [
+    "<std::",
+    "<core::",
+    "<alloc::",
+    "<usize as core::",
+    "rust_begin_unwind",
+    "__interceptor_",
+    "__asan",
+    "__libc_",
+    "go.uber.org/zap",
+    "github.com/sirupsen/logrus",
     "runtime.",
     "panic",
     "log.",
@@ -26,19 +43,24 @@ const RUNTIME_FUNCTIONS: [&str; 13] = [
 ];
 
 /// The same for a part of a path.
-const RUNTIME_PATHS: [&str; 7] =
-    ["/go/src/", "/rustc/", "/lib/python", "site-packages/", "<frozen ", "node:", "node_modules/"];
+const RUNTIME_PATHS: [&str; 11] = [
+    "/go/src/",
+    "/usr/lib/go-",
+    "/usr/share/go-",
+    "libsanitizer/",
+    "compiler-rt/",
+    "/rustc/",
+    "/lib/python",
+    "site-packages/",
+    "<frozen ",
+    "node:",
+    "node_modules/",
+];
 
 /// The innermost comes first.
 pub fn frames(output: &str) -> Vec<Frame> {
     let lines = Vec::from_iter(output.lines());
     let found = (0..lines.len()).rev().find_map(|start| backtrace_at(&lines[start..]));
-    let is_own = |(function, place): &(&str, String)| {
-        let is_of_runtime =
-            RUNTIME_PATHS.iter().any(|path| place.contains(path)) && !function.starts_with("main.");
-        !is_of_runtime && !RUNTIME_FUNCTIONS.iter().any(|prefix| function.starts_with(prefix))
-    };
-    let shown = |text: &str| plain(&text.chars().take(NAME_CHARS_MAX).collect::<String>());
     let frame = |(function, place): (&str, String)| Frame {
         function: shown(function),
         source: place.rsplit('/').next().filter(|place| !place.is_empty()).map(shown),
@@ -46,11 +68,64 @@ pub fn frames(output: &str) -> Vec<Frame> {
     found.into_iter().flatten().filter(is_own).take(FRAMES_MAX).map(frame).collect()
 }
 
+/// The function that has failed, according to the backtrace of the error in the first of `lines`.
+pub fn place_below(lines: &[&str]) -> Option<String> {
+    place(&(0..lines.len().min(MESSAGE_LINES_MAX)).find_map(|start| backtrace_at(&lines[start..]))?)
+}
+
+/// The same for the last backtrace in `lines`.
+pub(crate) fn last_place(lines: &[&str]) -> Option<String> {
+    place(&(0..lines.len()).rev().find_map(|start| backtrace_at(&lines[start..]))?)
+}
+
+/// The innermost of the program's own functions, or else of any. It has no line number, so that it survives an edit, and a file only if
+/// its name has no package.
+fn place(frames: &[(&str, String)]) -> Option<String> {
+    let mut callers = frames.iter().filter(|(function, _)| !is_of_runtime(function) && !is_helper(function));
+    let is_named = |function: &str| !["<module>", "<anonymous>"].contains(&function);
+    let own = callers.clone().find(|frame| is_own(frame) && is_named(frame.0));
+    let (function, source) = own.or_else(|| callers.next())?;
+    let file = source.rsplit('/').next().and_then(|name| name.split(':').next()).unwrap_or_default();
+    let is_qualified = function.contains(['.', ':']);
+    Some(if is_qualified || file.is_empty() {
+        shown(function)
+    } else {
+        shown(&format!("{function} ({file})"))
+    })
+}
+
+fn is_own((function, place): &(&str, String)) -> bool {
+    let has_runtime_path = RUNTIME_PATHS.iter().any(|path| place.contains(path));
+    !is_of_runtime(function) && (!has_runtime_path || function.starts_with("main."))
+}
+
+fn is_of_runtime(function: &str) -> bool {
+    RUNTIME_FUNCTIONS.iter().any(|prefix| function.starts_with(prefix))
+}
+
+fn is_helper(function: &str) -> bool {
+    let name = function.rsplit(['.', ':']).next().unwrap_or_default();
+    HELPERS.iter().any(|helper| helper.eq_ignore_ascii_case(name))
+}
+
+fn shown(text: &str) -> String {
+    plain(&text.chars().take(NAME_CHARS_MAX).collect::<String>())
+}
+
 /// The function and the place of each frame, if a backtrace begins in the first of `lines`.
 fn backtrace_at<'a>(lines: &[&'a str]) -> Option<Vec<(&'a str, String)>> {
     let (first, rest) = lines.split_first()?;
-    if first.starts_with("panic: ") || first.starts_with("fatal error: ") {
+    let is_go_error = first.starts_with("panic: ") || first.starts_with("fatal error: ");
+    if is_go_error || first.starts_with("SIGSEGV: ") || first.contains(": panic serving ") {
+        let goroutine = rest.iter().position(|line| line.starts_with("goroutine "));
+        return Some(goroutine.map(|index| of_go(&rest[index + 1..])).unwrap_or_default());
+    }
+    // An access in a report of Go's race detector.
+    if first.contains(" at 0x") && first.contains("goroutine") {
         return Some(of_go(rest));
+    }
+    if first.trim_start().starts_with("#0 ") {
+        return Some(lines.iter().map_while(|line| of_sanitizer(line)).collect());
     }
     if first.starts_with("stack backtrace:") {
         return Some(of_rust(rest));
@@ -66,13 +141,12 @@ fn backtrace_at<'a>(lines: &[&'a str]) -> Option<Vec<(&'a str, String)>> {
     of_assertion(first).map(|frame| vec![frame])
 }
 
-/// The stack of the first goroutine has two lines for each frame.
+/// The stack of a goroutine has two lines for each frame.
 fn of_go<'a>(lines: &[&'a str]) -> Vec<(&'a str, String)> {
-    let stack = lines.iter().skip_while(|line| !line.starts_with("goroutine ")).skip(1);
-    let stack = Vec::from_iter(stack.take_while(|line| !line.is_empty()));
+    let stack = Vec::from_iter(lines.iter().take_while(|line| !line.is_empty()));
     let frame = |[call, place]: &[&&'a str; 2]| {
         let function = call.rsplit_once('(').map_or(**call, |(function, _)| function);
-        (function, place.split_whitespace().next().unwrap_or_default().to_owned())
+        (function.trim_start(), place.split_whitespace().next().unwrap_or_default().to_owned())
     };
     stack.as_chunks().0.iter().map(frame).collect()
 }
@@ -105,8 +179,22 @@ fn of_java_or_node(line: &str) -> (&str, String) {
     }
 }
 
-/// ``server: log.c:9: put: Assertion `n > 0' failed.``
+/// `#0 0x55d0 in put kv.c:7`, or `#0 put kv.c:7 (kv+0x11d0)`. Without debug information it has no source.
+fn of_sanitizer(line: &str) -> Option<(&str, String)> {
+    let (_number, rest) = line.trim_start().strip_prefix('#')?.split_once(' ')?;
+    let named = rest.split_once(" in ").map_or(rest, |(_, named)| named).split(" (").next()?;
+    let (function, source) =
+        named.rsplit_once(' ').filter(|(_, source)| source.contains(':')).unwrap_or((named, ""));
+    (!function.starts_with("0x")).then(|| (function, source.to_owned()))
+}
+
+/// ``server: log.c:9: put: Assertion `n > 0' failed.`` of glibc, or `Assertion failed: n > 0 (log.c: put: 9)` of musl.
 fn of_assertion(line: &str) -> Option<(&str, String)> {
+    if let Some(rest) = line.strip_prefix("Assertion failed: ") {
+        let mut parts = rest.strip_suffix(')')?.rsplit_once(" (")?.1.split(": ");
+        let file = parts.next()?;
+        return Some((parts.next()?, format!("{file}:{}", parts.next()?)));
+    }
     let (before, _) = line.split_once(": Assertion ")?;
     let mut parts = before.splitn(3, ": ");
     let (_program, place, function) = (parts.next()?, parts.next()?, parts.next()?);

@@ -1,6 +1,14 @@
 //! Finds the error in the output of a program that has crashed. Most runtimes print it first, and a long backtrace after it.
 
+mod signal;
+
+use std::process::ExitStatus;
+
 use histories::plain;
+
+use crate::backtrace;
+
+pub use self::signal::Signal;
 
 /// Shells report the end by a signal with this code or a greater one.
 pub const SIGNAL_CODE_MIN: u8 = 128;
@@ -51,6 +59,22 @@ pub fn error_line(output: &str) -> Option<String> {
     let error = exception(after_fatal).or(error).or_else(|| error_above_frames(&lines));
     let error = thrown_without_frames(&lines).or(error)?;
     Some(plain(&error.chars().take(CHARS_MAX).collect::<String>()))
+}
+
+/// The function in which the error of [`error_line`] has happened, if `output` has its backtrace.
+pub fn error_place(output: &str) -> Option<String> {
+    error_line(output)?;
+    let lines = Vec::from_iter(output.lines());
+    match (0..lines.len()).rev().find(|index| fatal(&lines[*index..]).is_some()) {
+        Some(index) if exception(&lines[index + 1..]).is_none() => backtrace::place_below(&lines[index..]),
+        Some(_) | None => backtrace::last_place(&lines),
+    }
+}
+
+/// `exit status: 139, SIGSEGV`: with the name of the signal for which its code stands.
+pub fn status_in_words(status: ExitStatus) -> String {
+    let signal = status.code().and_then(|code| Signal::of_exit_code(u8::try_from(code).ok()?));
+    signal.map_or_else(|| status.to_string(), |signal| format!("{status}, {signal}"))
 }
 
 /// What a program has said before it exited: its last line, or its last few if the reason is in one of those. `None` if it has said nothing.
@@ -236,6 +260,24 @@ mod tests {
         check("up\nFATAL: bad file\nExiting\n", Some("FATAL: bad file Exiting"));
         check("an error\none\ntwo\nthree", Some("three"));
         check(" \n", None);
+    }
+
+    #[test]
+    fn the_place_of_an_error_is_its_function_without_a_line() {
+        let check = |output: &str, expected| assert_eq!(error_place(output).as_deref(), expected);
+        check(RUST, Some("main (log.rs)"));
+        check(GO, Some("main.commit"));
+        check(&GO.replace("main.commit", "main.must"), Some("main.main"));
+        check(PYTHON, Some("<module> (s.py)"));
+        check(JAVA, Some("Log.read"));
+        check(NODE, Some("commit (log.js)"));
+        check("s: log.c:9: put: Assertion `n > 0' failed.", Some("put (log.c)"));
+        check("Assertion failed: n > 0 (log.c: put: 9)", Some("put (log.c)"));
+        check(
+            "==7==ERROR: AddressSanitizer: overflow\nREAD of size 4\n    #0 0x7f in __interceptor_memcpy a.inc:8\n    #1 0x55 in put /src/kv.c:7",
+            Some("put (kv.c)"),
+        );
+        check(&format!("{JAVA}{}panic: no entry", "served\n".repeat(5)), None);
     }
 
     #[test]

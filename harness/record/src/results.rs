@@ -4,6 +4,7 @@ mod counts;
 pub mod cycle;
 mod decision;
 mod detail;
+mod exit;
 mod gap;
 mod involved_nodes;
 pub mod latency;
@@ -41,6 +42,7 @@ use crate::store::files;
 pub use counts::{DeliveryCounts, OkCount, OpCounts, OutcomeCounts, Refused};
 pub use decision::{Cause, Undecided, VerdictKind};
 pub use detail::AnomalyDetail;
+pub use exit::{ExcusedExit, NodeExit};
 pub use gap::Gap;
 pub use involved_nodes::InvolvedNodes;
 pub use property::{Property, PropertyKind, PropertyStatus, Unobserved};
@@ -116,6 +118,9 @@ pub struct Results {
     /// The processes of nodes that exited on their own.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub exits: Vec<NodeExit>,
+    /// The exits that do not count, because they had a reason.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub excused_exits: Vec<ExcusedExit>,
     /// Time from the end of each fault to the first success of an operation that was sent after it, in the order of `faults`.
     pub recovery_ns: Vec<Option<u64>>,
     /// The longest time without a success while operations were open.
@@ -172,29 +177,6 @@ pub struct Results {
     pub excuse: Option<String>,
     /// Lengths of the parts of the run.
     pub durations_ms: Durations,
-}
-
-/// The end of a node's process that no fault has caused.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NodeExit {
-    pub node: NodeId,
-    /// Nanoseconds since the start of the load.
-    pub at_ns: u64,
-    /// Its exit status, for people.
-    pub status: String,
-    /// The error with which it ended, if it printed one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub message: Option<String>,
-}
-
-impl NodeExit {
-    /// The anomaly that reports this exit.
-    pub fn anomaly(&self) -> Anomaly {
-        let Self { node, at_ns, status, .. } = self;
-        let at_s = Duration::from_nanos(*at_ns).as_secs_f64();
-        let sentence = format!("{node} exited by itself at {at_s:.3} s ({status})");
-        Anomaly { kind: AnomalyKind::Departed, key: None, ops: Vec::new(), sentence, at_ns: Some(*at_ns) }
-    }
 }
 
 /// The downtime of a single client or key.

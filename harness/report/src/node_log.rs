@@ -16,8 +16,9 @@ const SAID: &[u8] = b"said";
 /// Reports of the values that a manifest names have this name.
 const REPORTED: &[u8] = b"reported";
 
-/// Assertions that did not fail, and the lists of a node's test commands.
-const ALWAYS_ROUTINE: [&[u8]; 3] = [b"assertion", b"listed-tests", b"found-templates"];
+/// Assertions that did not fail, the lists of a node's test commands, and what the results tell better.
+const ALWAYS_ROUTINE: [&[u8]; 5] =
+    [b"exited", b"crash-report", b"assertion", b"listed-tests", b"found-templates"];
 
 /// At most this many lines are searched for the state of a node.
 const LOOK_BACK_MAX: usize = 4_000;

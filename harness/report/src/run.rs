@@ -194,9 +194,9 @@ impl Run {
     }
 
     /// When the process of the node `name` exited on its own, and with which status.
-    pub(crate) fn exits(&self, name: &str) -> impl Iterator<Item = (Moment, &str)> {
+    pub(crate) fn exits(&self, name: &str) -> impl Iterator<Item = (Moment, String)> {
         let exits = self.results.exits.iter().filter(move |exit| exit.node.as_str() == name);
-        exits.map(|exit| (Moment::after_begin(exit.at_ns), exit.status.as_str()))
+        exits.map(|exit| (Moment::after_begin(exit.at_ns), exit.status_with_signal()))
     }
 
     /// All operations with their ids.

@@ -103,7 +103,7 @@ fn restart_policy() {
     let fails_to_start = "test -e /tmp/failed || { : >/tmp/failed; exit 3; }; : >/tmp/up; exec sleep 1000";
     let crashes = "test -e /tmp/up && exec sleep 1000; : >/tmp/up; sleep 2; exit 3";
     run("", fails_to_start).exits(0).says(&["was restarted"]);
-    run("", crashes).exits(1).says(&["exit code 3", "restart = "]);
+    run("", crashes).exits(1).says(&["exit status: 3", "restart = "]);
     run("restart: always", crashes).exits(0).says(&["was restarted"]);
 }
 

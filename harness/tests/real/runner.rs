@@ -9,11 +9,11 @@ use super::needs;
 use super::turns::Kind;
 use super::{
     applications, basics, branches, builtin_clients, builtin_processes, cases, causality, churn, clues,
-    cluster, combinations, compose, connections, coverage, crash, deaths, debug, directories, fail_fast,
-    faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders, library,
-    machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator, ordinary_servers,
-    reactive, retests, roles, runs, scenario, search, series, shop, shortcuts, stale_reads, stalls,
-    test_commands, traced, tutorials, watches,
+    cluster, combinations, compose, connections, coverage, crash, deaths, debug, directories, exits,
+    fail_fast, faulty_systems, findings, flaws, foreign, foreign_logs, images, invariants, kafka, leaders,
+    library, machines, maelstrom, maelstrom_protocol, mix, network, operated_raft, operator,
+    ordinary_servers, reactive, retests, roles, runs, scenario, search, series, shop, shortcuts, stale_reads,
+    stalls, test_commands, traced, tutorials, watches,
 };
 
 #[derive(Clone, Copy)]
@@ -119,6 +119,7 @@ const COMPUTING: &[&[Test]] = &[
     basics::SIMULATED,
     clues::SIMULATED,
     ordinary_servers::SIMULATED,
+    exits::SIMULATED,
     leaders::SIMULATED,
     shortcuts::SIMULATED,
     connections::SIMULATED,

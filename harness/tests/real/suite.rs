@@ -28,6 +28,7 @@ mod crashes;
 mod deaths;
 mod debug;
 mod directories;
+mod exits;
 mod fail_fast;
 mod failover;
 mod faulty_systems;

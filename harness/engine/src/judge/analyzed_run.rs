@@ -145,7 +145,7 @@ impl AnalyzedRun {
         }
         let mut run = self.for_reports(traces);
         for exit in &mut self.results.exits {
-            exit.message = run.exit_message(exit);
+            exit.message = exit.message.take().or_else(|| run.exit_message(exit));
         }
         if self.results.verdict != VerdictKind::Valid {
             run.messages = messages(&run.times_to_explain(self.results.story.insert(run.story())));

@@ -4,12 +4,11 @@ use std::ops::Range;
 use std::time::Duration;
 
 use contract::observations::{
-    ExitReason, FinalPhase, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask, UnexpectedExit,
+    ExitReason, FinalPhase, FinalReads, FinalWrite, Observations, PrimaryKill, StuckTask,
 };
 use histories::{Anomaly, Verdict};
 use nemesis_policy::runbook::Task;
-use record::results::{Cause, NodeExit, Results};
-use record::text::duration::nanos;
+use record::results::Cause;
 use report::wording::{Excuse, Inconclusive, Phase, Violation};
 
 use super::{Check, Facts, busy};
@@ -28,30 +27,10 @@ impl Missing {
     }
 }
 
-/// After the last fault has ended, every key can be read, also after the final kill; and no node exited on its own.
-pub(super) fn after_healing(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
-    let mut killed = None;
-    for exit @ UnexpectedExit { node, status, at } in &facts.observations.unexpected_exits {
-        match status {
-            ExitReason::OutOfMemory => killed = killed.or(Some(exit)),
-            ExitReason::ByItself(status) => results.exits.push(NodeExit {
-                node: *node,
-                at_ns: nanos(*at),
-                status: status.clone(),
-                message: None,
-            }),
-        }
-    }
-    let killed = killed
-        .map(|&UnexpectedExit { node, at, .. }| Check::inconclusive(&Inconclusive::OutOfMemory { node, at }));
-    let exits = Check::found(Cause::Unavailable, results.exits.iter().map(NodeExit::anomaly));
+/// After the last fault has ended, every key can be read, also after the final kill.
+pub(super) fn after_healing(facts: Facts<'_>) -> Vec<Check> {
     let unanswered = unless_busy(unanswered(facts), facts, Cause::Unavailable);
-    killed
-        .into_iter()
-        .chain([exits, unanswered])
-        .chain(stuck_task(facts))
-        .chain(unknown_primary(facts))
-        .collect()
+    [unanswered].into_iter().chain(stuck_task(facts)).chain(unknown_primary(facts)).collect()
 }
 
 /// After the last fault has ended, the operator completes its tasks. One that has never worked may just have a wrong command,
@@ -170,6 +149,7 @@ fn unread(FinalReads { begin, took, unread }: &FinalReads, after: Phase) -> Opti
 
 #[cfg(test)]
 mod tests {
+    use contract::observations::UnexpectedExit;
     use histories::AnomalyKind;
     use replication::NodeId;
 

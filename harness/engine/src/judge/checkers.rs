@@ -98,7 +98,7 @@ fn check_workload(
 
 /// What the oracles found in the nodes' event logs.
 pub(super) fn of_oracles(log: &RunLog, results: &mut Results) -> Option<Check> {
-    let LogReport { events, anomalies, involved_nodes, version } = log.oracles.clone()?;
+    let LogReport { events, anomalies, involved_nodes, version, .. } = log.oracles.clone()?;
     results.version = version;
     if events == 0 && anomalies.is_empty() {
         return None;

@@ -1,12 +1,14 @@
 //! Judges the test commands of a run: a command that fails is an anomaly, and a run in which none did anything shows nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use contract::test_commands::{CommandEnd, CommandFailure, CommandKind, CommandLog, CommandRun, TestCommand};
 use histories::{Anomaly, AnomalyKind, plain};
+use record::aggregate::identity::with_place;
 use record::fault::FaultRecord;
 use record::results::{
-    Cause, Gap, OkCount, OpCounts, OutcomeCounts, Property, PropertyKind, PropertyStatus, Results, Unobserved,
+    AnomalyDetail, Cause, Gap, OkCount, OpCounts, OutcomeCounts, Property, PropertyKind, PropertyStatus,
+    Results, Unobserved,
 };
 use record::text::duration::nanos;
 use record::{Moment, counted};
@@ -16,6 +18,9 @@ use super::{Check, Facts, coverage};
 
 /// The most faults that the sentence about a failed command names.
 const FAULTS_MAX: usize = 3;
+
+/// The place of a failure in a command that names no test and no function.
+const NO_PLACE: &str = "exit";
 
 /// Adds a property for each command to `results`, and what the run did not exercise.
 pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
@@ -33,6 +38,7 @@ pub(super) fn check(facts: Facts<'_>, results: &mut Results) -> Vec<Check> {
         results.not_exercised.extend(property.gap());
         results.properties.push(property);
         results.notes.extend(runs.iter().find_map(|run| excused_failure(run, faults)));
+        results.details.extend(details(&runs, faults));
         anomalies.extend(failure);
     }
     anomalies.sort_by_key(|anomaly| anomaly.at_ns);
@@ -88,6 +94,24 @@ fn anomaly(run: &CommandRun, faults: &[FaultRecord]) -> Option<Anomaly> {
         sentence: plain(&sentence),
         at_ns: u64::try_from(end.0).ok(),
     })
+}
+
+/// The first failure at each place among the `runs` of one command.
+fn details(runs: &[&CommandRun], faults: &[FaultRecord]) -> Vec<AnomalyDetail> {
+    let mut details: Vec<AnomalyDetail> = Vec::new();
+    let mut seen = BTreeSet::new();
+    for run in runs.iter().filter(|run| is_blamed(run, faults)) {
+        let CommandEnd::Failed(CommandFailure { places, .. }) = &run.outcome else { continue };
+        let places = places.iter().map(String::as_str).chain(places.is_empty().then_some(NO_PLACE));
+        for place in places {
+            let is_new = seen.insert(place);
+            if is_new && let Some(anomaly) = anomaly(run, faults) {
+                let detail = with_place(run.command.to_string(), Some(place));
+                details.push(AnomalyDetail::of(&anomaly, plain(&detail)));
+            }
+        }
+    }
+    details
 }
 
 fn excused_failure(run: &CommandRun, faults: &[FaultRecord]) -> Option<String> {

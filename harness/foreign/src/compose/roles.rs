@@ -61,12 +61,13 @@ pub(super) fn complete(draft: &mut Draft, extensions: &[Extension]) -> Result<()
     let servers = server_roles(draft);
     let is_main_stated = draft.system.has("main");
     let main = main_role(draft, &servers)?;
-    let has_dependencies = if is_main_stated { false } else { mark_dependencies(draft, &servers, &main) };
+    if !is_main_stated {
+        mark_dependencies(draft, &servers, &main);
+    }
+    for service in &mut draft.services {
+        report_exits(service, &main);
+    }
     for service in draft.services.iter_mut().filter(|service| service.role() == main) {
-        // Many applications exit while their database is down, and rely on their restart policy.
-        if !has_dependencies {
-            report_exits(service);
-        }
         of_main_role.iter().for_each(|key| service.keys.overlay(key));
     }
     sections().for_each(|section| apply(section, &mut draft.services));
@@ -225,9 +226,8 @@ fn is_dependency(service: &ServiceDraft, servers: &[&ServiceDraft]) -> bool {
         && servers.iter().any(|other| !purpose::is_stock(other) && purpose::uses(other, service))
 }
 
-/// Marks the stock servers that the team's own servers use. Without a client, an exit of one is a failure, as it would be under test:
-/// otherwise only the tests would fail, and blame the team. Returns whether there is such a server.
-fn mark_dependencies(draft: &mut Draft, servers: &BTreeSet<String>, main: &str) -> bool {
+/// Marks the stock servers that the team's own servers use.
+fn mark_dependencies(draft: &mut Draft, servers: &BTreeSet<String>, main: &str) {
     let candidates = Vec::from_iter(
         draft
             .services
@@ -236,7 +236,7 @@ fn mark_dependencies(draft: &mut Draft, servers: &BTreeSet<String>, main: &str) 
     );
     let is_main_stock = candidates.iter().any(|service| service.role() == main && purpose::is_stock(service));
     if is_main_stock || draft.system.has("client") {
-        return false;
+        return;
     }
     let names = BTreeSet::from_iter(
         candidates
@@ -246,17 +246,18 @@ fn mark_dependencies(draft: &mut Draft, servers: &BTreeSet<String>, main: &str) 
     );
     for service in draft.services.iter_mut().filter(|service| names.contains(&service.name)) {
         service.keys.set_default("stock", true, &service.origin);
-
-        report_exits(service);
     }
-    !names.is_empty()
 }
 
-/// In production a restart hides a crash, which a test must report.
-fn report_exits(service: &mut ServiceDraft) {
-    if service.keys.text("restart").is_some_and(|restart| restart != "never") {
-        service.keys.set("restart", "before-load", &service.origin);
-    }
+/// In production a restart hides a crash, which a test must report. A worker may still do its job, exit with 0, and be started again.
+fn report_exits(service: &mut ServiceDraft, main: &str) {
+    let is_stock = service.keys.get("stock") == Some(&true.into());
+    let restart = match service.keys.text("restart") {
+        None | Some("never") => return,
+        Some("always") if service.role() != main && !is_stock => "unless-stopped",
+        Some(_) => "before-load",
+    };
+    service.keys.set("restart", restart, &service.origin);
 }
 
 /// Says what was guessed, if there was a choice.

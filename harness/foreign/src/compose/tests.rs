@@ -194,7 +194,7 @@ fn a_worker_is_under_test_and_its_database_is_stock() {
     assert_eq!(names(&manifest.roster(1).layout.stock), "db1");
     assert_eq!(
         [0, 1].map(|index| format!("{:?}", manifest.services[index].restart)),
-        ["BeforeLoad", "Always"]
+        ["BeforeLoad", "BeforeLoad"]
     );
 }
 

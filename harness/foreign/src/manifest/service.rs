@@ -38,7 +38,7 @@ pub struct Service {
     pub(super) faults: Option<bool>,
     /// Whether it runs the software of others, whose failures are reported as such.
     #[serde(default)]
-    pub(super) stock: bool,
+    pub(crate) stock: bool,
     /// How far other services must have come before its nodes start for the first time.
     #[serde(default, deserialize_with = "dependencies")]
     pub after: BTreeMap<String, Stage>,
@@ -177,8 +177,10 @@ impl Lifetime {
 pub enum Restart {
     #[default]
     Never,
-    /// Only an exit before the load is harmless. A later one makes the run invalid, as it does with `Never`.
+    /// An exit is harmless only before the load, or while a service that it needs is out of reach.
     BeforeLoad,
+    /// The same, but it may also exit with 0 at any time, and is then started again whatever its lifetime.
+    UnlessStopped,
     OnFailure,
     Always,
 }

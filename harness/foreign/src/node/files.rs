@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use contract::program_files::create_parent;
 use nix::unistd::User;
 
-use super::{Node, assertions};
+use super::{Node, assertions, own_address};
 
 impl Node<'_> {
     /// Writes the manifest's `files` and links the other files. Those that exist stay, because servers rewrite their files.
@@ -19,6 +19,17 @@ impl Node<'_> {
         for (name, text) in self.service.files.iter().filter(|(name, _)| !data.join(name).exists()) {
             fs::write(create_parent(data, name)?, template.fill(text))?;
         }
+        let address = self.template.fill("{ip}");
+        let with_address = self
+            .service
+            .files
+            .iter()
+            .filter(|(_, text)| **text != template.fill(text) && template.fill(text).contains(&address));
+        own_address::update(
+            &Vec::from_iter(with_address.map(|(name, _)| data.join(name))),
+            &address,
+            &self.records,
+        )?;
         if self.service.image.is_none() {
             self.link_files(data)?;
         }

@@ -22,6 +22,11 @@ use crate::template::Template;
 /// The `PATH` of an image that sets none.
 const DEFAULT_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
+/// Without these, Rust and UndefinedBehaviorSanitizer do not name the function that has failed. The second keeps Rust from taking a
+/// backtrace for every error value.
+const BACKTRACE_VARIABLES: [(&str, &str); 3] =
+    [("RUST_BACKTRACE", "1"), ("RUST_LIB_BACKTRACE", "0"), ("UBSAN_OPTIONS", "print_stacktrace=1")];
+
 /// Docker's.
 const HEALTH_TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 
@@ -115,6 +120,16 @@ impl<'a> Launcher<'a> {
                 .words(&root.container.command(self.service, self.template_for(self.service.run.as_ref()))),
             None => {
                 self.command(self.service.run.as_ref().expect("a service without an image has a command"))
+            }
+        }
+    }
+
+    /// Sets the variables for that, unless the manifest or the image has its own values.
+    pub(super) fn ask_for_backtraces(&self, command: &mut Command) {
+        for (name, value) in BACKTRACE_VARIABLES {
+            let is_unset = self.service.unset_env.iter().any(|unset| unset == name);
+            if !is_unset && command.get_envs().all(|(set, _)| set != name) {
+                command.env(name, value);
             }
         }
     }

@@ -1,7 +1,7 @@
 //! Follows what a server prints, and turns its lines into events.
 //!
 //! The process that does so is killed with the server, perhaps before it has read the last lines. So it records how far it has read, and
-//! [`catch_up`] searches the rest for alarms, values and assertions: at the next start of the node, and at the end of the run.
+//! [`catch_up`] searches the rest for alarms, crashes, values and assertions: at the next start of the node, and at the end of the run.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,13 +10,15 @@ use std::time::Duration;
 use contract::event_log::{Batch, EventLog as Tail};
 use contract::system::{LIFETIME, NodeLifetime};
 use nemesis_policy::safe_open;
+use record::crash::{error_line, error_place, last_words};
 use replication::NodeId;
 use replication::replica::Incarnation;
 use serde::{Deserialize, Serialize};
 
 use super::assertions::Assertions;
-use super::sanitizer::SanitizerReport;
+use super::crash_reports::CrashReports;
 use super::wakeup::{Woken, Written};
+use crate::crash::LastOutput;
 use crate::event::{Event, EventLog, REPORTS_MAX, machine_ns};
 use crate::manifest::{Primary, Service};
 use crate::printed::Printed;
@@ -68,6 +70,7 @@ pub(super) struct Output<'a> {
 struct Stream {
     tail: Tail,
     lines: LineCount,
+    crashes: CrashReports,
 }
 
 /// Numbers the lines of a log.
@@ -95,7 +98,6 @@ struct Cursor {
 struct Reader<'a> {
     service: &'a Service,
     alarms: usize,
-    sanitizer: SanitizerReport,
     reports: usize,
 }
 
@@ -107,10 +109,8 @@ impl<'a> Output<'a> {
         records: &Path,
         log: &EventLog,
     ) -> io::Result<Self> {
-        let streams = LOGS.map(|(name, source)| Stream {
-            tail: Tail::at_end(home.join(name), LINE_BYTES_MAX),
-            lines: LineCount { source, read: 0 },
-        });
+        let streams =
+            LOGS.map(|(name, source)| Stream::new(Tail::at_end(home.join(name), LINE_BYTES_MAX), source, 0));
         let beginnings = [0, 1].map(|index| (home.join(LOGS[index].0), streams[index].tail.offset()));
         let output = Self {
             streams,
@@ -158,13 +158,15 @@ impl<'a> Output<'a> {
         self.save_cursor(log)
     }
 
-    /// Whether the server has printed a panic, a failed assertion or an uncaught exception near its end.
-    pub(super) fn ends_with_error(&self) -> bool {
-        self.beginnings.iter().any(|(path, begin)| {
+    /// How the server's output ends. Standard error comes first.
+    pub(super) fn last_output(&self) -> LastOutput {
+        let ends = Vec::from_iter(self.beginnings.iter().rev().map(|(path, begin)| {
             let printed = path.metadata().map_or(0, |file| file.len().saturating_sub(*begin));
             let end = safe_open::read_end(path, printed.min(ERROR_BYTES_MAX)).unwrap_or_default();
-            record::crash::error_line(&String::from_utf8_lossy(&end)).is_some()
-        })
+            Printed::new(&String::from_utf8_lossy(&end)).visible().to_owned()
+        }));
+        let (error, place) = ends.iter().find_map(|end| Some((error_line(end)?, error_place(end)))).unzip();
+        LastOutput { error, place: place.flatten(), last_words: ends.iter().find_map(|end| last_words(end)) }
     }
 
     /// Records how far it has read, and that it has run until now.
@@ -205,20 +207,17 @@ pub(crate) fn catch_up(service: &Service, node: NodeId, events: &Path) -> io::Re
     let home = events.parent().unwrap_or(events);
     let mut reader = Reader::new(service);
     let mut evidence = Assertions::at(home, cursor.incarnation, cursor.assertions).drain();
-    if !service.alarms.is_empty() || !service.must_log.is_empty() || service.value_patterns().next().is_some()
-    {
-        for (index, (name, source)) in LOGS.into_iter().enumerate() {
-            let tail = Tail::at(home.join(name), cursor.offsets[index], LINE_BYTES_MAX);
-            Stream { tail, lines: LineCount { source, read: cursor.lines[index] } }.drain(
-                &mut reader,
-                |events| {
-                    evidence.extend(events.into_iter().filter(|event| {
-                        matches!(event, Event::Alarm(_) | Event::Reported(_) | Event::Logged(_))
-                    }));
-                    Ok(())
-                },
-            )?;
-        }
+    for (index, (name, source)) in LOGS.into_iter().enumerate() {
+        let tail = Tail::at(home.join(name), cursor.offsets[index], LINE_BYTES_MAX);
+        Stream::new(tail, source, cursor.lines[index]).drain(&mut reader, |events| {
+            evidence.extend(events.into_iter().filter(|event| {
+                matches!(
+                    event,
+                    Event::Alarm(_) | Event::CrashReport(_) | Event::Reported(_) | Event::Logged(_)
+                )
+            }));
+            Ok(())
+        })?;
     }
     if evidence.is_empty() {
         return Ok(());
@@ -231,12 +230,18 @@ pub(crate) fn catch_up(service: &Service, node: NodeId, events: &Path) -> io::Re
 }
 
 impl Stream {
+    /// It continues after the lines that were `read` already.
+    const fn new(tail: Tail, source: Source, read: u64) -> Self {
+        Self { tail, lines: LineCount { source, read }, crashes: CrashReports::new(source) }
+    }
+
     /// Logs the events of new complete lines. Returns whether there are more.
     fn read(&mut self, reader: &mut Reader<'_>, log: &mut EventLog) -> io::Result<bool> {
         for _ in 0..BATCHES_MAX {
             // Without a free file descriptor, the lines are read later.
             let Batch { lines, is_last, .. } = self.tail.next_batch().unwrap_or_default();
-            log.write_changes(reader.complete_lines(&lines, &mut self.lines))?;
+            let crashes = self.crashes.read(&lines, self.lines.read);
+            log.write_changes([reader.complete_lines(&lines, &mut self.lines), crashes].concat())?;
             if is_last {
                 return Ok(false);
             }
@@ -251,14 +256,20 @@ impl Stream {
         reader: &mut Reader<'_>,
         mut consume: impl FnMut(Vec<Event>) -> io::Result<()>,
     ) -> io::Result<()> {
-        self.tail.drain_complete(|lines| consume(reader.complete_lines(&lines, &mut self.lines)))?;
-        consume(reader.events(self.tail.take_rest().as_slice()))
+        self.tail.drain_complete(|lines| {
+            let crashes = self.crashes.read(&lines, self.lines.read);
+            consume([reader.complete_lines(&lines, &mut self.lines), crashes].concat())
+        })?;
+        let rest = self.tail.take_rest();
+        consume(
+            [reader.events(rest.as_slice()), self.crashes.read(rest.as_slice(), self.lines.read)].concat(),
+        )
     }
 }
 
 impl<'a> Reader<'a> {
     const fn new(service: &'a Service) -> Self {
-        Self { service, alarms: 0, sanitizer: SanitizerReport::new(), reports: 0 }
+        Self { service, alarms: 0, reports: 0 }
     }
 
     /// The events of complete `lines` that were printed at once, with their values.
@@ -291,13 +302,10 @@ impl<'a> Reader<'a> {
             let seen = self.service.must_log.iter().filter(|pattern| line.matches(pattern));
             events.extend(seen.map(|pattern| Event::Logged(pattern.0.to_string())));
             let is_kept = index < SAID_LINES_MAX || lines.len() - index <= SAID_LINES_MAX;
-            let is_alarm = self.service.alarms.iter().any(|alarm| line.matches(alarm));
-            let alarm =
-                if is_alarm { Some(line.visible().to_owned()) } else { self.sanitizer.read(line.visible()) };
-            if let Some(alarm) = alarm {
+            if self.service.alarms.iter().any(|alarm| line.matches(alarm)) {
                 if self.alarms < alarms_max {
                     self.alarms += 1;
-                    events.push(Event::Alarm(alarm.chars().take(ALARM_CHARS_MAX).collect()));
+                    events.push(Event::Alarm(line.visible().chars().take(ALARM_CHARS_MAX).collect()));
                 }
             } else if is_kept && !line.visible().trim().is_empty() {
                 events.push(Event::Said(shortened(line.visible())));

@@ -18,10 +18,6 @@ impl SanitizerReport {
 
     /// Reads the next `line` of the output. Returns the alarm if the line ends a report.
     pub(super) fn read(&mut self, line: &str) -> Option<String> {
-        // UndefinedBehaviorSanitizer prints one line, which begins with a file, a line and a column.
-        if line.split_once(": runtime error: ").is_some_and(|(place, _)| is_source_position(place)) {
-            return Some(line.to_owned());
-        }
         if line.contains("Sanitizer: ") {
             let Self { frames, .. } = std::mem::replace(self, Self::new());
             let summary = line.strip_prefix("SUMMARY: ")?;
@@ -39,6 +35,11 @@ impl SanitizerReport {
         }
         None
     }
+}
+
+/// UndefinedBehaviorSanitizer begins a report with a file, a line and a column.
+pub(super) fn is_undefined_behavior(line: &str) -> bool {
+    line.split_once(": runtime error: ").is_some_and(|(place, _)| is_source_position(place))
 }
 
 fn is_source_position(text: &str) -> bool {
@@ -73,11 +74,5 @@ mod tests {
             alarms(race),
             ["ThreadSanitizer: data race kv.c:7 in put; stack: put kv.c:7, main kv.c:20"]
         );
-        assert_eq!(alarms("kv.c:3:14: runtime error: division by zero").len(), 1);
-    }
-
-    #[test]
-    fn other_runtime_errors_are_no_alarms() {
-        assert!(alarms("http: panic serving 10.0.0.1:4711: runtime error: index out of range\n12:30:01: runtime error: x").is_empty());
     }
 }

@@ -123,7 +123,9 @@ impl<'a> Server<'a> {
                 let is_done = match self.service.lifetime {
                     Lifetime::Server => false,
                     Lifetime::Job | Lifetime::Test => true,
-                    Lifetime::Any => self.service.restart != Restart::Always,
+                    Lifetime::Any => {
+                        !matches!(self.service.restart, Restart::Always | Restart::UnlessStopped)
+                    }
                 };
                 if is_done && status.success() && !self.is_stopping() {
                     fs::write(&self.done, "")?;
@@ -172,12 +174,6 @@ impl<'a> Server<'a> {
     pub(super) fn is_stopping(&self) -> bool {
         self.is_stopping.load(Ordering::Relaxed)
     }
-}
-
-/// Whether a shell reports this `code` for a process that has crashed. An operator would not send those signals.
-pub(super) fn is_fatal_signal(code: u8) -> bool {
-    let signals = [Signal::ILL, Signal::TRAP, Signal::ABORT, Signal::BUS, Signal::FPE, Signal::SEGV];
-    signals.iter().any(|signal| i32::from(code) == 128 + signal.as_raw())
 }
 
 /// The exit code that a shell would report: 128 and the signal's number for a process that was killed.

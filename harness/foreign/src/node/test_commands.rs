@@ -3,6 +3,7 @@
 //! They are children of the supervisor, so they share the node's network, disk and clock, and are paused and killed with it.
 
 mod catalogue;
+mod failed_tests;
 mod running;
 mod sdk_files;
 

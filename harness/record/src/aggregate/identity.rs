@@ -11,11 +11,15 @@ use crate::aggregate::signature::Signature;
 /// also be missing, because details leave out words with digits.
 pub const RANDOM_WORD: &str = "<random>";
 
+/// Stands in a detail before the place of the failure: a function or a test.
+const BEFORE_PLACE: &str = ", at: ";
+
 /// A system, a kind of anomaly, and what tells anomalies of that kind apart. It is the same in every run that shows the failure.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Identity {
     pub signature: Signature,
     /// The words of an alarm, the status and the error of an exit, or the name of an assertion, a test command, an invariant or a rule.
+    /// It ends with the place of the failure, if that is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }
@@ -43,7 +47,7 @@ impl From<Signature> for Identity {
 }
 
 impl Identity {
-    /// Whether both are the same apart from their [`RANDOM_WORD`]s.
+    /// Whether both are the same apart from their [`RANDOM_WORD`]s. A detail without a place stands for every place.
     pub fn matches(&self, other: &Self) -> bool {
         self.signature == other.signature && details_match(self.detail.as_deref(), other.detail.as_deref())
     }
@@ -55,9 +59,25 @@ impl Identity {
     }
 }
 
+/// The detail of a failure with these `words` at this `place`.
+pub fn with_place(words: String, place: Option<&str>) -> String {
+    match place {
+        Some(place) => format!("{words}{BEFORE_PLACE}{place}"),
+        None => words,
+    }
+}
+
+/// The words and the place of `detail`.
+pub fn split_place(detail: &str) -> (&str, Option<&str>) {
+    detail.split_once(BEFORE_PLACE).map_or((detail, None), |(words, place)| (words, Some(place)))
+}
+
 pub(super) fn details_match(first: Option<&str>, second: Option<&str>) -> bool {
-    first == second
-        || first.zip(second).is_some_and(|(first, second)| fits(first, second) || fits(second, first))
+    let Some((first, second)) = first.zip(second) else { return first == second };
+    let (first, first_place) = split_place(first);
+    let (second, second_place) = split_place(second);
+    let is_same_place = first_place.zip(second_place).is_none_or(|(first, second)| first == second);
+    is_same_place && (first == second || fits(first, second) || fits(second, first))
 }
 
 fn fits(pattern: &str, detail: &str) -> bool {

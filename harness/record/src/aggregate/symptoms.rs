@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use histories::{Anomaly, AnomalyKind, plain};
 use serde::{Deserialize, Serialize};
 
-use crate::aggregate::identity::{Identity, IdentitySet, details_match};
+use crate::aggregate::identity::{Identity, IdentitySet, details_match, split_place, with_place};
 use crate::aggregate::signature::Signature;
 use crate::finding::is_wrong_answer;
 use crate::results::{AnomalyDetail, NodeExit, Results};
@@ -132,12 +132,15 @@ fn details(results: &Results) -> Vec<AnomalyDetail> {
     let commands = results.anomalies.iter().filter(|anomaly| anomaly.kind == AnomalyKind::FailedAssertion);
     let commands =
         commands.filter_map(|anomaly| Some(AnomalyDetail::of(anomaly, plain(anomaly.key.as_ref()?))));
+    // The details name the tests that a command has failed.
+    let commands = commands
+        .filter(|command| results.details.iter().all(|it| split_place(&it.detail).0 != command.detail));
     let named = results.checkers.iter().flat_map(|checker| &checker.named_anomalies).map(|named| {
         let first = results.anomalies.iter().find(|it| it.kind == named.kind && it.ops == named.ops);
         let sentence = first.map_or_else(|| format!("found {}", named.name), |first| first.sentence.clone());
         AnomalyDetail { kind: named.kind, detail: named.name.clone(), sentence }
     });
-    // An exit after which a node was restarted is among the details already.
+    // An exit may be among the details already.
     let is_listed =
         |exit: &&NodeExit| results.details.iter().any(|it| it.sentence == exit.anomaly().sentence);
     let exits = results.exits.iter().filter(|exit| !is_listed(exit)).map(of_exit);
@@ -148,19 +151,17 @@ fn details(results: &Results) -> Vec<AnomalyDetail> {
 fn of_exit(exit: &NodeExit) -> AnomalyDetail {
     let status =
         if exit.status.starts_with("exit status") { exit.status.clone() } else { wording(&exit.status) };
-    let mut described = AnomalyDetail::of(&exit.anomaly(), exit_detail(status, exit.message.as_deref()));
+    let detail = match &exit.message {
+        Some(message) => {
+            with_place(format!("{status}{BEFORE_MESSAGE}{}", wording(message)), exit.place.as_deref())
+        }
+        None => status,
+    };
+    let mut described = AnomalyDetail::of(&exit.anomaly(), detail);
     if let Some(message) = &exit.message {
         described.sentence += &format!("; it ended with \"{}\"", plain(message));
     }
     described
-}
-
-/// What tells an exit with this `status` and `message` from other exits.
-pub fn exit_detail(status: String, message: Option<&str>) -> String {
-    match message {
-        Some(message) => format!("{status}{BEFORE_MESSAGE}{}", wording(message)),
-        None => status,
-    }
 }
 
 #[cfg(test)]
@@ -173,7 +174,8 @@ mod tests {
     /// A run in which n1 has logged `line` as an alarm, and then exited with `code`.
     fn symptoms(line: &str, code: u8) -> Symptoms {
         let status = format!("exit status: {code}");
-        let exit = NodeExit { node: NodeId::replica(1), at_ns: 1, status, message: Some(line.to_owned()) };
+        let exit =
+            NodeExit { message: Some(line.to_owned()), ..NodeExit::new(NodeId::replica(1), 1, status) };
         let alarm = AnomalyDetail { kind: Alarm, detail: wording(line), sentence: line.to_owned() };
         Symptoms::of(&Results {
             exits: vec![exit],
@@ -195,15 +197,24 @@ mod tests {
 
     #[test]
     fn a_run_of_an_earlier_version_recurs_without_its_details() {
-        let exit = NodeExit {
-            node: NodeId::replica(1),
-            at_ns: 1,
-            status: "exit status: 2".to_owned(),
-            message: None,
-        };
+        let exit = NodeExit::new(NodeId::replica(1), 1, "exit status: 2".to_owned());
         let earlier = Symptoms::of(&Results { exits: vec![exit], ..Results::showing(&[Alarm, Departed]) });
         let recurs = |code| [Alarm, Departed].map(|kind| earlier.recurs_in(kind, &symptoms("panic", code)));
         assert_eq!([recurs(2), recurs(20)], [[true, true], [true, false]]);
+    }
+
+    #[test]
+    fn a_panic_recurs_only_in_its_function_unless_that_was_not_recorded() {
+        let panic_in = |place: Option<&str>| {
+            let exit = NodeExit {
+                message: Some("panic: nil map".to_owned()),
+                place: place.map(str::to_owned),
+                ..NodeExit::new(NodeId::replica(1), 1, "exit status: 2".to_owned())
+            };
+            Symptoms::of(&Results { exits: vec![exit], ..Results::showing(&[Departed]) })
+        };
+        let recurs = |place| panic_in(place).recurs_in(Departed, &panic_in(Some("main.get")));
+        assert_eq!([Some("main.get"), Some("main.get2"), None].map(recurs), [true, false, true]);
     }
 
     #[test]

@@ -126,7 +126,7 @@ fn exit(sentence: &str, at_ns: u64) -> Option<NodeExit> {
     let (node, rest) = sentence.split_once(' ')?;
     let status =
         rest.split_once('(').and_then(|(_, rest)| rest.rsplit_once(')')).map_or(rest, |(status, _)| status);
-    Some(NodeExit { node: node.parse().ok()?, at_ns, status: status.to_owned(), message: None })
+    Some(NodeExit::new(node.parse().ok()?, at_ns, status.to_owned()))
 }
 
 #[cfg(test)]
@@ -146,12 +146,7 @@ mod tests {
             sentence.ends_with("n1 and n2 were cut off from n3 (at sync: n1, n2 were named)"),
             "{sentence}"
         );
-        let exit = NodeExit {
-            node: NodeId::replica(2),
-            at_ns: 5,
-            status: "signal: 6 (SIGABRT)".to_owned(),
-            message: None,
-        };
+        let exit = NodeExit::new(NodeId::replica(2), 5, "signal: 6 (SIGABRT)".to_owned());
         assert_eq!(results.exits, [exit]);
     }
 

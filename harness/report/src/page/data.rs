@@ -249,13 +249,19 @@ impl Node {
         let exits = run
             .exits(&log.name)
             .map(|(at, status)| (micros(at), format!("exited by itself at {at} ({status})")));
+        let excused =
+            run.results.excused_exits.iter().filter(|it| it.exit.node.as_str() == log.name).map(|it| {
+                let words =
+                    format!("exited ({}), which does not count: {}", it.exit.status_with_signal(), it.reason);
+                (micros(Moment::after_begin(it.exit.at_ns)), words)
+            });
         let halts = log.notable().filter(|event| event.name == "halted");
         let mut stops: Vec<_> = halts.map(|event| (micros(event.at), "stopped working")).collect();
         stops.extend(run.exits(&log.name).map(|(at, _)| (micros(at), "exited")));
         Self {
             name: log.name.clone(),
             stops,
-            events: events.chain(exits).collect(),
+            events: events.chain(exits).chain(excused).collect(),
             positions: positions.collect(),
             values: changes_of_values(log),
             stderr: run.stderr.get(&log.name).cloned(),

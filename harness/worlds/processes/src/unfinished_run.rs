@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use contract::World;
-use contract::log_checker::{RunFacts, Shortage};
+use contract::log_checker::{ExitVerdict, RunFacts, Shortage};
 use engine::Test;
 use engine::runner::artifacts::log_checker_of;
 use histories::journal::STOPPED_EARLY;
@@ -34,7 +34,14 @@ impl LogsSoFar<'_> {
         };
         let clients = test.cluster_config().clients.lifetime();
         let facts = RunFacts { history, began_ns: self.began_ns, clients, quiet: None, traffic: None };
-        log_checker.check_logs(&facts).anomalies.iter().map(|anomaly| anomaly.kind).collect()
+        let report = log_checker.check_logs(&facts);
+        let has_crash = report.exits.iter().any(|exit| exit.verdict == ExitVerdict::Bug);
+        report
+            .anomalies
+            .iter()
+            .map(|anomaly| anomaly.kind)
+            .chain(has_crash.then_some(AnomalyKind::Departed))
+            .collect()
     }
 }
 

@@ -391,6 +391,6 @@ impl<P: BuiltinSystem> Simulation for SimWorld<P> {
             anomalies.extend(inspector.findings().anomalies(&run_facts));
             involved_nodes.extend(inspector.findings().involved_nodes(&run_facts));
         }
-        LogReport { events: self.observed, anomalies, involved_nodes, version: None }
+        LogReport { events: self.observed, anomalies, involved_nodes, ..LogReport::default() }
     }
 }

@@ -9,7 +9,9 @@ use std::{fs, io};
 
 use contract::test_commands::{CommandEnd, CommandFailure, TestCommand};
 use nemesis_policy::safe_open;
+use record::crash::{Signal, error_place};
 
+use super::failed_tests;
 use crate::node::assertions::SdkFile;
 use crate::node::limited_log::LimitedLog;
 use crate::node::output::shortened;
@@ -19,6 +21,9 @@ use crate::printed::Printed;
 /// How much of the end of a failed command's output is evidence.
 const TAIL_BYTES: u64 = 16 << 10;
 const TAIL_LINES: usize = 3;
+
+/// The names of failed tests are looked for in so much of its end.
+const SEARCHED_BYTES: u64 = 4 << 20;
 
 /// How much of its beginning a page shows beside that.
 const HEAD_BYTES: u64 = 16 << 10;
@@ -104,6 +109,7 @@ impl Running {
                 CommandEnd::Failed(CommandFailure {
                     status: in_words(status),
                     output: last_lines(&path),
+                    places: places(&path),
                     excerpt: if log.is_some() { excerpt(&path) } else { String::new() },
                     log,
                 })
@@ -129,10 +135,21 @@ pub(super) fn file_name(command: &TestCommand) -> String {
 }
 
 fn in_words(status: ExitStatus) -> String {
-    match (status.code(), status.signal()) {
-        (Some(code), _) => format!("exited with {code}"),
-        (None, signal) => format!("was ended by signal {}", signal.unwrap_or_default()),
-    }
+    let byte = |number: i32| u8::try_from(number).unwrap_or(u8::MAX);
+    let Some(code) = status.code() else {
+        return format!("was ended by {}", Signal(byte(status.signal().unwrap_or_default())));
+    };
+    let signal = Signal::of_exit_code(byte(code)).map_or_else(String::new, |signal| format!(" ({signal})"));
+    format!("exited with {code}{signal}")
+}
+
+/// The tests that have failed, or else the function in which the command has crashed.
+fn places(path: &Path) -> Vec<String> {
+    let end = safe_open::read_end(path, SEARCHED_BYTES).unwrap_or_default();
+    let end = String::from_utf8_lossy(&end);
+    let end = Printed::new(&end);
+    let tests = failed_tests::names_in(end.visible());
+    if tests.is_empty() { Vec::from_iter(error_place(end.visible())) } else { tests }
 }
 
 fn last_lines(path: &Path) -> Vec<String> {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::io;
 
 use histories::AnomalyKind;
-use record::aggregate::identity::{Identity, RANDOM_WORD};
+use record::aggregate::identity::{Identity, RANDOM_WORD, split_place, with_place};
 
 use super::Investigation;
 use crate::finding::sample::Sample;
@@ -54,7 +54,9 @@ impl Investigation<'_> {
 /// A pattern for `original` and enough of the `others`, in which the words that only one of them has are random.
 fn pattern_of(original: &Identity, others: &BTreeSet<Identity>) -> Option<Identity> {
     let of_kind = others.iter().filter(|other| other.signature == original.signature && *other != original);
-    let messages = Vec::from_iter([original].into_iter().chain(of_kind));
+    let place = place_of(original);
+    let messages =
+        Vec::from_iter([original].into_iter().chain(of_kind.filter(|other| place_of(other) == place)));
     for message in &messages {
         let words = Vec::from_iter(words_of(message).map(|word| {
             let count =
@@ -62,7 +64,10 @@ fn pattern_of(original: &Identity, others: &BTreeSet<Identity>) -> Option<Identi
             if count == 1 { RANDOM_WORD } else { word }
         }));
         let random_words = words.iter().filter(|word| **word == RANDOM_WORD).count();
-        let pattern = Identity { signature: original.signature.clone(), detail: Some(words.join(" ")) };
+        let pattern = Identity {
+            signature: original.signature.clone(),
+            detail: Some(with_place(words.join(" "), place)),
+        };
         let matching = messages.iter().filter(|other| pattern.matches(other)).count();
         let is_specific = random_words <= RANDOM_WORDS_MAX && words.len() > 2 * random_words;
         if is_specific && matching >= MESSAGES_MIN && pattern.matches(original) {
@@ -73,7 +78,11 @@ fn pattern_of(original: &Identity, others: &BTreeSet<Identity>) -> Option<Identi
 }
 
 fn words_of(identity: &Identity) -> impl Iterator<Item = &str> {
-    identity.detail.iter().flat_map(|detail| detail.split(' '))
+    identity.detail.iter().flat_map(|detail| split_place(detail).0.split(' '))
+}
+
+fn place_of(identity: &Identity) -> Option<&str> {
+    split_place(identity.detail.as_ref()?).1
 }
 
 #[cfg(test)]
@@ -101,5 +110,6 @@ mod tests {
         check(&first, &[&second], None);
         check("out of memory", &[&first, &second, &third], None);
         check("deadlock", &["overflow", "timeout"], None);
+        check("the map is nil, at: get", &["the map is nil, at: put", "the map is nil, at: sync"], None);
     }
 }
