@@ -12,6 +12,7 @@ pub(crate) const SIMULATED: &[Test] = &[
     Test::short("a_run_without_an_upgrade_tests_the_new_version", new_version),
     Test::short("the_last_write_of_an_eventually_consistent_store_may_be_late", eventual),
     Test::short("a_simulated_program_can_time_a_loop_and_open_the_files_of_proc", calibrating),
+    Test::short("a_kill_leaves_temporary_files_and_a_power_loss_only_those_on_the_disk", temporary_files),
     Test::long("a_power_loss_is_no_test_of_data_outside_the_volumes", outside_volumes),
     Test::long("a_sanitizer_runs_in_a_series_and_its_report_has_a_stack", sanitizer),
     Test::long("a_search_goes_on_with_real_runs_if_the_simulation_cannot_start_the_server", fallback),
@@ -58,6 +59,18 @@ fn calibrating() {
         for (int index = 0; index < 4; index++)
             if ((access(files[index], F_OK) < 0) != (open(files[index], O_RDONLY) < 0)) return 1;"#;
     run(&built(&[&startup.replace('\n', " ")]), "").exits(0);
+}
+
+fn temporary_files() {
+    let workdir = built(&[]);
+    let script = "for at in /tmp /dev/shm /var/tmp; do [ -e $at/file ] && echo $at; true >$at/file; sync $at/file $at; done";
+    describe(&workdir, &format!("run = '{script}; echo listed; exec ./server none'"));
+    let kill = "{ from = '0.3s', until = '0.5s', fault = 'kill', target = 'all' }";
+    let power = "{ from = '1s', until = '1.2s', fault = 'power', target = 'all' }";
+    workdir.write("faults.toml", format!("fault = [{kill}, {power}]"));
+    run(&workdir, "--schedule faults.toml").exits(0);
+    let printed = workdir.read("store/latest/n1/stdout.log").replace('\n', " ");
+    assert!(printed.starts_with("listed /tmp /dev/shm /var/tmp listed /var/tmp listed"), "{printed}");
 }
 
 fn outside_volumes() {
@@ -109,7 +122,7 @@ fn restarted() {
         &workdir,
         "restart = 'before-load'\nrun = '[ -e log ] && echo the lock exists && exit 1; exec ./server none'",
     );
-    run(&workdir, "--nemesis kill").exits(1).says(&["exit code 1, after \"the lock exists\""]);
+    run(&workdir, "--nemesis kill").exits(1).says(&["exit status: 1", "\"the lock exists\""]);
 }
 
 /// After its first start, the server no longer logs that it is primary.

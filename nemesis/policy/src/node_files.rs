@@ -5,6 +5,9 @@ use std::path::PathBuf;
 /// Where the first program of a node sees the node's [`Root`].
 pub const ROOT: &str = "/run/tribunal-root";
 
+/// The directory in a node's home with its `/tmp` and `/dev/shm`. They are in memory, so a kill leaves them and a power loss empties them.
+pub const IN_MEMORY: &str = "tmp";
+
 /// A node's view of the machine's files.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Files {
@@ -85,6 +88,9 @@ pub enum Access {
     Writable,
     /// Writable only for the node's first program. A node has at most one such directory.
     SupervisorOnly,
+    /// Writable for all users, like `/tmp`. It is created if it is missing, and other directories may be mounted in it. A node that cannot
+    /// be isolated uses that of the machine.
+    Temporary,
 }
 
 impl Files {

@@ -6,6 +6,7 @@ mod connections;
 mod cpu_throttle;
 pub(super) mod cpu_waits;
 pub(super) mod disk;
+pub(super) mod in_memory;
 pub(super) mod logs;
 mod messages;
 pub(super) mod mounts;

@@ -15,9 +15,9 @@ use contract::{
 };
 #[cfg(feature = "maelstrom")]
 use contract::{Framed, MessageTotals};
-use nemesis::lab::name_hosts;
+use nemesis::lab::{create_for_all_users, name_hosts};
 use nemesis_policy::Roster;
-use nemesis_policy::node_files::{Access, Directory, Files, Root};
+use nemesis_policy::node_files::{Access, Directory, Files, IN_MEMORY, Root};
 use record::services::ServiceNodes;
 use replication::NodeId;
 
@@ -52,10 +52,30 @@ impl ExternalSystem {
             fs::create_dir_all(&source)?;
             directories.push(Directory { path: path.clone(), source, access: Access::Writable });
         }
-        let Some(reference) = &service.image else { return Ok(Files::Isolated(directories)) };
+        let Some(reference) = &service.image else {
+            return Ok(Files::Isolated([temporary_directories(home, &directories)?, directories].concat()));
+        };
         let image = self.package.images.get(reference).map_err(io::Error::other)?;
         Ok(Files::WithRoot(directories, self.root(node, image, config)?))
     }
+}
+
+/// `/tmp`, `/dev/shm` and `/var/tmp` of the node with this `home`, which outlast its programs. The last is on its disk, unless one of
+/// its `other` directories must be mounted there.
+fn temporary_directories(home: &Path, other: &[Directory]) -> io::Result<Vec<Directory>> {
+    let in_memory = home.join(IN_MEMORY);
+    let mut sources = vec![("/tmp", in_memory.join("tmp")), ("/dev/shm", in_memory.join("shm"))];
+    if other.iter().any(|directory| directory.path.starts_with("/var/tmp")) {
+        sources.push(("/var/tmp", in_memory.join("var")));
+    } else {
+        let on_disk = home.join("private/var/tmp");
+        create_for_all_users(&on_disk)?;
+        sources.push(("/var/tmp", on_disk));
+    }
+    sources.retain(|(path, _)| Path::new(path).is_dir());
+    let directory =
+        |(path, source): (&str, _)| Directory { path: path.into(), source, access: Access::Temporary };
+    Ok(sources.into_iter().map(directory).collect())
 }
 
 impl ProcessSystem for ExternalSystem {

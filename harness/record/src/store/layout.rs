@@ -88,6 +88,7 @@ const NODE_FILES: &[&str] = &[
     "operator.jsonl",
     "tasks.json",
     "initial-files.json",
+    "addresses",
 ];
 
 /// The directory in that of a node with copies of its data after power losses, each named after the id of its fault.
@@ -95,7 +96,7 @@ pub const BEFORE_RECOVERY: &str = "before-recovery";
 
 /// The directories in that of a node whose contents its programs have written.
 const NODE_TREES: &[&str] =
-    &["data", "private", "layer", "assertions", "tests", "tasks", "values", BEFORE_RECOVERY];
+    &["data", "private", "layer", "tmp", "assertions", "tests", "tasks", "values", BEFORE_RECOVERY];
 
 /// More than the `hosts` file of the largest cluster has.
 const HOSTS_BYTES_MAX: u64 = 256 << 10;

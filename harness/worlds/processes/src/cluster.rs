@@ -2,6 +2,7 @@
 
 mod address_changes;
 mod disk_states;
+mod in_memory;
 mod log_limit;
 mod node_logs;
 pub mod operations;
@@ -11,6 +12,7 @@ mod shortages;
 
 pub use address_changes::AddressChanges;
 pub use disk_states::{DiskState, DiskStates};
+pub use in_memory::lose_files_in_memory;
 pub use log_limit::LogLimit;
 pub use node_logs::{NodeLogs, OUTPUTS, last_line, last_line_of_node};
 pub use order_files::{FifoCleanup, OrderFiles};

@@ -23,7 +23,7 @@ use super::private_mount::{DESCRIPTOR, pass_mount_fd};
 use super::root::{self, OpenRoot};
 use crate::lab::error::named;
 
-/// Directories that are empty and private in every isolated node.
+/// Directories that are private in every isolated node. They are empty at each start, unless it is given a temporary directory there.
 const FRESH: [&str; 4] = ["/tmp", "/var/tmp", "/run", "/dev"];
 
 /// The devices that it may use.
@@ -70,6 +70,7 @@ impl FileView for Files {
                 Access::ReadOnly => "ro",
                 Access::Writable => "rw",
                 Access::SupervisorOnly => "first",
+                Access::Temporary => "tmp",
             };
             arguments.extend([access.into(), path.into(), source.into()]);
         }
@@ -92,6 +93,7 @@ impl FileView for Files {
             access: match words[0].to_str() {
                 Some("rw") => Access::Writable,
                 Some("first") => Access::SupervisorOnly,
+                Some("tmp") => Access::Temporary,
                 _ => Access::ReadOnly,
             },
             path: PathBuf::from(&words[1]),
@@ -110,7 +112,7 @@ impl FileView for Files {
         if self.root().is_some() {
             return Err(io::Error::other("an image needs user namespaces"));
         }
-        let moved = directories.iter().find(|directory| directory.path != directory.source);
+        let moved = directories.iter().find(|it| it.path != it.source && it.access != Access::Temporary);
         let refused = |directory: &Directory| {
             named(&directory.path)(io::Error::other("a private directory at this path needs user namespaces"))
         };
@@ -124,6 +126,10 @@ impl FileView for Files {
         }
         let root = self.root().map(|root| OpenRoot::new(root, program)).transpose()?;
         let directory = std::env::current_dir()?;
+        let temporary = || directories.iter().filter(|mount| mount.access == Access::Temporary);
+        for mount in temporary().filter(|mount| !mount.source.exists()) {
+            create_for_all_users(&mount.source)?;
+        }
         // Opened first, because the next steps may mount over these directories.
         let sources: Vec<File> =
             directories.iter().map(|mount| open(&mount.source)).collect::<io::Result<_>>()?;
@@ -141,16 +147,15 @@ impl FileView for Files {
         for (name, target) in DEVICE_LINKS {
             symlink(target, Path::new("/dev").join(name))?;
         }
-        fs::create_dir("/dev/shm")?;
         // The server may run as another user, and needs it for semaphores.
-        fs::set_permissions("/dev/shm", fs::Permissions::from_mode(0o1777))?;
+        create_for_all_users(Path::new("/dev/shm"))?;
         for (mount, source) in directories.iter().zip(&sources) {
             make_directory(&mount.path)?;
             bind(source, &mount.path)?;
         }
         root.iter().try_for_each(OpenRoot::mount_overlay)?;
         set_writable(Path::new("/"), Depth::Tree, Access::ReadOnly)?;
-        for path in FRESH.map(Path::new) {
+        for path in FRESH.map(Path::new).into_iter().chain(temporary().map(|mount| mount.path.as_path())) {
             set_writable(path, Depth::Mount, Access::Writable)?;
         }
         // A disk may be mounted in the node's directory.
@@ -164,6 +169,12 @@ impl FileView for Files {
         // The old working directory still belongs to the old view.
         std::env::set_current_dir(directory)
     }
+}
+
+/// Creates a directory with the permissions of `/tmp`.
+pub fn create_for_all_users(path: &Path) -> io::Result<()> {
+    fs::create_dir_all(path).map_err(named(path))?;
+    fs::set_permissions(path, fs::Permissions::from_mode(0o1777))
 }
 
 /// Opens a path only to bind-mount it elsewhere.
@@ -216,7 +227,7 @@ pub(super) fn set_writable(path: &Path, depth: Depth, access: Access) -> io::Res
     let name = CString::new(path.as_os_str().as_bytes())?;
     let (set, clear) = match access {
         Access::ReadOnly | Access::SupervisorOnly => (libc::MOUNT_ATTR_RDONLY, 0),
-        Access::Writable => (0, libc::MOUNT_ATTR_RDONLY),
+        Access::Writable | Access::Temporary => (0, libc::MOUNT_ATTR_RDONLY),
     };
     let attributes = libc::mount_attr { attr_set: set, attr_clr: clear, propagation: 0, userns_fd: 0 };
     let flags = match depth {
@@ -267,7 +278,8 @@ mod tests {
     fn a_view_passes_through_arguments() {
         let directory = Directory { path: "/a".into(), source: "/b c".into(), access: Access::Writable };
         let with = |access| Directory { path: "/d".into(), source: "/d".into(), access };
-        let all = vec![directory, with(Access::ReadOnly), with(Access::SupervisorOnly)];
+        let all =
+            vec![directory, with(Access::ReadOnly), with(Access::SupervisorOnly), with(Access::Temporary)];
         let sources = [
             Source::ReadOnly("/e".into()),
             Source::Writable("/f".into()),

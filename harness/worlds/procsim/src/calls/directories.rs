@@ -16,7 +16,7 @@ use crate::root_inodes::{LAYER_DEVICE, SHARED_DEVICE};
 use crate::tracee::Call;
 
 /// Paths that are not on a host's disk.
-const NOT_ON_DISK: [&[u8]; 4] = [b"/dev/", b"/proc/", b"/tmp/", b"/var/tmp/"];
+const NOT_ON_DISK: [&[u8]; 3] = [b"/dev/", b"/proc/", b"/tmp/"];
 
 /// A path in a program's memory, and the descriptor of the directory that it is relative to.
 #[derive(Debug, Clone, Copy)]

@@ -200,13 +200,15 @@ impl View {
         refuse(format!("the open file \"{}\"", location.path.escape_ascii()))
     }
 
-    /// The copy of a file that was opened with `O_TMPFILE`. It is in the root directory of its file system, and so must the original be.
+    /// The copy of a file that was opened with `O_TMPFILE`. It is in the root directory of its file system, and so must the original be,
+    /// unless that is in `/tmp`, where programs do not name such files later.
     pub(super) fn open_tmpfile(&self, location: &Location<'_>) -> Result<OwnedFd, Failure> {
         let tmpfs = self.copies.iter().find(|copy| copy.devices[0] == location.inode.device);
         match tmpfs.and_then(|tmpfs| tmpfs.never_named(location.inode.number)) {
             Some(copy)
-                if readlink(format!("/proc/self/fd/{}", copy.as_raw_fd()), Vec::new())?.as_bytes()
-                    == location.path =>
+                if location.path.starts_with(b"/tmp/#")
+                    || readlink(format!("/proc/self/fd/{}", copy.as_raw_fd()), Vec::new())?.as_bytes()
+                        == location.path =>
             {
                 Ok(copy.try_clone()?)
             }

@@ -19,8 +19,8 @@ use contract::system::{EVENT_LOG, HOSTS_FILE};
 use contract::test_commands::{CommandChannel, CommandEvent, Order};
 use contract::{Addresses, BrokenProgram, NodeConfig, NodeProgram, ProcessSystem};
 use nemesis::lab::{
-    Capture, CpuWaits, Evidence, FeatureUse, Impairment, Lab, LabConfig, LabError, NodeCommand, NodeExit,
-    NodeFileEvent, ProbeResult,
+    Capture, CpuWaits, Evidence, FeatureUse, Impairment, InMemory, Lab, LabConfig, LabError, NodeCommand,
+    NodeExit, NodeFileEvent, ProbeResult,
 };
 use nemesis_policy::machine::{DesiredState, LinkState, Machine, Membership, Resources, Supervisors};
 use nemesis_policy::observer::ClusterObserver;
@@ -31,11 +31,12 @@ use nemesis_policy::{
 use processes::cluster::operations::Roots;
 use processes::cluster::{
     AddressChanges, DiskStates, Disks, FifoCleanup, LogLimit, NodeLogs, OUTPUTS, OrderFiles, Shortages,
-    impairment, last_line_of_node,
+    impairment, last_line_of_node, lose_files_in_memory,
 };
 use processes::interrupt::continue_unless;
 use procfs_core::{FromRead, VmStat};
 use rand::Rng;
+use record::crash::status_in_words;
 use record::services::Traffic;
 use replication::NodeId;
 
@@ -58,6 +59,7 @@ pub(super) struct RealCluster {
     // Dropped before the lab, because it is connected through the lab's network.
     admin: Option<AdminThread>,
     pub(super) lab: Lab,
+    _in_memory: Vec<InMemory>,
     /// What this machine could not set up.
     pub(super) notes: Vec<String>,
     roster: Roster,
@@ -107,6 +109,10 @@ impl RealCluster {
         add_latencies(&lab, &roster)?;
         let addresses = addresses(&lab, &nodes)?;
         let commands = commands(system, config, &roster, &addresses)?;
+        let mut in_memory = Vec::new();
+        for command in commands.values().filter(|command| command.files.directories().is_some()) {
+            in_memory.extend(InMemory::mount(&command.directory)?);
+        }
         if config.disks == Disks::Faulty {
             nodes.iter().try_for_each(|node| add_disk(&mut lab, *node, &commands[node]))?;
         }
@@ -130,6 +136,7 @@ impl RealCluster {
         let homes = commands.iter().map(|(node, command)| (*node, command.directory.clone())).collect();
         Ok(Self {
             admin: None,
+            _in_memory: in_memory,
             notes,
             commands,
             held: Vec::new(),
@@ -245,7 +252,10 @@ impl RealCluster {
         self.limit_logs();
         let Ok(NodeExit { node, status, .. }) = self.lab.exits().try_recv() else { return Ok(()) };
         let last = last_line_of_node(&self.commands[&node].directory);
-        let reason = format!("{node} ended while the cluster started: {}{last}", in_words(status));
+        let reason = format!(
+            "{node} ended while the cluster started: {}{last}",
+            status.map_or_else(|| in_words(None), status_in_words)
+        );
         // Without a status, the process that watches the node was killed, which no program of the node can do.
         Err(if status.is_some() { self.failed_start(reason) } else { io::Error::other(reason) })
     }
@@ -502,6 +512,7 @@ impl Machine for RealCluster {
     fn lose_power(&mut self, id: FaultId, nodes: &BTreeSet<NodeId>, loss: Loss) -> io::Result<()> {
         for (node, cut) in self.lab.cut_power(nodes, loss).map_err(io::Error::other)? {
             self.disk_states.note_loss(id, node, cut);
+            lose_files_in_memory(&self.commands[&node].directory);
         }
         self.collect_exits();
         self.read_logs();

@@ -24,9 +24,10 @@ use nemesis_policy::{
 };
 use processes::cluster::{
     AddressChanges, DiskStates, Disks, NodeLogs, OrderFiles, Shortages, impairment, last_line,
-    last_line_of_node,
+    last_line_of_node, lose_files_in_memory,
 };
 use procsim::{Hold, HostId, LinkConditions, MONOTONIC_AT_START, Recipients, Simulation};
+use record::crash::status_in_words;
 use record::services::Traffic;
 use replication::NodeId;
 use tempfile::TempDir;
@@ -126,6 +127,7 @@ impl TracedCluster {
     pub(super) fn check_running(&self) -> io::Result<()> {
         let Some((node, status)) = self.exits.first() else { return Ok(()) };
         let last_line = self.last_line(self.hosts.id(*node));
+        let status = status_in_words(*status);
         Err(BrokenProgram::error(format!("{node} ended while the cluster started: {status}{last_line}")))
     }
 
@@ -359,6 +361,7 @@ impl Machine for TracedCluster {
             let cut = self.simulation.lose_power(self.hosts.id(*node), loss);
             let cut = cut.map_err(|error| error.downcast().map_or_else(|error| error, super::io_error))?;
             self.disk_states.note_loss(id, *node, cut);
+            lose_files_in_memory(&self.hosts.home(&self.simulation, self.hosts.id(*node)));
             self.logs.observer.note_death(*node);
         }
         Ok(())

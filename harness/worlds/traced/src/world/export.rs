@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 
 use contract::system::{HOSTS_FILE, SHARED_VOLUMES};
+use nemesis_policy::node_files::IN_MEMORY;
 use processes::interrupt::continue_unless;
 use procsim::Simulation;
 use rustix::fs::{SeekFrom, seek};
@@ -30,7 +31,7 @@ pub(super) fn logs(simulation: &Simulation, hosts: &Hosts, run: &Path) -> io::Re
         fs::create_dir_all(&to)?;
         for entry in fs::read_dir(hosts.home(simulation, id))? {
             let entry = entry?;
-            if !DATA.iter().any(|data| entry.file_name() == *data) {
+            if entry.file_name() != IN_MEMORY && !DATA.iter().any(|data| entry.file_name() == *data) {
                 copy(&entry.path(), &to.join(entry.file_name()))?;
             }
         }
