@@ -11,6 +11,13 @@ pub(crate) const TESTS: &[Test] = &[
             run(&Workdir::new(), &manifest, "", "").exits(1).says(&["n1 logged an alarm: PANIC"]);
         }
     }),
+    Test::long("a_node_with_its_own_clock_ends_with_its_last_process", || {
+        for server in ["true", "(sleep 1; echo the last one) &"] {
+            let manifest = format!("run = '{server}'\nready = 'false'\nstarts-within = '5m'");
+            let ended = run(&Workdir::new(), &manifest, "", "--nemesis clock").says(&["n1 ended while"]);
+            assert_eq!(ended.said.contains("the last one"), server != "true", "{}", ended.said);
+        }
+    }),
     Test::long("logs_are_limited_during_the_start_and_for_clients", || {
         let workdir = Workdir::new();
         // Holes make the logs long without filling the disk. The server is ready only when its log has been truncated.

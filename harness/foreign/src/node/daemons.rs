@@ -1,6 +1,9 @@
-//! Finds the background processes that a server has left: those that process 1 of the node has adopted.
+//! Finds the background processes that a server has left: those that the parent of the supervisor has adopted.
+//!
+//! That parent is process 1 of the node, or the subreaper that gives the node its own clock.
 
 use std::fs;
+use std::os::unix::process::parent_id;
 
 use procfs_core::FromRead;
 use procfs_core::process::Stat;
@@ -26,5 +29,6 @@ fn find() -> Option<u32> {
 }
 
 fn is_adopted(pid: u32) -> bool {
-    Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| stat.state != 'Z' && stat.ppid == 1)
+    let parent = parent_id().max(1).cast_signed();
+    Stat::from_file(format!("/proc/{pid}/stat")).is_ok_and(|stat| stat.state != 'Z' && stat.ppid == parent)
 }
