@@ -78,6 +78,21 @@ jobs:
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: cargo build --release --locked
       - run: .ci/runtimes target/release/tribunal
+  controls:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 330
+    steps:
+      - uses: actions/checkout@v4
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: cargo build --release --locked
+      - run: sudo -E env "PATH=$PATH" TRIBUNAL=target/release/tribunal .ci/controls long
+      - if: failure()
+        run: sudo tar -czf controls.tar.gz store/controls
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: controls
+          path: controls.tar.gz
   interleavings:
     runs-on: ubuntu-24.04
     timeout-minutes: 330

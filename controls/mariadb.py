@@ -1,0 +1,1 @@
+../harness/foreign/shipped/mariadb-galera/mariadb.py

@@ -1,0 +1,1 @@
+../harness/foreign/shipped/zookeeper/zk.py
