@@ -57,6 +57,7 @@ use replication::NodeId;
 
 mod doctor;
 mod error;
+mod idle_cpus;
 mod network;
 mod node;
 mod sandbox;
@@ -68,6 +69,7 @@ pub use doctor::{
     Outcome, Probe, check, check_clocks, check_disks, check_namespaces, check_tcp_waits, probe_all,
 };
 pub use error::LabError;
+pub use idle_cpus::IdleCpus;
 use nemesis_policy::trigger::Trigger;
 pub use network::address::HOSTS_MAX;
 pub use network::capture::{Capture, Packet};

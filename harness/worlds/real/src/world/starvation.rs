@@ -4,12 +4,11 @@
 //! But nodes that keep all CPUs busy themselves, as in a storm of messages, wait only for each other, and that excuses nothing.
 
 use std::collections::BTreeMap;
-use std::thread::available_parallelism;
 use std::time::Duration;
 
 use crate::world::cluster::RealCluster;
 use contract::observations::Starvation;
-use nemesis::lab::CpuWaits;
+use nemesis::lab::{CpuWaits, IdleCpus};
 use nemesis_policy::Cluster;
 use replication::NodeId;
 
@@ -22,8 +21,7 @@ const WAIT_MAX: Duration = Duration::from_millis(100);
 /// Reads from time to time how long each node has waited for a CPU.
 #[derive(Debug)]
 pub(super) struct StarvationMonitor {
-    /// How many CPUs the run may use.
-    cpus: u32,
+    idle: Option<IdleCpus>,
     looked: Duration,
     waits: BTreeMap<NodeId, CpuWaits>,
     starvations: Vec<Starvation>,
@@ -39,8 +37,12 @@ struct Usage {
 impl StarvationMonitor {
     /// Begins at the start of the load.
     pub(super) fn start(cluster: &RealCluster) -> Self {
-        let cpus = available_parallelism().map_or(1, |cpus| cpus.get() as u32);
-        Self { cpus, looked: Duration::ZERO, waits: cluster.processor_waits(), starvations: Vec::new() }
+        Self {
+            idle: IdleCpus::read(),
+            looked: Duration::ZERO,
+            waits: cluster.processor_waits(),
+            starvations: Vec::new(),
+        }
     }
 
     /// Reads the counters again, if that is due.
@@ -55,7 +57,14 @@ impl StarvationMonitor {
                 if *node == cluster.roster().clients { &mut used.by_harness } else { &mut used.by_nodes };
             *sum += waits.used_since(&self.waits[node]);
         }
-        let wait_max = used.time_left_to_others(now - self.looked, self.cpus);
+        let idle = IdleCpus::read();
+        let wait_max = idle.zip(self.idle).map_or(Duration::MAX, |(idle, before)| {
+            used.time_of_others(
+                now.saturating_sub(self.looked) * idle.count,
+                idle.time.saturating_sub(before.time),
+            )
+        });
+        self.idle = idle;
         for (node, waits) in &waits {
             let waited = waits.longest_since(&self.waits[node]).min(wait_max);
             if WAIT_MAX <= waited {
@@ -72,10 +81,10 @@ impl StarvationMonitor {
 }
 
 impl Usage {
-    /// For how much of an `interval` other programs can have had the CPUs. The harness forwards the packets of the nodes, so its time
-    /// counts as theirs, up to as much as they have used themselves.
-    fn time_left_to_others(&self, interval: Duration, cpus: u32) -> Duration {
-        interval.saturating_sub((self.by_nodes + self.by_harness.min(self.by_nodes)) / cpus)
+    /// The CPU time of other programs, if the CPUs had this `capacity` and were `idle` for so long. The harness forwards the packets of
+    /// the nodes, so its time counts as theirs, up to as much as they have used themselves.
+    fn time_of_others(&self, capacity: Duration, idle: Duration) -> Duration {
+        capacity.saturating_sub(idle + self.by_nodes + self.by_harness.min(self.by_nodes))
     }
 }
 
@@ -84,14 +93,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_time_that_the_nodes_did_not_use_can_excuse_them() {
-        for (nodes_ms, harness_ms, expected_ms) in [(500, 0, 0), (300, 180, 10), (20, 0, 240), (10, 400, 240)]
+    fn only_the_cpu_time_of_other_programs_can_excuse_the_nodes() {
+        for (milliseconds, expected_ms) in
+            [([500, 0, 0], 0), ([150, 100, 240], 10), ([20, 0, 0], 480), ([10, 400, 0], 480)]
         {
-            let used = Usage {
-                by_nodes: Duration::from_millis(nodes_ms),
-                by_harness: Duration::from_millis(harness_ms),
-            };
-            assert_eq!(used.time_left_to_others(CHECK_INTERVAL, 2), Duration::from_millis(expected_ms));
+            let [by_nodes, by_harness, idle] = milliseconds.map(Duration::from_millis);
+            let of_others = Usage { by_nodes, by_harness }.time_of_others(2 * CHECK_INTERVAL, idle);
+            assert_eq!(of_others, Duration::from_millis(expected_ms));
         }
     }
 }
