@@ -20,7 +20,7 @@ const EXCESS_MAX: Duration = Duration::from_millis(10);
 
 /// What a repeated message adds, and a new one during a downtime. Any other message subtracts [`PROGRESS`].
 const REPETITION: Duration = Duration::from_millis(1);
-const ATTEMPT: Duration = Duration::from_micros(100);
+const ATTEMPT: Duration = Duration::from_micros(200);
 const PROGRESS: Duration = Duration::from_millis(2);
 
 /// A pause subtracts its length so many times.
@@ -160,11 +160,11 @@ mod tests {
     fn only_messages_that_neither_pause_nor_lead_anywhere_are_slowed_down() {
         let down = || Storms { is_down: true, ..Storms::new() };
         assert!(messages(Storms::new(), Duration::ZERO, |_| 7) < 2_000);
-        assert!(messages(down(), Duration::ZERO, |count| count) < 8_000);
+        assert!(messages(down(), Duration::ZERO, |count| count) < 5_000);
         assert_eq!(messages(Storms::new(), Duration::ZERO, |count| count), 20_000);
         assert_eq!(messages(Storms::new(), Duration::ZERO, |count| count * (count % 2)), 20_000);
         assert_eq!(messages(down(), Duration::from_micros(500), |_| 7), 10_000);
-        let full_speed = Some(FullSpeed { from: Duration::ZERO, allowance: Duration::from_secs(3) });
+        let full_speed = Some(FullSpeed { from: Duration::ZERO, allowance: Duration::from_secs(5) });
         assert_eq!(messages(Storms { full_speed, ..down() }, Duration::ZERO, |count| count), 20_000);
     }
 }
