@@ -115,14 +115,16 @@ impl ExternalLogChecker {
         alarms.entry(node).or_insert(Alarm { text, first_ns: t, count: 0 }).count += 1;
     }
 
-    fn judge_exits(&self, &RunFacts { history, began_ns, .. }: &RunFacts<'_>) -> Judgement {
+    fn judge_exits(&self, &RunFacts { history, began_ns, quiet, .. }: &RunFacts<'_>) -> Judgement {
         let last_call_ns = history.operations().iter().next_back().map_or(0, |operation| operation.call.0);
+        let latest_ns = self.latest_ns.max(began_ns.saturating_add(last_call_ns));
         self.exits.judge(Circumstances {
             manifest: &self.manifest,
             faults: &self.faults,
             shortages: &self.shortages,
             began_ns,
-            known_until_ns: self.latest_ns.max(began_ns.saturating_add(last_call_ns)),
+            // Only a run that has reached its end has a quiet time.
+            known_until_ns: if quiet.is_some() { u64::MAX } else { latest_ns },
         })
     }
 

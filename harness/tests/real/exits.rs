@@ -9,6 +9,7 @@ use super::runner::Test;
 pub(crate) const SIMULATED: &[Test] = &[
     Test::short("a_disk_fault_excuses_an_abort_but_no_segmentation_fault", disk_fault),
     Test::long("a_data_race_counts_although_the_server_lives_on", data_race),
+    Test::long("the_end_of_a_thread_counts_also_just_before_a_short_load", thread),
     Test::long("each_failed_test_of_a_command_is_a_failure_of_its_own", failed_tests),
 ];
 
@@ -41,6 +42,13 @@ fn data_race() {
     );
     describe(&workdir, "run = 'cat report >&2; exec ./server none'");
     run(&workdir, "--workload append --nemesis none").exits(1).says(&["data race, in main.put"]);
+}
+
+fn thread() {
+    let workdir = built(&[]);
+    workdir.write("report", "Exception in thread \"sync\" java.io.IOException\n\tat Log.sync(Log.java:9)\n");
+    describe(&workdir, "restart = 'always'\nrun = 'cat report >&2; exec ./server none'");
+    run(&workdir, "--workload append --nemesis none").exits(1).says(&["IOException, in Log.sync"]);
 }
 
 fn failed_tests() {

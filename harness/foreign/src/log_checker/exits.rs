@@ -344,6 +344,9 @@ fn reason_to_retry(
     circumstances: Circumstances<'_>,
     outages: &Outages<'_>,
 ) -> Option<Reason> {
+    if circumstances.manifest.service_of(node).restart == Restart::Never {
+        return None;
+    }
     if t < circumstances.began_ns {
         return Some(Reason::BeforeLoad);
     }
